@@ -58,6 +58,13 @@ pub enum Error {
         /// What shows that the store may have lost writes.
         loss: Loss,
     },
+    /// The store was sealed, because its sequences move to another store: see
+    /// [`moving`](crate::moving).
+    #[error(
+        "the sequences of this store have moved to another store; use that store, or run `idgen \
+         store move` again if it was interrupted"
+    )]
+    Moved,
     /// A later version of idgen wrote the record.
     #[error("the record {key} has format {format}, which is too new; update this program")]
     NewerFormat {

@@ -4,6 +4,7 @@
 //! It then writes and syncs `KEY.new`, renames that file to `KEY.record`, and syncs the folder.
 //! Readers need no lock, and no file stays open between calls.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -102,8 +103,16 @@ impl SequenceStore for FileSequences {
     fn entries(&self) -> Result<Vec<Entry>, Error> {
         let Some(folder) = self.existing_folder()? else { return Ok(Vec::new()) };
         let files = folder.list().map_err(self.failed("list"))?;
-        let keys = files.iter().filter_map(|file| file.strip_suffix(RECORD));
-        keys.map(|key| entry(&*folder, key).map_err(self.failed("read"))).collect()
+        // A lock file without a record can show that the record was removed.
+        let keys = files
+            .iter()
+            .filter_map(|file| file.strip_suffix(RECORD).or_else(|| file.strip_suffix(LOCK)));
+        let mut entries = Vec::new();
+        for key in keys.collect::<BTreeSet<_>>() {
+            entries.push(entry(&*folder, key).map_err(self.failed("read"))?);
+        }
+        entries.retain(|entry| entry.text.is_some() || entry.was_removed);
+        Ok(entries)
     }
 }
 

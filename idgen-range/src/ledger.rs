@@ -7,25 +7,16 @@
 //! reserved the last range may give back the numbers that it has not issued.
 
 use core::num::NonZeroU64;
-use core::time::Duration;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-
-use idgen_core::clock::{Clock, SystemClock};
 
 use crate::error::{Error, Loss};
 use crate::name::key;
 use crate::options::{Options, Stride};
-use crate::record::{Decoded, History, Record, decode, encode, random};
+use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode, encode, random};
 use crate::run::{MAX_NUMBER, Run};
 use crate::store::{Entry, SequenceStore};
-
-/// The key of the *store's own record*: an extra record that tells whether whole sequences may have
-/// been lost. No sequence has this key, because their keys end with a hash.
-const STORE_KEY: &str = "store";
-
-/// The longest random pause after a conflict with another writer.
-const MAX_PAUSE_MICROS: u64 = 20_000;
+use crate::update::{Decision, update};
 
 pub(crate) struct Ledger {
     pub(crate) store: Arc<dyn SequenceStore>,
@@ -61,9 +52,6 @@ pub(crate) enum Creator {
     FirstUse,
 }
 
-/// The text to write, if any, and the result to return after the write has succeeded.
-type Decision<T> = Result<(Option<String>, T), Error>;
-
 impl Ledger {
     pub(crate) fn new(store: Arc<dyn SequenceStore>, options: Options) -> Self {
         Self { store, options, store_term: AtomicU64::new(0) }
@@ -93,21 +81,25 @@ impl Ledger {
                 return Err(Error::stopped(name, Loss::Forgotten));
             }
             Decoded::Missing => return Err(Error::Unknown { name: name.into() }),
+            _ if History::of(entry)?.is_some_and(|history| history.is_sealed()) => {
+                return Err(Error::Moved);
+            }
             _ => return Err(Error::stopped(name, Loss::Damaged)),
         };
-        let stopped =
-            self.loss(&record.history, entry).map(|loss| Error::stopped(&record.name, loss));
-        let refusal = stopped.or_else(|| self.other_stride(&record));
+        let loss = record.history.loss(&*self.store, entry);
+        let refusal = (record.history.seal.map(Seal::refusal))
+            .or_else(|| loss.map(|loss| Error::stopped(&record.name, loss)))
+            .or_else(|| self.other_stride(&record));
         Ok((record, refusal))
     }
 
     /// Creates a sequence. With `Creator::FirstUse`, fails if the store may have forgotten a
     /// sequence of this name.
     pub(crate) fn create(&self, name: &str, first: u64, creator: Creator) -> Result<Record, Error> {
-        self.update(&key(name), |entry| {
+        let record = self.update(&key(name), |entry| {
             match self.examine(name, entry) {
                 Err(Error::Unknown { .. }) => {}
-                Err(error) => return Err(error),
+                Err(error) | Ok((_, Some(error @ Error::Moved))) => return Err(error),
                 Ok(_) => return Err(Error::Exists { name: name.into() }),
             }
             let history = match (creator, self.is_complete()?) {
@@ -118,7 +110,8 @@ impl Ledger {
                 }
             };
             write(self.begin(name, first, None, history)?)
-        })
+        })?;
+        self.check_unsealed().map(|()| record)
     }
 
     /// Sets the next number. `known` is the record as this process last saw it. If the store has
@@ -129,9 +122,10 @@ impl Ledger {
         next: u64,
         known: Option<&Record>,
     ) -> Result<Record, Error> {
-        self.remember_store()?;
-        self.update(&key(name), |entry| {
+        self.is_complete()?;
+        let record = self.update(&key(name), |entry| {
             let old = match self.examine(name, entry) {
+                Ok((_, Some(error @ Error::Moved))) => return Err(error),
                 Ok((mut record, _)) => {
                     if let Some(known) = known.filter(|known| record.has_forgotten(known, 0)) {
                         record.restore(known, 0);
@@ -147,7 +141,8 @@ impl Ledger {
                 Some(old) => Err(Error::Backwards { name: name.into(), least: old.next }),
                 None => write(new),
             }
-        })
+        })?;
+        self.check_unsealed().map(|()| record)
     }
 
     /// Reserves a range. Returns the latest record, together with the range or the reason for
@@ -162,7 +157,16 @@ impl Ledger {
                 Some(_) => self.examine(&known.name, entry)?,
                 None => (known.clone(), None),
             };
-            if entry.text.is_none() || record.has_forgotten(known, *floor) {
+            let has_forgotten = entry.text.is_none() || record.has_forgotten(known, *floor);
+            if let Some(Error::Moved) = refusal {
+                // The caller keeps its buffer, unless the store has lost writes. It also keeps
+                // `known`, with which it can record the loss in the target of the move.
+                return Err(match has_forgotten || record.history.stopped {
+                    true => Error::stopped(&known.name, Loss::Forgotten),
+                    false => Error::Moved,
+                });
+            }
+            if has_forgotten {
                 // The store has lost data of this sequence, and may even have been emptied. In an
                 // emptied store, the other sequences would look new and begin at 1 again. To
                 // prevent that, call `is_complete`, which detects an emptied store and records the
@@ -177,6 +181,9 @@ impl Ledger {
             let Ok(range @ Run { count: 1.., .. }) = range else {
                 return Ok((None, (record, range)));
             };
+            if record.next == record.first {
+                self.check_unsealed()?;
+            }
             record.next = range.end();
             record.history = record.history.continued(entry)?;
             Ok((Some(encode(&record)?), (record, Ok(range))))
@@ -217,6 +224,7 @@ impl Ledger {
         let known_term = self.store_term.load(Ordering::Relaxed);
         let (term, is_complete) = self.update(STORE_KEY, |entry| {
             let mut history = match decode(entry)? {
+                Decoded::Intact(History { seal: Some(seal), .. }) => return Err(seal.refusal()),
                 Decoded::Intact(history) => history,
                 Decoded::Missing => History::begun_by_first_use(entry)?,
                 Decoded::Damaged => return Ok((None, (known_term, false))),
@@ -228,10 +236,20 @@ impl Ledger {
                 history = history.stopping(entry)?;
             }
             let text = (was_lost || entry.text.is_none()).then(|| encode(&history)).transpose()?;
-            Ok((text, (history.term, self.loss(&history, entry).is_none())))
+            Ok((text, (history.term, history.loss(&*self.store, entry).is_none())))
         })?;
         self.store_term.store(term, Ordering::Relaxed);
         Ok(is_complete)
+    }
+
+    /// Fails if the store takes part in a move.
+    ///
+    /// A move seals the store's own record first, and then lists the sequences. A record that is
+    /// created after that listing stays unsealed, and must issue nothing. If this check passes
+    /// after a record was written or read, any later listing includes the record.
+    fn check_unsealed(&self) -> Result<(), Error> {
+        let seal = History::of(&self.store.read(STORE_KEY)?)?.and_then(|own| own.seal);
+        seal.map_or(Ok(()), |seal| Err(seal.refusal()))
     }
 
     /// Tests that the store accepts writes. It rewrites the record under `STORE_KEY` with a new
@@ -239,6 +257,7 @@ impl Ledger {
     pub(crate) fn check_writable(&self) -> Result<(), Error> {
         self.is_complete()?;
         self.update(STORE_KEY, |entry| match decode(entry)? {
+            Decoded::Intact(History { seal: Some(seal), .. }) => Err(seal.refusal()),
             Decoded::Intact(old) => Ok((Some(encode(&History { stamp: random()?, ..old })?), ())),
             _ => Ok((entry.text.clone(), ())),
         })
@@ -247,7 +266,9 @@ impl Ledger {
     /// Records the operator's declaration that no sequence is missing.
     pub(crate) fn confirm(&self) -> Result<(), Error> {
         self.update(STORE_KEY, |entry| {
-            decode::<History>(entry)?; // a newer format must not be overwritten
+            if History::of(entry)?.is_some_and(|own| own.is_sealed()) {
+                return Err(Error::Moved);
+            }
             Ok((Some(encode(&History::begun_by_operator(entry)?)?), ()))
         })
     }
@@ -285,14 +306,6 @@ impl Ledger {
         Err(Error::BadValue { why })
     }
 
-    fn loss(&self, history: &History, entry: &Entry) -> Option<Loss> {
-        if history.stopped {
-            return Some(Loss::Forgotten);
-        }
-        let is_trusted = history.incarnation == entry.incarnation || self.store.is_durable();
-        (!is_trusted).then_some(Loss::NewIncarnation)
-    }
-
     fn other_stride(&self, record: &Record) -> Option<Error> {
         let (name, stored) = (&record.name, record.stride());
         let wanted = self.options.stride.filter(|&wanted| wanted != stored)?;
@@ -303,24 +316,8 @@ impl Ledger {
         Some(Error::BadValue { why })
     }
 
-    /// Reads an entry, decides and writes. Starts again if another writer came first.
     fn update<T>(&self, key: &str, decide: impl Fn(&Entry) -> Decision<T>) -> Result<T, Error> {
-        let (begun, timeout) = (SystemClock.monotonic(), self.options.timeout);
-        let mut pause_micros = 500;
-        loop {
-            let entry = self.store.read(key)?;
-            let (text, result) = decide(&entry)?;
-            let Some(text) = text else { return Ok(result) };
-            if self.store.replace(&entry, &text)? {
-                return Ok(result);
-            }
-            if SystemClock.monotonic().saturating_sub(begun) >= timeout {
-                let why = format!("other processes kept the record {key} busy for {timeout:?}");
-                return Err(Error::unavailable(why));
-            }
-            SystemClock.wait(Duration::from_micros(random()? % pause_micros));
-            pause_micros = MAX_PAUSE_MICROS.min(2 * pause_micros);
-        }
+        update(&*self.store, key, self.options.timeout, decide)
     }
 }
 

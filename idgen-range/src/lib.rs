@@ -24,7 +24,7 @@
 //!
 //! Architecture invariant: a range is durable in the store before its first number is issued. A
 //! store only provides compare-and-swap on a text that it does not interpret. All decisions are
-//! made in the module `ledger`.
+//! made in the modules `ledger` and [`moving`].
 
 /// The crate's README, whose example is a test.
 #[cfg(doctest)]
@@ -36,6 +36,7 @@ mod error;
 mod file;
 mod ledger;
 mod local;
+pub mod moving;
 mod name;
 mod options;
 mod pace;
@@ -45,6 +46,7 @@ mod sequence;
 mod sequences;
 mod status;
 mod store;
+mod update;
 mod workers;
 
 pub use buffer::Buffer;

@@ -5,12 +5,19 @@ use core::num::NonZeroU64;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::error::Error;
+use crate::error::{Error, Loss};
 use crate::options::Stride;
-use crate::store::Entry;
+use crate::store::{Entry, SequenceStore};
 
 /// The version of the record format. Raise it if an older program would misread new records.
 const FORMAT: u32 = 1;
+
+/// The format of a record that has a [`Seal`]. Programs that know no seals refuse this format.
+const SEALED_FORMAT: u32 = 2;
+
+/// The key of the *store's own record*: an extra record that tells whether whole sequences may have
+/// been lost. No sequence has this key, because their keys end with a hash.
+pub(crate) const STORE_KEY: &str = "store";
 
 /// The record of a sequence.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,21 +103,78 @@ pub(crate) struct History {
     /// A new random number for each write. It makes the record's text change with every write, even
     /// if all other fields return to earlier values.
     pub(crate) stamp: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) seal: Option<Seal>,
+    /// The `stamp` of the sealed record that a move has copied into this record. A repeated move
+    /// skips the record, and so does not stop a sequence that an operator has set since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) origin: Option<u64>,
+}
+
+/// The part that a record plays in a move to another store. Only the module `moving` sets it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Seal {
+    /// The record is in the source of a move, and is final.
+    Sealed,
+    /// Like `Sealed`, and the target has all sequences. Only for the store's own record.
+    Copied,
+    /// The store is the target of an unfinished move. Only for the store's own record.
+    Receiving,
+}
+
+impl Seal {
+    /// The error for a process that wants to use the record.
+    pub(crate) fn refusal(self) -> Error {
+        match self {
+            Self::Sealed | Self::Copied => Error::Moved,
+            Self::Receiving => Error::unavailable(
+                "a move of sequences into this store has not finished; if `idgen store move` was \
+                 interrupted, run it again",
+            ),
+        }
+    }
 }
 
 impl History {
     pub(crate) fn begun_by_first_use(entry: &Entry) -> Result<Self, Error> {
         let (term, incarnation) = (random()?, entry.incarnation.clone());
-        Ok(Self { term, by_operator: false, stopped: false, incarnation, stamp: term })
+        let (by_operator, stopped) = (false, false);
+        Ok(Self { term, by_operator, stopped, incarnation, stamp: term, seal: None, origin: None })
     }
 
     pub(crate) fn begun_by_operator(entry: &Entry) -> Result<Self, Error> {
-        Ok(Self { by_operator: true, ..Self::begun_by_first_use(entry)? })
+        let origin = Self::of(entry)?.and_then(|old| old.origin);
+        Ok(Self { by_operator: true, origin, ..Self::begun_by_first_use(entry)? })
+    }
+
+    /// The fields of the record in `entry`, or `None` if the record is missing or damaged.
+    pub(crate) fn of(entry: &Entry) -> Result<Option<Self>, Error> {
+        Ok(match decode(entry)? {
+            Decoded::Intact(history) => Some(history),
+            Decoded::Missing | Decoded::Damaged => None,
+        })
+    }
+
+    /// Whether the record is in the source of a move.
+    pub(crate) const fn is_sealed(&self) -> bool {
+        matches!(self.seal, Some(Seal::Sealed | Seal::Copied))
+    }
+
+    /// The sign, if any, that `store` has lost writes to this record, which was read as `entry`.
+    pub(crate) fn loss(&self, store: &dyn SequenceStore, entry: &Entry) -> Option<Loss> {
+        if self.stopped {
+            return Some(Loss::Forgotten);
+        }
+        // A sealed record gets no more writes, so later incarnations cannot have lost any.
+        let is_trusted =
+            self.incarnation == entry.incarnation || store.is_durable() || self.is_sealed();
+        (!is_trusted).then_some(Loss::NewIncarnation)
     }
 
     /// The fields for the next write in the same term.
     pub(crate) fn continued(&self, entry: &Entry) -> Result<Self, Error> {
-        Ok(Self { incarnation: entry.incarnation.clone(), stamp: random()?, ..*self })
+        Ok(Self { incarnation: entry.incarnation.clone(), stamp: random()?, seal: None, ..*self })
     }
 
     /// The fields for a write that tells all other processes about a loss.
@@ -128,6 +192,18 @@ impl History {
     }
 }
 
+impl AsRef<Self> for History {
+    fn as_ref(&self) -> &Self {
+        self
+    }
+}
+
+impl AsRef<History> for Record {
+    fn as_ref(&self) -> &History {
+        &self.history
+    }
+}
+
 /// The content of an entry.
 pub(crate) enum Decoded<T> {
     Missing,
@@ -142,8 +218,9 @@ struct Versioned<T> {
     fields: T,
 }
 
-pub(crate) fn encode(fields: &impl Serialize) -> Result<String, Error> {
-    let json = serde_json::to_string(&Versioned { format: FORMAT, fields });
+pub(crate) fn encode(fields: &(impl Serialize + AsRef<History>)) -> Result<String, Error> {
+    let format = if fields.as_ref().seal.is_some() { SEALED_FORMAT } else { FORMAT };
+    let json = serde_json::to_string(&Versioned { format, fields });
     json.map(|json| format!("{json} {}", checksum(&json))).map_err(Error::unavailable)
 }
 
@@ -154,11 +231,18 @@ pub(crate) fn decode<T: DeserializeOwned>(entry: &Entry) -> Result<Decoded<T>, E
     };
     match serde_json::from_str::<Versioned<Option<T>>>(json) {
         Ok(Versioned { format: FORMAT, fields: Some(fields) }) => Ok(Decoded::Intact(fields)),
+        Ok(Versioned { format: SEALED_FORMAT, fields }) if has_seal(json) => {
+            Ok(fields.map_or(Decoded::Damaged, Decoded::Intact))
+        }
         Ok(Versioned { format, .. }) if format > FORMAT => {
             Err(Error::NewerFormat { key: entry.key.clone(), format })
         }
         _ => Ok(Decoded::Damaged),
     }
+}
+
+fn has_seal(json: &str) -> bool {
+    serde_json::from_str::<History>(json).is_ok_and(|history| history.seal.is_some())
 }
 
 fn checksum(json: &str) -> String {

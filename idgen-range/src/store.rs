@@ -29,7 +29,7 @@ pub trait SequenceStore: Send + Sync + fmt::Debug {
     /// [`Error::Unavailable`] if the store fails. The write may have happened or not.
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error>;
 
-    /// Reads all records, in any order.
+    /// Reads all records, in any order, and the entries of [removed](Entry::was_removed) records.
     ///
     /// # Errors
     /// [`Error::Unavailable`] if the store fails.

@@ -24,6 +24,9 @@ pub(crate) struct Faults {
     /// Reads hang while a test holds this lock for writing.
     pub(crate) gate: RwLock<()>,
     pub(crate) at_gate: AtomicU32,
+    pub(crate) may_come_back_empty: AtomicBool,
+    /// If not 0, counts down with each write. The store is down after the write that makes it 0.
+    pub(crate) writes_left: AtomicU32,
 }
 
 impl Store {
@@ -72,6 +75,10 @@ impl SequenceStore for Store {
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
         let replaced = self.files.replace(read, text);
+        if self.faults.writes_left.fetch_update(SeqCst, SeqCst, |left| left.checked_sub(1)) == Ok(1)
+        {
+            self.faults.is_down.store(true, SeqCst);
+        }
         if self.faults.loses_answers.load(SeqCst) {
             Err(Error::unavailable("no answer"))
         } else {
@@ -81,5 +88,9 @@ impl SequenceStore for Store {
 
     fn entries(&self) -> Result<Vec<Entry>, Error> {
         Ok(self.files.entries()?.into_iter().map(|entry| self.in_incarnation(entry)).collect())
+    }
+
+    fn may_come_back_empty(&self) -> bool {
+        self.faults.may_come_back_empty.load(SeqCst)
     }
 }

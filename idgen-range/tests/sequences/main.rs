@@ -6,6 +6,7 @@
 mod faulty;
 mod folder;
 mod losses;
+mod moves;
 mod numbers;
 mod refills;
 

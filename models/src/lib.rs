@@ -13,15 +13,20 @@
 //! - [`Remote`]: windows from a server also prevent duplicates, even if the server loses its last
 //!   writes. The model can switch off each [`Part`] of the protocol, to show that the part is
 //!   needed.
+//! - [`Fleet`]: no tick is granted twice when a fleet moves to another store, when a node id passes
+//!   from one store's range to another's, or after a witness has noticed a restore. The model can
+//!   switch off each [`Guard`].
 //!
 //! `cargo test` shows which models hold, and a shortest counterexample for each model that does
 //! not.
 
+mod fleet;
 mod lease;
 mod remote;
 mod verdict;
 mod windows;
 
+pub use fleet::{Change, Fleet, Guard, Loss};
 pub use lease::Lease;
 pub use remote::{Part, Remote};
 pub use verdict::{Verdict, check};

@@ -39,7 +39,7 @@ use idgen_lease::remote::{Acquisition, Holding, Seen, Update};
 use stateright::{Model, Property};
 
 mod action;
-mod rule;
+pub(crate) mod rule;
 mod state;
 
 use action::Action;

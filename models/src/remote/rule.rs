@@ -13,7 +13,7 @@ use super::state::{Request, State};
 use super::{Part, Remote};
 
 /// A scheme with one node id. Its ticks are milliseconds since 1970.
-pub(super) const REALM: Realm = Realm::of(Scheme {
+pub(crate) const REALM: Realm = Realm::of(Scheme {
     name: Name::new("model"),
     layout: Layout::new(64, &[Field::new(Kind::Unused, 32), Field::new(Kind::Tick, 32)]),
     timebase: Some(Timebase::new(UnixTime::EPOCH, Duration::from_millis(1))),
@@ -21,7 +21,7 @@ pub(super) const REALM: Realm = Realm::of(Scheme {
 });
 
 /// How many ticks the clocks of the store's servers may be ahead of true time.
-pub(super) const SERVER_SKEW: u64 = 1;
+pub(crate) const SERVER_SKEW: u64 = 1;
 
 /// How many ticks the clock of a client that holds a lease may be ahead of the store's clock.
 const MAX_SKEW: u64 = 1;
@@ -30,19 +30,19 @@ const MAX_SKEW: u64 = 1;
 /// must be able to cover the current tick and the next.
 const LONGEST_WINDOW: u64 = 2;
 
-pub(super) const MARGINS: Margins = Margins {
+pub(crate) const MARGINS: Margins = Margins {
     longest_window: Duration::from_millis(LONGEST_WINDOW),
     max_skew: Duration::from_millis(MAX_SKEW),
     server_skew: Duration::from_millis(SERVER_SKEW),
 };
 
 /// The node id that both clients want.
-pub(super) fn node() -> Block {
+pub(crate) fn node() -> Block {
     REALM.block(0, 0).unwrap_or_else(|error| unreachable!("{error}"))
 }
 
 /// The first instant of a tick.
-pub(super) const fn time(tick: u64) -> UnixTime {
+pub(crate) const fn time(tick: u64) -> UnixTime {
     UnixTime::from_millis(tick as i64)
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 
 use clap::Args;
 use idgen::generator::ErasedGenerator;
@@ -12,7 +12,7 @@ use idgen::store::RemoteStore;
 use idgen::{Name, Scheme};
 
 use crate::choice::Choice;
-use crate::exit::Failure;
+use crate::exit::{Failure, note};
 use crate::notes::Notes;
 
 /// The end of an error message about the state folder, for commands that have `--stateless`.
@@ -79,7 +79,7 @@ impl Place {
 
 /// The address in `$IDGEN_STORE`.
 pub(crate) fn default_server() -> Option<String> {
-    std::env::var(STORE_VARIABLE).ok().filter(|address| !address.is_empty())
+    std::env::var(STORE_VARIABLE).ok().filter(|address| !address.trim().is_empty())
 }
 
 /// The path of the folder, or the address of the server.
@@ -101,6 +101,10 @@ impl State {
 
     /// Like `place`. If there is no default folder, the error ends with `alternative`.
     fn place_or(&self, alternative: &str) -> Result<Place, Failure> {
+        if self.store.as_ref().is_some_and(|address| address.trim().is_empty()) {
+            let message = "--store is empty; give the address of a server, or --state DIR";
+            return Err(Failure::Usage(message.into()));
+        }
         if let Some(address) = self.address() {
             return Place::server(&address);
         }
@@ -109,6 +113,16 @@ impl State {
                 "HOME is not set, so there is no default folder; give --state DIR{alternative}"
             ))
         })?;
+        if self.is_variable_blank() {
+            static WARNING: Once = Once::new();
+            WARNING.call_once(|| {
+                note(&format!(
+                    "{STORE_VARIABLE} is empty, so node ids are unique within {} only; set it to \
+                     the address of a server, or unset it",
+                    folder.display()
+                ));
+            });
+        }
         let store = FileStore::new(folder).random_first_node();
         Ok(Place::Folder(match &self.replica {
             Some(replica) => store.second(replica),
@@ -121,6 +135,14 @@ impl State {
         let default =
             || default_server().filter(|_| self.state.is_none() && self.replica.is_none());
         self.store.clone().or_else(default)
+    }
+
+    /// Whether `$IDGEN_STORE` applies, and is set but has no address. A deployment template leaves
+    /// it so if a value is missing, and each machine would then use its own folder.
+    pub(crate) fn is_variable_blank(&self) -> bool {
+        (self.store.is_none() && self.state.is_none() && self.replica.is_none())
+            && std::env::var_os(STORE_VARIABLE).is_some()
+            && default_server().is_none()
     }
 
     /// Replaces the namespace of the node ids with `--namespace`, if that flag is given.

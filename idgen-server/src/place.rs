@@ -21,9 +21,18 @@ impl Place {
     /// Chooses the folder or the store, based on the flags and the environment. This function does
     /// not open the folder or contact the store.
     pub(crate) fn new(arguments: &Arguments) -> Result<Self, Error> {
-        let variable = std::env::var("IDGEN_STORE").ok();
-        let default = variable.filter(|address| !address.is_empty() && arguments.state.is_none());
-        if let Some(address) = arguments.store.clone().or(default) {
+        let variable = std::env::var_os("IDGEN_STORE").filter(|_| arguments.state.is_none());
+        let variable = variable.map(|address| address.to_string_lossy().into_owned());
+        if let Some(address) = arguments.store.clone().or(variable) {
+            // A deployment template leaves an empty value if one is missing. On a folder each,
+            // the replicas would issue the same numbers.
+            if address.trim().is_empty() {
+                let source = if arguments.store.is_some() { "--store" } else { "IDGEN_STORE" };
+                return Err(Error::usage(format!(
+                    "{source} is empty; set it to the address of the store that all replicas \
+                     share, or to use a folder, remove it or give --state DIR"
+                )));
+            }
             return RemoteStore::connect(&address).map(Self::Remote).map_err(Error::usage);
         }
         let folder = arguments.state.clone().or_else(idgen::state_folder).ok_or_else(|| {

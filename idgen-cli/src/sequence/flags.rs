@@ -7,7 +7,7 @@ use clap::Args;
 use idgen::sequence::{Error, FileSequences, MAX_NUMBER, Options, SequenceStore, Stride};
 
 use crate::exit::Failure;
-use crate::state::{Place, State};
+use crate::state::{Place, STORE_VARIABLE, State};
 
 #[derive(Args, Debug)]
 pub(super) struct Location {
@@ -27,7 +27,14 @@ impl Location {
             return Err(Failure::Usage("give either --store or --state".into()));
         }
         let (store, state) = (self.store.clone(), self.state.clone());
-        State { store, state, replica: None, namespace: None }.place()
+        let state = State { store, state, replica: None, namespace: None };
+        if state.is_variable_blank() {
+            return Err(Failure::Usage(format!(
+                "{STORE_VARIABLE} is empty; set it to the address of a server, or to use a \
+                 folder, unset it or give --state DIR"
+            )));
+        }
+        state.place()
     }
 }
 

@@ -43,6 +43,26 @@ fn a_startup_error_names_the_cause_and_hides_secrets() {
 }
 
 #[test]
+fn an_empty_address_does_not_mean_the_folder() {
+    let folder = TempDir::new().unwrap();
+    // The address is in use, so a server that accepts its store ends with exit code 1.
+    let occupant = TcpListener::bind("127.0.0.1:0").unwrap();
+    let taken = occupant.local_addr().unwrap().to_string();
+    for (variable, flags, code, words) in [
+        ("", &[][..], 2, "IDGEN_STORE is empty"),
+        (" ", &[], 2, "IDGEN_STORE is empty"),
+        ("", &["--store", ""], 2, "--store is empty"),
+        ("", &["--state", "state"], 1, "give another --listen"),
+    ] {
+        let mut server = command(folder.path());
+        let server = server.env("IDGEN_STORE", variable).args(["--listen", &taken]).args(flags);
+        let output = server.output().unwrap();
+        assert!(String::from_utf8_lossy(&output.stderr).contains(words), "{output:?}");
+        assert_eq!(output.status.code(), Some(code));
+    }
+}
+
+#[test]
 fn a_stopping_server_finishes_its_open_answer() {
     let mut server = Server::start(&format!("{ONE_LARGE}client-timeout = '60s'"));
     let (mut idle, mut client) = (Peer::connect(&server.redis), Peer::connect(&server.http));

@@ -113,6 +113,15 @@ impl Address {
         &self.shown
     }
 
+    /// Like [`shown`](Self::shown), with our own options.
+    pub(crate) fn shown_with_options(&self) -> String {
+        let prefix = (self.prefix != PREFIX).then(|| format!("{OPTION}{}", self.prefix));
+        let durable = self.is_durable.then(|| format!("{DURABLE}=true"));
+        prefix.into_iter().chain(durable).fold(self.shown.clone(), |address, option| {
+            format!("{address}{}{option}", if address.contains('?') { '&' } else { '?' })
+        })
+    }
+
     /// How many hosts the address lists.
     pub(crate) fn hosts(&self) -> usize {
         self.shown.split('/').nth(2).map_or(1, |hosts| hosts.split(',').count())

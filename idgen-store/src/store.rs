@@ -205,6 +205,13 @@ impl RemoteStore {
         self.server.address.shown()
     }
 
+    /// Like [`address`](Self::address), with idgen's own options, such as `idgen=shop`. A command
+    /// that is given this address and the password reaches the same records.
+    #[must_use]
+    pub fn address_with_options(&self) -> String {
+        self.server.address.shown_with_options()
+    }
+
     /// Whether the store borrows its connections from a pool that the application passed in,
     /// instead of connecting to a URL.
     pub(crate) fn uses_programs_pool(&self) -> bool {

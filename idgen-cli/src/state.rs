@@ -2,7 +2,8 @@
 
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::{Arc, Once};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use clap::Args;
 use idgen::generator::ErasedGenerator;
@@ -21,6 +22,9 @@ const STATELESS: &str = ", or use --node N --stateless to work without one";
 /// The environment variable with the server's address. It applies if no flag names a server or a
 /// folder.
 pub(crate) const STORE_VARIABLE: &str = "IDGEN_STORE";
+
+/// Whether the note about an empty variable was printed. It guards no other memory.
+static HAS_NOTED_BLANK: AtomicBool = AtomicBool::new(false);
 
 #[derive(Args, Clone, Debug)]
 pub(crate) struct State {
@@ -113,15 +117,12 @@ impl State {
                 "HOME is not set, so there is no default folder; give --state DIR{alternative}"
             ))
         })?;
-        if self.is_variable_blank() {
-            static WARNING: Once = Once::new();
-            WARNING.call_once(|| {
-                note(&format!(
-                    "{STORE_VARIABLE} is empty, so node ids are unique within {} only; set it to \
-                     the address of a server, or unset it",
-                    folder.display()
-                ));
-            });
+        if self.is_variable_blank() && !HAS_NOTED_BLANK.swap(true, Relaxed) {
+            note(&format!(
+                "{STORE_VARIABLE} is empty, so node ids are unique within {} only; set it to the \
+                 address of a server, or unset it",
+                folder.display()
+            ));
         }
         let store = FileStore::new(folder).random_first_node();
         Ok(Place::Folder(match &self.replica {

@@ -19,6 +19,17 @@ fn sequence(state: &TempDir, line: &str, code: i32) -> String {
     String::from_utf8(if code == 0 { output.stdout } else { output.stderr }).unwrap()
 }
 
+/// Runs the command on the server `store`, on a machine with the folder `state`. Checks the exit
+/// code, and returns standard output and standard error.
+#[track_caller]
+fn on_server(state: &TempDir, store: &str, line: &str, code: i32) -> (String, String) {
+    let mut command = Command::new(cargo_bin!("idgen"));
+    command.env("IDGEN_STATE", state.path()).env("IDGEN_STORE", store);
+    let output = command.arg("sequence").args(line.split(' ')).output().unwrap();
+    assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
+    (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap())
+}
+
 #[test]
 fn a_sequence_is_created_used_set_and_listed() {
     let state = tempdir().unwrap();
@@ -82,13 +93,61 @@ fn the_remedies_for_a_damaged_folder_work() {
     for file in fs::read_dir(state.path().join("sequences.d")).unwrap() {
         fs::write(file.unwrap().path(), "").unwrap();
     }
-    assert!(sequence(&state, "next orders", 1).contains("`idgen sequence set`"));
+    assert!(sequence(&state, "next orders", 1).contains("`idgen sequence set orders N --state /"));
     sequence(&state, "resume", 1);
     sequence(&state, "set orders 50", 0);
     assert_eq!(sequence(&state, "next orders", 0), "50\n");
-    assert!(sequence(&state, "create other", 1).contains("`idgen sequence confirm`"));
+    assert!(sequence(&state, "create other", 1).contains("`idgen sequence confirm --state /"));
     sequence(&state, "confirm", 0);
     sequence(&state, "create other", 0);
+}
+
+#[test]
+fn a_sequence_of_the_folder_does_not_begin_again_on_a_server() {
+    let state = tempdir().unwrap();
+    let store = format!("sqlite:{}/ids.db?mode=rwc&idgen=shop", state.path().display());
+    let run = |line, code| on_server(&state, &store, line, code);
+    sequence(&state, "create orders --first 500", 0);
+    sequence(&state, "create other", 0);
+    let advice = format!("`idgen store move {} '{store}'`", state.path().display());
+    for line in ["create orders", "create orders --first 500", "set orders 9", "next orders"] {
+        assert!(run(line, 1).1.contains(&advice), "{line}");
+    }
+    assert!(run("set orders 501", 0).1.contains(&format!("{store} had no sequence 'orders'")));
+    let written = format!("note: written to {store}\n");
+    assert_eq!(run("create other --unrelated", 0), ("other begins at 1\n".into(), written.clone()));
+    assert_eq!(run("next orders", 0), ("501\n".into(), written));
+}
+
+#[test]
+fn a_stride_does_not_take_the_numbers_of_another_site() {
+    let state = tempdir().unwrap();
+    sequence(&state, "create tickets --stride odd", 0);
+    assert!(sequence(&state, "set tickets 2001 --stride 1/3", 1).contains("every site"));
+    sequence(&state, "set tickets 9000 --stride 1/3 --change-stride", 0);
+    assert_eq!(sequence(&state, "next tickets -n 2", 0), "9001\n9004\n");
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn only_confirm_lets_names_begin_on_an_empty_redis() {
+    let url = env::var("IDGEN_TEST_REDIS").unwrap();
+    let (state, store) = (tempdir().unwrap(), format!("{url}?idgen=empty_{}", std::process::id()));
+    let run = |line, code| on_server(&state, &store, line, code);
+    let advice = format!("`idgen sequence confirm --store '{store}'`");
+    for (line, code) in [
+        ("list", 0),
+        ("show orders", 1),
+        ("resume", 1),
+        ("next orders", 1),
+        ("create other --first 7", 0),
+        ("resume", 1),
+        ("create orders", 1),
+    ] {
+        assert!(run(line, code).1.contains(&advice), "{line}");
+    }
+    run("confirm", 0);
+    run("create orders", 0);
 }
 
 #[test]
@@ -109,6 +168,9 @@ fn a_takeover_checks_first_and_happens_once() {
     // file.
     fs::create_dir(other.path().join("sequences.d/store.new")).unwrap();
     assert!(sequence(&other, &format!("{take_over} --force"), 1).contains("cannot write"));
+    sequence(&other, "set orders 3 --stride odd", 0);
+    let wider = format!("{take_over} --force --stride 1/3");
+    assert!(sequence(&other, &wider, 1).contains("--change-stride"));
     assert_eq!(incr(), b"2\n");
 
     sequence(&state, &take_over, 0);
@@ -131,9 +193,12 @@ fn a_takeover_checks_first_and_happens_once() {
 fn all_sequences_resume_after_a_restart() {
     let (url, prefix) =
         (env::var("IDGEN_TEST_POSTGRES").unwrap(), format!("resume_{}", std::process::id()));
+    let state = tempdir().unwrap();
     let run = |line: &str| {
         let mut command = assert_cmd::Command::new(cargo_bin!("idgen"));
-        command.env("IDGEN_STORE", format!("{url}?idgen={prefix}"));
+        command
+            .env("IDGEN_STORE", format!("{url}?idgen={prefix}"))
+            .env("IDGEN_STATE", state.path());
         command.arg("sequence").args(line.split(' ')).assert()
     };
     run("create a --first 7").success();
@@ -142,6 +207,11 @@ fn all_sequences_resume_after_a_restart() {
     let crash = format!("TRUNCATE {prefix}_server");
     assert_cmd::Command::new("psql").args([&url, "-c", &crash]).assert().success();
     run("next a").code(1);
+    for line in ["set a 5", "set a 7", "list", "show a"] {
+        let output = run(line).get_output().clone();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(text.contains("stopped") && !text.contains(" 7"), "{text}");
+    }
     run("resume").stdout("a continues at 7\nb continues at 1\n");
     run("next a").stdout("7\n");
     run("create c").success();

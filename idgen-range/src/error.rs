@@ -1,7 +1,10 @@
 //! The errors of named sequences.
 
 use core::fmt;
+use std::path::PathBuf;
 use std::sync::Arc;
+
+use crate::options::Stride;
 
 /// Why a call failed. Only [`Unavailable`](Self::Unavailable) is worth retrying.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -31,7 +34,7 @@ pub enum Error {
         /// The sequence.
         name: String,
     },
-    /// The caller tried to set the sequence to a number that may have been issued already.
+    /// The caller tried to set a sequence that is not stopped to a number that may have been issued already.
     #[error(
         "the sequence '{name}' cannot go back, since numbers would repeat; use {least} or more"
     )]
@@ -40,6 +43,55 @@ pub enum Error {
         name: String,
         /// The smallest next number that is accepted.
         least: u64,
+    },
+    /// The caller tried to set a stopped sequence to a number that is not above the stored one. The
+    /// error names no better number, because the store does not know one.
+    #[error(
+        "the sequence '{name}' is stopped, because {loss}, and this number is too low; the store \
+         cannot tell which numbers are safe, so find the greatest issued number in your data; then \
+         {}",
+        loss.remedy()
+    )]
+    TooLow {
+        /// The sequence.
+        name: String,
+        /// Why the sequence is stopped.
+        loss: Loss,
+    },
+    /// The new stride has numbers that the old stride leaves to other stores. See
+    /// [`Sequences::change_stride`](crate::Sequences::change_stride).
+    #[error(
+        "the sequence '{name}' has the stride {old}, and another site may have issued numbers of \
+         {wanted}; to change it, choose one number above the greatest that any site has reserved \
+         or will reserve before its own change, and set every site to that number and its new \
+         stride with `idgen sequence set --stride {wanted} --change-stride` (over HTTP: change_stride=true)"
+    )]
+    WiderStride {
+        /// The sequence.
+        name: String,
+        /// The recorded stride.
+        old: Stride,
+        /// The stride that the caller asked for.
+        wanted: Stride,
+    },
+    /// The store has no sequence of this name, but the machine's state folder has. See
+    /// [`Sequences::after_folder`](crate::Sequences::after_folder).
+    #[error(
+        "the sequence '{name}' is in the folder {}, so a new one in this store would repeat its \
+         numbers; move the folder's records with `idgen store move {} URL`; or stop the folder's \
+         programs, and continue above {} with `idgen sequence set`; or, if the two sequences are \
+         unrelated, run `idgen sequence create --unrelated`",
+        folder.display(),
+        crate::advice::quoted(&folder.to_string_lossy()),
+        next.map_or("all numbers that they issued".into(), |next| format!("their next number, {next},"))
+    )]
+    InFolder {
+        /// The sequence.
+        name: String,
+        /// The state folder.
+        folder: PathBuf,
+        /// The first number that the folder has not reserved; `None` if it may have lost writes.
+        next: Option<u64>,
     },
     /// Too few numbers are left below the limit.
     #[error("the sequence '{name}' has too few numbers left up to its limit of {limit}")]
@@ -82,6 +134,30 @@ impl Error {
     /// Wraps the error of a store.
     pub fn unavailable(cause: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Self {
         Self::Unavailable(cause.into().into())
+    }
+
+    /// The message, with the sequence's name and the store in each command that it advises. Without
+    /// a store, a command would act on the operator's default folder.
+    ///
+    /// `flag` is `--store` or `--state`, and `place` is the flag's value.
+    ///
+    /// ```
+    /// let unknown = idgen_range::Error::Unknown { name: "orders".into() };
+    /// let message = unknown.message_for("--store", "redis://cache?idgen=shop");
+    /// assert!(message.ends_with("`idgen sequence create orders --store 'redis://cache?idgen=shop'`"));
+    /// ```
+    #[must_use]
+    pub fn message_for(&self, flag: &str, place: &str) -> String {
+        let name = match self {
+            Self::Unknown { name }
+            | Self::Exists { name }
+            | Self::TooLow { name, .. }
+            | Self::WiderStride { name, .. }
+            | Self::InFolder { name, .. }
+            | Self::Stopped { name, .. } => name,
+            _ => "NAME",
+        };
+        crate::advice::completed(&self.to_string(), name, flag, place)
     }
 
     pub(crate) fn stopped(name: &str, loss: Loss) -> Self {

@@ -31,11 +31,13 @@
 #[doc = include_str!("../README.md")]
 pub struct Readme;
 
+mod advice;
 mod buffer;
 mod error;
 mod file;
 mod ledger;
 mod local;
+mod memory;
 pub mod moving;
 mod name;
 mod options;

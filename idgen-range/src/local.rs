@@ -79,10 +79,17 @@ impl Local {
     }
 
     pub(crate) fn check_forwards(&self, next: u64) -> Result<(), Error> {
-        match self.last.filter(|&last| self.pace.issued > 0 && next <= last) {
-            Some(last) => Err(Error::Backwards { name: self.record.name.clone(), least: last + 1 }),
-            None => Ok(()),
+        let name = self.record.name.clone();
+        match (self.issued_floor(), &self.error) {
+            (least, _) if next >= least => Ok(()),
+            (_, Some(Error::Stopped { loss, .. })) => Err(Error::TooLow { name, loss: *loss }),
+            (least, _) => Err(Error::Backwards { name, least }),
         }
+    }
+
+    /// The smallest number above all that this process has issued; 0 if it has issued none.
+    pub(crate) fn issued_floor(&self) -> u64 {
+        self.last.filter(|_| self.pace.issued > 0).map_or(0, |last| last + 1)
     }
 
     pub(crate) fn note_record(&mut self, record: Record) {

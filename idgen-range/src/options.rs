@@ -146,6 +146,21 @@ impl Stride {
         self.step
     }
 
+    /// Whether every number of `other` is a number of this stride.
+    #[must_use]
+    pub const fn contains(self, other: Self) -> bool {
+        other.step.is_multiple_of(self.step) && other.offset % self.step == self.offset % self.step
+    }
+
+    /// Whether the two strides have a number in common.
+    pub(crate) const fn overlaps(self, other: Self) -> bool {
+        let (mut divisor, mut rest) = (self.step, other.step);
+        while rest > 0 {
+            (divisor, rest) = (rest, divisor % rest);
+        }
+        self.offset % divisor == other.offset % divisor
+    }
+
     /// The stride with this step that contains `number`.
     pub(crate) const fn through(number: u64, step: u64) -> Self {
         Self { offset: (number % step + step - 1) % step + 1, step }

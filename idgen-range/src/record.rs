@@ -57,6 +57,8 @@ impl Record {
     pub(crate) fn has_forgotten(&self, known: &Self, floor: u64) -> bool {
         self.next < floor.max(known.first)
             || self.history.is_recreated(known.history.term)
+            // A later term begins above all earlier ranges, unless the store has forgotten them.
+            || (self.history.term != known.history.term && self.first < floor)
             || (!self.has_stride && self.step != known.step)
             || (!self.has_limit && self.limit > known.limit)
     }
@@ -73,6 +75,16 @@ impl Record {
         self.has_limit |= known.has_limit;
         self.next = stride.round_up(self.next.max(floor).max(known.first));
         self.first = self.next;
+    }
+
+    /// Fails if `wanted` has numbers that this record's stride leaves to other stores.
+    pub(crate) fn check_stride(&self, wanted: Stride) -> Result<(), Error> {
+        match self.stride().contains(wanted) {
+            true => Ok(()),
+            false => {
+                Err(Error::WiderStride { name: self.name.clone(), old: self.stride(), wanted })
+            }
+        }
     }
 
     /// How many numbers are not yet reserved.

@@ -139,10 +139,18 @@ impl Sequence {
         turn.give_back()
     }
 
-    pub(crate) fn set_next(&self, next: u64) -> Result<(), Error> {
+    /// The record as last seen, and the smallest number above all that this process has issued.
+    pub(crate) fn memory(&self) -> (Record, u64) {
+        let local = self.lock();
+        (local.record.clone(), local.issued_floor())
+    }
+
+    pub(crate) fn set_next(&self, next: u64, may_widen: bool) -> Result<(), Error> {
         // Check that the store answers before emptying the buffer. During an outage, the buffered
-        // numbers are the only numbers that this process can issue.
-        if let Err(error @ Error::Unavailable(_)) = self.0.ledger.read(self.name()) {
+        // numbers are the only numbers that this process can issue. The check also records a loss,
+        // while the buffer still shows what the store had granted.
+        if let Err(error @ Error::Unavailable(_)) = self.refill(self.wait_for_turn()?, 0).map(drop)
+        {
             return Err(error);
         }
         let local = self.wait_for_turn()?;
@@ -152,7 +160,7 @@ impl Sequence {
         turn.give_back()?;
         // Check again: other threads may have taken numbers before `give_back` emptied the buffer.
         self.lock().check_forwards(next)?;
-        let record = self.0.ledger.set(self.name(), next, Some(&known))?;
+        let record = self.0.ledger.set(self.name(), next, Some(&known), may_widen)?;
         let mut local = turn.end();
         (local.last, local.error, local.retry_at) = (record.last(), None, None);
         local.record = record;

@@ -2,13 +2,15 @@
 
 use core::fmt;
 use std::collections::HashMap;
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_lease::PerProcess;
 
-use crate::error::Error;
+use crate::error::{Error, Loss};
 use crate::ledger::{Creator, Ledger, Request};
+use crate::memory::Memory;
 use crate::name::{check_name, key};
 use crate::options::Options;
 use crate::record::Record;
@@ -20,6 +22,9 @@ use crate::workers::Workers;
 
 type ByName = HashMap<Box<str>, Sequence>;
 
+/// To check more sequences than this, `close` reads all records with one request.
+const MAX_SINGLE_READS: usize = 100;
+
 /// The sequences of one store. Clones share the open sequences and the refill threads. There are at
 /// most four such threads, and they end when no refill is due.
 ///
@@ -30,14 +35,28 @@ pub struct Sequences {
     ledger: Arc<Ledger>,
     workers: Workers,
     open: Arc<PerProcess<RwLock<ByName>>>,
+    memory: Arc<PerProcess<Mutex<Memory>>>,
 }
 
 impl Sequences {
     /// Creates a handle for the sequences in `store`. This does not contact the store yet.
     #[must_use]
     pub fn new(store: Arc<dyn SequenceStore>, options: Options) -> Self {
-        let ledger = Arc::new(Ledger::new(store, options));
-        Self { ledger, workers: Workers::default(), open: Arc::default() }
+        Self::with_ledger(Ledger::new(store, options, None))
+    }
+
+    /// Like [`new`](Self::new), for a store that may have replaced this state folder.
+    ///
+    /// Before the store gets a new sequence, the folder is searched for the same name. If the new
+    /// sequence could repeat the folder's numbers, the call fails with [`Error::InFolder`]. A
+    /// folder that is missing, unreadable or [moved](crate::moving) has no effect.
+    #[must_use]
+    pub fn after_folder(
+        state_folder: impl Into<PathBuf>,
+        store: Arc<dyn SequenceStore>,
+        options: Options,
+    ) -> Self {
+        Self::with_ledger(Ledger::new(store, options, Some(state_folder.into())))
     }
 
     /// The sequence of this name, if this process has opened it.
@@ -63,6 +82,7 @@ impl Sequences {
             return Ok(sequence);
         }
         check_name(name)?;
+        self.recall(name)?;
         let (record, refusal) = self.ledger.read(name)?;
         self.ledger.remember_store()?;
         Ok(self.keep(record, refusal))
@@ -121,13 +141,66 @@ impl Sequences {
     ///
     /// # Errors
     /// If the name is invalid, or `next` is greater than the sequence's [limit](Options::limit).
-    /// Also if the store or this process knows that `next` has already been reserved.
+    /// Also if the store or this process knows that `next` has already been reserved, or if
+    /// [`Options::stride`] has numbers that the sequence's stride lacks. A stopped sequence needs a
+    /// number above the stored one; to continue exactly there, call [`resume`](Self::resume).
     pub fn set_next(&self, name: &str, next: u64) -> Result<(), Error> {
-        check_name(name)?;
-        match self.cached(name) {
-            Some(sequence) => sequence.set_next(next),
-            None => self.ledger.set(name, next, None).map(drop),
+        self.set(name, next, false)
+    }
+
+    /// Like [`set_next`](Self::set_next), but accepts any [`Options::stride`].
+    ///
+    /// Other stores may have issued numbers of the new stride. So `next` must be above all numbers
+    /// that any of them has reserved, or will reserve before its own stride changes.
+    ///
+    /// # Errors
+    /// As for `set_next`.
+    pub fn change_stride(&self, name: &str, next: u64) -> Result<(), Error> {
+        self.set(name, next, true)
+    }
+
+    /// Declares that the store lost nothing when its incarnation changed, as in a clean restart.
+    /// Returns the sequences that were stopped and now continue.
+    ///
+    /// If the store shows that whole sequences may be missing, as an empty Redis does, new names
+    /// still need [`confirm`](Self::confirm).
+    ///
+    /// # Errors
+    /// If a sequence is stopped for another reason, which shows that the store did lose data. No
+    /// sequence then continues.
+    pub fn resume(&self) -> Result<Vec<Status>, Error> {
+        let mut stopped = Vec::new();
+        for status in self.list()? {
+            match status.error {
+                Some(Error::Stopped { loss: Loss::NewIncarnation, name }) => stopped.push(name),
+                Some(error) => return Err(error),
+                None => {}
+            }
         }
+        let resumed =
+            stopped.iter().map(|name| Ok(Status::new(&self.ledger.resume(name)?, 0, None)));
+        let resumed = resumed.collect::<Result<_, Error>>()?;
+        self.ledger.resume_store().map(|()| resumed)
+    }
+
+    /// Checks that a name that the store does not have can count as a new sequence.
+    ///
+    /// # Errors
+    /// As for [`check_folder`](Self::check_folder). Also [`Error::Stopped`] if the store may have
+    /// lost the sequence; that loss is then recorded.
+    pub fn check_new(&self, name: &str) -> Result<(), Error> {
+        self.check_folder(name, None)?;
+        self.ledger.check_never_lost(name)
+    }
+
+    /// Checks that a new sequence would repeat no number of the folder that
+    /// [`after_folder`](Self::after_folder) names. `first` is its first number, or `None` for a
+    /// first use. This does not contact the store.
+    ///
+    /// # Errors
+    /// [`Error::InFolder`], or [`Error::WiderStride`] if the folder's sequence has a stride.
+    pub fn check_folder(&self, name: &str, first: Option<u64>) -> Result<(), Error> {
+        self.ledger.check_folder(name, first)
     }
 
     /// Declares that no sequence is missing from the store.
@@ -158,8 +231,15 @@ impl Sequences {
     pub fn take_unbuffered(&self, name: &str, count: u64) -> Result<Run, Error> {
         check_name(name)?;
         check_count(count)?;
-        let (known, _) = self.ledger.read(name)?;
-        self.ledger.reserve(&Request { known, floor: 0, tail: None, needed: count, size: count })?.1
+        let remembered = self.memory().get(name);
+        let read = || self.ledger.read(name).map(|(known, _)| Request::check(known, 0));
+        let check = match remembered.map_or_else(read, Ok) {
+            Err(unknown @ Error::Unknown { .. }) => return self.check_new(name).and(Err(unknown)),
+            check => check?,
+        };
+        let (record, run) =
+            self.ledger.reserve(&Request { needed: count, size: count, ..check })?;
+        run.inspect(|run| self.memory().note(record, run.last() + 1))
     }
 
     /// Reads the state of one sequence from the store.
@@ -208,21 +288,68 @@ impl Sequences {
     /// Only the most recently reserved range of a sequence can be given back, and only if no other
     /// process has reserved numbers after it.
     ///
-    /// To avoid gaps, call `close` before the process ends: dropping `Sequences` gives nothing
-    /// back.
+    /// First, the store is compared with all that this process has reserved and not given back. If
+    /// the store has lost writes, the loss is recorded there, and the sequences stop.
+    ///
+    /// Call `close` before the process ends: dropping `Sequences` does neither.
     ///
     /// # Errors
     /// If the store is unavailable, or [`Options::timeout`] passes. Numbers that were not given
     /// back become gaps.
     pub fn close(&self) -> Result<(), Error> {
         let (begun, timeout) = (SystemClock.monotonic(), self.ledger.options.timeout);
-        self.in_use().iter().try_for_each(|sequence| {
-            if SystemClock.monotonic().saturating_sub(begun) > timeout {
-                let why = format!("not all unused numbers were given back within {timeout:?}");
-                return Err(Error::unavailable(why));
+        let in_time = || match SystemClock.monotonic().saturating_sub(begun) > timeout {
+            true => Err(Error::unavailable(format!(
+                "not all unused numbers were given back within {timeout:?}"
+            ))),
+            false => Ok(()),
+        };
+        let (open, remembered) = (self.in_use(), self.memory().all());
+        let mut listed = HashMap::new();
+        if open.len() + remembered.len() > MAX_SINGLE_READS {
+            listed.extend(self.ledger.entries()?.map(|entry| (entry.key.clone(), entry)));
+        }
+        // `None` makes the caller read the record itself.
+        let listed = |name: &str| usable(self.ledger.examine(name, listed.get(&key(name))?));
+        for sequence in &open {
+            in_time()?;
+            sequence.checked_status(listed(sequence.name()).as_ref())?;
+        }
+        for check in &remembered {
+            in_time()?;
+            let Request { known, floor, .. } = check;
+            if listed(&known.name).is_none_or(|record| record.has_forgotten(known, *floor)) {
+                self.witness(check)?;
             }
-            sequence.give_back()
-        })
+        }
+        open.iter().try_for_each(|sequence| in_time().and_then(|()| sequence.give_back()))
+    }
+
+    fn with_ledger(ledger: Ledger) -> Self {
+        let (open, memory) = (Arc::default(), Arc::default());
+        Self { ledger: Arc::new(ledger), workers: Workers::default(), open, memory }
+    }
+
+    fn set(&self, name: &str, next: u64, may_widen: bool) -> Result<(), Error> {
+        check_name(name)?;
+        self.recall(name)?;
+        match self.cached(name) {
+            Some(sequence) => sequence.set_next(next, may_widen),
+            None => self.ledger.set(name, next, None, may_widen).map(drop),
+        }
+    }
+
+    /// Records a loss if the store lacks numbers that this process issued without keeping a buffer.
+    fn recall(&self, name: &str) -> Result<(), Error> {
+        let check = self.memory().get(name);
+        check.map_or(Ok(()), |check| self.witness(&check))
+    }
+
+    fn witness(&self, check: &Request) -> Result<(), Error> {
+        match self.ledger.reserve(check) {
+            Err(error @ Error::Unavailable(_)) => Err(error),
+            _ => Ok(()),
+        }
     }
 
     fn create_as(&self, creator: Creator, name: &str, first: u64) -> Result<Sequence, Error> {
@@ -230,6 +357,7 @@ impl Sequences {
         if self.cached(name).is_some() {
             return Err(Error::Exists { name: name.into() });
         }
+        self.recall(name)?;
         Ok(self.keep(self.ledger.create(name, first, creator)?, None))
     }
 
@@ -240,12 +368,16 @@ impl Sequences {
             return sequence.clone();
         }
         if open.len() >= self.ledger.options.max_open {
-            drop_least_used(&mut open);
+            drop_least_used(&mut open, &mut self.memory());
         }
         let sequence =
             Sequence::new(record, refusal, Arc::clone(&self.ledger), self.workers.clone());
         open.insert(sequence.name().into(), sequence.clone());
         sequence
+    }
+
+    fn memory(&self) -> MutexGuard<'_, Memory> {
+        self.memory.here().lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn by_name(&self) -> RwLockReadGuard<'_, ByName> {
@@ -267,11 +399,13 @@ fn usable(read: Result<(Record, Option<Error>), Error>) -> Option<Record> {
 
 /// Drops the least used eighth of the open sequences. Dropping many at once means that the sort is
 /// rarely needed.
-fn drop_least_used(open: &mut ByName) {
+fn drop_least_used(open: &mut ByName, memory: &mut Memory) {
     let mut ranked: Vec<_> =
         open.iter().map(|(name, sequence)| (sequence.usage(), name.clone())).collect();
     ranked.sort_unstable();
     for (_, name) in &ranked[..ranked.len().div_ceil(8)] {
-        open.remove(name);
+        if let Some((record, floor)) = open.remove(name).map(|sequence| sequence.memory()) {
+            memory.note(record, floor);
+        }
     }
 }

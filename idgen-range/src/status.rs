@@ -18,7 +18,8 @@ pub struct Status {
     pub state: State,
     /// Why the state is stopped or unavailable.
     pub error: Option<Error>,
-    /// The first number that no process has reserved; 0 if the record cannot be read.
+    /// The first number that no process has reserved; 0 if the record cannot be read. If the number
+    /// [is stale](Self::is_stale), greater numbers may have been issued.
     pub next: u64,
     /// The greatest number that the sequence may issue; 0 if the record cannot be read.
     pub limit: u64,
@@ -67,6 +68,13 @@ impl Status {
             rate: 0.0,
             runway: None,
         }
+    }
+
+    /// Whether `next` and `remaining` may be out of date, because the store may have lost writes or
+    /// the sequence has moved. It is then not safe to continue at `next`.
+    #[must_use]
+    pub const fn is_stale(&self) -> bool {
+        matches!(self.error, Some(Error::Stopped { .. } | Error::Moved))
     }
 
     /// How long the buffered numbers last at `rate` if the store fails; `None` if the rate is 0.

@@ -1,10 +1,11 @@
 //! Reports whether the server can issue ids. A report uses only state in memory, so a hanging store
 //! cannot delay it.
 
+use crate::advice::Advice;
 use crate::service::Service;
 
 /// A report names at most this many sequences.
-const MAX_SEQUENCES: usize = 20;
+pub(crate) const MAX_SEQUENCES: usize = 20;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum State {
@@ -44,8 +45,8 @@ impl State {
 }
 
 impl Report {
-    pub(crate) fn collect(service: &Service) -> Self {
-        let mut problems = minor_problems(service);
+    pub(crate) fn collect(service: &Service, advice: &Advice) -> Self {
+        let mut problems = minor_problems(service, advice);
         let state = match obstacle(service) {
             Some((state, problem)) => {
                 problems.insert(0, problem);
@@ -70,12 +71,15 @@ fn obstacle(service: &Service) -> Option<(State, String)> {
     })
 }
 
-fn minor_problems(service: &Service) -> Vec<String> {
+fn minor_problems(service: &Service, advice: &Advice) -> Vec<String> {
     let leases = service.generators.started().filter_map(|served| {
         served.health().error().map(|error| format!("{}: {error}", served.scheme().name))
     });
     let sequences = service.sequences().in_use().into_iter().filter_map(|sequence| {
-        sequence.status().error.map(|error| format!("{}: {error}", sequence.name()))
+        sequence
+            .status()
+            .error
+            .map(|error| format!("{}: {}", sequence.name(), advice.message(&error)))
     });
-    leases.chain(sequences.take(MAX_SEQUENCES)).collect()
+    leases.chain(sequences.take(MAX_SEQUENCES)).chain(service.leftovers.problems(advice)).collect()
 }

@@ -28,12 +28,14 @@
 pub struct ClientManual;
 
 mod access;
+mod advice;
 mod arguments;
 mod config;
 mod error;
 mod generators;
 mod health;
 mod http;
+mod leftovers;
 mod listener;
 mod log;
 mod memory;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use idgen_range::{Error, Sequences, Status};
+use idgen_range::{Sequences, Status};
 use tokio::sync::{Mutex, Semaphore};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout};
@@ -42,7 +42,7 @@ impl Numbers {
     pub(crate) async fn ask<T: Send + 'static>(
         &self,
         max_wait: Duration,
-        call: impl FnOnce(&Sequences) -> Result<T, Error> + Send + 'static,
+        call: impl FnOnce(&Sequences) -> Result<T, Refusal> + Send + 'static,
     ) -> Result<T, Refusal> {
         if let Some((failed_at, refusal)) = self.slow_failure.load().as_deref()
             && failed_at.elapsed() < PAUSE
@@ -68,22 +68,31 @@ impl Numbers {
             let turn = Arc::clone(&self.listing).lock_owned().await;
             self.on_thread(move |sequences| {
                 let _held_until_the_call_returns = turn;
-                Ok(sequences.list()?.into_iter().filter(is_wanted).take(limit).collect())
+                let all = sequences.list().map_err(|error| Reason::Unavailable.because(error))?;
+                Ok(all.into_iter().filter(is_wanted).take(limit).collect())
             })
             .await
         })
         .await
     }
 
+    /// Records any loss that this process knows of, and gives unused numbers back. This is the last
+    /// chance, so it ignores the pause after a slow failure.
+    pub(crate) async fn close(&self, max_wait: Duration) -> Result<(), Refusal> {
+        let close =
+            |all: &Sequences| all.close().map_err(|error| Reason::Unavailable.because(error));
+        within(max_wait, self.on_thread(close)).await
+    }
+
     async fn on_thread<T: Send + 'static>(
         &self,
-        call: impl FnOnce(&Sequences) -> Result<T, Error> + Send + 'static,
+        call: impl FnOnce(&Sequences) -> Result<T, Refusal> + Send + 'static,
     ) -> Result<T, Refusal> {
         let thread = Arc::clone(&self.threads).acquire_owned().await;
         let sequences = self.sequences.clone();
         let answer = spawn_blocking(move || {
             let _held_until_the_call_returns = thread;
-            call(&sequences).map_err(refusal)
+            call(&sequences)
         });
         answer.await.map_err(|panic| Reason::Unavailable.because(panic))?
     }
@@ -95,18 +104,6 @@ async fn within<T>(
 ) -> Result<T, Refusal> {
     let late = |_| Reason::Unavailable.because(format!("the store did not answer in {max_wait:?}"));
     Box::pin(timeout(max_wait, answer)).await.map_err(late)?
-}
-
-fn refusal(error: Error) -> Refusal {
-    let reason = match error {
-        Error::BadName { .. } | Error::BadValue { .. } => Reason::BadRequest,
-        Error::Unknown { .. } => Reason::NotFound,
-        Error::Exhausted { .. } => Reason::Exhausted,
-        Error::Stopped { .. } => Reason::Stopped,
-        Error::Unavailable(_) => Reason::Unavailable,
-        _ => Reason::Conflict,
-    };
-    reason.because(error)
 }
 
 #[cfg(test)]

@@ -5,13 +5,14 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
 
-use idgen_range::Sequences;
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::{sleep, timeout};
 
+use crate::advice::Advice;
 use crate::arguments::Arguments;
 use crate::error::Error;
+use crate::health::MAX_SEQUENCES;
 use crate::http::Http;
 use crate::listener::{Connections, bind};
 use crate::log::log;
@@ -33,12 +34,21 @@ pub fn run(arguments: &Arguments) -> Result<(), Error> {
     let service = Arc::new(Service::new(arguments)?);
     let runtime = runtime(arguments)?;
     let served = runtime.block_on(serve(arguments, &service));
-    if let Err(refusal) = runtime.block_on(service.ask(Sequences::close)) {
-        log(&format!("cannot return unused numbers, so they leave gaps: {}", refusal.message));
-    }
+    runtime.block_on(close_sequences(&service));
     runtime.shutdown_timeout(SHUTDOWN_TIME);
     drop(service); // gives the node ids back
     served
+}
+
+async fn close_sequences(service: &Service) {
+    let max_wait = service.config().limits.max_wait;
+    if let Err(refusal) = service.numbers.close(max_wait).await {
+        log(&format!("cannot return unused numbers, so they leave gaps: {}", refusal.message));
+    }
+    let advice = Advice::full(&service.place);
+    let errors = service.sequences().in_use().into_iter().filter_map(|open| open.status().error);
+    let stopped = errors.filter(|error| matches!(error, idgen_range::Error::Stopped { .. }));
+    stopped.take(MAX_SEQUENCES).for_each(|error| log(&advice.message(&error)));
 }
 
 fn runtime(arguments: &Arguments) -> Result<Runtime, Error> {
@@ -54,6 +64,10 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
     let mut signals =
         Signals::new().map_err(|error| Error::data(format!("cannot handle signals: {error}")))?;
     let connections = listen(arguments, service)?;
+    let watched = Arc::clone(service);
+    tokio::spawn(async move {
+        watched.leftovers.watch(&watched.numbers, &Advice::full(&watched.place)).await;
+    });
     // `reload` logs its result, and a failed reload leaves the old configuration in effect.
     let reload = || drop(service.reload());
     tokio::select! {

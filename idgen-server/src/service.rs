@@ -12,10 +12,12 @@ use idgen_metrics::Metrics;
 use idgen_range::{Run, Sequence, Sequences};
 
 use crate::access::Caller;
+use crate::advice::Advice;
 use crate::arguments::Arguments;
 use crate::config::Config;
 use crate::error::Error;
 use crate::generators::Generators;
+use crate::leftovers::{Leftovers, earlier_folder};
 use crate::log::log;
 use crate::memory::{Buffer, Memory, Reservation};
 use crate::numbers::Numbers;
@@ -31,6 +33,7 @@ pub(crate) struct Service {
     pub(crate) metrics: Metrics,
     pub(crate) place: Place,
     pub(crate) numbers: Numbers,
+    pub(crate) leftovers: Leftovers,
     memory: Memory,
     arguments: Arguments,
     config: ArcSwap<Config>,
@@ -41,11 +44,16 @@ impl Service {
     pub(crate) fn new(arguments: &Arguments) -> Result<Self, Error> {
         let config = Config::read(arguments)?;
         let (place, metrics) = (Place::new(arguments)?, Metrics::new());
-        let sequences = Sequences::new(place.sequence_store(), config.sequences.options()?);
+        let (store, options) = (place.sequence_store(), config.sequences.options()?);
+        let sequences = match earlier_folder(&place) {
+            Some(folder) => Sequences::after_folder(folder, store, options),
+            None => Sequences::new(store, options),
+        };
         metrics.watch_sequences(&sequences);
         Ok(Self {
             generators: Generators::new(arguments, place.clone(), metrics.clone())?,
             metrics,
+            leftovers: Leftovers::new(&place, &sequences),
             place,
             numbers: Numbers::new(sequences),
             memory: Memory::default(),
@@ -107,8 +115,8 @@ impl Service {
             return Ok(run);
         }
         let (name, creates) = (name.to_owned(), self.config().sequences.create);
-        let open = if creates { Sequences::open_or_create } else { Sequences::open };
-        self.ask(move |sequences| open(sequences, &name)?.take(count)).await
+        let open = if creates { Sequences::open_or_create } else { open_or_explain };
+        self.ask(caller, move |sequences| open(sequences, &name)?.take(count)).await
     }
 
     /// Opens an existing sequence.
@@ -118,7 +126,7 @@ impl Service {
             return Ok(sequence);
         }
         let name = name.to_owned();
-        self.ask(move |sequences| sequences.open(&name)).await
+        self.ask(caller, move |sequences| sequences.open(&name)).await
     }
 
     /// Creates a sequence unless it exists. Returns whether the sequence is new.
@@ -134,7 +142,7 @@ impl Service {
             {
                 caller.charge(1)?;
                 let name = name.to_owned();
-                self.ask(move |sequences| sequences.create_if_new(&name, first)).await
+                self.ask(caller, move |sequences| sequences.create_if_new(&name, first)).await
             }
             opened => opened.map(|_| false),
         }
@@ -148,10 +156,19 @@ impl Service {
     /// Makes a blocking call on the sequences, on another thread, and waits up to `max-wait`.
     pub(crate) async fn ask<T: Send + 'static>(
         &self,
+        caller: &Caller,
         call: impl FnOnce(&Sequences) -> Result<T, idgen_range::Error> + Send + 'static,
     ) -> Result<T, Refusal> {
         let max_wait = self.config().limits.max_wait;
-        self.numbers.ask(max_wait, call).await
+        let advice = self.advice(caller);
+        self.numbers
+            .ask(max_wait, move |all| call(all).map_err(|error| advice.refusal(&error)))
+            .await
+    }
+
+    /// How the errors of sequences name the store for this caller.
+    pub(crate) fn advice(&self, caller: &Caller) -> Advice {
+        if caller.is_admin { Advice::full(&self.place) } else { Advice::anonymous(&self.place) }
     }
 
     /// A buffer for an answer with `count` ids of at most `id_bytes` each.
@@ -180,4 +197,13 @@ impl Service {
             Reason::TooManyIds.because(message)
         })
     }
+}
+
+/// Opens a sequence. If the name is unknown because the sequence is elsewhere or may be lost, the
+/// error says that, and does not advise creating the sequence.
+fn open_or_explain(sequences: &Sequences, name: &str) -> Result<Sequence, idgen_range::Error> {
+    sequences.open(name).or_else(|error| match error {
+        idgen_range::Error::Unknown { .. } => sequences.check_new(name).and(Err(error)),
+        _ => Err(error),
+    })
 }

@@ -1,10 +1,9 @@
 //! The flags that say where sequences are kept, and which numbers a sequence has.
 
 use std::path::PathBuf;
-use std::sync::Arc;
 
 use clap::Args;
-use idgen::sequence::{Error, FileSequences, MAX_NUMBER, Options, SequenceStore, Stride};
+use idgen::sequence::{Error, MAX_NUMBER, Options, Sequences, Stride};
 
 use crate::exit::Failure;
 use crate::state::{Place, STORE_VARIABLE, State};
@@ -38,13 +37,6 @@ impl Location {
     }
 }
 
-pub(super) fn store_of(place: &Place) -> Arc<dyn SequenceStore> {
-    match place {
-        Place::Folder(store) => Arc::new(FileSequences::new(store.folder())),
-        Place::Server(store) => Arc::new(store.clone()),
-    }
-}
-
 #[derive(Args, Debug)]
 pub(super) struct Shape {
     /// Which numbers this store issues: odd, even or OFFSET/STEP, such as 2/3 for 2, 5, 8; 1/1
@@ -54,12 +46,28 @@ pub(super) struct Shape {
     /// Greatest number to issue, such as 2147483647 for a column of 32 bits
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(..=MAX_NUMBER))]
     pub(super) limit: Option<u64>,
+    /// Allow a stride with numbers that the sequence's old stride left to other sites. The next
+    /// number must be above all numbers of all sites
+    #[arg(long, requires = "stride")]
+    pub(super) change_stride: bool,
+    /// Declare that a sequence of the same name in this machine's state folder has nothing to do
+    /// with this one, so that their numbers may be equal
+    #[arg(long)]
+    pub(super) unrelated: bool,
 }
 
 impl Shape {
     pub(super) fn options(&self) -> Options {
         let options = self.stride.map_or(Options::new(), |stride| Options::new().stride(stride));
         self.limit.map_or(options, |limit| options.limit(limit))
+    }
+
+    /// Sets the next number, and changes the stride as far as the flags allow.
+    pub(super) fn set(&self, sequences: &Sequences, name: &str, next: u64) -> Result<(), Error> {
+        match self.change_stride {
+            true => sequences.change_stride(name, next),
+            false => sequences.set_next(name, next),
+        }
     }
 }
 

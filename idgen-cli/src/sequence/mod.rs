@@ -2,17 +2,18 @@
 
 mod flags;
 mod show;
+mod site;
 mod takeover;
 
 use std::io::{BufWriter, Write};
 
 use clap::{Args, Subcommand};
-use idgen::sequence::{Error, Loss, Options, Sequences, State, Status};
+use idgen::sequence::{Error, Loss, Options, Sequences, State, Status, moving};
 
 use crate::exit::{Failure, note};
-use crate::state::Place;
-use flags::{Location, Shape, store_of};
+use flags::{Location, Shape};
 use show::print;
+use site::Site;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -86,111 +87,172 @@ enum Action {
     /// After the store has lost data, confirm that no sequence is missing. Until you do, creating a
     /// sequence needs --first
     Confirm,
-    /// After the store has restarted, confirm that it lost no data. All sequences then continue
+    /// After the store has restarted, declare that it lost no data. All sequences then continue
     Resume,
     #[command(flatten)]
     TakeOver(takeover::Action),
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let place = arguments.location.place()?;
-    let options = match &arguments.action {
-        Action::Create { shape, .. } | Action::Set { shape, .. } => shape.options(),
-        _ => Options::new(),
+    let site = &Site::new(&arguments.location.place()?);
+    let sequences = &match &arguments.action {
+        Action::Create { shape, .. } | Action::Set { shape, .. } => {
+            site.sequences(shape.options(), shape.unrelated)
+        }
+        _ => site.sequences(Options::new(), false),
     };
-    let sequences = Sequences::new(store_of(&place), options);
     match &arguments.action {
-        Action::List { json } => list(&sequences.list()?, *json, &place),
-        Action::Show { name, json: true } => {
-            print(&show::json(&sequences.status(name)?).to_string())
-        }
-        Action::Show { name, json: false } => {
-            let status = sequences.status(name)?;
-            print(&show::details(&status)).map(|()| explain(&status))
-        }
-        Action::Create { name, first, .. } => create(&sequences, name, *first),
-        Action::Next { name, count } => next(&sequences, name, *count),
-        Action::Set { name, next, .. } => set(&sequences, name, *next),
+        Action::List { json } => list(site, &site.checked(sequences.list())?, *json),
+        Action::Show { name, json } => show(site, sequences, name, *json),
+        Action::Create { name, first, shape } => create(site, sequences, name, *first, shape),
+        Action::Next { name, count } => next(site, sequences, name, *count),
+        Action::Set { name, next, shape } => set(site, sequences, name, *next, shape),
         Action::Confirm => {
-            sequences.confirm()?;
-            print(&format!("names that are not in {place} now count as new sequences"))
+            site.checked(sequences.confirm())?;
+            print(&format!("names that are not in {} now count as new sequences", site.place))
         }
-        Action::Resume => resume(&sequences),
-        Action::TakeOver(action) => takeover::run(action, &place),
+        Action::Resume => resume(site, sequences),
+        Action::TakeOver(action) => takeover::run(action, site),
     }
 }
 
-fn list(all: &[Status], json: bool, place: &Place) -> Result<(), Failure> {
+fn list(site: &Site, all: &[Status], json: bool) -> Result<(), Failure> {
     if json {
-        return print(&serde_json::Value::from_iter(all.iter().map(show::json)).to_string());
+        let all = all.iter().map(|status| show::json(site, status));
+        return print(&serde_json::Value::from_iter(all).to_string());
     }
-    if all.is_empty() {
-        note(&format!("{place} has no sequences; create one with `idgen sequence create NAME`"));
-        return Ok(());
+    if !all.is_empty() {
+        print(&show::table(all))?;
+        all.iter().for_each(|status| explain(site, status));
     }
-    print(&show::table(all)).map(|()| all.iter().for_each(explain))
+    if may_lack_sequences(site)? {
+        site.advise(&may_lack(site));
+    } else if all.is_empty() {
+        let place = &site.place;
+        site.advise(&format!("{place} has no sequences; create one with `idgen sequence create`"));
+    }
+    Ok(())
 }
 
-fn explain(status: &Status) {
+fn show(site: &Site, sequences: &Sequences, name: &str, json: bool) -> Result<(), Failure> {
+    let status = match sequences.status(name) {
+        Err(unknown @ Error::Unknown { .. }) => {
+            site.checked(sequences.check_folder(name, None))?;
+            let lost = Error::Stopped { name: name.into(), loss: Loss::PossiblyForgotten };
+            Err(if may_lack_sequences(site)? { lost } else { unknown })
+        }
+        status => status,
+    };
+    let status = site.checked(status)?;
+    match json {
+        true => print(&show::json(site, &status).to_string()),
+        false => print(&show::details(&status)).map(|()| explain(site, &status)),
+    }
+}
+
+fn explain(site: &Site, status: &Status) {
     if let Some(error) = &status.error {
-        note(&error.to_string());
+        note(&site.message(error));
     }
 }
 
-fn create(sequences: &Sequences, name: &str, first: Option<u64>) -> Result<(), Failure> {
+/// Whether the store may have lost whole sequences. This only reads.
+fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
+    let survey = site.checked(moving::survey(&*site.store))?;
+    let may_lack = survey.loss.is_some() || (survey.is_blank && site.store.may_come_back_empty());
+    Ok(may_lack && !survey.is_sealed)
+}
+
+fn may_lack(site: &Site) -> String {
+    format!(
+        "{} may have lost whole sequences; continue each missing one above its issued numbers with \
+         `idgen sequence set`, and when none is missing, run `idgen sequence confirm`",
+        site.place
+    )
+}
+
+fn create(
+    site: &Site,
+    sequences: &Sequences,
+    name: &str,
+    first: Option<u64>,
+    shape: &Shape,
+) -> Result<(), Failure> {
+    if shape.change_stride {
+        return Err(Failure::Usage("--change-stride belongs to `idgen sequence set`".into()));
+    }
     // After the store has lost data, this name may belong to a sequence that was lost, and starting
     // at 1 would repeat its numbers. `create_if_new` fails in that case, so the operator has to
     // give `--first`.
-    let sequence = match first {
-        Some(first) => sequences.create(name, first)?,
-        None if sequences.create_if_new(name, 1)? => sequences.open(name)?,
-        None => return Err(Error::Exists { name: name.into() }.into()),
-    };
+    let sequence = site.checked(match first {
+        Some(first) => sequences.create(name, first),
+        None if site.checked(sequences.create_if_new(name, 1))? => sequences.open(name),
+        None => Err(Error::Exists { name: name.into() }),
+    })?;
+    site.note_write();
+    if may_lack_sequences(site)? {
+        site.advise(&may_lack(site));
+    }
     print(&format!("{} begins at {}", idgen::input::escaped(name), sequence.status().next))
 }
 
-fn next(sequences: &Sequences, name: &str, count: u64) -> Result<(), Failure> {
+fn next(site: &Site, sequences: &Sequences, name: &str, count: u64) -> Result<(), Failure> {
     crate::stdout::check()?;
+    let run = site.checked(sequences.take_unbuffered(name, count))?;
+    site.note_write();
     let mut out = BufWriter::new(std::io::stdout().lock());
-    for number in sequences.take_unbuffered(name, count)?.numbers() {
+    for number in run.numbers() {
         writeln!(out, "{number}")?;
     }
     Ok(out.flush()?)
 }
 
-fn set(sequences: &Sequences, name: &str, next: u64) -> Result<(), Failure> {
+fn set(
+    site: &Site,
+    sequences: &Sequences,
+    name: &str,
+    next: u64,
+    shape: &Shape,
+) -> Result<(), Failure> {
     let before = sequences.status(name);
-    sequences.set_next(name, next)?;
-    let Status { next, stride, limit, .. } = sequences.status(name)?;
+    site.checked(shape.set(sequences, name, next))?;
+    site.note_write();
+    let Status { next, stride, limit, .. } = site.checked(sequences.status(name))?;
     match before {
-        Ok(status) if status.state != State::Stopped => {}
-        Ok(_) => note(&format!(
+        Ok(Status { error: Some(Error::Stopped { .. }), .. }) => note(&format!(
             "a process that has not noticed the stop still issues its buffered numbers; restart it \
              if they may reach {next}"
+        )),
+        Ok(_) => {}
+        Err(Error::Unknown { .. }) => note(&format!(
+            "{} had no sequence '{name}', so this created it, with the stride {stride} and the \
+             limit {limit}; if you meant another store, name it with --store",
+            site.place
         )),
         Err(_) => note(&format!(
             "'{name}' had no usable record; its new record has the stride {stride} and the limit \
              {limit}"
         )),
     }
+    if may_lack_sequences(site)? {
+        site.advise(&may_lack(site));
+    }
     print(&show::continues(name, next))
 }
 
-fn resume(sequences: &Sequences) -> Result<(), Failure> {
-    let mut stopped = Vec::new();
-    for status in sequences.list()? {
-        match status.error {
-            None => {}
-            Some(Error::Stopped { loss: Loss::NewIncarnation, .. }) => stopped.push(status),
-            // By running `resume`, the operator declares that the store lost nothing. Any other
-            // error, such as a damaged record, is a sign that data was lost after all. In that
-            // case, fail before any sequence is resumed.
-            Some(error) => return Err(error.into()),
-        }
-    }
-    for Status { name, next, .. } in stopped.iter().filter(|status| status.remaining > 0) {
-        sequences.set_next(name, *next)?;
+fn resume(site: &Site, sequences: &Sequences) -> Result<(), Failure> {
+    let resumed = site.checked(sequences.resume())?;
+    for Status { name, next, .. } in resumed.iter().filter(|one| one.state != State::Exhausted) {
         print(&show::continues(name, *next))?;
     }
-    Ok(sequences.confirm()?)
+    let (may_lack_any, place) = (may_lack_sequences(site)?, &site.place);
+    match (resumed.is_empty(), may_lack_any) {
+        (true, true) => return Err(Failure::Data(site.completed(&may_lack(site)))),
+        (true, false) => note(&format!("no sequence in {place} was stopped")),
+        (false, _) => site.note_write(),
+    }
+    if may_lack_any {
+        site.advise(&may_lack(site));
+    }
+    Ok(())
 }

@@ -6,6 +6,7 @@ use idgen::input::escaped;
 use idgen::sequence::Status;
 use serde_json::{Value, json};
 
+use super::site::Site;
 use crate::count::grouped;
 use crate::exit::Failure;
 use crate::table;
@@ -24,7 +25,7 @@ pub(super) fn table(all: &[Status]) -> String {
         let mut line = vec![escaped(&status.name).to_string(), status.state.to_string()];
         if has_record(status) {
             line.extend([
-                status.next.to_string(),
+                if_current(status, status.next.to_string()),
                 status.stride.to_string(),
                 status.limit.to_string(),
             ]);
@@ -38,26 +39,32 @@ pub(super) fn details(status: &Status) -> String {
     let lines = [
         ("name", escaped(&status.name).to_string()),
         ("state", status.state.to_string()),
-        ("next", status.next.to_string()),
+        ("next", if_current(status, status.next.to_string())),
         ("stride", status.stride.to_string()),
         ("limit", status.limit.to_string()),
-        ("remaining", grouped(status.remaining)),
+        ("remaining", if_current(status, grouped(status.remaining))),
     ];
     lines.map(|(label, value)| format!("{label:<11}{value}\n")).concat()
 }
 
 /// A sequence's status as JSON. The numbers are strings, so that JavaScript keeps every digit.
-pub(super) fn json(status: &Status) -> Value {
+pub(super) fn json(site: &Site, status: &Status) -> Value {
     let if_known = |text: String| has_record(status).then_some(text);
     json!({
         "name": status.name,
         "state": status.state.name(),
-        "next": if_known(status.next.to_string()),
+        "next": if_known(status.next.to_string()).filter(|_| !status.is_stale()),
+        "stale_next": if_known(status.next.to_string()).filter(|_| status.is_stale()),
         "stride": if_known(status.stride.to_string()),
         "limit": if_known(status.limit.to_string()),
-        "remaining": if_known(status.remaining.to_string()),
-        "error": status.error.as_ref().map(ToString::to_string),
+        "remaining": if_known(status.remaining.to_string()).filter(|_| !status.is_stale()),
+        "error": status.error.as_ref().map(|error| site.message(error)),
     })
+}
+
+/// Hides a stale number, which an operator could take for a safe one.
+fn if_current(status: &Status, number: String) -> String {
+    if status.is_stale() { "unknown".into() } else { number }
 }
 
 fn has_record(status: &Status) -> bool {

@@ -8,10 +8,11 @@ use idgen::input::escaped;
 use idgen::sequence::{Error, Options, Sequences, Status, Stride};
 use idgen::store::takeover::{Counter, Report, Source};
 
-use super::flags::{Shape, store_of};
+use super::flags::Shape;
 use super::show::{continues, print};
+use super::site::Site;
 use crate::exit::{Failure, note};
-use crate::state::{Place, failure};
+use crate::state::failure;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Action {
@@ -78,7 +79,7 @@ pub(super) struct Settings {
     shape: Shape,
 }
 
-pub(super) fn run(action: &Action, place: &Place) -> Result<(), Failure> {
+pub(super) fn run(action: &Action, site: &Site) -> Result<(), Failure> {
     let (source, name, settings) = match action {
         Action::Database { url, sequence, name, headroom, settings } => {
             (Source::database_sequence(url, sequence, *headroom), name, settings)
@@ -88,25 +89,29 @@ pub(super) fn run(action: &Action, place: &Place) -> Result<(), Failure> {
         }
         Action::Leaf { url, table, settings } => (Source::leaf_table(url, table), &None, settings),
     };
-    let target = Target { place, name: name.as_deref(), settings };
-    let report = target.adjusted(source.inspect().map_err(|error| failure(&error))?)?;
+    let target = Target { site, name: name.as_deref(), settings };
+    let report = source.inspect().map_err(|error| failure(&error))?;
+    report.counters.iter().for_each(|counter| target.note_wider_stride(counter));
+    let report = site.checked(target.adjusted(report))?;
     let checked = report.counters.iter().map(|counter| target.check(counter, report.was_stopped));
     let lines = checked.collect::<Result<Vec<_>, _>>()?;
     if settings.dry_run {
-        note(&format!("nothing has changed; this would be the result in {place}"));
+        note(&format!("nothing has changed; this would be the result in {}", site.place));
         return print_result(&report, &lines);
     }
-    target.sequences(Options::new()).check_writable()?;
+    site.checked(target.sequences(Options::new()).check_writable())?;
     let report = source.stop().map_err(|error| failure(&error))?;
     let lines: Result<Vec<_>, _> = target
         .adjusted(report.clone())
         .and_then(|report| report.counters.iter().map(|counter| target.write(counter)).collect());
     let lines = lines.map_err(|error| {
         Failure::Data(format!(
-            "{error}\n{}; to finish, repeat the command with --force",
+            "{}\n{}; to finish, repeat the command with --force",
+            site.message(&error),
             report.effect
         ))
     })?;
+    site.note_write();
     print_result(&report, &lines)
 }
 
@@ -116,7 +121,7 @@ fn print_result(report: &Report, lines: &[String]) -> Result<(), Failure> {
 
 /// The store that receives the new sequences, and the flags that apply to them.
 struct Target<'a> {
-    place: &'a Place,
+    site: &'a Site,
     name: Option<&'a str>,
     settings: &'a Settings,
 }
@@ -142,10 +147,37 @@ impl Target<'_> {
         Ok(report)
     }
 
+    /// Warns if `--stride` has numbers that the old counter skipped.
+    fn note_wider_stride(&self, counter: &Counter) {
+        let (name, old) = (&counter.name, counter.stride);
+        if let Some(wanted) = self.settings.shape.stride.filter(|&wanted| !old.contains(wanted)) {
+            note(&format!(
+                "'{name}' had the stride {old}; if another site issues the numbers in between, \
+                 the stride {wanted} repeats them"
+            ));
+        }
+    }
+
+    /// Checks before the old counter is stopped that the store will accept the new sequence.
+    fn check_numbers(&self, counter: &Counter, existing: Option<&Status>) -> Result<(), Error> {
+        let Counter { name, next, stride, .. } = counter;
+        let checked = match existing.map(|status| status.stride) {
+            Some(old) if old.contains(*stride) => Ok(()),
+            Some(old) => Err(Error::WiderStride { name: name.clone(), old, wanted: *stride }),
+            None => self.sequences(Options::new().stride(*stride)).check_folder(name, Some(*next)),
+        };
+        match checked {
+            Err(Error::WiderStride { .. }) if self.settings.shape.change_stride => Ok(()),
+            checked => checked,
+        }
+    }
+
     /// Checks that the counter can be continued, and returns the message for a dry run.
     fn check(&self, counter: &Counter, was_stopped: bool) -> Result<String, Failure> {
-        let (Counter { name, next, limit, .. }, place) = (counter, self.place);
-        let existing = self.existing(name)?.map(|status| status.next);
+        let (Counter { name, next, limit, .. }, place) = (counter, &self.site.place);
+        let existing = self.site.checked(self.existing(name))?;
+        self.site.checked(self.check_numbers(counter, existing.as_ref()))?;
+        let existing = existing.map(|status| status.next);
         let is_done = was_stopped && existing >= Some(*next);
         let is_fresh = !was_stopped && existing.is_none();
         Err(Failure::Data(if next > limit && !is_done {
@@ -176,7 +208,8 @@ impl Target<'_> {
         // giving their buffered numbers back to the store. The old counter may have issued some of
         // those numbers, so the store must not hand them out again.
         let next = stride.round_up(existing.unwrap_or(0).max(*next));
-        self.sequences(Options::new().stride(*stride).limit(*limit)).set_next(name, next)?;
+        let sequences = self.sequences(Options::new().stride(*stride).limit(*limit));
+        self.settings.shape.set(&sequences, name, next)?;
         Ok(continues(name, next))
     }
 
@@ -193,6 +226,6 @@ impl Target<'_> {
     }
 
     fn sequences(&self, options: Options) -> Sequences {
-        Sequences::new(store_of(self.place), options)
+        self.site.sequences(options, self.settings.shape.unrelated)
     }
 }

@@ -47,7 +47,7 @@ fn a_process_that_sees_a_restored_backup_stops_all_others() {
     fs::write(store.record("orders"), backup).unwrap();
     assert_eq!([take(&witness, 20), take(&store.process(), 1)], [Err(Loss::Forgotten); 2]);
     let too_low = store.process().set_next("orders", 5);
-    assert!(matches!(too_low, Err(Error::Backwards { least: 11, .. })));
+    assert!(matches!(too_low, Err(Error::TooLow { .. })));
 }
 
 #[test]
@@ -105,8 +105,8 @@ fn a_forgotten_stride_is_noticed_and_restored() {
     let witness = store.process();
     witness.open("orders").unwrap();
     store.forget_everything();
-    for expected in [Err(Loss::Forgotten), Ok(101)] {
-        store.process().set_next("orders", 100).unwrap();
+    for (next, expected) in [(100, Err(Loss::Forgotten)), (200, Ok(201))] {
+        store.process().set_next("orders", next).unwrap();
         assert_eq!(take(&witness, 1), expected);
     }
 }

@@ -3,12 +3,14 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
+mod advice;
 mod faulty;
 mod folder;
 mod losses;
 mod moves;
 mod numbers;
 mod refills;
+mod witnesses;
 
 use core::time::Duration;
 

@@ -6,6 +6,7 @@ use serde_json::json;
 
 use super::answer::{self, Answer};
 use super::call::Call;
+use crate::advice::Advice;
 use crate::health::Report;
 use crate::refusal::Reason;
 
@@ -15,13 +16,13 @@ pub(super) async fn live() -> Response {
 
 /// Answers 200 while the server can issue ids, even if it is degraded.
 pub(super) async fn ready(call: Call) -> Response {
-    let report = Report::collect(&call.service);
+    let report = report(&call);
     health_response(&call, &report, report.state.is_ready())
 }
 
 /// Answers 200 only if nothing needs attention.
 pub(super) async fn health(call: Call) -> Response {
-    let report = Report::collect(&call.service);
+    let report = report(&call);
     health_response(&call, &report, report.problems.is_empty())
 }
 
@@ -33,6 +34,12 @@ pub(super) async fn reload(call: Call) -> Answer {
 
 pub(super) async fn openapi() -> Response {
     answer::with_type(answer::JSON, include_str!("../../openapi.json"))
+}
+
+fn report(call: &Call) -> Report {
+    let anonymous = |_| Advice::anonymous(&call.service.place);
+    let advice = call.caller().map_or_else(anonymous, |caller| call.service.advice(&caller));
+    Report::collect(&call.service, &advice)
 }
 
 /// Answers a health probe, which needs no token. Only callers with the `monitor` right get the list

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::answer::{self, Answer};
 use super::call::{self, Call, Format, Name};
+use crate::advice::Advice;
 use crate::log::log;
 use crate::refusal::Reason;
 
@@ -45,10 +46,11 @@ pub(super) async fn list(call: Call) -> Answer {
     let caller = call.caller()?;
     let [after] = call.parameters(["after"])?;
     let after = after.unwrap_or_default().into_owned();
+    let advice = call.service.advice(&caller);
     let is_wanted = move |status: &Status| status.name > after && caller.may_use(&status.name);
     let max_wait = call.service.config().limits.max_wait;
     let found = call.service.numbers.list(max_wait, PAGE + 1, is_wanted).await?;
-    let page: Vec<_> = found.iter().take(PAGE).map(description).collect();
+    let page: Vec<_> = found.iter().take(PAGE).map(|status| description(status, &advice)).collect();
     let text = format!("{}\n", json!({ "sequences": page, "more": found.len() > PAGE }));
     let mut buffer = call.service.buffer(1, text.len())?;
     buffer.bytes.extend_from_slice(text.as_bytes());
@@ -56,24 +58,32 @@ pub(super) async fn list(call: Call) -> Answer {
 }
 
 pub(super) async fn show(Name(name): Name, call: Call) -> Answer {
-    call.caller()?.check_namespace(&name)?;
-    let status = call.service.ask(move |sequences| sequences.status(&name)).await?;
-    Ok(answer::json(&description(&status)))
+    let caller = call.caller()?;
+    caller.check_namespace(&name)?;
+    let status = call.service.ask(&caller, move |sequences| sequences.status(&name)).await?;
+    Ok(answer::json(&description(&status, &call.service.advice(&caller))))
 }
 
 /// Creates a sequence, moves it forward, or starts it again after it was stopped.
 pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
-    call.admin()?.check_namespace(&name)?;
-    let [next] = call.parameters(["next"])?;
+    let caller = call.admin()?;
+    caller.check_namespace(&name)?;
+    let [next, change_stride] = call.parameters(["next", "change_stride"])?;
+    let set_next = match change_stride.as_deref() {
+        None | Some("false") => Sequences::set_next,
+        Some("true") => Sequences::change_stride,
+        Some(_) => return Err(Reason::BadRequest.because("change_stride is true or false")),
+    };
     let next: u64 = next.and_then(|next| next.parse().ok()).ok_or_else(|| {
         Reason::BadRequest.because("give the parameter next, with the next number to issue")
     })?;
     let set = move |sequences: &Sequences| {
-        sequences.set_next(&name, next)?;
+        set_next(sequences, &name, next)?;
         log(&format!("the sequence '{name}' is set to continue at {next}"));
         sequences.status(&name)
     };
-    Ok(answer::json(&description(&call.service.ask(set).await?)))
+    let status = call.service.ask(&caller, set).await?;
+    Ok(answer::json(&description(&status, &call.service.advice(&caller))))
 }
 
 /// Writes each number in decimal, with the separator after it.
@@ -84,12 +94,16 @@ pub(super) fn write_numbers(run: &Run, separator: u8, out: &mut Vec<u8>) {
     }
 }
 
-fn description(status: &Status) -> Value {
+fn description(status: &Status, advice: &Advice) -> Value {
+    // An operator could take a stale number for a safe one, so it has a key of its own.
+    let (next, stale_next) =
+        if status.is_stale() { (0, Some(status.next)) } else { (status.next, None) };
     json!({
         "name": status.name,
         "state": status.state.name(),
-        "problem": status.error.as_ref().map(ToString::to_string),
-        "next": status.next.to_string(),
+        "problem": status.error.as_ref().map(|error| advice.message(error)),
+        "next": next.to_string(),
+        "stale_next": stale_next.map(|next| next.to_string()),
         "limit": status.limit.to_string(),
         "buffered": status.buffered.to_string(),
         "step": status.stride.step(),

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use super::fleet::{self, State};
 use super::survey::Survey;
+use crate::advice::Advice;
 use crate::health::{self, Report};
 use crate::place::Place;
 
@@ -92,7 +93,7 @@ pub(super) fn firing(
     }
     alerts.extend(snapshot.alerts().into_iter().map(|rule| Alert {
         subjects: rule.subjects,
-        detail: detail(rule.name, snapshot),
+        detail: detail(rule.name, snapshot, place),
         ..Alert::new(rule.name, rule.severity, rule.summary, rule.advice)
     }));
     let of_fleet = [
@@ -107,7 +108,7 @@ pub(super) fn firing(
 /// Returns the `detail` for the alert named `rule`, which is the id that was issued twice or an
 /// error message. If several generators or sequences are affected, the detail is about the first
 /// one.
-fn detail(rule: &str, snapshot: &Snapshot) -> Option<String> {
+fn detail(rule: &str, snapshot: &Snapshot, place: &Place) -> Option<String> {
     let (mut generators, mut sequences) = (snapshot.generators.iter(), snapshot.sequences.iter());
     match rule {
         "IdgenCollisionDetected" => {
@@ -116,7 +117,9 @@ fn detail(rule: &str, snapshot: &Snapshot) -> Option<String> {
         "IdgenLeaseFailing" => {
             generators.find_map(|each| Some(each.lease.as_ref()?.error.as_ref()?.to_string()))
         }
-        "IdgenSequenceFailing" => sequences.find_map(|each| Some(each.error.as_ref()?.to_string())),
+        "IdgenSequenceFailing" => {
+            sequences.find_map(|each| Some(Advice::anonymous(place).message(each.error.as_ref()?)))
+        }
         _ => None,
     }
 }

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::survey::Survey;
 use super::{alerts, fleet, sample};
+use crate::advice::Advice;
 use crate::health::Report;
 use crate::service::Service;
 
@@ -14,7 +15,8 @@ const MAX_SEQUENCES: usize = 200;
 const MINUTE_SECONDS: u64 = 60;
 
 pub(crate) fn status(service: &Service, survey: &Survey) -> Value {
-    let (snapshot, report) = (service.metrics.snapshot(), Report::collect(service));
+    let advice = Advice::anonymous(&service.place);
+    let (snapshot, report) = (service.metrics.snapshot(), Report::collect(service, &advice));
     let generators = snapshot.generators.iter().map(|each| generator(each, service));
     let sequences = snapshot.sequences.iter().take(MAX_SEQUENCES).map(sequence);
     json!({

@@ -83,7 +83,7 @@ impl<'a> Command<'a> {
             (b"POST" | b"HOST:", _) => Self::Http,
             (b"SET" | b"GETSET" | b"DEL" | b"UNLINK" | b"DECR" | b"DECRBY" | b"EXPIRE", _) => {
                 return Err(bad("a sequence never goes back, and never expires; \
-                                `idgen sequence set` moves it forward"));
+                                `idgen sequence set NAME N --store URL` moves it forward"));
             }
             _ => return Err(unknown(name)),
         })

@@ -154,7 +154,11 @@ impl<'a> Session<'a> {
                 None => self.null(out),
             },
             Command::Exists { key } => {
-                wire::number(out, b':', u8::from(self.last(key).await?.is_some()));
+                let exists = match self.service.sequence(self.caller()?, key).await {
+                    Err(refusal) if refusal.reason == Reason::NotFound => false,
+                    opened => opened.map(|_| true)?,
+                };
+                wire::number(out, b':', u8::from(exists));
             }
             Command::Create { key, value, replies_ok } => {
                 let is_new = self.service.create(self.caller()?, key, value + 1).await?;
@@ -217,7 +221,13 @@ impl<'a> Session<'a> {
     /// The last number that this server issued; `None` if there is no such sequence.
     async fn last(&self, key: &str) -> Result<Option<u64>, Refusal> {
         match self.service.sequence(self.caller()?, key).await {
-            Ok(sequence) => Ok(Some(sequence.last().unwrap_or(0))),
+            Ok(sequence) => match sequence.status().error {
+                // The last number is stale, and a client could continue from it elsewhere.
+                Some(error @ idgen_range::Error::Stopped { .. }) => {
+                    Err(self.service.advice(self.caller()?).refusal(&error))
+                }
+                _ => Ok(Some(sequence.last().unwrap_or(0))),
+            },
             Err(refusal) if refusal.reason == Reason::NotFound => Ok(None),
             Err(refusal) => Err(refusal),
         }

@@ -12,3 +12,4 @@ mod peer;
 mod redis;
 mod routes;
 mod running;
+mod sequences;

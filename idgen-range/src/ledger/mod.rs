@@ -6,14 +6,19 @@
 //! may have lost writes.) A record's `next` only grows, with one exception: the process that
 //! reserved the last range may give back the numbers that it has not issued.
 
+mod folder;
+mod own;
+
 use core::num::NonZeroU64;
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::AtomicU64;
 
 use crate::error::{Error, Loss};
+use crate::moving::stop_all;
 use crate::name::key;
 use crate::options::{Options, Stride};
-use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode, encode, random};
+use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode, encode};
 use crate::run::{MAX_NUMBER, Run};
 use crate::store::{Entry, SequenceStore};
 use crate::update::{Decision, update};
@@ -21,6 +26,8 @@ use crate::update::{Decision, update};
 pub(crate) struct Ledger {
     pub(crate) store: Arc<dyn SequenceStore>,
     pub(crate) options: Options,
+    /// A state folder that may have held the sequences before `store` did.
+    folder: Option<PathBuf>,
     /// Identifies the record under `STORE_KEY` that this process last read (its `History::term`),
     /// so that the process notices if that record is lost and created again. It is 0 before the
     /// first read. No other memory depends on the value, so relaxed ordering is enough.
@@ -42,6 +49,13 @@ pub(crate) struct Request {
     pub(crate) size: u64,
 }
 
+impl Request {
+    /// A request that reserves nothing, and only compares the record with the process's memory.
+    pub(crate) const fn check(known: Record, floor: u64) -> Self {
+        Self { known, floor, tail: None, needed: 0, size: 0 }
+    }
+}
+
 /// What causes a sequence to be created.
 #[derive(Clone, Copy)]
 pub(crate) enum Creator {
@@ -53,8 +67,12 @@ pub(crate) enum Creator {
 }
 
 impl Ledger {
-    pub(crate) fn new(store: Arc<dyn SequenceStore>, options: Options) -> Self {
-        Self { store, options, store_term: AtomicU64::new(0) }
+    pub(crate) fn new(
+        store: Arc<dyn SequenceStore>,
+        options: Options,
+        folder: Option<PathBuf>,
+    ) -> Self {
+        Self { store, options, folder, store_term: AtomicU64::new(0) }
     }
 
     /// Reads the record of a sequence. If this process must not reserve from the sequence, for
@@ -102,6 +120,8 @@ impl Ledger {
                 Err(error) | Ok((_, Some(error @ Error::Moved))) => return Err(error),
                 Ok(_) => return Err(Error::Exists { name: name.into() }),
             }
+            let is_chosen = matches!(creator, Creator::Operator) || first > 1;
+            self.check_folder(name, is_chosen.then_some(first))?;
             let history = match (creator, self.is_complete()?) {
                 (Creator::Operator, _) => History::begun_by_operator(entry)?,
                 (Creator::FirstUse, true) => History::begun_by_first_use(entry)?,
@@ -121,28 +141,50 @@ impl Ledger {
         name: &str,
         next: u64,
         known: Option<&Record>,
+        may_widen: bool,
     ) -> Result<Record, Error> {
-        self.is_complete()?;
         let record = self.update(&key(name), |entry| {
             let old = match self.examine(name, entry) {
                 Ok((_, Some(error @ Error::Moved))) => return Err(error),
-                Ok((mut record, _)) => {
-                    if let Some(known) = known.filter(|known| record.has_forgotten(known, 0)) {
-                        record.restore(known, 0);
-                    }
-                    Some(record)
-                }
-                Err(Error::Unknown { .. } | Error::Stopped { .. }) => None,
+                Ok((record, refusal)) => Some((record, refusal)),
+                Err(Error::Unknown { .. }) => match self.check_folder(name, Some(next)) {
+                    Err(Error::WiderStride { .. }) if may_widen => None,
+                    checked => checked.map(|()| None)?,
+                },
+                Err(Error::Stopped { .. }) => None,
                 Err(error) => return Err(error),
             };
-            let history = History::begun_by_operator(entry)?;
-            let new = self.begin(name, next, old.as_ref().or(known), history)?;
-            match old.filter(|old| new.next < old.next) {
-                Some(old) => Err(Error::Backwards { name: name.into(), least: old.next }),
-                None => write(new),
+            self.is_complete()?;
+            let before = old.as_ref().map(|(record, _)| record).or(known);
+            let new = self.begin(name, next, before, History::begun_by_operator(entry)?)?;
+            if let Some(before) = before.filter(|_| !may_widen) {
+                before.check_stride(new.stride())?;
+            }
+            match old {
+                // The stored number is only a lower bound. To continue exactly there is to declare
+                // that nothing was lost, which is what `resume` is for.
+                Some((old, Some(Error::Stopped { loss, .. }))) if new.next <= old.next => {
+                    Err(Error::TooLow { name: name.into(), loss })
+                }
+                Some((old, _)) if new.next < old.next => {
+                    Err(Error::Backwards { name: name.into(), least: old.next })
+                }
+                _ => write(new),
             }
         })?;
         self.check_unsealed().map(|()| record)
+    }
+
+    /// Accepts the store's incarnation for a sequence. The term stays, so that a process that
+    /// remembers a lost write still detects the loss.
+    pub(crate) fn resume(&self, name: &str) -> Result<Record, Error> {
+        self.update(&key(name), |entry| match self.examine(name, entry)? {
+            (record, Some(Error::Stopped { loss: Loss::NewIncarnation, .. })) => {
+                write(Record { history: record.history.continued(entry)?, ..record })
+            }
+            (_, Some(error @ (Error::Stopped { .. } | Error::Moved))) => Err(error),
+            (record, _) => Ok((None, record)),
+        })
     }
 
     /// Reserves a range. Returns the latest record, together with the range or the reason for
@@ -152,7 +194,7 @@ impl Ledger {
     /// function then marks the sequence as stopped, so that all other processes stop too.
     pub(crate) fn reserve(&self, request: &Request) -> Result<(Record, Result<Run, Error>), Error> {
         let Request { known, floor, .. } = request;
-        self.update(&key(&known.name), |entry| {
+        let (record, range, is_rollback) = self.update(&key(&known.name), |entry| {
             let (mut record, refusal) = match entry.text {
                 Some(_) => self.examine(&known.name, entry)?,
                 None => (known.clone(), None),
@@ -167,27 +209,45 @@ impl Ledger {
                 });
             }
             if has_forgotten {
-                // The store has lost data of this sequence, and may even have been emptied. In an
-                // emptied store, the other sequences would look new and begin at 1 again. To
-                // prevent that, call `is_complete`, which detects an emptied store and records the
-                // loss under `STORE_KEY`.
-                self.is_complete()?;
+                let is_rollback = self.weigh_loss(known, &record, entry)?;
                 record.restore(known, *floor);
                 record.history = record.history.stopping(entry)?;
                 let stopped = Error::stopped(&known.name, Loss::Forgotten);
-                return Ok((Some(encode(&record)?), (record, Err(stopped))));
+                return Ok((Some(encode(&record)?), (record, Err(stopped), is_rollback)));
             }
             let range = refusal.map_or_else(|| next_range(&record, request), Err);
             let Ok(range @ Run { count: 1.., .. }) = range else {
-                return Ok((None, (record, range)));
+                return Ok((None, (record, range, false)));
             };
             if record.next == record.first {
                 self.check_unsealed()?;
             }
             record.next = range.end();
             record.history = record.history.continued(entry)?;
-            Ok((Some(encode(&record)?), (record, Ok(range))))
-        })
+            Ok((Some(encode(&record)?), (record, Ok(range), false)))
+        })?;
+        if is_rollback {
+            // Ignore a failure, because the caller must learn that its own sequence is stopped.
+            drop(stop_all(&*self.store));
+        }
+        Ok((record, range))
+    }
+
+    /// Decides what the lost writes of one sequence mean for the others. Returns whether the store
+    /// went back to an earlier state that nothing else reveals, so that all sequences must stop.
+    fn weigh_loss(&self, known: &Record, record: &Record, entry: &Entry) -> Result<bool, Error> {
+        // `is_complete` detects an emptied store, and records that loss. Otherwise the other
+        // sequences would look new and begin at 1 again.
+        if !self.is_complete()? || entry.was_removed {
+            return Ok(false);
+        }
+        if entry.text.is_none() {
+            // Other sequences that were created after a backup may be missing too.
+            return self.record_incomplete().map(|()| false);
+        }
+        // After a known loss, an operator may have set only this sequence too low.
+        let was_set = record.history.term != known.history.term && record.first >= known.first;
+        Ok(!was_set && record.history.loss(&*self.store, entry).is_none())
     }
 
     /// Gives an unused range back, if it is the last reserved range and the store's record still
@@ -204,72 +264,6 @@ impl Ledger {
                 write(Record { next: unused.first, history, ..record })
             }
             _ => Ok((None, known.clone())),
-        })
-    }
-
-    /// Makes sure that this process has read the record under `STORE_KEY` at least once. The
-    /// process can then detect data loss if the record disappears later.
-    pub(crate) fn remember_store(&self) -> Result<(), Error> {
-        if self.store_term.load(Ordering::Relaxed) == 0 {
-            self.is_complete()?;
-        }
-        Ok(())
-    }
-
-    /// Returns `false` if the store may have lost whole sequences.
-    ///
-    /// This call can also write the record under `STORE_KEY`. It creates the record if it is
-    /// missing, and notes any detected loss there for the other processes to see.
-    fn is_complete(&self) -> Result<bool, Error> {
-        let known_term = self.store_term.load(Ordering::Relaxed);
-        let (term, is_complete) = self.update(STORE_KEY, |entry| {
-            let mut history = match decode(entry)? {
-                Decoded::Intact(History { seal: Some(seal), .. }) => return Err(seal.refusal()),
-                Decoded::Intact(history) => history,
-                Decoded::Missing => History::begun_by_first_use(entry)?,
-                Decoded::Damaged => return Ok((None, (known_term, false))),
-            };
-            let was_lost = entry.was_removed
-                || (entry.text.is_none() && self.store.may_come_back_empty())
-                || (known_term != 0 && history.is_recreated(known_term));
-            if was_lost {
-                history = history.stopping(entry)?;
-            }
-            let text = (was_lost || entry.text.is_none()).then(|| encode(&history)).transpose()?;
-            Ok((text, (history.term, history.loss(&*self.store, entry).is_none())))
-        })?;
-        self.store_term.store(term, Ordering::Relaxed);
-        Ok(is_complete)
-    }
-
-    /// Fails if the store takes part in a move.
-    ///
-    /// A move seals the store's own record first, and then lists the sequences. A record that is
-    /// created after that listing stays unsealed, and must issue nothing. If this check passes
-    /// after a record was written or read, any later listing includes the record.
-    fn check_unsealed(&self) -> Result<(), Error> {
-        let seal = History::of(&self.store.read(STORE_KEY)?)?.and_then(|own| own.seal);
-        seal.map_or(Ok(()), |seal| Err(seal.refusal()))
-    }
-
-    /// Tests that the store accepts writes. It rewrites the record under `STORE_KEY` with a new
-    /// random `stamp`, and changes nothing else in it.
-    pub(crate) fn check_writable(&self) -> Result<(), Error> {
-        self.is_complete()?;
-        self.update(STORE_KEY, |entry| match decode(entry)? {
-            Decoded::Intact(History { seal: Some(seal), .. }) => Err(seal.refusal()),
-            Decoded::Intact(old) => Ok((Some(encode(&History { stamp: random()?, ..old })?), ())),
-            _ => Ok((entry.text.clone(), ())),
-        })
-    }
-
-    /// Records the operator's declaration that no sequence is missing.
-    pub(crate) fn confirm(&self) -> Result<(), Error> {
-        self.update(STORE_KEY, |entry| {
-            if History::of(entry)?.is_some_and(|own| own.is_sealed()) {
-                return Err(Error::Moved);
-            }
-            Ok((Some(encode(&History::begun_by_operator(entry)?)?), ()))
         })
     }
 

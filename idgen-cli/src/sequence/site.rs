@@ -1,0 +1,70 @@
+//! The store that a command acts on. Every write and every advice names it.
+
+use std::path::{self, PathBuf};
+use std::sync::Arc;
+
+use idgen::sequence::{Error, FileSequences, Options, SequenceStore, Sequences};
+
+use crate::exit::{Failure, note};
+use crate::state::Place;
+
+pub(super) struct Site {
+    pub(super) store: Arc<dyn SequenceStore>,
+    /// The flag that selects this store, and the flag's value without a password.
+    flag: &'static str,
+    pub(super) place: String,
+    /// The machine's state folder, if it may have held the sequences before a server did.
+    folder: Option<PathBuf>,
+}
+
+impl Site {
+    pub(super) fn new(place: &Place) -> Self {
+        match place {
+            Place::Folder(store) => {
+                let folder = path::absolute(store.folder()).unwrap_or(store.folder().into());
+                let (store, place) = (Arc::new(FileSequences::new(&folder)), folder.display());
+                Self { store, flag: "--state", place: place.to_string(), folder: None }
+            }
+            Place::Server(store) => Self {
+                store: Arc::new(store.clone()),
+                flag: "--store",
+                place: store.address_with_options(),
+                folder: idgen::state_folder().filter(|_| !store.address().contains("fleet=")),
+            },
+        }
+    }
+
+    /// The store's sequences. `is_unrelated` skips the look into the machine's state folder.
+    pub(super) fn sequences(&self, options: Options, is_unrelated: bool) -> Sequences {
+        let store = Arc::clone(&self.store);
+        match self.folder.as_ref().filter(|_| !is_unrelated) {
+            Some(folder) => Sequences::after_folder(folder, store, options),
+            None => Sequences::new(store, options),
+        }
+    }
+
+    pub(super) fn message(&self, error: &Error) -> String {
+        error.message_for(self.flag, &self.place)
+    }
+
+    /// Adds the store to the commands that `text` advises.
+    pub(super) fn completed(&self, text: &str) -> String {
+        self.message(&Error::BadValue { why: text.into() })
+    }
+
+    pub(super) fn advise(&self, text: &str) {
+        note(&self.completed(text));
+    }
+
+    pub(super) fn note_write(&self) {
+        note(&format!("written to {}", self.place));
+    }
+
+    /// Converts an error of this store into the command's failure.
+    pub(super) fn checked<T>(&self, result: Result<T, Error>) -> Result<T, Failure> {
+        result.map_err(|error| match error {
+            Error::BadName { .. } | Error::BadValue { .. } => Failure::Usage(self.message(&error)),
+            _ => Failure::Data(self.message(&error)),
+        })
+    }
+}

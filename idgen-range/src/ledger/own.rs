@@ -1,0 +1,110 @@
+//! The rules for the store's own record, which tells whether whole sequences may be missing.
+//!
+//! **Invariant:** only [`Ledger::confirm`] clears a loss that this record shows.
+
+use std::sync::atomic::Ordering;
+
+use super::Ledger;
+use crate::error::{Error, Loss};
+use crate::record::{Decoded, History, STORE_KEY, decode, encode, random};
+
+impl Ledger {
+    /// Makes sure that this process has read the record under `STORE_KEY` at least once. The
+    /// process can then detect data loss if the record disappears later.
+    pub(crate) fn remember_store(&self) -> Result<(), Error> {
+        if self.store_term.load(Ordering::Relaxed) == 0 {
+            self.is_complete()?;
+        }
+        Ok(())
+    }
+
+    /// Returns `false` if the store may have lost whole sequences.
+    ///
+    /// This call can also write the record under `STORE_KEY`. It creates the record if it is
+    /// missing, and notes any detected loss there for the other processes to see.
+    pub(super) fn is_complete(&self) -> Result<bool, Error> {
+        let known_term = self.store_term.load(Ordering::Relaxed);
+        let (term, is_complete) = self.update(STORE_KEY, |entry| {
+            let mut history = match decode(entry)? {
+                Decoded::Intact(History { seal: Some(seal), .. }) => return Err(seal.refusal()),
+                Decoded::Intact(history) => history,
+                Decoded::Missing => History::begun_by_first_use(entry)?,
+                Decoded::Damaged => return Ok((None, (known_term, false))),
+            };
+            let was_lost = entry.was_removed
+                || (entry.text.is_none() && self.store.may_come_back_empty())
+                || (known_term != 0 && history.is_recreated(known_term));
+            if was_lost {
+                history = history.stopping(entry)?;
+            }
+            let text = (was_lost || entry.text.is_none()).then(|| encode(&history)).transpose()?;
+            Ok((text, (history.term, history.loss(&*self.store, entry).is_none())))
+        })?;
+        self.store_term.store(term, Ordering::Relaxed);
+        Ok(is_complete)
+    }
+
+    /// Fails if the store takes part in a move.
+    ///
+    /// A move seals the store's own record first, and then lists the sequences. A record that is
+    /// created after that listing stays unsealed, and must issue nothing. If this check passes
+    /// after a record was written or read, any later listing includes the record.
+    pub(super) fn check_unsealed(&self) -> Result<(), Error> {
+        let seal = History::of(&self.store.read(STORE_KEY)?)?.and_then(|own| own.seal);
+        seal.map_or(Ok(()), |seal| Err(seal.refusal()))
+    }
+
+    /// Tests that the store accepts writes. It rewrites the record under `STORE_KEY` with a new
+    /// random `stamp`, and changes nothing else in it.
+    pub(crate) fn check_writable(&self) -> Result<(), Error> {
+        self.is_complete()?;
+        self.update(STORE_KEY, |entry| match decode(entry)? {
+            Decoded::Intact(History { seal: Some(seal), .. }) => Err(seal.refusal()),
+            Decoded::Intact(old) => Ok((Some(encode(&History { stamp: random()?, ..old })?), ())),
+            _ => Ok((entry.text.clone(), ())),
+        })
+    }
+
+    /// Records the operator's declaration that no sequence is missing.
+    pub(crate) fn confirm(&self) -> Result<(), Error> {
+        self.update(STORE_KEY, |entry| {
+            if History::of(entry)?.is_some_and(|own| own.is_sealed()) {
+                return Err(Error::Moved);
+            }
+            Ok((Some(encode(&History::begun_by_operator(entry)?)?), ()))
+        })
+    }
+
+    /// Fails if `name`, which the store does not have, may belong to a sequence that it has lost.
+    pub(crate) fn check_never_lost(&self, name: &str) -> Result<(), Error> {
+        let entry = self.store.read(STORE_KEY)?;
+        let is_new_store = entry.text.is_none()
+            && !entry.was_removed
+            && !self.store.may_come_back_empty()
+            && self.store_term.load(Ordering::Relaxed) == 0;
+        match is_new_store || self.is_complete()? {
+            true => Ok(()),
+            false => Err(Error::stopped(name, Loss::PossiblyForgotten)),
+        }
+    }
+
+    /// Records that whole sequences may be missing.
+    pub(super) fn record_incomplete(&self) -> Result<(), Error> {
+        self.change_own(|own| History { stopped: true, ..own })
+    }
+
+    /// Accepts the store's incarnation, but keeps a loss that is recorded.
+    pub(crate) fn resume_store(&self) -> Result<(), Error> {
+        self.is_complete()?;
+        self.change_own(|own| own)
+    }
+
+    /// Rewrites the record in the current incarnation, unless it shows a loss already.
+    fn change_own(&self, change: impl Fn(History) -> History) -> Result<(), Error> {
+        self.update(STORE_KEY, |entry| match History::of(entry)? {
+            Some(History { seal: Some(seal), .. }) => Err(seal.refusal()),
+            Some(own) if !own.stopped => Ok((Some(encode(&change(own.continued(entry)?))?), ())),
+            _ => Ok((None, ())),
+        })
+    }
+}

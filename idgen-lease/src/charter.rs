@@ -1,7 +1,8 @@
 //! Describes a scheme, so that a namespace's records can save it. The store refuses a new lease if
 //! its scheme differs from the saved description.
 
-use idgen_core::{Name, Scheme};
+use idgen_core::layout::Layout;
+use idgen_core::{Name, Scheme, Timebase, UnixTime};
 use serde::{Deserialize, Serialize};
 
 /// Scheme, layout, epoch and tick length as text. The text is only compared and displayed.
@@ -35,4 +36,27 @@ impl Charter {
             _ => format!("{scheme} ids of {layout}"),
         }
     }
+}
+
+/// The layout in a text that [`Charter::describe`] has written.
+pub(crate) fn layout_in(description: &str) -> Option<Layout> {
+    description.split_once(" ids of ")?.1.split(' ').next()?.parse().ok()
+}
+
+/// Whether such a text describes ids that contain a time.
+pub(crate) fn has_time_in(description: &str) -> bool {
+    description.contains(" in ticks of ")
+}
+
+/// Whether such a text describes a counter that has too few bits to continue at the microseconds of
+/// `now`. It cannot skip what a store has forgotten.
+pub(crate) fn is_short_counter(description: &str, now: UnixTime) -> bool {
+    let layout = layout_in(description).filter(|_| !has_time_in(description));
+    layout.is_some_and(|layout| counter_at(&layout, now) == 0)
+}
+
+/// The microseconds from 1970 to `time`, or 0 if they are half or more of the layout's ticks.
+pub(crate) fn counter_at(layout: &Layout, time: UnixTime) -> u64 {
+    let count = Timebase::UNIX_MICROS.nearest_tick(time);
+    layout.tick_bits().checked_sub(1).filter(|half| count >> half == 0).map_or(0, |_| count)
 }

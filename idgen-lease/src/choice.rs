@@ -52,6 +52,27 @@ impl Order {
         Self { realm: *realm, bits, stretches: [first..=*half.end(), below, other] }
     }
 
+    /// Like [`new`](Self::new), but only with the blocks that lie within `nodes`. If `first` lies
+    /// outside, it is mapped into the range.
+    #[must_use]
+    pub fn within(realm: &Realm, bits: u32, first: u64, nodes: &RangeInclusive<u64>) -> Self {
+        let (start, end) = (*nodes.start(), *nodes.end());
+        let first = match (first & realm.last_node(), (end - start).checked_add(1)) {
+            (node, Some(count)) if !nodes.contains(&node) => start + first % count,
+            (node, _) => node,
+        };
+        let lowest = Block::containing(start, bits);
+        let highest = Block::containing(end, bits);
+        let low = (start >> lowest.bits()) + u64::from(lowest.first() < start);
+        let high = (end >> highest.bits()).checked_sub((highest.last() > end).into());
+        let mut order = Self::new(realm, bits, first);
+        for stretch in &mut order.stretches {
+            *stretch =
+                high.map_or(NONE, |high| low.max(*stretch.start())..=high.min(*stretch.end()));
+        }
+        order
+    }
+
     /// Each block has 2^`bits` node ids. Returns that exponent.
     #[must_use]
     pub const fn bits(&self) -> u32 {
@@ -195,6 +216,18 @@ mod tests {
             prop_assert!((blocks[0].first()..=blocks[0].last()).contains(&first));
             prop_assert_eq!(blocks.len(), 1 << (u32::from(bits) - size));
             prop_assert_eq!(blocks.iter().collect::<HashSet<_>>().len(), blocks.len());
+        }
+
+        #[test]
+        fn prop_an_order_within_a_range_has_exactly_its_blocks(
+            size in 0..=6_u32, first: u64, one in 0..64_u64, other in 0..64_u64,
+        ) {
+            let (realm, nodes) = (realm(6), one.min(other)..=one.max(other));
+            let mut blocks: Vec<_> = Order::within(&realm, size, first, &nodes).collect();
+            blocks.sort_unstable();
+            let is_inside = |it: &Block| nodes.contains(&it.first()) && nodes.contains(&it.last());
+            let expected: Vec<_> = Order::new(&realm, size, 0).filter(is_inside).collect();
+            prop_assert_eq!(blocks, expected);
         }
 
         /// Whichever node id is tried first, one half of the node ids stays available as a single

@@ -279,9 +279,32 @@ pub enum StoreError {
         /// so these arguments name an unused one.
         release: String,
     },
+    /// The store is sealed, because its fleet has [moved](crate::moving).
+    #[error(
+        "{place} is sealed, because its fleet has moved to {to}; use that store (IDGEN_STORE, \
+         --store), or run `idgen store move` again if it was interrupted"
+    )]
+    Moved {
+        /// The folder, or the server's address without a password.
+        place: String,
+        /// The address of the fleet's new store, without login and options.
+        to: String,
+    },
+    /// The store's [record of its fleet](crate::fleet) does not allow the request.
+    #[error("{place} {why}")]
+    Fleet {
+        /// The folder, or the server's address without a password.
+        place: String,
+        /// What the record says, and what to do.
+        why: String,
+    },
 }
 
 impl StoreError {
+    pub(crate) fn fleet(place: &str, why: impl Into<String>) -> Self {
+        Self::Fleet { place: place.into(), why: why.into() }
+    }
+
     /// Creates the error that says why the store refused a window for `block`.
     #[must_use]
     pub fn refused(realm: &Realm, block: Block, refusal: Refusal) -> Self {
@@ -374,6 +397,10 @@ impl StoreError {
                 "the node id was lost to another process, or its folder was removed"
             }
             Self::Held { .. } | Self::NoneFree { .. } => "no node id is free for this process",
+            Self::Moved { .. } => crate::interned::interned(&self.to_string()),
+            Self::Fleet { .. } => {
+                "the store is in a move, or does not match this fleet; see the health of the lease"
+            }
             Self::Foreign { .. } => "the namespace belongs to another scheme",
             Self::SameFolder { .. } => "the second folder is the same as the first",
         }

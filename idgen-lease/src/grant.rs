@@ -9,6 +9,7 @@ use core::time::Duration;
 use idgen_core::{Timebase, UnixTime, Window};
 
 use crate::Realm;
+use crate::charter::counter_at;
 
 /// How far ahead of the clock a window may end, in ticks.
 ///
@@ -81,9 +82,7 @@ pub fn first_after(realm: &Realm, time: UnixTime, longest: Duration) -> u64 {
     }
     let longest = i128::try_from(longest.as_nanos()).unwrap_or(i128::MAX / 2);
     let past = UnixTime::from_nanos(time.as_nanos().saturating_add(longest));
-    let count = Timebase::UNIX_MICROS.nearest_tick(past);
-    let bits = realm.scheme().layout.tick_bits();
-    bits.checked_sub(1).filter(|half| count >> half == 0).map_or(0, |_| count)
+    counter_at(&realm.scheme().layout, past)
 }
 
 /// Limits on how late a window may start. All numbers are ticks.

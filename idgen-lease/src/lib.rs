@@ -29,6 +29,7 @@
 //! | [`Lease`] | the builder; [`Lease::start`] takes a node id and builds the generator |
 //! | [`Leased`] | the generator; a background thread renews its window well before it ends |
 //! | [`Idle`] | whether a lease stops renewing its window (*rests*) while no ids are made |
+//! | [`fleet`], [`moving`] | a store's identity and range of node ids, and its move to another store |
 //! | [`Health`] | whether windows are renewed, and if not, when ids will run out |
 //!
 //! Each hold has a [*term*](Hold::term), a number that grows whenever the node id gets a new
@@ -66,14 +67,17 @@ mod charter;
 pub mod choice;
 mod error;
 mod file;
+pub mod fleet;
 pub mod grant;
 mod health;
+mod holder;
 mod interned;
 mod interval;
 mod keeper;
 mod lease;
 mod leased;
 mod link;
+pub mod moving;
 mod on_thread;
 mod process;
 mod realm;

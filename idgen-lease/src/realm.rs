@@ -169,6 +169,15 @@ pub struct Block {
 }
 
 impl Block {
+    /// Node id 0. A reader that needs no record of a block asks for this one.
+    pub(crate) const FIRST: Self = Self::containing(0, 0);
+
+    /// The block of 2^`bits` node ids that contains `node`.
+    pub(crate) const fn containing(node: u64, bits: u32) -> Self {
+        let bits = if bits < u64::BITS { bits } else { u64::BITS - 1 };
+        Self { index: node >> bits, bits }
+    }
+
     /// First node id of the block.
     #[must_use]
     pub const fn first(self) -> u64 {

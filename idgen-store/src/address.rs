@@ -1,12 +1,7 @@
 //! Parses the address of a store, and keeps its password out of messages.
 
 use crate::client::Fault;
-
-/// The option that sets the prefix of idgen's tables and keys on the server: `?idgen=shop`.
-const OPTION: &str = "idgen=";
-
-/// The option that declares that the server keeps every acknowledged write: `?durable=true`.
-const DURABLE: &str = "durable";
+use crate::options::Options;
 
 /// The prefix if the address has no `idgen=` option.
 const PREFIX: &str = "idgen";
@@ -21,9 +16,11 @@ pub(crate) struct Address {
     /// The address for the client library: without our options.
     url: String,
     shown: String,
+    /// `shown` without its user and its options.
+    bare: String,
     password: Option<String>,
     prefix: String,
-    is_durable: bool,
+    pub(crate) options: Options,
 }
 
 impl Address {
@@ -37,44 +34,43 @@ impl Address {
                     .into(),
             );
         }
-        let (ours, theirs): (Vec<_>, Vec<_>) = query
-            .split('&')
-            .filter(|option| !option.is_empty())
-            .partition(|it| it.starts_with(OPTION));
-        let (durable, theirs): (Vec<_>, Vec<_>) =
-            theirs.into_iter().partition(|option| option.split('=').next() == Some(DURABLE));
-        let is_durable = match durable.last().map(|option| &option[DURABLE.len()..]) {
-            None | Some("=false") => false,
-            Some("=true") => true,
-            Some(_) => return Err(format!("write {DURABLE}=true or {DURABLE}=false")),
-        };
-        let prefix = ours.last().map_or(PREFIX, |option| &option[OPTION.len()..]);
-        let with = |options: &[&str], path: &str| match options {
-            [] => path.to_owned(),
-            _ => format!("{path}?{}", options.join("&")),
-        };
+        let options = Options::read(path.split(':').next().unwrap_or_default(), query)?;
         let is_not_password = |option: &&str| !option.to_ascii_lowercase().contains("pass");
-        let (shown, password_options): (Vec<_>, Vec<_>) =
-            theirs.iter().copied().partition(is_not_password);
-        let (bare, password) = without_password(path);
+        let theirs = options.theirs.iter().map(String::as_str);
+        let (shown, password_options): (Vec<_>, Vec<_>) = theirs.clone().partition(is_not_password);
+        let (with_user, password) = without_password(path);
         let option = password_options.first().and_then(|option| option.split_once('='));
         let password = password.or(option.map(|(_, value)| value));
+        let bare = match (with_user.split_once("://"), with_user.rsplit_once('@')) {
+            (Some((scheme, _)), Some((_, host))) if scheme != "sqlite" => {
+                format!("{scheme}://{host}")
+            }
+            _ => with_user.clone(),
+        };
         let address = Self {
-            url: with(&theirs, path),
-            shown: with(&shown, &bare),
+            url: with_options(path, theirs),
+            shown: with_options(&with_user, shown),
+            bare,
             password: password.map(decoded).filter(|password| !password.is_empty()),
             prefix: String::new(),
-            is_durable,
+            options: options.clone(),
         };
-        address.prefixed(prefix)
+        address.prefixed(options.prefix.as_deref().unwrap_or(PREFIX))
     }
 
     /// Creates a placeholder address with the name `shown`, for use in error messages. A store that
     /// uses the program's own connection pool has no real address.
     #[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
     pub(crate) fn named(shown: &str) -> Self {
-        let (url, shown) = (String::new(), shown.into());
-        Self { url, shown, password: None, prefix: PREFIX.into(), is_durable: false }
+        let (url, shown, bare) = (String::new(), shown.into(), shown.into());
+        Self {
+            url,
+            shown,
+            bare,
+            password: None,
+            prefix: PREFIX.into(),
+            options: Options::default(),
+        }
     }
 
     /// The same address with another prefix.
@@ -113,13 +109,21 @@ impl Address {
         &self.shown
     }
 
-    /// Like [`shown`](Self::shown), with our own options.
-    pub(crate) fn shown_with_options(&self) -> String {
-        let prefix = (self.prefix != PREFIX).then(|| format!("{OPTION}{}", self.prefix));
-        let durable = self.is_durable.then(|| format!("{DURABLE}=true"));
-        prefix.into_iter().chain(durable).fold(self.shown.clone(), |address, option| {
-            format!("{address}{}{option}", if address.contains('?') { '&' } else { '?' })
-        })
+    /// Like `shown`, and with the prefix unless it is the default.
+    pub(crate) fn place(&self) -> String {
+        with_options(&self.shown, self.prefix_option().as_deref())
+    }
+
+    /// The address without login, and with only the options that select the records.
+    pub(crate) fn label(&self) -> String {
+        let selects = ["host", "port", "dbname", "options", "socket"];
+        let theirs = self.options.theirs.iter().map(String::as_str);
+        let theirs = theirs.filter(|option| selects.iter().any(|name| option.starts_with(name)));
+        with_options(&self.bare, theirs.chain(self.prefix_option().as_deref()))
+    }
+
+    fn prefix_option(&self) -> Option<String> {
+        (self.prefix != PREFIX).then(|| format!("idgen={}", self.prefix))
     }
 
     /// How many hosts the address lists.
@@ -130,11 +134,6 @@ impl Address {
     /// The prefix of the names of idgen's tables and keys on the server.
     pub(crate) fn prefix(&self) -> &str {
         &self.prefix
-    }
-
-    /// Whether the operator declares that the server keeps every acknowledged write.
-    pub(crate) const fn is_durable(&self) -> bool {
-        self.is_durable
     }
 
     /// Removes the password from an error of the client library.
@@ -157,6 +156,16 @@ pub(crate) struct Parts<'a> {
     pub(crate) hosts: &'a str,
     /// The rest of the address: `c` in both `scheme://a,b/c` and `scheme:c`.
     pub(crate) path: &'a str,
+}
+
+/// Appends options to an address, which may have some already.
+pub(crate) fn with_options<'a>(
+    address: &str,
+    options: impl IntoIterator<Item = &'a str>,
+) -> String {
+    options.into_iter().fold(address.into(), |address: String, option| {
+        format!("{address}{}{option}", if address.contains('?') { '&' } else { '?' })
+    })
 }
 
 /// Whether the login contains an unescaped `/`, `?` or `#`. A client library would end the login at
@@ -241,9 +250,19 @@ mod tests {
     #[test]
     fn the_durable_option_takes_true_or_false_and_is_removed_from_the_url() {
         let address = Address::read("etcd://host?durable=true&idgen=shop").unwrap();
-        assert_eq!((address.is_durable(), address.url()), (true, "etcd://host"));
-        assert!(!Address::read("etcd://host?durable=false").unwrap().is_durable());
+        assert_eq!((address.options.is_durable, address.url()), (true, "etcd://host"));
+        assert!(!Address::read("etcd://host?durable=false").unwrap().options.is_durable);
         assert!(Address::read("etcd://host?durable=no").is_err());
+    }
+
+    #[test]
+    fn a_label_has_no_login_and_tells_fleets_apart() {
+        let label = |address| Address::read(address).unwrap().label();
+        assert_eq!(
+            label("postgres://me:secret@host/db?sslmode=require&user=you&idgen=shop&nodes=1-2"),
+            "postgres://host/db?idgen=shop"
+        );
+        assert_eq!(label("redis://secret@host/1"), "redis://host/1");
     }
 
     #[test]

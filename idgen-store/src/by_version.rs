@@ -13,17 +13,16 @@ use std::sync::Arc;
 
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
-use idgen_lease::remote::{Acquisition, Incarnation, Margins, Present, Record, Update};
+use idgen_lease::remote::{
+    Acquisition, Incarnation, Margins, Namespace, Node, Present, Reading, Record, Rewrite, Update,
+};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::client::{Answer, Client, FORMAT, Fault, Namespace, Node, Opened, SequenceRecords};
-
-/// How many times to try opening a namespace while other clients keep changing its record.
-const TRIES: u32 = 20;
+use crate::client::{Answer, Client, Fault, Search, Shelves};
 
 /// Reads and conditionally writes records on one kind of server.
-pub(crate) trait Records: SequenceRecords + 'static {
+pub(crate) trait Records: Shelves + 'static {
     /// Reads the record of a namespace, together with the record of `block`. If `block` is `None`,
     /// reads the records of all blocks.
     fn read(
@@ -31,6 +30,14 @@ pub(crate) trait Records: SequenceRecords + 'static {
         namespace: Name,
         block: Option<Block>,
     ) -> impl Future<Output = Result<Read, Fault>> + Send;
+
+    /// Creates what the server needs before it can show an identity.
+    fn prepare(&self) -> impl Future<Output = Result<(), Fault>> + Send {
+        async { Ok(()) }
+    }
+
+    /// Lists the names that may be namespaces. Other names in the list are ignored.
+    fn names(&self) -> impl Future<Output = Result<Vec<String>, Fault>> + Send;
 
     /// Returns the latest time that the server's clock can have shown during `read`. The earliest
     /// such time is `Read::now`.
@@ -47,8 +54,8 @@ pub(crate) trait Records: SequenceRecords + 'static {
 /// The records of a namespace.
 #[derive(Clone, Debug)]
 pub(crate) struct Read {
-    /// The server's identity: see [`Incarnation::server`].
-    pub(crate) server: String,
+    /// The server's identity: see [`Incarnation::server`]. `None` until it is prepared.
+    pub(crate) server: Option<String>,
     /// A lower bound of the server's time.
     pub(crate) now: UnixTime,
     pub(crate) namespace: Option<Entry>,
@@ -122,26 +129,22 @@ struct NamespaceRecord {
 }
 
 impl NamespaceRecord {
-    fn new(namespace: &Namespace, incarnation: Incarnation) -> Self {
-        let Margins { longest_window, max_skew, server_skew } = namespace.margins;
+    fn new(
+        Namespace { format, realm, margins, incarnation }: Namespace,
+        block_bits: Option<u32>,
+    ) -> Self {
         let time = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
-        let record = Self {
-            format: FORMAT,
-            realm: namespace.realm.clone(),
-            longest_window: time(longest_window),
-            max_skew: time(max_skew),
-            server_skew: time(server_skew),
-            block_bits: None,
-            incarnation: 0,
-            server: String::new(),
-            first_seen: None,
-        };
-        let first_seen = incarnation.first_seen.filter(|_| !namespace.is_unused);
-        record.renewed(Incarnation { first_seen, ..incarnation })
-    }
-
-    fn renewed(self, Incarnation { token, server, first_seen }: Incarnation) -> Self {
-        Self { incarnation: token, server, first_seen: first_seen.map(micros), ..self }
+        Self {
+            format,
+            realm,
+            longest_window: time(margins.longest_window),
+            max_skew: time(margins.max_skew),
+            server_skew: time(margins.server_skew),
+            block_bits,
+            incarnation: incarnation.token,
+            server: incarnation.server,
+            first_seen: incarnation.first_seen.map(micros),
+        }
     }
 
     /// Whether the namespace uses blocks of this size.
@@ -161,12 +164,14 @@ impl NamespaceRecord {
         }
     }
 
-    fn margins(&self) -> Margins {
-        Margins {
+    fn namespace(&self) -> Namespace {
+        let margins = Margins {
             longest_window: Duration::from_micros(self.longest_window),
             max_skew: Duration::from_micros(self.max_skew),
             server_skew: Duration::from_micros(self.server_skew),
-        }
+        };
+        let (realm, incarnation) = (self.realm.clone(), self.incarnation());
+        Namespace { format: self.format, realm, margins, incarnation }
     }
 }
 
@@ -208,7 +213,7 @@ impl<R: Records> ByVersion<R> {
     /// Reads the records for a block; `None` if the namespace itself has no record.
     async fn find(&self, namespace: Name, block: Block) -> Result<Option<Found>, Fault> {
         let Read { server, now, namespace, blocks } = self.0.read(namespace, Some(block)).await?;
-        let Some(entry) = namespace else { return Ok(None) };
+        let (Some(server), Some(entry)) = (server, namespace) else { return Ok(None) };
         let own = blocks.into_iter().find(|&(key, _)| key == block.into());
         let own = own.map(|(_, entry)| Ok::<_, Fault>((parse(&entry.text)?, entry.version)));
         let (namespace, own) = (parse(&entry.text)?, own.transpose()?);
@@ -277,40 +282,45 @@ impl<R: Records> ByVersion<R> {
 }
 
 impl<R: Records> Client for ByVersion<R> {
-    fn sequences(&self) -> &dyn SequenceRecords {
+    fn shelves(&self) -> &dyn Shelves {
         &self.0
     }
 
-    fn open(self: Arc<Self>, namespace: Namespace) -> Answer<Opened> {
+    fn has_one_block_size(&self) -> bool {
+        true
+    }
+
+    fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading> {
+        Box::pin(async move { reading(self.0.read(namespace, block).await?) })
+    }
+
+    fn prepare(self: Arc<Self>) -> Answer<()> {
+        Box::pin(async move { self.0.prepare().await })
+    }
+
+    fn rewrite(self: Arc<Self>, namespace: Name, rewrite: Rewrite) -> Answer<bool> {
         Box::pin(async move {
-            for _ in 0..TRIES {
-                let read = self.0.read(namespace.name, namespace.block).await?;
-                let known = read.namespace.as_ref().map(|entry| parse(&entry.text));
-                let known: Option<NamespaceRecord> = known.transpose()?;
-                let incarnation = known.as_ref().map(NamespaceRecord::incarnation);
-                let is_present = incarnation.as_ref().is_some_and(|it| it.server == read.server);
-                if let Some(known) = known.as_ref().filter(|_| is_present) {
-                    return opened(known, &read);
-                }
-                let now = self.0.latest(&read).await?;
-                let present =
-                    Present { server: &read.server, now, incarnation: incarnation.as_ref() };
-                let Some(new) = present.found(namespace.token) else { continue };
-                let record = match known {
-                    Some(known) => known.renewed(new),
-                    None => NamespaceRecord::new(&namespace, new),
-                };
-                let write = Write {
-                    namespace: namespace.name,
-                    block: None,
-                    replaces: read.namespace.map(|entry| entry.version),
-                    namespace_version: None,
-                    text: text(&record)?,
-                    holder: String::new(),
-                };
-                self.0.write(write).await?;
-            }
-            Err("other clients keep changing the namespace's record".into())
+            let read = self.0.read(namespace, None).await?;
+            let known = read.namespace.as_ref().map(|entry| parse(&entry.text));
+            let known: Option<NamespaceRecord> = known.transpose()?;
+            let present = known.as_ref().map(NamespaceRecord::namespace);
+            let now = self.0.latest(&read).await?;
+            let Some(record) = rewrite.decide(now, present.as_ref()) else { return Ok(false) };
+            let write = Write {
+                namespace,
+                block: None,
+                replaces: read.namespace.map(|entry| entry.version),
+                namespace_version: None,
+                text: text(&NamespaceRecord::new(record, known.and_then(|it| it.block_bits)))?,
+                holder: String::new(),
+            };
+            Ok(self.0.write(write).await?.is_some())
+        })
+    }
+
+    fn namespaces(self: Arc<Self>, _: Search) -> Answer<Vec<Name>> {
+        Box::pin(async move {
+            Ok(self.0.names().await?.iter().filter_map(|name| Name::try_new(name).ok()).collect())
         })
     }
 
@@ -341,8 +351,10 @@ impl<R: Records> Client for ByVersion<R> {
     }
 }
 
-fn opened(known: &NamespaceRecord, read: &Read) -> Result<Opened, Fault> {
-    let blocks = read.blocks.iter().filter(|(key, _)| known.has_blocks_of(key.bits));
+fn reading(Read { server, now, namespace, blocks }: Read) -> Result<Reading, Fault> {
+    let known: Option<NamespaceRecord> = namespace.map(|entry| parse(&entry.text)).transpose()?;
+    let is_of_size = |key: &Key| known.as_ref().is_some_and(|known| known.has_blocks_of(key.bits));
+    let blocks = blocks.iter().filter(|(key, _)| is_of_size(key));
     let nodes = blocks.map(|(key, entry)| {
         let record: BlockRecord = parse(&entry.text)?;
         Ok(Node {
@@ -352,14 +364,8 @@ fn opened(known: &NamespaceRecord, read: &Read) -> Result<Opened, Fault> {
             holder: record.holder,
         })
     });
-    Ok(Opened {
-        format: known.format,
-        realm: known.realm.clone(),
-        margins: known.margins(),
-        incarnation: known.incarnation(),
-        now: read.now,
-        nodes: nodes.collect::<Result<_, Fault>>()?,
-    })
+    let nodes = nodes.collect::<Result<_, Fault>>()?;
+    Ok(Reading { server, now, namespace: known.as_ref().map(NamespaceRecord::namespace), nodes })
 }
 
 fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Fault> {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
-use idgen_lease::remote::{Acquisition, Incarnation, Margins, Record, Update};
+use idgen_lease::remote::{Acquisition, Reading, Rewrite, Update};
 use idgen_range::Entry;
 
 /// An error of a client library.
@@ -16,25 +16,33 @@ pub(crate) type Fault = Box<dyn std::error::Error + Send + Sync>;
 /// The future of an answer.
 pub(crate) type Answer<T> = Pin<Box<dyn Future<Output = Result<T, Fault>> + Send>>;
 
-/// The format version of all records. It changes when an older program would misread them.
-pub(crate) const FORMAT: u64 = 1;
-
 /// The client of a server, in one process.
 ///
-/// **Contract.** Each method is one atomic step on the server; `idgen_lease::remote` describes the
-/// steps. Once a method has returned an answer, its writes are durable. If no answer arrives, the
-/// writes may or may not have happened.
+/// This is the asynchronous form of [`idgen_lease::remote::Server`], with the same contract.
 pub(crate) trait Client: Send + Sync {
     /// The SQL that makes the tables, if the server needs any.
     fn schema(&self) -> Option<String> {
         None
     }
 
-    /// Reads a namespace's record and the records of its blocks.
-    ///
-    /// First writes a new record for the namespace if there is none, or if the server may have lost
-    /// writes since the record was made.
-    fn open(self: Arc<Self>, namespace: Namespace) -> Answer<Opened>;
+    /// Asks the server for what an operator should know at the start of a process.
+    fn warnings(self: Arc<Self>) -> Answer<Vec<String>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
+    fn has_one_block_size(&self) -> bool {
+        false
+    }
+
+    fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading>;
+
+    fn prepare(self: Arc<Self>) -> Answer<()> {
+        Box::pin(async { Ok(()) })
+    }
+
+    fn rewrite(self: Arc<Self>, namespace: Name, rewrite: Rewrite) -> Answer<bool>;
+
+    fn namespaces(self: Arc<Self>, search: Search) -> Answer<Vec<Name>>;
 
     /// Takes a block of node ids for `holder`, and returns the server's time. Returns `None` if the
     /// namespace's record or a block's record has changed since the client read it.
@@ -48,63 +56,47 @@ pub(crate) trait Client: Send + Sync {
     /// Updates a holder's record, and returns the server's time; `None` if the update is refused.
     fn update(self: Arc<Self>, namespace: Name, update: Update) -> Answer<Option<UnixTime>>;
 
-    /// The records of sequences, on the same connection.
-    fn sequences(&self) -> &dyn SequenceRecords;
+    /// The sequences and the notes, on the same connection.
+    fn shelves(&self) -> &dyn Shelves;
 }
 
-/// The name under which the server keeps sequences. No namespace can have this name, because names
-/// of namespaces contain no dot.
-pub(crate) const SEQUENCES: &str = "sequences.d";
+/// How hard to look for namespaces: see `Records::likely_namespaces`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Search {
+    Quick,
+    Complete,
+}
+
+/// A set of texts that the server keeps by key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Shelf {
+    Sequences,
+    /// The fleet's record, and the traces of moves.
+    Notes,
+}
+
+impl Shelf {
+    /// The name on the server. No namespace can have it, because their names contain no dot.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Sequences => "sequences.d",
+            Self::Notes => "fleet.d",
+        }
+    }
+}
 
 /// The future of an answer that borrows from the client.
 pub(crate) type Pending<'a, T> = BoxFuture<'a, Result<T, Fault>>;
 
-/// The asynchronous form of [`idgen_range::SequenceStore`], with the same contract.
-pub(crate) trait SequenceRecords: Send + Sync {
-    fn entry<'a>(&'a self, key: &'a str) -> Pending<'a, Entry>;
+/// The asynchronous form of [`idgen_range::SequenceStore`], with the same contract, for each shelf.
+///
+/// Reads write nothing. If the server is not prepared for a shelf, its entries have an empty
+/// incarnation. A write of such an entry prepares the server, and returns `false`.
+pub(crate) trait Shelves: Send + Sync {
+    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, Entry>;
 
-    fn replace<'a>(&'a self, read: &'a Entry, text: &'a str) -> Pending<'a, bool>;
+    fn replace<'a>(&'a self, shelf: Shelf, read: &'a Entry, text: &'a str) -> Pending<'a, bool>;
 
-    fn entries(&self) -> Pending<'_, Vec<Entry>>;
-}
-
-/// The argument of `Client::open`: the namespace to open, and the values to write if it needs a new
-/// record.
-#[derive(Clone, Debug)]
-pub(crate) struct Namespace {
-    pub(crate) name: Name,
-    /// The layout of its ids, as text: see `Realm::describe`.
-    pub(crate) realm: String,
-    pub(crate) margins: Margins,
-    /// A random number. If `open` writes a new record for the namespace, a new *incarnation*
-    /// begins: a period during which the server loses no writes. This number then identifies that
-    /// incarnation.
-    pub(crate) token: u64,
-    /// Whether the operator declares that no id was ever made in this namespace.
-    pub(crate) is_unused: bool,
-    /// Read only the records that overlap this block; `None` for all records.
-    pub(crate) block: Option<Block>,
-}
-
-/// The result of `Client::open`: a namespace's record, and the requested records of its blocks.
-#[derive(Clone, Debug)]
-pub(crate) struct Opened {
-    /// The format of the records.
-    pub(crate) format: u64,
-    pub(crate) realm: String,
-    pub(crate) margins: Margins,
-    pub(crate) incarnation: Incarnation,
-    /// The server's time.
-    pub(crate) now: UnixTime,
-    pub(crate) nodes: Vec<Node>,
-}
-
-/// The record of a block of node ids, with its last holder.
-#[derive(Clone, Debug)]
-pub(crate) struct Node {
-    pub(crate) first: u64,
-    pub(crate) bits: u32,
-    pub(crate) record: Record,
-    /// The last holder's host and process id, as [`Holder`](crate::holder::Holder) writes it.
-    pub(crate) holder: String,
+    /// All entries on the shelf of sequences.
+    fn sequences(&self) -> Pending<'_, Vec<Entry>>;
 }

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
-use crate::client::{Client, Fault, Pending, SEQUENCES, SequenceRecords};
+use crate::client::{Client, Fault, Pending, Shelf, Shelves};
 use crate::http::{Http, Reply};
 
 pub(crate) struct Etcd {
@@ -78,8 +78,8 @@ impl Etcd {
         format!("{}/{namespace}", self.prefix)
     }
 
-    fn sequence(&self, key: &str) -> String {
-        format!("{}/{SEQUENCES}/{key}", self.prefix)
+    fn shelved(&self, shelf: Shelf, key: &str) -> String {
+        format!("{}/{}/{key}", self.prefix, shelf.name())
     }
 
     fn block(&self, namespace: Name, key: Key) -> String {
@@ -125,8 +125,16 @@ impl Records for Etcd {
         });
         let blocks = blocks.collect::<Result<_, Fault>>()?;
         let namespace = entries(0).next().transpose()?.map(|(_, text)| entry(text));
-        let server = cluster_id(&body)?.into();
+        let server = Some(cluster_id(&body)?.into());
         Ok(Read { server, now, namespace, blocks })
+    }
+
+    async fn names(&self) -> Result<Vec<String>, Fault> {
+        let (start, end) = (format!("{}/", self.prefix), format!("{}0", self.prefix));
+        let range = json!({ "key": encode(&start), "range_end": encode(&end), "keys_only": true });
+        let Reply { body, .. } = self.call("/v3/kv/range", &range).await?;
+        let keys = body["kvs"].as_array().into_iter().flatten().map(|pair| decode(&pair["key"]));
+        keys.map(|key| Ok(key?.replacen(&start, "", 1))).collect()
     }
 
     async fn latest(&self, read: &Read) -> Result<UnixTime, Fault> {
@@ -148,19 +156,24 @@ impl Records for Etcd {
     }
 }
 
-impl SequenceRecords for Etcd {
-    fn entry<'a>(&'a self, key: &'a str) -> Pending<'a, SequenceEntry> {
+impl Shelves for Etcd {
+    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, SequenceEntry> {
         Box::pin(async move {
-            let range = json!({ "key": encode(&self.sequence(key)) });
+            let range = json!({ "key": encode(&self.shelved(shelf, key)) });
             let Reply { body, .. } = self.call("/v3/kv/range", &range).await?;
             let text = body["kvs"].get(0).map(|pair| decode(&pair["value"])).transpose()?;
             Ok(SequenceEntry::new(key, text, cluster_id(&body)?))
         })
     }
 
-    fn replace<'a>(&'a self, read: &'a SequenceEntry, text: &'a str) -> Pending<'a, bool> {
+    fn replace<'a>(
+        &'a self,
+        shelf: Shelf,
+        read: &'a SequenceEntry,
+        text: &'a str,
+    ) -> Pending<'a, bool> {
         Box::pin(async move {
-            let key = self.sequence(&read.key);
+            let key = self.shelved(shelf, &read.key);
             let transaction = json!({
                 "compare": [has_value(&key, read.text.as_deref())],
                 "success": [{ "request_put": { "key": encode(&key), "value": encode(text) } }],
@@ -176,11 +189,12 @@ impl SequenceRecords for Etcd {
         })
     }
 
-    fn entries(&self) -> Pending<'_, Vec<SequenceEntry>> {
+    fn sequences(&self) -> Pending<'_, Vec<SequenceEntry>> {
         Box::pin(async move {
             // `~` sorts after every character that a key can contain, so this range covers all
             // sequences.
-            let (start, end) = (self.sequence(""), self.sequence("~"));
+            let (start, end) =
+                (self.shelved(Shelf::Sequences, ""), self.shelved(Shelf::Sequences, "~"));
             let range = json!({ "key": encode(&start), "range_end": encode(&end) });
             let Reply { body, .. } = self.call("/v3/kv/range", &range).await?;
             let entries = body["kvs"].as_array().into_iter().flatten().map(|pair| {

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use idgen_core::UnixTime;
 use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, DATE};
+use reqwest::redirect::Policy;
 use reqwest::{Client, ClientBuilder, Method, StatusCode};
 use serde_json::Value;
 
@@ -37,7 +38,9 @@ impl Http {
     ) -> Result<Self, Fault> {
         #[cfg(feature = "tls")]
         install_ciphers();
-        let client = Client::builder().connect_timeout(CONNECT_WITHIN).no_proxy();
+        // Following a redirect would turn a write into a GET, whose success says nothing.
+        let client = Client::builder().redirect(Policy::none());
+        let client = client.connect_timeout(CONNECT_WITHIN).no_proxy();
         // Load the system's certificates only if a server uses HTTPS. Loading them is slow: it
         // takes longer than leasing a node id.
         #[cfg(feature = "tls")]
@@ -114,6 +117,10 @@ fn install_ciphers() {
 
 async fn read(response: reqwest::Response) -> Result<Reply, Fault> {
     let status = response.status();
+    if status.is_redirection() {
+        let why = "the server redirects, and idgen follows no redirects; correct the address";
+        return Err(format!("{status}: {why}").into());
+    }
     let date = response.headers().get(DATE).and_then(|date| date.to_str().ok());
     let date = date.and_then(|date| httpdate::parse_http_date(date).ok());
     let since_1970 = date.and_then(|date| date.duration_since(std::time::UNIX_EPOCH).ok());

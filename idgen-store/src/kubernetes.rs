@@ -16,7 +16,7 @@ use reqwest::{Certificate, Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
-use crate::client::{Client, Fault, Pending, SEQUENCES, SequenceRecords};
+use crate::client::{Client, Fault, Pending, Shelf, Shelves};
 use crate::http::{Http, Reply};
 
 /// The folder of a pod's service account.
@@ -61,6 +61,10 @@ impl Kubernetes {
     ) -> Result<Arc<dyn Client>, Fault> {
         if prefix.chars().any(|c| c.is_ascii_uppercase()) {
             return Err("on Kubernetes, the prefix must not contain capital letters".into());
+        }
+        let space = space.trim_matches('/');
+        if space.contains('/') {
+            return Err("the address must end with the name of one Kubernetes namespace".into());
         }
         let (http, space, credentials) = if host.is_empty() {
             let host = std::env::var("KUBERNETES_SERVICE_HOST");
@@ -157,10 +161,10 @@ impl Kubernetes {
         }
     }
 
-    /// Returns the string that marks a `Lease` object as a sequence. It is both the value of the
-    /// object's label and the prefix of its name.
-    fn sequences(&self) -> String {
-        format!("{}.{SEQUENCES}", self.prefix).replace('_', "--")
+    /// Returns the string that marks a `Lease` object as part of a shelf. It is both the value of
+    /// the object's label and the prefix of its name.
+    fn shelf(&self, shelf: Shelf) -> String {
+        format!("{}.{}", self.prefix, shelf.name()).replace('_', "--")
     }
 
     fn name(&self, namespace: Name, block: Option<Key>) -> String {
@@ -207,7 +211,17 @@ impl Records for Kubernetes {
                 children.filter_map(|(name, entry)| Some((Key::from_name(&name)?, entry))).collect()
             }
         };
-        Ok(Read { server: INCARNATION.into(), now, namespace: found, blocks })
+        Ok(Read { server: Some(INCARNATION.into()), now, namespace: found, blocks })
+    }
+
+    async fn names(&self) -> Result<Vec<String>, Fault> {
+        let path = format!("{}?labelSelector={}", self.leases, LABEL.replace('/', "%2F"));
+        let reply = success(self.send(Method::GET, &path, None).await?)?;
+        let start = format!("{}.", self.prefix).replace('_', "--");
+        let names = reply.body["items"].as_array().into_iter().flatten().filter_map(|object| {
+            Some(object["metadata"]["name"].as_str()?.strip_prefix(&start)?.replace("--", "_"))
+        });
+        Ok(names.collect())
     }
 
     async fn latest(&self, read: &Read) -> Result<UnixTime, Fault> {
@@ -228,26 +242,31 @@ impl Records for Kubernetes {
     }
 }
 
-impl SequenceRecords for Kubernetes {
-    fn entry<'a>(&'a self, key: &'a str) -> Pending<'a, SequenceEntry> {
+impl Shelves for Kubernetes {
+    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, SequenceEntry> {
         Box::pin(async move {
-            let (found, _) = self.get(&format!("{}.{key}", self.sequences())).await?;
+            let (found, _) = self.get(&format!("{}.{key}", self.shelf(shelf))).await?;
             Ok(sequence_entry(key, found))
         })
     }
 
-    fn replace<'a>(&'a self, read: &'a SequenceEntry, text: &'a str) -> Pending<'a, bool> {
+    fn replace<'a>(
+        &'a self,
+        shelf: Shelf,
+        read: &'a SequenceEntry,
+        text: &'a str,
+    ) -> Pending<'a, bool> {
         Box::pin(async move {
-            let parent = self.sequences();
+            let parent = self.shelf(shelf);
             let name = format!("{parent}.{}", read.key);
             let replaces = read.text.is_some().then_some(read.version.as_str());
             Ok(self.put(&name, &parent, replaces, text, "").await?.is_some())
         })
     }
 
-    fn entries(&self) -> Pending<'_, Vec<SequenceEntry>> {
+    fn sequences(&self) -> Pending<'_, Vec<SequenceEntry>> {
         Box::pin(async move {
-            let children = self.children(&self.sequences()).await?.into_iter();
+            let children = self.children(&self.shelf(Shelf::Sequences)).await?.into_iter();
             Ok(children.map(|(key, found)| sequence_entry(&key, Some(found))).collect())
         })
     }

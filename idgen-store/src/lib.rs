@@ -26,6 +26,10 @@
 //!
 //! With `?idgen=shop` in the address, all these names begin with `shop` instead of `idgen`.
 //!
+//! With `?fleet=ID`, a process refuses a server that belongs to another fleet or has lost its data.
+//! With `?nodes=32-511` or `?datacenter=3`, the server grants only these node ids. See
+//! [`idgen_lease::fleet`], and [`RemoteStore::move_from`] for a move to another server.
+//!
 //! The first client to connect creates the tables. To let an administrator create them instead, get
 //! the SQL from [`RemoteStore::schema`].
 //!
@@ -68,18 +72,17 @@ pub struct Readme;
 mod address;
 #[cfg(any(feature = "etcd", feature = "kubernetes", feature = "zookeeper"))]
 mod by_version;
-mod choice;
 mod client;
-mod clock;
 mod connect;
+mod connection;
 #[cfg(feature = "etcd")]
 mod etcd;
-mod hold;
-mod holder;
 #[cfg(any(feature = "etcd", feature = "kubernetes"))]
 mod http;
 #[cfg(feature = "kubernetes")]
 mod kubernetes;
+mod moving;
+mod options;
 #[cfg(feature = "redis")]
 mod redis;
 mod runtime;
@@ -94,6 +97,7 @@ mod zookeeper;
 
 use client::Fault;
 
+pub use moving::{Following, Moved, NEXT_STORE_VARIABLE, Source};
 pub use store::RemoteStore;
 
 /// A random number from 1 to 2^63 - 1.

@@ -9,15 +9,15 @@ use std::sync::Arc;
 
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
-use idgen_lease::remote::{Acquisition, Incarnation, Margins, Record, Update};
+use idgen_lease::remote::{
+    Acquisition, Incarnation, Margins, Namespace, Node, Reading, Record, Rewrite, Update,
+};
 use idgen_range::Entry;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Client as Server, Script, ScriptInvocation};
 use tokio::sync::Mutex;
 
-use crate::client::{
-    Answer, Client, Fault, Namespace, Node, Opened, Pending, SEQUENCES, SequenceRecords,
-};
+use crate::client::{Answer, Client, Fault, Pending, Search, Shelf, Shelves};
 
 const CONNECT_WITHIN: Duration = Duration::from_secs(2);
 
@@ -28,6 +28,10 @@ const CONNECT_WITHIN: Duration = Duration::from_secs(2);
 /// again.
 const ANSWER_WITHIN: Duration = Duration::from_millis(1_500);
 
+/// How many keys Redis looks at in one `SCAN`, and how many of these a quick search sends.
+const KEYS_PER_SCAN: u64 = 2_000;
+const QUICK_SCANS: u64 = 10;
+
 /// A client with one connection, which it opens when it needs it.
 pub(crate) struct RedisClient {
     server: Server,
@@ -37,7 +41,8 @@ pub(crate) struct RedisClient {
 }
 
 struct Scripts {
-    open: Script,
+    read: Script,
+    rewrite: Script,
     acquire: Script,
     update: Script,
     read_sequences: Script,
@@ -55,7 +60,8 @@ impl RedisClient {
             connection: Mutex::new(None),
             prefix: prefix.into(),
             scripts: Scripts {
-                open: script(include_str!("redis/open.lua")),
+                read: script(include_str!("redis/read.lua")),
+                rewrite: script(include_str!("redis/rewrite.lua")),
                 acquire: script(include_str!("redis/acquire.lua")),
                 update: script(include_str!("redis/update.lua")),
                 read_sequences: script(include_str!("redis/read_sequences.lua")),
@@ -64,7 +70,7 @@ impl RedisClient {
         }))
     }
 
-    /// Runs a script on the hash of a namespace, or on the hash of the sequences.
+    /// Runs a script on the hash of a namespace, or on the hash of a shelf.
     async fn run(
         &self,
         script: &Script,
@@ -74,7 +80,40 @@ impl RedisClient {
         let mut call: ScriptInvocation<'_> = script.key(format!("{}:{hash}", self.prefix));
         call.arg(arguments);
         let mut connection = self.connection().await?;
-        let answer = call.invoke_async(&mut connection).await;
+        self.checked(call.invoke_async(&mut connection).await).await
+    }
+
+    /// Finds the hashes of namespaces. Redis has no index of keys, so this goes through all keys.
+    async fn search(&self, search: Search) -> Result<Vec<Name>, Fault> {
+        let (mut connection, mut cursor, mut names) = (self.connection().await?, 0, Vec::new());
+        let start = format!("{}:", self.prefix);
+        for _ in 0..if search == Search::Quick { QUICK_SCANS } else { u64::MAX } {
+            let mut scan = redis::cmd("SCAN");
+            scan.arg(cursor).arg("MATCH").arg(format!("{start}*")).arg("COUNT").arg(KEYS_PER_SCAN);
+            let keys: Vec<Vec<u8>>;
+            (cursor, keys) = match scan.query_async::<(u64, _)>(&mut connection).await {
+                Err(error) if search == Search::Quick && error.code().is_some() => break,
+                found => self.checked(found).await?,
+            };
+            for key in keys.iter().filter_map(|key| str::from_utf8(key).ok()) {
+                let name = key.strip_prefix(&start).and_then(|name| Name::try_new(name).ok());
+                let Some(name) = name.filter(|name| !names.contains(name)) else { continue };
+                match redis::cmd("HGET").arg(key).arg("realm").query_async(&mut connection).await {
+                    // The key belongs to another program.
+                    Err(error) if error.code() == Some("WRONGTYPE") => {}
+                    realm => {
+                        names.extend(self.checked::<Option<String>>(realm).await?.and(Some(name)))
+                    }
+                }
+            }
+            if cursor == 0 {
+                break;
+            }
+        }
+        Ok(names)
+    }
+
+    async fn checked<T>(&self, answer: redis::RedisResult<T>) -> Result<T, Fault> {
         if answer.is_err() {
             // The server may be gone, so the next call opens a new connection.
             *self.connection.lock().await = None;
@@ -96,27 +135,42 @@ impl RedisClient {
 }
 
 impl Client for RedisClient {
-    fn sequences(&self) -> &dyn SequenceRecords {
+    fn shelves(&self) -> &dyn Shelves {
         self
     }
 
-    fn open(self: Arc<Self>, namespace: Namespace) -> Answer<Opened> {
+    fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading> {
         Box::pin(async move {
-            let Margins { longest_window, max_skew, server_skew } = namespace.margins;
-            let micros = [longest_window, max_skew, server_skew].map(|time| time.as_micros());
-            let mut arguments = vec![
-                namespace.token.to_string(),
-                if namespace.is_unused { "unused".into() } else { String::new() },
-                micros.map(|time| time.to_string()).join(" "),
-                namespace.realm,
-            ];
-            if let Some(block) = namespace.block {
-                arguments.extend([block.first().to_string(), block.last().to_string()]);
-            }
-            let answer = self.run(&self.scripts.open, namespace.name, arguments).await?;
-            let opened = read_opened(&answer);
-            opened.ok_or_else(|| format!("the hash is not in idgen's format: {answer:?}").into())
+            let range = block.iter().flat_map(|block| [block.first(), block.last()]);
+            let range = range.map(|node| node.to_string()).collect();
+            let answer = self.run(&self.scripts.read, namespace, range).await?;
+            let reading = parse_reading(&answer);
+            reading.ok_or_else(|| format!("the hash is not in idgen's format: {answer:?}").into())
         })
+    }
+
+    fn rewrite(self: Arc<Self>, namespace: Name, rewrite: Rewrite) -> Answer<bool> {
+        Box::pin(async move {
+            let Namespace { format, realm, margins, incarnation } = rewrite.record;
+            let Margins { longest_window, max_skew, server_skew } = margins;
+            let micros = [longest_window, max_skew, server_skew].map(|time| time.as_micros());
+            let seen = incarnation.first_seen.map(|seen| (seen.as_nanos() / 1_000).to_string());
+            let arguments = vec![
+                rewrite.replaces.map(|token| token.to_string()).unwrap_or_default(),
+                format.to_string(),
+                realm,
+                micros.map(|time| time.to_string()).join(" "),
+                incarnation.token.to_string(),
+                incarnation.server,
+                seen.unwrap_or_else(|| "never".into()),
+                if rewrite.is_loss { "loss".into() } else { String::new() },
+            ];
+            Ok(!self.run(&self.scripts.rewrite, namespace, arguments).await?.is_empty())
+        })
+    }
+
+    fn namespaces(self: Arc<Self>, search: Search) -> Answer<Vec<Name>> {
+        Box::pin(async move { self.search(search).await })
     }
 
     fn acquire(
@@ -159,27 +213,28 @@ impl Client for RedisClient {
     }
 }
 
-impl SequenceRecords for RedisClient {
-    fn entry<'a>(&'a self, key: &'a str) -> Pending<'a, Entry> {
+impl Shelves for RedisClient {
+    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, Entry> {
         Box::pin(async move {
             let answer =
-                self.run(&self.scripts.read_sequences, SEQUENCES, vec![key.into()]).await?;
+                self.run(&self.scripts.read_sequences, shelf.name(), vec![key.into()]).await?;
             let (server, record) = answer.split_first().ok_or("the answer is empty")?;
             Ok(Entry::new(key, record.first().cloned(), server))
         })
     }
 
-    fn replace<'a>(&'a self, read: &'a Entry, text: &'a str) -> Pending<'a, bool> {
+    fn replace<'a>(&'a self, shelf: Shelf, read: &'a Entry, text: &'a str) -> Pending<'a, bool> {
         Box::pin(async move {
             let mut arguments = vec![read.incarnation.clone(), read.key.clone(), text.into()];
             arguments.extend(read.text.clone());
-            Ok(!self.run(&self.scripts.replace_sequence, SEQUENCES, arguments).await?.is_empty())
+            Ok(!self.run(&self.scripts.replace_sequence, shelf.name(), arguments).await?.is_empty())
         })
     }
 
-    fn entries(&self) -> Pending<'_, Vec<Entry>> {
+    fn sequences(&self) -> Pending<'_, Vec<Entry>> {
         Box::pin(async move {
-            let answer = self.run(&self.scripts.read_sequences, SEQUENCES, Vec::new()).await?;
+            let answer =
+                self.run(&self.scripts.read_sequences, Shelf::Sequences.name(), Vec::new()).await?;
             let (server, records) = answer.split_first().ok_or("the answer is empty")?;
             let records = records.as_chunks().0.iter();
             Ok(records.map(|[key, text]| Entry::new(key, Some(text.clone()), server)).collect())
@@ -197,10 +252,18 @@ fn time(micros: &str) -> Option<UnixTime> {
     micros.parse::<i128>().ok().map(|micros| UnixTime::from_nanos(micros * 1_000))
 }
 
-/// Parses the answer of `open.lua`: the server's time, five fields of the namespace, and then a
-/// name and a record for each block.
-fn read_opened(answer: &[String]) -> Option<Opened> {
-    let ([now, format, realm, margins, incarnation, server], nodes) = answer.split_first_chunk()?;
+/// Parses the answer of `read.lua`.
+fn parse_reading(answer: &[String]) -> Option<Reading> {
+    let ([now, server, record @ ..], nodes) = answer.split_first_chunk::<7>()?;
+    let namespace = if record[3].is_empty() { None } else { Some(parse_namespace(record)?) };
+    let nodes = nodes.as_chunks().0.iter().map(|[field, record]| read_node(field, record));
+    let (server, nodes) = (Some(server.clone()), nodes.collect::<Option<_>>()?);
+    Some(Reading { server, now: time(now)?, namespace, nodes })
+}
+
+fn parse_namespace(
+    [format, realm, margins, incarnation, server]: &[String; 5],
+) -> Option<Namespace> {
     let mut micros = margins.split(' ').map(|time| time.parse().map(Duration::from_micros));
     let mut margin = || micros.next()?.ok();
     let margins =
@@ -208,10 +271,7 @@ fn read_opened(answer: &[String]) -> Option<Opened> {
     let (token, first_seen) = incarnation.split_once(' ')?;
     let (token, first_seen) = (token.parse().ok()?, time(first_seen));
     let incarnation = Incarnation { token, server: server.clone(), first_seen };
-    let nodes = nodes.as_chunks().0.iter().map(|[field, record]| read_node(field, record));
-    let nodes = nodes.collect::<Option<_>>()?;
-    let format = format.parse().ok()?;
-    Some(Opened { format, realm: realm.clone(), margins, incarnation, now: time(now)?, nodes })
+    Some(Namespace { format: format.parse().ok()?, realm: realm.clone(), margins, incarnation })
 }
 
 fn read_node(field: &str, record: &str) -> Option<Node> {

@@ -1,40 +1,32 @@
 //! [`RemoteStore`] as a store of named sequences.
 
-use std::sync::Arc;
-
-use idgen_core::clock::{Clock, SystemClock};
 use idgen_range::{Entry, Error, SequenceStore};
 
-use crate::client::{Answer, Client};
-use crate::store::{ANSWER_WITHIN, RemoteStore};
+use crate::connection::StoredSequences;
+use crate::store::RemoteStore;
 
 impl RemoteStore {
     /// Declares that the server keeps every acknowledged write, through crashes and failovers.
     ///
     /// By default, if a crash or failover may have lost writes, sequences stop until an operator
     /// steps in. With this setting, they continue. `?durable=true` in the address does the same.
-    /// Leases of node ids are not affected.
+    /// A leased counter without time, such as Lamport's, may then also get ahead of the
+    /// microseconds since 1970.
     ///
-    /// If the declaration is wrong, numbers of sequences can repeat.
+    /// If the declaration is wrong, numbers of sequences and such counters can repeat.
     #[must_use]
     pub const fn durable(mut self) -> Self {
-        self.is_durable = true;
+        self.client.terms.is_durable = true;
         self
     }
 
-    /// Sends a read-only request, and retries it once on a new connection if it fails quickly. The
-    /// connection sits idle between reservations of numbers, and may have broken in the meantime.
-    fn read_sequences<T: Send + 'static>(
-        &self,
-        request: impl Fn(Arc<dyn Client>) -> Answer<T>,
-    ) -> Result<T, Error> {
-        let ask =
-            || self.ask("read sequences", ANSWER_WITHIN, &request).map_err(Error::unavailable);
-        let begun = SystemClock.monotonic();
-        match ask() {
-            Err(_) if SystemClock.monotonic().saturating_sub(begun) < ANSWER_WITHIN => ask(),
-            answer => answer,
-        }
+    pub(crate) fn stored_sequences(&self) -> StoredSequences<'_> {
+        self.connection.sequences(self.client.terms.is_durable)
+    }
+
+    /// The sequences, if the fleet's record allows this process to use the server.
+    fn admitted_sequences(&self) -> Result<StoredSequences<'_>, Error> {
+        self.client.admit().map(|_| self.stored_sequences()).map_err(Error::unavailable)
     }
 }
 
@@ -50,30 +42,22 @@ impl RemoteStore {
 /// ```
 impl SequenceStore for RemoteStore {
     fn read(&self, key: &str) -> Result<Entry, Error> {
-        self.read_sequences(|client| {
-            let key = key.to_owned();
-            Box::pin(async move { client.sequences().entry(&key).await })
-        })
+        self.admitted_sequences()?.read(key)
     }
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
-        let (read, text) = (read.clone(), text.to_owned());
-        let replaced = self.ask("write a sequence", ANSWER_WITHIN, |client| {
-            Box::pin(async move { client.sequences().replace(&read, &text).await })
-        });
-        replaced.map_err(Error::unavailable)
+        self.stored_sequences().replace(read, text)
     }
 
     fn entries(&self) -> Result<Vec<Entry>, Error> {
-        self.read_sequences(|client| Box::pin(async move { client.sequences().entries().await }))
+        self.admitted_sequences()?.entries()
     }
 
     fn is_durable(&self) -> bool {
-        self.is_durable
+        self.client.terms.is_durable
     }
 
     fn may_come_back_empty(&self) -> bool {
-        !self.is_durable
-            && ["redis", "valkey"].iter().any(|scheme| self.address().starts_with(scheme))
+        self.stored_sequences().may_come_back_empty()
     }
 }

@@ -9,8 +9,10 @@ use core::time::Duration;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError};
 
+use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
+use idgen_lease::remote::ServerClock;
 use idgen_range::Entry as SequenceEntry;
 use tokio::sync::Mutex;
 use zookeeper_client::{
@@ -19,8 +21,7 @@ use zookeeper_client::{
 };
 
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
-use crate::client::{Client, Fault, Pending, SEQUENCES, SequenceRecords};
-use crate::clock::ServerClock;
+use crate::client::{Client, Fault, Pending, Shelf, Shelves};
 
 /// The `idgen_fork::generation()` of the process that first connected to ZooKeeper, plus 1. It is 0
 /// before the first connection. A forked child has a different generation, so this value lets it
@@ -96,40 +97,34 @@ impl ZooKeeper {
         block.map_or(space.clone(), |key| format!("{space}/{}", key.name()))
     }
 
-    /// Returns the path of the node that contains all sequences.
-    ///
-    /// This node lies beside `self.root`, not below it. After restoring a backup, operators must
-    /// delete `self.root` with all its children, and that must not delete the sequences.
-    fn sequences(&self) -> String {
-        format!("{}.{SEQUENCES}", self.root)
+    /// Returns the path of the node that contains all entries of a shelf. It lies beside
+    /// `self.root`, so that it survives if an operator deletes the node ids.
+    fn shelf(&self, shelf: Shelf) -> String {
+        format!("{}.{}", self.root, shelf.name())
     }
 
-    /// Returns the creation id (`czxid`) of the node that contains all sequences, and creates that
-    /// node if it is missing. A change of this id reveals that the node was deleted and created
-    /// again.
+    /// Returns the creation id (`czxid`) of a shelf's node, or an empty text if the node is missing.
+    /// A change of this id reveals that the node was deleted and created again.
     ///
     /// This also syncs the session, so later reads see all writes that the leader has made so far.
-    async fn incarnation_of_sequences(&self, session: &Session) -> Result<String, Fault> {
-        let parent = self.sequences();
-        loop {
-            session.sync(&parent).await?;
-            if let Some(stat) = session.check_stat(&parent).await? {
-                return Ok(stat.czxid.to_string());
-            }
-            match session.create(&parent, b"", &self.create_options()).await {
-                Ok(_) | Err(Error::NodeExists) => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
+    async fn incarnation(&self, session: &Session, shelf: Shelf) -> Result<String, Fault> {
+        let parent = self.shelf(shelf);
+        session.sync(&parent).await?;
+        Ok(session
+            .check_stat(&parent)
+            .await?
+            .map(|stat| stat.czxid.to_string())
+            .unwrap_or_default())
     }
 
-    async fn sequence(
+    async fn shelved(
         &self,
         session: &Session,
+        shelf: Shelf,
         key: &str,
         incarnation: &str,
     ) -> Result<SequenceEntry, Fault> {
-        let found = entry(session, &format!("{}/{key}", self.sequences())).await?;
+        let found = entry(session, &format!("{}/{key}", self.shelf(shelf))).await?;
         let (text, version) = found.map(|found| (found.text, found.version)).unzip();
         Ok(SequenceEntry::new(key, text, incarnation).with_version(version.unwrap_or_default()))
     }
@@ -137,7 +132,8 @@ impl ZooKeeper {
     /// Updates the estimate of the server's clock from the time of a write, and returns that time.
     fn record_write_time(&self, stat: &Stat) -> UnixTime {
         let now = UnixTime::from_millis(stat.mtime);
-        *self.clock.lock().unwrap_or_else(PoisonError::into_inner) = Some(ServerClock::new(now));
+        *self.clock.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some(ServerClock::new(now, &SystemClock));
         now
     }
 
@@ -163,6 +159,15 @@ impl ZooKeeper {
     }
 }
 
+/// Lists the children of a ZooKeeper node, as the leader has them now. A missing node has none.
+async fn children(session: &Session, path: &str) -> Result<Vec<String>, Fault> {
+    session.sync(path).await?;
+    match session.list_children(path).await {
+        Err(Error::NoNode) => Ok(Vec::new()),
+        listed => Ok(listed?),
+    }
+}
+
 /// Reads the data and version of a ZooKeeper node, if it exists.
 async fn entry(session: &Session, path: &str) -> Result<Option<Entry>, Fault> {
     match session.get_data(path).await {
@@ -179,7 +184,11 @@ impl Records for ZooKeeper {
         let session = self.session().await?;
         let clock = *self.clock.lock().unwrap_or_else(PoisonError::into_inner);
         let (now, created) = match (clock, session.check_stat(&self.root).await?) {
-            (Some(clock), Some(stat)) if block.is_some() => (clock.now(), stat.czxid),
+            (Some(clock), Some(stat)) if block.is_some() => (clock.now(&SystemClock), stat.czxid),
+            (_, None) => {
+                let (now, blocks) = (SystemClock.wall(), Vec::new());
+                return Ok(Read { server: None, now, namespace: None, blocks });
+            }
             _ => {
                 let stat = self.touch().await?;
                 (UnixTime::from_millis(stat.mtime), stat.czxid)
@@ -199,7 +208,21 @@ impl Records for ZooKeeper {
         });
         let blocks = futures_util::future::try_join_all(reads).await?;
         let blocks = blocks.into_iter().filter_map(|(key, entry)| Some((key?, entry?))).collect();
-        Ok(Read { server: created.to_string(), now, namespace: found, blocks })
+        Ok(Read { server: Some(created.to_string()), now, namespace: found, blocks })
+    }
+
+    async fn prepare(&self) -> Result<(), Fault> {
+        self.touch().await.map(drop)
+    }
+
+    async fn names(&self) -> Result<Vec<String>, Fault> {
+        let (session, mut names) = (self.session().await?, Vec::new());
+        for name in children(&session, &self.root).await? {
+            // A child without a record is the root of another fleet, whose address has a path.
+            let found = entry(&session, &format!("{}/{name}", self.root)).await?;
+            names.extend(found.filter(|entry| !entry.text.is_empty()).map(|_| name));
+        }
+        Ok(names)
     }
 
     async fn latest(&self, _read: &Read) -> Result<UnixTime, Fault> {
@@ -232,18 +255,30 @@ impl Records for ZooKeeper {
     }
 }
 
-impl SequenceRecords for ZooKeeper {
-    fn entry<'a>(&'a self, key: &'a str) -> Pending<'a, SequenceEntry> {
+impl Shelves for ZooKeeper {
+    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, SequenceEntry> {
         Box::pin(async move {
             let session = self.session().await?;
-            self.sequence(&session, key, &self.incarnation_of_sequences(&session).await?).await
+            self.shelved(&session, shelf, key, &self.incarnation(&session, shelf).await?).await
         })
     }
 
-    fn replace<'a>(&'a self, read: &'a SequenceEntry, text: &'a str) -> Pending<'a, bool> {
+    fn replace<'a>(
+        &'a self,
+        shelf: Shelf,
+        read: &'a SequenceEntry,
+        text: &'a str,
+    ) -> Pending<'a, bool> {
         Box::pin(async move {
             let (session, data) = (self.session().await?, text.as_bytes());
-            let path = format!("{}/{}", self.sequences(), read.key);
+            let parent = self.shelf(shelf);
+            if read.incarnation.is_empty() {
+                return match session.create(&parent, b"", &self.create_options()).await {
+                    Ok(_) | Err(Error::NodeExists) => Ok(false),
+                    Err(error) => Err(error.into()),
+                };
+            }
+            let path = format!("{parent}/{}", read.key);
             let written = match read.text {
                 Some(_) => {
                     let version = read.version.parse()?;
@@ -259,19 +294,20 @@ impl SequenceRecords for ZooKeeper {
                 //
                 // The stale record stays, but it contains the old parent's id. The next reader
                 // notices this and stops the sequence.
-                Ok(()) => Ok(self.incarnation_of_sequences(&session).await? == read.incarnation),
+                Ok(()) => Ok(self.incarnation(&session, shelf).await? == read.incarnation),
                 Err(Error::NoNode | Error::NodeExists | Error::BadVersion) => Ok(false),
                 Err(error) => Err(error.into()),
             }
         })
     }
 
-    fn entries(&self) -> Pending<'_, Vec<SequenceEntry>> {
+    fn sequences(&self) -> Pending<'_, Vec<SequenceEntry>> {
         Box::pin(async move {
             let session = self.session().await?;
-            let incarnation = self.incarnation_of_sequences(&session).await?;
-            let keys = session.list_children(&self.sequences()).await?;
-            let reads = keys.iter().map(|key| self.sequence(&session, key, &incarnation));
+            let incarnation = self.incarnation(&session, Shelf::Sequences).await?;
+            let keys = children(&session, &self.shelf(Shelf::Sequences)).await?;
+            let reads =
+                keys.iter().map(|key| self.shelved(&session, Shelf::Sequences, key, &incarnation));
             futures_util::future::try_join_all(reads).await
         })
     }

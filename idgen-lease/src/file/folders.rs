@@ -4,11 +4,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::disk::{Disk, Folder, Lock};
 use super::holder::Holder;
-use super::record::{Record, decode, encode};
+use super::record::{Record, Stored, decode, encode};
 use crate::charter::Charter;
 use crate::{Block, Event, Realm, StoreError};
 
@@ -71,6 +71,12 @@ impl<D: Disk> Folders<D> {
 
     pub(super) fn all(&self) -> &[OpenFolder] {
         &self.all
+    }
+
+    /// Opens the folders that are at the same paths now. They may have replaced these.
+    pub(super) fn at_present(&self) -> Result<Self, StoreError> {
+        let paths: Vec<_> = self.all.iter().map(|folder| folder.path.clone()).collect();
+        Self::open_existing(&self.disk, &self.realm, &paths)
     }
 
     /// Reopens the folder with this index after it was removed. Creates the folder if it is still
@@ -230,14 +236,14 @@ impl<D: Disk> Folders<D> {
 }
 
 impl OpenFolder {
-    fn open<D: Disk>(disk: &D, path: PathBuf) -> Result<Self, StoreError> {
+    pub(super) fn open<D: Disk>(disk: &D, path: PathBuf) -> Result<Self, StoreError> {
         match disk.open_folder(&path) {
             Ok(folder) => Ok(Self { path, folder }),
             Err(error) => Err(StoreError::io("open the folder", path)(error)),
         }
     }
 
-    fn create<D: Disk>(disk: &D, path: PathBuf) -> Result<Self, StoreError> {
+    pub(super) fn create<D: Disk>(disk: &D, path: PathBuf) -> Result<Self, StoreError> {
         disk.create_folder(&path).map_err(StoreError::io("make the folder", &path))?;
         Self::open(disk, path)
     }
@@ -247,12 +253,12 @@ impl OpenFolder {
         &self.path
     }
 
-    fn bytes(&self, name: &str) -> Result<Option<Vec<u8>>, StoreError> {
+    pub(super) fn bytes(&self, name: &str) -> Result<Option<Vec<u8>>, StoreError> {
         self.folder.read(name).map_err(StoreError::io("read", self.path.join(name)))
     }
 
     /// The blocks that have a file with this ending.
-    fn blocks(&self, ending: &str) -> Result<Vec<Block>, StoreError> {
+    pub(super) fn blocks(&self, ending: &str) -> Result<Vec<Block>, StoreError> {
         let names = self.names()?;
         let names = names.iter().filter_map(|name| name.strip_suffix(ending));
         Ok(names.filter_map(Block::from_file_name).collect())
@@ -263,7 +269,7 @@ impl OpenFolder {
         self.folder.list().map_err(StoreError::io("read the folder", &self.path))
     }
 
-    fn is_locked(&self, name: &str) -> Result<bool, StoreError> {
+    pub(super) fn is_locked(&self, name: &str) -> Result<bool, StoreError> {
         self.folder.is_locked(name).map_err(StoreError::io("inspect", self.path.join(name)))
     }
 
@@ -278,21 +284,18 @@ impl OpenFolder {
     }
 
     /// The value that a file contains, or `None` if there is no file.
-    pub(super) fn read<T: for<'a> Deserialize<'a>>(
-        &self,
-        name: &str,
-    ) -> Result<Option<T>, StoreError> {
+    pub(super) fn read<T: Stored>(&self, name: &str) -> Result<Option<T>, StoreError> {
         let damaged = |why| StoreError::Damaged { path: self.path.join(name), why };
         self.bytes(name)?.map(|bytes| decode(&bytes).map_err(damaged)).transpose()
     }
 
-    /// Cancels other processes' unfinished writes of all records that overlap this block. It
-    /// renames their drafts (temporary files), so that the writers' own renames fail.
-    pub(super) fn void_drafts(&self, block: Block) -> Result<(), StoreError> {
+    /// Cancels other processes' unfinished writes of the records of the chosen blocks. It renames
+    /// their drafts (temporary files), so that the writers' own renames fail.
+    pub(super) fn void_drafts(&self, is_chosen: impl Fn(Block) -> bool) -> Result<(), StoreError> {
         for draft in self.names()? {
             let name = draft.strip_suffix(DRAFT).and_then(|name| name.split('.').next());
             let Some(other) = name.and_then(Block::from_file_name) else { continue };
-            if block.overlaps(other) {
+            if is_chosen(other) {
                 self.rename_if_exists(&draft, &format!("{}{VOID}", other.file_name()))?;
             }
         }
@@ -324,7 +327,7 @@ impl OpenFolder {
     }
 }
 
-fn record_name(block: Block) -> String {
+pub(super) fn record_name(block: Block) -> String {
     format!("{}.json", block.file_name())
 }
 

@@ -11,6 +11,7 @@ use super::disk::Disk;
 use super::folders::{Folders, is_unreadable};
 use super::lock::{Blocked, LOCK_RETRY_PAUSE, Locks};
 use crate::choice::{Order, take_any};
+use crate::fleet::Granted;
 use crate::grant::Reach;
 use crate::lease::MAX_START_WAIT;
 use crate::{Block, Event, Realm, StoreError};
@@ -64,6 +65,7 @@ pub(super) struct Search<'a, D> {
     pub(super) clock: &'a dyn Clock,
     pub(super) order: Order,
     pub(super) times: Times,
+    pub(super) granted: &'a Granted,
 }
 
 /// The high-water mark (the end of the last recorded window) of each block that has a record. The
@@ -80,10 +82,10 @@ impl<D: Disk> Search<'_, D> {
             self.clock.wait(LOCK_RETRY_PAUSE);
             free = self.lock_free(&marks, &unusable)?;
         }
-        let none_free = || StoreError::NoneFree {
-            namespace: self.folders.realm().namespace(),
-            damaged: marks.iter().filter(|(_, mark)| mark.is_none()).count(),
-            place: format!("lock files in {}", self.folders.all()[0].path().display()),
+        let none_free = || {
+            let damaged = marks.iter().filter(|(_, mark)| mark.is_none()).count();
+            let place = format!("lock files in {}", self.folders.all()[0].path().display());
+            self.granted.none_free(self.folders.realm(), self.order.bits(), damaged, &place)
         };
         free.ok_or_else(|| unusable.take().unwrap_or_else(none_free))
     }
@@ -141,6 +143,7 @@ impl<D: Disk> Search<'_, D> {
     /// window can start. Leaves out a block if that start is too far in the future.
     fn recorded(&self, marks: &Marks) -> Vec<Block> {
         let blocks = marks.iter().map(|(block, _)| block.sized(self.order.bits()));
+        let blocks = blocks.filter(|&block| self.granted.contains(block));
         let begins =
             blocks.filter_map(|block| Some((mark_of(block, marks)?.max(self.times.fresh), block)));
         let mut begins: Vec<_> = begins.filter(|&(begins, _)| begins <= self.times.last).collect();

@@ -120,6 +120,19 @@ impl<D: Disk> FileHold<D> {
         self.record(self.mark)
     }
 
+    /// Like `check_record`. If the block is lost because the folder has forgotten a window of this
+    /// process, also records that loss for all other processes.
+    fn check(&mut self) -> Result<(), StoreError> {
+        let checked = self.check_record();
+        if checked.as_ref().is_err_and(StoreError::is_lost) && self.recorded.is_some() {
+            // The block is lost in any case, and that is what the caller must learn.
+            let present = self.folders.at_present();
+            let _ =
+                present.and_then(|folders| folders.witness(&*self.clock, self.block, self.mark));
+        }
+        checked
+    }
+
     /// Checks that this process still holds the block: the lock file is in its place, and no other
     /// process has taken the block.
     ///
@@ -131,7 +144,7 @@ impl<D: Disk> FileHold<D> {
     /// If the record is damaged, the node id counts as lost. This process remembers its own mark,
     /// but a clone of this machine may have written a greater one in the meantime. Without a
     /// readable record there is no way to tell.
-    fn check(&mut self) -> Result<(), StoreError> {
+    fn check_record(&mut self) -> Result<(), StoreError> {
         self.check_lock(0)?;
         if self.recorded.is_none() {
             return Ok(());

@@ -145,7 +145,7 @@ impl FolderLocks {
         }
         // An earlier holder whose lock file was removed may still be writing its record. Move its
         // temporary file away, so that its write fails.
-        match folder.void_drafts(block) {
+        match folder.void_drafts(|other| block.overlaps(other)) {
             Err(error) if affects_one_file(&error) => {
                 return Ok(Err(Blocked::Unusable(block, error)));
             }

@@ -8,12 +8,13 @@
 //! 3. `lock` and `namespace`
 //! 4. `hold` and `free`
 //! 5. `store`
-//! 6. `release`
+//! 6. `release` and `fleet`
 //!
 //! Three more modules implement `Disk` on the real file system. They come after `disk` and before
 //! `store`, in the order `handle`, `renewed`, `system`.
 
 mod disk;
+mod fleet;
 mod folders;
 mod free;
 mod handle;

@@ -10,10 +10,11 @@ use idgen_core::clock::Clock;
 use super::disk::{Disk, Lock};
 use super::folders::{Folders, OpenFolder, is_missing};
 use super::record::NamespaceRecord;
-use crate::{Event, StoreError};
+use crate::grant::first_after;
+use crate::{Block, Event, StoreError};
 
 /// The file that contains the namespace's record.
-const RECORD: &str = "namespace.json";
+pub(super) const RECORD: &str = "namespace.json";
 /// The prefix of a temporary file, which is renamed to `RECORD` when it is complete.
 const DRAFT: &str = "namespace.new-";
 /// The name that a discarded temporary file gets.
@@ -22,7 +23,7 @@ const VOID: &str = "namespace.void";
 /// The lock file that a process holds while it writes the record. A waiting process tries to take
 /// the lock every 20 ms for ten seconds, because a slow disk may need that long to write the
 /// record.
-const LOCK: &str = "namespace.lock";
+pub(super) const LOCK: &str = "namespace.lock";
 const ATTEMPTS: u32 = 500;
 const PAUSE: Duration = Duration::from_millis(20);
 
@@ -69,7 +70,11 @@ impl Copies {
     fn merged(&self) -> Option<NamespaceRecord> {
         let latest = self.0.iter().flatten().max_by_key(|copy| copy.created())?;
         let merged = latest.clone().with_windows_up_to(self.longest_window());
-        Some(merged.with_first_node(self.first_node()?))
+        Some(merged.with_first_node(self.first_node()?).fenced(self.is_fenced()))
+    }
+
+    fn is_fenced(&self) -> bool {
+        self.0.iter().flatten().any(NamespaceRecord::is_fenced)
     }
 
     /// The node id at which the search for a free node id begins. Normally all copies have the same
@@ -111,7 +116,8 @@ impl<D: Disk> Folders<D> {
         // know of.
         let charter = self.realm().charter();
         let created = NamespaceRecord::new(charter, clock.wall(), copies.longest_window())
-            .with_first_node(first_node);
+            .with_first_node(first_node)
+            .fenced(copies.is_fenced());
         let mut is_new = false;
         for (folder, missing) in
             self.all().iter().zip(&mut copies.0).filter(|(_, copy)| copy.is_none())
@@ -153,30 +159,58 @@ impl<D: Disk> Folders<D> {
     ) -> Result<(), StoreError> {
         let _lock = self.lock_namespace(clock)?;
         let charter = self.realm().charter();
-        let record =
-            NamespaceRecord::new(charter, clock.wall(), longest).with_first_node(first_node);
+        let record = NamespaceRecord::new(charter, clock.wall(), longest)
+            .with_first_node(first_node)
+            .fenced(Copies::read(self, &|_| ())?.is_fenced());
         self.all().iter().try_for_each(|folder| folder.put_namespace(&record, clock))
+    }
+
+    /// Records a loss if these folders show less than `granted`, the end of a window that they have
+    /// granted for `block`. That happens if an old copy was restored.
+    ///
+    /// The folders then count as created now. So all node ids wait for the forgotten windows.
+    pub(super) fn witness(
+        &self,
+        clock: &dyn Clock,
+        block: Block,
+        granted: u64,
+    ) -> Result<(), StoreError> {
+        let Some(known) = Copies::read(self, &|_| ())?.merged() else { return Ok(()) };
+        let (created, longest) = (known.created(), known.longest_window());
+        let mark = self.record(block, &|_| ())?.map_or(0, |record| record.mark);
+        if mark.max(first_after(self.realm(), created, longest)) >= granted
+            || created >= clock.wall()
+        {
+            return Ok(());
+        }
+        self.recreate_namespace(clock, longest, known.first_node())
     }
 
     /// Takes the lock that a process must hold to write the namespace's record. The record stores
     /// the length of the longest allowed window. Without the lock, two processes could raise that
     /// length at once, and the smaller value could overwrite the greater.
     fn lock_namespace(&self, clock: &dyn Clock) -> Result<Box<dyn Lock>, StoreError> {
-        let folder = &self.all()[0];
-        for _ in 0..ATTEMPTS {
-            if let Some(lock) = folder.lock(LOCK, false)? {
-                return Ok(lock);
-            }
-            clock.wait(PAUSE);
-        }
-        let busy = io::Error::other(
-            "another process has been writing the namespace's record for ten seconds",
-        );
-        Err(StoreError::io("lock", folder.path().join(LOCK))(busy))
+        self.all()[0].wait_for_lock(LOCK, clock)
     }
 }
 
 impl OpenFolder {
+    /// Locks a file, and waits if another process has the lock.
+    pub(super) fn wait_for_lock(
+        &self,
+        name: &str,
+        clock: &dyn Clock,
+    ) -> Result<Box<dyn Lock>, StoreError> {
+        for _ in 0..ATTEMPTS {
+            if let Some(lock) = self.lock(name, false)? {
+                return Ok(lock);
+            }
+            clock.wait(PAUSE);
+        }
+        let busy = io::Error::other("another process has been writing the record for ten seconds");
+        Err(StoreError::io("lock", self.path().join(name))(busy))
+    }
+
     /// Writes the namespace's record.
     ///
     /// Each writer gives its draft (temporary file) a unique name, because two processes can get
@@ -187,7 +221,11 @@ impl OpenFolder {
     /// A crash can leave a draft behind. To clean up, this function first renames all existing
     /// drafts to `VOID`. If a draft belongs to a process that is still running, that process finds
     /// its draft missing, and writes it again.
-    fn put_namespace(&self, record: &NamespaceRecord, clock: &dyn Clock) -> Result<(), StoreError> {
+    pub(super) fn put_namespace(
+        &self,
+        record: &NamespaceRecord,
+        clock: &dyn Clock,
+    ) -> Result<(), StoreError> {
         for draft in self.names()?.iter().filter(|name| name.starts_with(DRAFT)) {
             self.rename_if_exists(draft, VOID)?;
         }

@@ -11,6 +11,22 @@ use crate::charter::Charter;
 /// Version of the format.
 const FORMAT: u32 = 1;
 
+/// The format of a namespace's record if the folder has a range or a seal. The fields are the same.
+/// Programs that know only format 1 would ignore both, so they must not read this record.
+const FENCED: u32 = 2;
+
+/// The contents of a file.
+pub(super) trait Stored: for<'a> Deserialize<'a> {
+    /// The newest format that this program reads.
+    const NEWEST: u32 = FORMAT;
+}
+
+impl Stored for Record {}
+
+impl Stored for NamespaceRecord {
+    const NEWEST: u32 = FENCED;
+}
+
 /// The record of a namespace: when its folder was created, and how long its windows are.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct NamespaceRecord {
@@ -53,6 +69,15 @@ impl NamespaceRecord {
     pub(super) const fn with_first_node(mut self, node: u64) -> Self {
         self.first_node = node;
         self
+    }
+
+    pub(super) const fn fenced(mut self, is_fenced: bool) -> Self {
+        self.format = if is_fenced { FENCED } else { FORMAT };
+        self
+    }
+
+    pub(super) const fn is_fenced(&self) -> bool {
+        self.format == FENCED
     }
 
     pub(super) const fn first_node(&self) -> u64 {
@@ -135,7 +160,7 @@ pub(super) fn encode<T: Serialize>(value: &T) -> Vec<u8> {
 }
 
 /// Decodes the contents of a file. The error says what is wrong with them.
-pub(super) fn decode<T: for<'a> Deserialize<'a>>(bytes: &[u8]) -> Result<T, String> {
+pub(super) fn decode<T: Stored>(bytes: &[u8]) -> Result<T, String> {
     let text = std::str::from_utf8(bytes).map_err(|_| "it is not text".to_owned())?;
     let (json, rest) = text.split_once('\n').ok_or("it has no second line")?;
     let stated = rest.strip_prefix("crc32 ").and_then(|rest| rest.strip_suffix('\n'));
@@ -145,8 +170,12 @@ pub(super) fn decode<T: for<'a> Deserialize<'a>>(bytes: &[u8]) -> Result<T, Stri
         return Err(format!("its checksum is {found}, and should be {stated}"));
     }
     let format: Format = serde_json::from_str(json).map_err(|error| error.to_string())?;
-    if format.format != FORMAT {
-        return Err(format!("it has format {}, and this program reads {FORMAT}", format.format));
+    if !(FORMAT..=T::NEWEST).contains(&format.format) {
+        return Err(format!(
+            "it has format {}, and this program reads {}",
+            format.format,
+            T::NEWEST
+        ));
     }
     serde_json::from_str(json).map_err(|error| error.to_string())
 }

@@ -12,10 +12,11 @@ use super::free::{Search, Times};
 use super::hold::{Created, FileHold, Past};
 use super::holder::Holder;
 use super::lock::Locks;
-use super::record::Record;
+use super::record::{NamespaceRecord, Record};
 use super::system::SystemDisk;
 use crate::choice::{self, Order};
 use crate::error::arguments;
+use crate::fleet::{FENCED, Fleet, Granted, Records};
 use crate::grant::{Reach, first_after};
 use crate::shell::quoted;
 use crate::{Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
@@ -195,9 +196,26 @@ impl<D: Disk> FileStore<D> {
 
     /// The paths of a namespace's folders.
     pub(super) fn paths(&self, realm: &Realm) -> Vec<PathBuf> {
-        let namespace = realm.namespace();
-        let all = std::iter::once(&self.folder).chain(&self.second);
-        all.map(|folder| folder.join(namespace.as_str())).collect()
+        self.roots().map(|folder| folder.join(realm.namespace().as_str())).collect()
+    }
+
+    /// The folder, and the second folder if there is one.
+    pub(super) fn roots(&self) -> impl Iterator<Item = &PathBuf> {
+        std::iter::once(&self.folder).chain(&self.second)
+    }
+
+    /// Reads the fleet's record, and checks that the namespace may be used. If the namespace was
+    /// created after the folder got a range or a seal, keeps released programs out of it too.
+    fn admit(&self, realm: &Realm, namespace: &NamespaceRecord) -> Result<Fleet, StoreError> {
+        let fleet = self.fleet()?;
+        if fleet.restricts() && !namespace.is_fenced() {
+            self.fence(realm.namespace(), &fleet)?;
+        }
+        fleet.check_door(&self.place())?;
+        if namespace.is_fenced() {
+            fleet.check_explains(FENCED, &self.place())?;
+        }
+        Ok(fleet)
     }
 
     /// Returns the `--state` and `--replica` arguments for an `idgen node release` command. The
@@ -235,6 +253,8 @@ impl<D: Disk> Store for FileStore<D> {
         let folders = Folders::create(&self.disk, realm, &self.paths(realm))?;
         let clock = &*self.clock;
         let (namespace, is_new) = folders.namespace_record(clock, self.first_node, events)?;
+        let fleet = self.admit(realm, &namespace)?;
+        let granted = Granted::new(fleet.nodes, &realm.scheme().layout, &self.place())?;
         let (now, longest) = (clock.wall(), namespace.longest_window().max(self.longest));
         let fresh = first_after(realm, namespace.created(), longest);
         let reach = Reach::of(realm.scheme().timebase, longest);
@@ -242,13 +262,22 @@ impl<D: Disk> Store for FileStore<D> {
             events(Event::NewStore { begins: realm.dated(fresh).time });
         }
         let (block, locks) = match wanted {
-            Wanted::This(block) => (block, Locks::take_this(&folders, block, clock)?),
+            Wanted::This(block) => {
+                granted.check(block)?;
+                (block, Locks::take_this(&folders, block, clock)?)
+            }
             Wanted::Any { bits } => {
-                let order = Order::new(realm, bits, namespace.first_node());
+                let order = Order::within(realm, bits, namespace.first_node(), &granted.nodes);
                 let times = Times::new(realm, now, fresh, reach, self.max_ahead);
-                Search { folders: &folders, clock, order, times }.lock_any(events)?
+                Search { folders: &folders, clock, order, times, granted: &granted }
+                    .lock_any(events)?
             }
         };
+        // If the fleet's record has changed meanwhile, its fence may have missed these locks.
+        if self.fleet()? != fleet {
+            drop(locks);
+            return self.acquire(realm, wanted, events);
+        }
         // The block is locked, so no other process changes the records that overlap it.
         let (mut term, mut recorded) = (0, None);
         for other in folders.recorded_blocks()?.into_iter().filter(|other| block.overlaps(*other)) {

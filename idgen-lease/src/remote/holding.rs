@@ -2,7 +2,7 @@
 
 use idgen_core::{UnixTime, Window};
 
-use super::{Acquisition, Incarnation, Margins, Record, Update};
+use super::{Acquisition, Incarnation, Margins, Record, Update, after, before};
 use crate::grant::{self, Limits, Refusal, Request};
 use crate::{Ask, Block, Realm};
 
@@ -25,6 +25,11 @@ pub struct Holding {
     first: u64,
     /// The requested window and its stamp, while the outcome of the request is unknown.
     asked: Option<(Window, u64)>,
+    /// The end of the last window that this holder was granted, or 0. Unlike `mark`, it does not
+    /// follow the record down after a loss.
+    granted_end: u64,
+    /// Whether a counter without time is kept behind the server's microseconds.
+    is_paced: bool,
 }
 
 /// What a holder learns from its record after a refused write or a lost answer.
@@ -50,7 +55,51 @@ impl Holding {
         acquisition: &Acquisition,
     ) -> Self {
         let Acquisition { block, stamp, mark, .. } = *acquisition;
-        Self { realm, margins, incarnation, block, stamp, mark, first: mark, asked: None }
+        let (first, asked, granted_end, is_paced) = (mark, None, 0, true);
+        Self {
+            realm,
+            margins,
+            incarnation,
+            block,
+            stamp,
+            mark,
+            first,
+            asked,
+            granted_end,
+            is_paced,
+        }
+    }
+
+    /// Lets a counter without time get ahead of the microseconds since 1970. That is safe only on a
+    /// server that never loses a write.
+    #[must_use]
+    pub const fn unpaced(mut self) -> Self {
+        self.is_paced = self.realm.scheme().timebase.is_some();
+        self
+    }
+
+    /// Returns the server's time from which a counter without time can get this window in full.
+    /// Returns `None` if the scheme has a time, or the counter is [unpaced](Self::unpaced).
+    #[must_use]
+    pub fn counter_due(&self, ask: Ask) -> Option<UnixTime> {
+        let end = self.begins().max(ask.from).saturating_add(ask.length);
+        let due = after(self.margins.not_before(&self.realm, end), self.margins.max_skew);
+        (self.is_paced && self.realm.scheme().timebase.is_none()).then_some(due)
+    }
+
+    /// Checks whether the store has forgotten a window of this holder, and would grant its ticks
+    /// again. If so, returns the time from which a new incarnation must wait, at the earliest.
+    ///
+    /// Later holders of the block only raise its mark, so a lower mark is always a loss.
+    #[must_use]
+    pub fn forgotten(
+        &self,
+        incarnation: &Incarnation,
+        record: Option<&Record>,
+    ) -> Option<UnixTime> {
+        let mark = record.map_or(0, |record| record.mark);
+        let shown = mark.max(incarnation.begins(&self.realm, &self.margins));
+        (shown < self.granted_end).then(|| self.margins.not_before(&self.realm, self.granted_end))
     }
 
     /// Returns the earliest tick at which the next window may begin.
@@ -87,14 +136,22 @@ impl Holding {
             None => (self.next(ask, now)?, renew(self.stamp, now)),
         };
         self.asked = Some((window, stamp));
+        let update = self.update(stamp, window.end());
         let not_before = self.margins.not_before(&self.realm, window.end());
-        Ok(Update { not_before, ..self.update(stamp, window.end()) })
+        Ok(if self.is_paced { Update { not_before, ..update } } else { update })
     }
 
     fn next(&self, Ask { from, length }: Ask, now: UnixTime) -> Result<Window, Refusal> {
         let base = self.realm.scheme().timebase;
         let shown = base.map(|base| base.nearest_tick(now));
-        let last_end = self.margins.last_end(&self.realm, now);
+        let last_end = match base {
+            Some(_) => self.margins.last_end(&self.realm, now),
+            // A counter leaves the skew unused, because `now` is only an estimate.
+            None if self.is_paced => {
+                self.margins.last_end(&self.realm, before(now, self.margins.max_skew))
+            }
+            None => u64::MAX,
+        };
         let limits = Limits {
             max_skew: base.map_or(u64::MAX, |base| base.ticks_in(self.margins.max_skew)),
             max_ahead: last_end.saturating_sub(shown.unwrap_or(0)).saturating_sub(1),
@@ -103,6 +160,9 @@ impl Holding {
         let end = window.end().min(last_end);
         match shown {
             Some(now) if end <= from => Err(Refusal::TooFarAhead { start: from, now }),
+            None if self.is_paced && end <= window.start() => {
+                Err(Refusal::TooFarAhead { start: window.start(), now: last_end })
+            }
             _ => Window::new(window.start(), end).map_err(|_| Refusal::Exhausted),
         }
     }
@@ -110,7 +170,7 @@ impl Holding {
     /// Call this when the store has accepted the request. Returns the granted window.
     pub fn granted(&mut self) -> Option<Window> {
         let (window, stamp) = self.asked.take()?;
-        (self.stamp, self.mark) = (stamp, window.end());
+        (self.stamp, self.mark, self.granted_end) = (stamp, window.end(), window.end());
         Some(window)
     }
 

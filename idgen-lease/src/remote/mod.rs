@@ -10,9 +10,10 @@
 //! | [`Acquisition::decide`] | whether a client takes a block of node ids |
 //! | [`Update::decide`] | whether a holder is granted a window, or gives the rest of one back |
 //!
-//! Each backend implements the read and the atomic step, as SQL, a Lua script or a transaction. The
-//! step must check the same conditions as these functions, and use the store's own clock.
-//! [`Holding`] implements the client's side of the protocol.
+//! Each backend implements [`Server`]: the read and the atomic step, as SQL, a Lua script or a
+//! transaction. The step must check the same conditions as these functions, and use the store's own
+//! clock. [`Client`] is the other side, for every backend and for the simulator. It leaves the
+//! choice of each request to [`Holding`], which sends nothing itself.
 //!
 //! # What keeps windows apart
 //!
@@ -27,6 +28,9 @@
 //!    the store knows by when all forgotten windows must have ended, and it starts no new window
 //!    before then ([`Incarnation::begins`]). Every write also names the incarnation that the client
 //!    read, so the store can refuse writes that were prepared before the loss.
+//! 4. A store can also forget writes without noticing, as after some restores. Every holder is a
+//!    witness: if its record shows less than it was granted, it begins the new incarnation
+//!    ([`Holding::forgotten`]).
 //!
 //! These rules do not depend on the holders' clocks, on how long holders are paused, or on how soon
 //! a silent holder loses its node id. They need only two assumptions:
@@ -65,15 +69,27 @@
 
 use core::time::Duration;
 
-use idgen_core::UnixTime;
+use idgen_core::{Timebase, UnixTime};
 
 use crate::Realm;
 use crate::grant::{Reach, first_after};
 
+mod client;
+mod clock;
+mod hold;
 mod holding;
+mod namespaces;
+mod operator;
+mod server;
 mod step;
+mod store;
 
+pub use client::{Client, Terms};
+pub use clock::ServerClock;
 pub use holding::{Holding, Seen};
+pub(crate) use namespaces::{CLOCKS_AGREE_WITHIN, TRIES};
+pub use operator::Initialised;
+pub use server::{Namespace, Node, Reading, Rewrite, Server};
 pub use step::{Acquisition, Conflict, Record, Update};
 
 /// Limits on the length of windows and on clock skew. They decide how long a store waits after it
@@ -106,12 +122,11 @@ impl Default for Margins {
 
 impl Margins {
     /// Returns the latest tick at which a window may end, if it is granted when the store's clock
-    /// shows `now`. Schemes without time have no such limit.
+    /// shows `now`. A counter without time is limited like a clock that ticks each microsecond.
     #[must_use]
     pub fn last_end(&self, realm: &Realm, now: UnixTime) -> u64 {
-        let base = realm.scheme().timebase;
-        let shown = base.map_or(0, |base| base.nearest_tick(after(now, self.max_skew)));
-        Reach::of(base, self.longest_window).end(shown)
+        let base = pace_of(realm);
+        Reach::of(Some(base), self.longest_window).end(base.nearest_tick(after(now, self.max_skew)))
     }
 
     /// Returns the time that the store's clock must reach before it may grant a window that ends at
@@ -119,10 +134,16 @@ impl Margins {
     /// [`last_end`](Self::last_end).
     #[must_use]
     pub fn not_before(&self, realm: &Realm, end: u64) -> UnixTime {
-        let Some(base) = realm.scheme().timebase else { return UnixTime::EPOCH };
+        let base = pace_of(realm);
         let shown = base.time_of(Reach::of(Some(base), self.longest_window).shown(end));
         let micros = -(nanos(self.max_skew) - shown.as_nanos()).div_euclid(1_000);
         UnixTime::from_nanos(micros * 1_000)
+    }
+
+    /// How long a store grants nothing after it may have lost writes: the sum of the margins.
+    #[must_use]
+    pub fn wait(&self) -> Duration {
+        self.longest_window.saturating_add(self.max_skew).saturating_add(self.server_skew)
     }
 }
 
@@ -198,7 +219,17 @@ impl Present<'_> {
     }
 }
 
-fn after(time: UnixTime, duration: Duration) -> UnixTime {
+/// The clock that limits a scheme's windows. After a loss, a counter without time continues at the
+/// microseconds since 1970, so it must never get ahead of them.
+fn pace_of(realm: &Realm) -> Timebase {
+    realm.scheme().timebase.unwrap_or(Timebase::UNIX_MICROS)
+}
+
+fn before(time: UnixTime, duration: Duration) -> UnixTime {
+    UnixTime::from_nanos(time.as_nanos().saturating_sub(nanos(duration)))
+}
+
+pub(crate) fn after(time: UnixTime, duration: Duration) -> UnixTime {
     UnixTime::from_nanos(time.as_nanos().saturating_add(nanos(duration)))
 }
 
@@ -208,7 +239,7 @@ fn nanos(duration: Duration) -> i128 {
 
 #[cfg(test)]
 mod tests {
-    use idgen_core::{Scheme, Timebase};
+    use idgen_core::Scheme;
     use idgen_snowflake::Snowflake;
     use proptest::prelude::*;
 

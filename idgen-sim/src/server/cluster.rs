@@ -3,9 +3,11 @@
 use core::time::Duration;
 use std::collections::BTreeMap;
 
-use idgen_core::UnixTime;
+use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
-use idgen_lease::remote::{Acquisition, Conflict, Incarnation, Margins, Present, Record, Update};
+use idgen_lease::remote::{
+    Acquisition, Conflict, Margins, Namespace, Node, Present, Reading, Record, Rewrite, Update,
+};
 use idgen_testkit::SplitMix64;
 
 use crate::Mutation;
@@ -17,30 +19,18 @@ const MOST_LACKED: usize = 64;
 /// What a server stores: one record for the namespace, and one for each block of node ids.
 #[derive(Clone, Debug, Default)]
 struct Data {
-    incarnation: Option<Incarnation>,
+    namespace: Option<(Name, Namespace)>,
+    notes: BTreeMap<String, String>,
     records: BTreeMap<Block, Record>,
 }
 
 /// A conditional write.
 #[derive(Clone, Debug)]
 pub(crate) enum Write {
+    Namespace(Name, Rewrite),
+    Note { key: String, old: Option<String>, new: String },
     Acquire(Acquisition),
     Update(Update),
-}
-
-/// Everything that a client reads.
-#[derive(Clone, Debug)]
-pub(crate) struct Opened {
-    /// The server's time.
-    pub(crate) now: UnixTime,
-    pub(crate) incarnation: Incarnation,
-    pub(crate) records: Vec<(Block, Record)>,
-}
-
-impl Opened {
-    pub(crate) fn record(&self, block: Block) -> Option<&Record> {
-        self.records.iter().find(|(other, _)| *other == block).map(|(_, record)| record)
-    }
 }
 
 /// The servers of a store.
@@ -93,22 +83,44 @@ impl Cluster {
         UnixTime::from_nanos(now.as_nanos() + ahead)
     }
 
-    /// Reads all data in one atomic step. If the server was replaced or lost its data, this first
-    /// records a new `Incarnation`, which tells clients that writes may have been lost.
-    pub(crate) fn open(&mut self, now: UnixTime) -> Opened {
-        let (now, token, server) = (self.clock(now), self.number(), self.server.to_string());
-        let known = self.data.incarnation.as_ref();
-        if let Some(found) = (Present { server: &server, now, incarnation: known }).found(token) {
-            let waits = self.mutation != Some(Mutation::NoWait);
-            let first_seen = found.first_seen.filter(|_| waits);
-            let incarnation = Some(Incarnation { first_seen, ..found });
-            self.write(Data { incarnation, ..self.data.clone() });
-        }
-        let Some(incarnation) = self.data.incarnation.clone() else {
-            unreachable!("a namespace without a record has a new incarnation")
+    /// Reads the namespace, and the records that overlap `block`, in one atomic step.
+    pub(crate) fn read(&self, now: UnixTime, block: Option<Block>) -> Reading {
+        let records = self.data.records.iter();
+        let records =
+            records.filter(|(other, _)| block.is_none_or(|block| block.overlaps(**other)));
+        let node = |(block, &record): (&Block, _)| Node {
+            first: block.first(),
+            bits: block.bits(),
+            record,
+            holder: String::new(),
         };
-        let records = self.data.records.iter().map(|(block, record)| (*block, *record));
-        Opened { now, incarnation, records: records.collect() }
+        Reading {
+            server: Some(self.server.to_string()),
+            now: self.clock(now),
+            namespace: self.data.namespace.clone().map(|(_, record)| record),
+            nodes: records.map(node).collect(),
+        }
+    }
+
+    pub(crate) fn namespaces(&self) -> Vec<Name> {
+        self.data.namespace.iter().map(|&(name, _)| name).collect()
+    }
+
+    pub(crate) fn note(&self, key: &str) -> Option<String> {
+        self.data.notes.get(key).cloned()
+    }
+
+    /// Records a new incarnation if the server was replaced, as the first client to notice does.
+    pub(crate) fn open(&mut self, now: UnixTime) {
+        let Some((name, known)) = self.data.namespace.clone() else { return };
+        let (token, server) = (self.number(), self.server.to_string());
+        let present = Present { server: &server, now, incarnation: Some(&known.incarnation) };
+        if let Some(incarnation) = present.found(token) {
+            let replaces = Some(known.incarnation.token);
+            let rewrite =
+                Rewrite { replaces, record: Namespace { incarnation, ..known }, is_loss: true };
+            let _ = self.carry_out(now, Write::Namespace(name, rewrite));
+        }
     }
 
     fn write(&mut self, data: Data) {
@@ -121,12 +133,25 @@ impl Cluster {
 
     /// Carries out a write in one atomic step, and returns the server's time.
     pub(crate) fn carry_out(&mut self, now: UnixTime, write: Write) -> Result<UnixTime, Conflict> {
-        let known = self.data.incarnation.clone();
+        let known = self.data.namespace.clone().map(|(_, record)| record.incarnation);
         let server = self.server.to_string();
         let now = self.clock(now);
         let mut present = Present { server: &server, now, incarnation: known.as_ref() };
         let mut data = self.data.clone();
         match write {
+            Write::Namespace(name, rewrite) => {
+                let known = data.namespace.as_ref().map(|(_, record)| record);
+                let mut record = rewrite.decide(now, known).ok_or(Conflict::Incarnation)?;
+                if self.mutation == Some(Mutation::NoWait) {
+                    record.incarnation.first_seen = None;
+                }
+                data.namespace = Some((name, record));
+            }
+            Write::Note { key, old, new } => {
+                if data.notes.insert(key, new) != old {
+                    return Err(Conflict::Record);
+                }
+            }
             Write::Acquire(mut acquisition) => {
                 let overlapping = data.records.iter().map(|(block, record)| (*block, *record));
                 let overlapping: Vec<_> =

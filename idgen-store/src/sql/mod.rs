@@ -18,22 +18,21 @@ mod statements;
 use core::time::Duration;
 use std::sync::Arc;
 
+use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
-use idgen_lease::remote::{Acquisition, Incarnation, Margins, Present, Record, Update};
+use idgen_lease::remote::{
+    Acquisition, Incarnation, Margins, Namespace, Node, Present, Reading, Record, Rewrite, Update,
+};
 use idgen_range::Entry;
 use sqlx::Connection;
-use sqlx::error::ErrorKind;
 
-use crate::client::{
-    Answer, Client, FORMAT, Fault, Namespace, Node, Opened, Pending, SequenceRecords,
-};
+use crate::client::{Answer, Client, Fault, Pending, Search, Shelf, Shelves};
 pub(crate) use connection::Connections;
 pub(crate) use engine::{Engine, Row, Value};
 use statements::Statements;
 
-/// The most attempts at a step that can conflict with other clients, such as recording a namespace
-/// or creating the tables.
+/// The most attempts at creating the tables, which can conflict with other clients.
 const TRIES: u32 = 20;
 
 /// How long to wait for the tables that another client makes.
@@ -43,13 +42,6 @@ const PAUSE: Duration = Duration::from_millis(20);
 pub(crate) struct SqlClient<DB: Engine> {
     connections: Connections<DB>,
     statements: Statements,
-}
-
-/// A namespace's record, with the server's time and identity.
-struct Found {
-    now: UnixTime,
-    server: Option<String>,
-    record: Option<(u64, String, Margins, Incarnation)>,
 }
 
 impl<DB: Engine> SqlClient<DB> {
@@ -64,53 +56,72 @@ impl<DB: Engine> SqlClient<DB> {
         Ok(rows)
     }
 
-    /// Runs an `INSERT` that several clients may try at the same time. Only the first succeeds. The
-    /// others get a unique violation, which this method ignores.
-    async fn first_wins(&self, sql: &str, values: &[Value]) -> sqlx::Result<()> {
+    /// Runs a query. Returns `None` if a table is missing.
+    async fn query(&self, sql: &str, values: &[Value]) -> sqlx::Result<Option<Vec<Row>>> {
         match self.run(sql, values).await {
-            Err(sqlx::Error::Database(error)) if error.kind() == ErrorKind::UniqueViolation => {}
-            result => _ = result?,
+            Err(sqlx::Error::Database(error)) if is_missing_table(&*error) => Ok(None),
+            rows => rows.map(Some),
         }
-        Ok(())
     }
 
-    /// Reads the namespace's record.
-    async fn find(&self, name: Name) -> Result<Found, Fault> {
-        read_found(&self.query(&self.statements.find, &[name.to_string().into()]).await?)
+    /// Runs a conditional write, and returns whether it changed a row. Of several clients that
+    /// insert the same row, only the first succeeds.
+    async fn change(&self, sql: &str, values: &[Value]) -> Result<bool, Fault> {
+        let mut connection = self.connections.lend().await?;
+        DB::isolate(&mut connection).await?;
+        let changed = match DB::updated(&mut connection, sql, values).await {
+            Err(sqlx::Error::Database(error)) if error.is_unique_violation() => Ok(None),
+            changed => changed.map_err(Fault::from),
+        };
+        let changed =
+            changed.or_else(|error| if is_conflict(&error) { Ok(None) } else { Err(error) })?;
+        connection.give_back();
+        Ok(changed.is_some())
     }
 
-    /// Runs a query on the table of sequences. Returns the server's identity and the rows.
+    /// Runs a query on the table of sequences. Returns the server's identity, which is empty if it
+    /// has none, and the rows.
     async fn find_sequences(
         &self,
         sql: &str,
         values: &[Value],
     ) -> Result<(String, Vec<Row>), Fault> {
         for _ in 0..TRIES {
-            let rows = self.query(sql, values).await?;
-            if let Some(server) = rows.first().and_then(|row| row.text(0)) {
-                return Ok((server.into(), rows));
+            let rows = self.query(sql, values).await?.unwrap_or_default();
+            match rows.first().map(|row| (row.text(0), row.text(1))) {
+                Some((Some(server), _)) => return Ok((server.into(), rows)),
+                // Records outlive the token in a crash. They must be compared with a new identity.
+                Some((None, Some(_))) => self.make_identity().await?,
+                _ => return Ok((String::new(), Vec::new())),
             }
-            let token = [Value::from(crate::random()?)];
-            self.first_wins(&self.statements.add_server_token, &token).await?;
         }
         Err("the server does not keep the token that identifies it".into())
     }
 
-    /// Runs a query. If a table is missing, makes the tables first.
-    async fn query(&self, sql: &str, values: &[Value]) -> sqlx::Result<Vec<Row>> {
-        let mut tries = 0..TRIES;
-        loop {
-            match self.run(sql, values).await {
-                Err(sqlx::Error::Database(error)) if is_missing_table(&*error) => {
-                    // If several clients make the tables at the same time, some of them may fail.
-                    if let Err(error) = self.make_tables().await {
-                        tries.next().ok_or(error)?;
-                        tokio::time::sleep(PAUSE).await;
-                    }
-                }
-                rows => return rows,
+    /// Makes the tables and the token that identifies the server, as far as they are missing.
+    async fn make_identity(&self) -> Result<(), Fault> {
+        let (mut tries, key) = (0..TRIES, [Value::Text(String::new())]);
+        let rows = loop {
+            let has_sequences = self.query(&self.statements.sequence, &key).await?.is_some();
+            match self.query(&self.statements.find, &key).await? {
+                Some(rows) if has_sequences || tries.start > 0 => break rows,
+                _ => {}
+            }
+            let made = self.make_tables().await;
+            // If several clients make the tables at the same time, some of them may fail.
+            match (tries.next(), made) {
+                (None, made) => return Ok(made?),
+                (_, Err(_)) => tokio::time::sleep(PAUSE).await,
+                (_, Ok(())) => {}
+            }
+        };
+        if read_found(&rows)?.server.is_none() {
+            match self.run(&self.statements.add_server_token, &[crate::random()?.into()]).await {
+                Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {}
+                added => _ = added?,
             }
         }
+        Ok(())
     }
 
     async fn make_tables(&self) -> sqlx::Result<()> {
@@ -120,50 +131,6 @@ impl<DB: Engine> SqlClient<DB> {
         }
         connection.give_back();
         Ok(())
-    }
-
-    /// Reads the namespace's record, and creates it if it is missing. If the server may have lost
-    /// writes, this first records a new incarnation (a period without lost writes).
-    async fn find_or_record(&self, namespace: &Namespace) -> Result<Found, Fault> {
-        let name = Value::Text(namespace.name.to_string());
-        for _ in 0..TRIES {
-            let found = self.find(namespace.name).await?;
-            let Some(server) = &found.server else {
-                let token = [Value::from(namespace.token)];
-                self.first_wins(&self.statements.add_server_token, &token).await?;
-                continue;
-            };
-            let known = found.record.as_ref().map(|(_, _, _, incarnation)| incarnation);
-            let present = Present { server, now: found.now, incarnation: known };
-            let Some(new) = present.found(namespace.token) else { return Ok(found) };
-            let (token, server) = (Value::from(new.token), Value::Text(new.server));
-            let seen = new.first_seen.map_or(Value::Null, |seen| Value::Number(micros(seen)));
-            match known {
-                Some(known) => {
-                    let values = [token, server, seen, name.clone(), known.token.into()];
-                    self.run(&self.statements.renew, &values).await?;
-                }
-                None => {
-                    let Margins { longest_window, max_skew, server_skew } = namespace.margins;
-                    let time =
-                        |time: Duration| Value::from(u64::try_from(time.as_micros()).unwrap_or(0));
-                    let seen = if namespace.is_unused { Value::Null } else { seen };
-                    let values = [
-                        name.clone(),
-                        FORMAT.into(),
-                        namespace.realm.clone().into(),
-                        time(longest_window),
-                        time(max_skew),
-                        time(server_skew),
-                        token,
-                        server,
-                        seen,
-                    ];
-                    self.first_wins(&self.statements.add_namespace, &values).await?;
-                }
-            }
-        }
-        Err("other clients keep changing the namespace's record".into())
     }
 
     async fn take(
@@ -183,7 +150,8 @@ impl<DB: Engine> SqlClient<DB> {
             return Ok(None);
         }
         let found = read_found(&rows)?;
-        let (Some(server), Some((_, _, _, incarnation))) = (&found.server, &found.record) else {
+        let (Some(server), Some(Namespace { incarnation, .. })) = (&found.server, &found.namespace)
+        else {
             return Ok(None);
         };
         let range = [name.clone(), own.first().into(), own.last().into()];
@@ -223,7 +191,7 @@ impl<DB: Engine> SqlClient<DB> {
 }
 
 impl<DB: Engine> Client for SqlClient<DB> {
-    fn sequences(&self) -> &dyn SequenceRecords {
+    fn shelves(&self) -> &dyn Shelves {
         self
     }
 
@@ -231,21 +199,56 @@ impl<DB: Engine> Client for SqlClient<DB> {
         Some(self.statements.schema.clone())
     }
 
-    fn open(self: Arc<Self>, namespace: Namespace) -> Answer<Opened> {
+    fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading> {
         Box::pin(async move {
             // Read the namespace before the blocks, because the server may lose writes between the
             // two reads. If we read the blocks first, we would get them from before the loss, and
             // the namespace's incarnation from after it. The outdated blocks would then look
             // current.
-            let found = self.find_or_record(&namespace).await?;
-            let (first, last) =
-                namespace.block.map_or((0, i64::MAX as u64), |block| (block.first(), block.last()));
-            let range = [namespace.name.to_string().into(), first.into(), last.into()];
-            let rows = self.run(&self.statements.nodes, &range).await?;
+            let name = Value::Text(namespace.to_string());
+            let found = self.query(&self.statements.find, std::slice::from_ref(&name)).await?;
+            let (first, last) = block.map_or((0, i64::MAX as u64), |it| (it.first(), it.last()));
+            let range = [name, first.into(), last.into()];
+            let (Some(found), Some(rows)) =
+                (found, self.query(&self.statements.nodes, &range).await?)
+            else {
+                let (now, nodes) = (SystemClock.wall(), Vec::new());
+                return Ok(Reading { server: None, now, namespace: None, nodes });
+            };
             let nodes = rows.iter().map(read_node).collect::<Option<_>>();
-            let ((format, realm, margins, incarnation), nodes) =
-                found.record.zip(nodes).ok_or("the tables are not in idgen's format")?;
-            Ok(Opened { format, realm, margins, incarnation, now: found.now, nodes })
+            let nodes = nodes.ok_or("the tables are not in idgen's format")?;
+            Ok(Reading { nodes, ..read_found(&found)? })
+        })
+    }
+
+    fn prepare(self: Arc<Self>) -> Answer<()> {
+        Box::pin(async move { self.make_identity().await })
+    }
+
+    fn rewrite(self: Arc<Self>, namespace: Name, rewrite: Rewrite) -> Answer<bool> {
+        Box::pin(async move {
+            let Namespace { format, realm, margins, incarnation } = rewrite.record;
+            let name = Value::Text(namespace.to_string());
+            let seen = incarnation.first_seen.map_or(Value::Null, |seen| micros(seen).into());
+            let is_loss = i64::from(rewrite.is_loss).into();
+            let new =
+                [incarnation.token.into(), incarnation.server.into(), is_loss, seen.clone(), seen];
+            let Some(token) = rewrite.replaces else {
+                let Margins { longest_window, max_skew, server_skew } = margins;
+                let margins = [longest_window, max_skew, server_skew]
+                    .map(|time| Value::from(u64::try_from(time.as_micros()).unwrap_or(0)));
+                let values = [&[name, format.into(), realm.into()][..], &margins, &new].concat();
+                return self.change(&self.statements.add_namespace, &values).await;
+            };
+            let values = [&[format.into()][..], &new, &[name, token.into()]].concat();
+            self.change(&self.statements.renew, &values).await
+        })
+    }
+
+    fn namespaces(self: Arc<Self>, _: Search) -> Answer<Vec<Name>> {
+        Box::pin(async move {
+            let rows = self.query(&self.statements.namespaces, &[]).await?.unwrap_or_default();
+            Ok(rows.iter().filter_map(|row| Name::try_new(row.text(0)?).ok()).collect())
         })
     }
 
@@ -285,37 +288,40 @@ impl<DB: Engine> Client for SqlClient<DB> {
     }
 }
 
-impl<DB: Engine> SequenceRecords for SqlClient<DB> {
-    fn entry<'a>(&'a self, key: &'a str) -> Pending<'a, Entry> {
+impl<DB: Engine> Shelves for SqlClient<DB> {
+    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, Entry> {
         Box::pin(async move {
+            if shelf == Shelf::Notes {
+                let rows = self.query(&self.statements.note, &[note_name(key).into()]).await?;
+                let text = rows.iter().flatten().find_map(|row| row.text(0)).map(Into::into);
+                return Ok(Entry::new(key, text, if rows.is_some() { "table" } else { "" }));
+            }
             let values = [key.to_owned().into()];
             let (server, rows) = self.find_sequences(&self.statements.sequence, &values).await?;
             Ok(Entry::new(key, rows.first().and_then(|row| row.text(2)).map(Into::into), &server))
         })
     }
 
-    fn replace<'a>(&'a self, read: &'a Entry, text: &'a str) -> Pending<'a, bool> {
+    fn replace<'a>(&'a self, shelf: Shelf, read: &'a Entry, text: &'a str) -> Pending<'a, bool> {
         Box::pin(async move {
-            let Statements { add_sequence, replace_sequence, .. } = &self.statements;
-            let (sql, values) = match &read.text {
-                Some(old) => (replace_sequence, vec![text, &read.key, old, &read.incarnation]),
-                None => (add_sequence, vec![text, &read.key, &read.incarnation]),
+            if read.incarnation.is_empty() {
+                return self.make_identity().await.map(|()| false);
+            }
+            let Statements { add_sequence, replace_sequence, add_note, replace_note, .. } =
+                &self.statements;
+            let (key, note, server) = (&*read.key, &*note_name(&read.key), &*read.incarnation);
+            let (sql, values) = match (shelf, read.text.as_deref()) {
+                (Shelf::Sequences, Some(old)) => (replace_sequence, vec![text, key, old, server]),
+                (Shelf::Sequences, None) => (add_sequence, vec![text, key, server]),
+                (Shelf::Notes, Some(old)) => (replace_note, vec![text, note, old]),
+                (Shelf::Notes, None) => (add_note, vec![text, note]),
             };
             let values: Vec<_> = values.into_iter().map(|text| Value::Text(text.into())).collect();
-            let mut connection = self.connections.lend().await?;
-            DB::isolate(&mut connection).await?;
-            let changed = match DB::updated(&mut connection, sql, &values).await {
-                Err(sqlx::Error::Database(error)) if error.is_unique_violation() => Ok(None),
-                changed => changed.map_err(Fault::from),
-            };
-            let changed =
-                changed.or_else(|error| if is_conflict(&error) { Ok(None) } else { Err(error) })?;
-            connection.give_back();
-            Ok(changed.is_some())
+            self.change(sql, &values).await
         })
     }
 
-    fn entries(&self) -> Pending<'_, Vec<Entry>> {
+    fn sequences(&self) -> Pending<'_, Vec<Entry>> {
         Box::pin(async move {
             let (server, rows) = self.find_sequences(&self.statements.sequences, &[]).await?;
             let entry =
@@ -323,6 +329,11 @@ impl<DB: Engine> SequenceRecords for SqlClient<DB> {
             Ok(rows.iter().filter_map(entry).collect())
         })
     }
+}
+
+/// The name of a note's row in the table of namespaces.
+fn note_name(key: &str) -> String {
+    format!("{}/{key}", Shelf::Notes.name())
 }
 
 /// Whether the server aborted a transaction because it conflicted with another.
@@ -345,8 +356,8 @@ fn micros(time: UnixTime) -> i64 {
     i64::try_from(time.as_nanos().div_euclid(1_000)).unwrap_or(i64::MAX)
 }
 
-/// Parses the row returned by `Statements::find`.
-fn read_found(rows: &[Row]) -> Result<Found, Fault> {
+/// Parses the row returned by `Statements::find`. The result has no records of blocks.
+fn read_found(rows: &[Row]) -> Result<Reading, Fault> {
     let row = rows.first().ok_or("the query for the namespace returned no row")?;
     let duration = |index| row.unsigned(index).map(Duration::from_micros);
     let record = || {
@@ -360,10 +371,15 @@ fn read_found(rows: &[Row]) -> Result<Found, Fault> {
             server: row.text(8)?.into(),
             first_seen: row.number(9).map(time),
         };
-        Some((row.unsigned(2)?, row.text(3)?.to_owned(), margins, incarnation))
+        Some(Namespace {
+            format: row.unsigned(2)?,
+            realm: row.text(3)?.into(),
+            margins,
+            incarnation,
+        })
     };
     let now = row.number(0).map(time).ok_or("the server's time is not a number")?;
-    Ok(Found { now, server: row.text(1).map(Into::into), record: record() })
+    Ok(Reading { server: row.text(1).map(Into::into), now, namespace: record(), nodes: Vec::new() })
 }
 
 fn read_node(row: &Row) -> Option<Node> {

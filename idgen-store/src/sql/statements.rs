@@ -15,8 +15,15 @@ pub(crate) struct Statements {
     pub(super) add_server_token: String,
     /// Records a namespace.
     pub(super) add_namespace: String,
-    /// Records a new incarnation of a namespace.
+    /// Replaces the format and the incarnation of a namespace.
     pub(super) renew: String,
+    /// Lists the names in the table of namespaces, those of notes included.
+    pub(super) namespaces: String,
+    /// Reads, inserts and replaces a note. A note is a row in the table of namespaces, with its text
+    /// in the column `realm`. So a database that an earlier release has used needs no new table.
+    pub(super) note: String,
+    pub(super) add_note: String,
+    pub(super) replace_note: String,
     /// Reads the records of blocks that overlap a range of node ids.
     pub(super) nodes: String,
     /// Reads and locks the same records.
@@ -59,6 +66,9 @@ impl Statements {
              LEFT JOIN {prefix}_sequences"
         );
         let is_same_server = format!("{server} = ? AND {durable}{}", DB::REPORT_CHANGE);
+        let written = format!("{durable}{}", DB::REPORT_CHANGE);
+        // The parameters are whether this is a loss (1 or 0), and twice the time from the client.
+        let first_seen = format!("CASE WHEN ? = 1 AND {now} > ? THEN {now} ELSE ? END");
         let all = Self {
             schema: schema::<DB>(prefix),
             find: format!(
@@ -72,11 +82,23 @@ impl Statements {
             add_server_token: format!("INSERT INTO {prefix}_server (one, token) VALUES (1, ?)"),
             add_namespace: format!(
                 "INSERT INTO {prefix}_namespaces (namespace, {record}) \
-                 VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"
+                 SELECT ?, ?, ?, ?, ?, ?, ?, ?, {first_seen} FROM (SELECT 1 AS one) AS one \
+                 WHERE {written}"
             ),
             renew: format!(
-                "UPDATE {prefix}_namespaces SET incarnation = ?, server = ?, first_seen = ? \
-                 WHERE namespace = ? AND incarnation = ? AND {durable}"
+                "UPDATE {prefix}_namespaces SET format = ?, incarnation = ?, server = ?, \
+                 first_seen = {first_seen} WHERE namespace = ? AND incarnation = ? AND {written}"
+            ),
+            namespaces: format!("SELECT namespace FROM {prefix}_namespaces"),
+            note: format!("SELECT realm FROM {prefix}_namespaces WHERE namespace = ?"),
+            add_note: format!(
+                "INSERT INTO {prefix}_namespaces (realm, namespace, format, longest_window, \
+                 max_skew, server_skew, incarnation, server) \
+                 SELECT ?, ?, 0, 0, 0, 0, 0, '' FROM (SELECT 1 AS one) AS one WHERE {written}"
+            ),
+            replace_note: format!(
+                "UPDATE {prefix}_namespaces SET realm = ? \
+                 WHERE namespace = ? AND realm = ? AND {written}"
             ),
             lock_nodes: format!("{nodes}{lock}"),
             nodes,
@@ -125,6 +147,8 @@ impl Statements {
         [vacate, take, add, update, sequence, add_sequence, replace_sequence]
             .into_iter()
             .for_each(number);
+        let Self { note, add_note, replace_note, .. } = &mut self;
+        [note, add_note, replace_note].into_iter().for_each(number);
         self
     }
 }

@@ -34,6 +34,8 @@ fn take(sequences: &Sequences, name: &str, count: u64) -> Result<u64, Loss> {
 fn only_the_read_record_is_replaced(server: &Server) {
     let store = RemoteStore::connect(server.address()).unwrap();
     assert_eq!(store.entries().unwrap(), []);
+    // Reads create nothing. So the first write may only prepare the server, and ask for a retry.
+    assert!((0..2).any(|_| store.replace(&store.read("key").unwrap(), "first").unwrap()));
     for text in ["text", "TEXT", "third"] {
         let read = store.read("key").unwrap();
         assert!(store.replace(&read, text).unwrap());

@@ -1,0 +1,31 @@
+//! What a store records about its whole fleet: an identity, a range of node ids, and a seal.
+//!
+//! Ids are unique as long as one set of records covers each id space. The [`Fleet`] record keeps a
+//! second set from beginning by accident:
+//!
+//! | part | a process refuses if |
+//! |---|---|
+//! | [`FleetId`] | its address names one fleet, and the store has another or none |
+//! | [`Nodes`] | its node id lies outside the range, which may belong to another store |
+//! | [`Door`] | the fleet has [moved](crate::moving) away, or has not arrived yet |
+//!
+//! A renewal does not read this record. So a change has two steps: the operator writes the record,
+//! and then [fences](Records::fence) each namespace, which fails the next renewal of every holder.
+//! The holder then reads the record.
+//!
+//! **Invariant:** a process reads the fleet's record *after* the records that its writes depend on:
+//! after the namespace's incarnation on a server, and after taking its locks in a folder. It
+//! therefore either sees a change, or is stopped by the fence that follows the change.
+
+mod nodes;
+mod range;
+mod record;
+mod records;
+
+pub(crate) use nodes::Granted;
+pub use nodes::Nodes;
+pub use range::{Effect, effects, set_range};
+pub use record::{Door, Fleet, FleetId};
+pub(crate) use record::{FENCED, LONGEST_ADDRESS, PLAIN};
+pub use records::{Contents, Records};
+pub(crate) use records::{amend, put_note};

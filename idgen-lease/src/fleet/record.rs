@@ -1,0 +1,190 @@
+//! The record that a store keeps about its fleet.
+
+use core::fmt;
+use core::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+use super::nodes::Nodes;
+use crate::StoreError;
+
+/// The format of a namespace that every released program can use.
+pub(crate) const PLAIN: u64 = 1;
+
+/// The format of a namespace that only a program that obeys the [`Fleet`] record may use.
+pub(crate) const FENCED: u64 = 2;
+
+/// How many bytes of the target's address a seal records, for error messages.
+pub(crate) const LONGEST_ADDRESS: usize = 64;
+
+/// The identity of a fleet: a random number, written as 16 hexadecimal digits.
+///
+/// # Example
+/// ```
+/// let id: idgen_lease::fleet::FleetId = "5f0c9a1b7e3d2c48".parse()?;
+/// assert_eq!(id.to_string(), "5f0c9a1b7e3d2c48");
+/// # Ok::<(), String>(())
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub struct FleetId(pub(crate) u64);
+
+impl fmt::Display for FleetId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:016x}", self.0)
+    }
+}
+
+impl FromStr for FleetId {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let is_whole = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let number = u64::from_str_radix(text, 16).ok().filter(|_| is_whole);
+        let rule = "a fleet's id has 16 hexadecimal digits; `idgen store init` prints it";
+        number.map(Self).ok_or_else(|| rule.into())
+    }
+}
+
+impl From<FleetId> for String {
+    fn from(id: FleetId) -> Self {
+        id.to_string()
+    }
+}
+
+impl TryFrom<String> for FleetId {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        text.parse()
+    }
+}
+
+/// What a store records about its fleet. A store without the record has the default value.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Fleet {
+    /// The identity, if `idgen store init` has created one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub id: Option<FleetId>,
+    /// The node ids that the store grants. `None`, if no range was ever set, means all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub nodes: Option<Nodes>,
+    /// When an operator last set the range, in Unix seconds, or 0. It grows with each change, so a
+    /// running process can tell a newer range from one that a restore has brought back.
+    pub(crate) set_at: u64,
+    /// Whether the store grants anything.
+    pub door: Door,
+}
+
+/// A store's part in a [move](crate::moving). A store grants nothing unless its door is open.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Door {
+    /// The store is in use.
+    #[default]
+    Open,
+    /// The store is the source of a move.
+    Sealed {
+        /// A random number that identifies the move.
+        seal: u64,
+        /// The target's address, without login and options.
+        to: String,
+        /// The `arrival` of the only target that may open. It is `None` until the copy is complete.
+        arrival: Option<u64>,
+    },
+    /// The store is the target of a move that is not complete.
+    Arriving {
+        /// The source's `seal`.
+        seal: u64,
+        /// A random number that identifies this target.
+        arrival: u64,
+        /// A fingerprint of the source's address.
+        source: String,
+    },
+}
+
+impl Fleet {
+    /// Whether a program that does not read this record must be kept out of the store.
+    #[must_use]
+    pub fn restricts(&self) -> bool {
+        self.door != Door::Open || self.nodes.is_some_and(|nodes| nodes != Nodes::All)
+    }
+
+    /// Returns this record with the parts of `known` that a store must have lost to show it.
+    pub(crate) fn restored(&self, known: &Self) -> Self {
+        let is_older = self.nodes.is_none() || self.set_at < known.set_at;
+        let Self { nodes, set_at, .. } = *if is_older { known } else { self };
+        Self { id: self.id.or(known.id), nodes, set_at, door: self.door.clone() }
+    }
+
+    /// The format that the store's namespaces need.
+    pub(crate) fn format(&self) -> u64 {
+        if self.restricts() { FENCED } else { PLAIN }
+    }
+
+    /// Fails unless the door of the store at `place` is open.
+    pub(crate) fn check_door(&self, place: &str) -> Result<(), StoreError> {
+        match &self.door {
+            Door::Open => Ok(()),
+            Door::Sealed { to, .. } => {
+                Err(StoreError::Moved { place: place.into(), to: to.clone() })
+            }
+            Door::Arriving { .. } => Err(StoreError::fleet(
+                place,
+                "is the target of a move that is not complete; wait for `idgen store move`, or run \
+                 it again if it was interrupted",
+            )),
+        }
+    }
+
+    /// Fails if the store at `place` belongs to a fleet other than `pinned`.
+    pub(crate) fn check_id(&self, pinned: Option<FleetId>, place: &str) -> Result<(), StoreError> {
+        match (self.id, pinned) {
+            (Some(id), Some(pinned)) if id != pinned => Err(StoreError::fleet(
+                place,
+                format!(
+                    "belongs to the fleet {id}, not to {pinned}; correct the host, the database \
+                     and the options in the address"
+                ),
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if a namespace has a format that calls for a range or a seal, and this record has
+    /// neither. The store must then have lost the record.
+    pub(crate) fn check_explains(&self, format: u64, place: &str) -> Result<(), StoreError> {
+        if format == PLAIN || self.nodes.is_some() {
+            return Ok(());
+        }
+        Err(StoreError::fleet(
+            place,
+            "had a range of node ids or a seal, and has lost that record; if the fleet has moved, \
+             use its new store; otherwise set the range again with `idgen store range`",
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The text is stored, so it must stay readable. MySQL's column holds 255 characters.
+    #[test]
+    fn the_longest_record_fits_every_store() {
+        let (seal, to) = (u64::MAX, "x".repeat(LONGEST_ADDRESS));
+        let fleet = Fleet {
+            id: Some(FleetId(7)),
+            nodes: Some(Nodes::Range(u64::MAX, u64::MAX)),
+            set_at: u32::MAX.into(),
+            door: Door::Sealed { seal, to, arrival: Some(seal) },
+        };
+        let text = serde_json::to_string(&fleet).unwrap();
+        assert!(text.len() <= 255, "{}: {text}", text.len());
+        assert!(text.starts_with(r#"{"id":"0000000000000007","nodes":{"range":[1844"#), "{text}");
+        assert_eq!(serde_json::from_str::<Fleet>(&text).unwrap(), fleet);
+    }
+}

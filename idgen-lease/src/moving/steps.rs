@@ -1,0 +1,214 @@
+//! The steps of a move, in their order.
+
+use super::copy::{Arrival, Copied};
+use super::{key_of_move, key_of_source};
+use crate::StoreError;
+use crate::fleet::{Door, Fleet, LONGEST_ADDRESS, Records, amend, put_note};
+use crate::remote::Client;
+
+/// The key of a note that shows whether two addresses lead to one store.
+const PROBE: &str = "probe";
+
+/// The result of a move.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Moved {
+    /// The target's record of the fleet.
+    pub fleet: Fleet,
+    /// Whether an earlier call had completed the move, so that this call changed nothing.
+    pub was_complete: bool,
+    /// The namespaces that were copied.
+    pub namespaces: Vec<Copied>,
+}
+
+/// Moves all node ids from one store to another. After a failure or a crash, call it again.
+///
+/// `copy_more` runs while neither store grants anything. It seals and copies what else the stores
+/// keep, such as sequences, and must be safe to repeat.
+///
+/// The target takes over the source's identity and range, unless it has its own.
+///
+/// # Errors
+/// If a store cannot be reached, takes part in another move, or belongs to another fleet than its
+/// address says. Also if a namespace has different schemes in the two stores.
+pub fn run<E: From<StoreError>>(
+    from: &dyn Records,
+    to: &Client,
+    copy_more: impl FnOnce() -> Result<(), E>,
+) -> Result<Moved, E> {
+    let (source, target) = (from.fleet()?, to.fleet()?);
+    source.check_id(from.pinned(), &from.place())?;
+    Fleet { id: target.id.or(source.id), ..Fleet::default() }.check_id(to.pinned(), &to.place())?;
+    let Some(seal) = seal_to_use(from, &source, to, &target)? else {
+        return Ok(Moved { fleet: target, was_complete: true, namespaces: Vec::new() });
+    };
+    check(from, to)?;
+    let servers = || Ok::<_, StoreError>((from.identity()?, to.identity()?));
+    let before = servers()?;
+
+    let sealed = seal_source(from, to, seal)?;
+    let arrival = close_target(from, &sealed, to, seal)?;
+    let mut arrivals = Vec::new();
+    for namespace in from.namespaces()? {
+        arrivals.extend(Arrival::copy(from, &sealed, to, namespace)?);
+    }
+    copy_more()?;
+    name_target(from, seal, arrival)?;
+    // A server that failed over may have kept a later write of the move and lost an earlier one.
+    if servers()? != before {
+        let why = format!("or {} may have lost writes during the move; run it again", to.place());
+        return Err(StoreError::fleet(&from.place(), why).into());
+    }
+    Ok(open_target(from, to, (seal, arrival), &arrivals)?)
+}
+
+/// Returns the seal of an interrupted move, or a new one. Returns `None` if the move is complete.
+fn seal_to_use(
+    from: &dyn Records,
+    source: &Fleet,
+    to: &Client,
+    target: &Fleet,
+) -> Result<Option<u64>, StoreError> {
+    let seal = match (&source.door, &target.door) {
+        (Door::Arriving { .. }, _) => return source.check_door(&from.place()).map(|()| None),
+        (Door::Sealed { seal, arrival: Some(named), to: first }, door) => {
+            if matches!(door, Door::Arriving { arrival, .. } if arrival == named) {
+                return Ok(Some(*seal));
+            }
+            if to.note(&key_of_move(*seal))? == Some(named.to_string()) {
+                return Ok(None);
+            }
+            let why = format!(
+                "has moved to {first} already, so its records are outdated; move the fleet on from \
+                 there, or if that store has lost its data, run `idgen store init` on it"
+            );
+            return Err(StoreError::fleet(&from.place(), why));
+        }
+        (Door::Sealed { seal, .. }, _) => *seal,
+        // The source has forgotten the seal of this very move.
+        (Door::Open, Door::Arriving { seal, source, .. })
+            if *source == key_of_source(&from.label()) =>
+        {
+            *seal
+        }
+        (Door::Open, _) => to.server().random()?,
+    };
+    check_target(from, to, target, seal).map(|()| Some(seal))
+}
+
+/// Fails if the target takes part in another move, unless this move reverses that one.
+fn check_target(
+    from: &dyn Records,
+    to: &Client,
+    target: &Fleet,
+    ours: u64,
+) -> Result<(), StoreError> {
+    match &target.door {
+        Door::Arriving { seal, .. } if *seal == ours => Ok(()),
+        Door::Sealed { seal, arrival: Some(arrival), .. }
+            if from.note(&key_of_move(*seal))? == Some(arrival.to_string()) =>
+        {
+            Ok(())
+        }
+        _ => target.check_door(&to.place()),
+    }
+}
+
+/// Finds what would fail later, while the source still grants.
+fn check(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
+    let probe = to.server().random()?.to_string();
+    put_note(to, PROBE, &probe)?;
+    if from.note(PROBE)? == Some(probe) {
+        let why = format!("is the same store as {}; name another target", to.place());
+        return Err(StoreError::fleet(&from.place(), why));
+    }
+    from.namespaces()?.into_iter().try_for_each(|namespace| Arrival::check(from, to, namespace))
+}
+
+/// Step 1.
+fn seal_source(from: &dyn Records, to: &Client, ours: u64) -> Result<Fleet, StoreError> {
+    let is_plain = |letter: &char| letter.is_ascii_graphic() && !"\"\\".contains(*letter);
+    let to: String = to.label().chars().filter(is_plain).take(LONGEST_ADDRESS).collect();
+    amend(from, |fleet| match fleet.door {
+        Door::Sealed { seal, arrival: Some(_), .. } if seal == ours => Ok(fleet.clone()),
+        Door::Sealed { seal, .. } if seal != ours => Err(overtaken(from)),
+        Door::Arriving { .. } => Err(overtaken(from)),
+        _ => {
+            let door = Door::Sealed { seal: ours, to: to.clone(), arrival: None };
+            Ok(Fleet { door, ..fleet.clone() })
+        }
+    })
+}
+
+/// Step 2. Returns the number that identifies the target.
+fn close_target(
+    from: &dyn Records,
+    sealed: &Fleet,
+    to: &Client,
+    seal: u64,
+) -> Result<u64, StoreError> {
+    let (arrival, source) = (to.server().random()?, key_of_source(&from.label()));
+    let fleet = amend(to, |fleet| {
+        check_target(from, to, fleet, seal)?;
+        if matches!(fleet.door, Door::Arriving { .. }) {
+            return Ok(fleet.clone());
+        }
+        // Another run of this move may have completed it since this run began.
+        if matches!(from.fleet()?.door, Door::Sealed { arrival: Some(_), .. }) {
+            return Err(overtaken(from));
+        }
+        Ok(Fleet {
+            id: fleet.id.or(sealed.id),
+            nodes: fleet.nodes.or(to.terms.nodes).or(sealed.nodes),
+            set_at: fleet.set_at,
+            door: Door::Arriving { seal, arrival, source: source.clone() },
+        })
+    })?;
+    Ok(if let Door::Arriving { arrival, .. } = fleet.door { arrival } else { arrival })
+}
+
+/// Step 4.
+fn name_target(from: &dyn Records, ours: u64, target: u64) -> Result<(), StoreError> {
+    let named = amend(from, |fleet| match &fleet.door {
+        Door::Sealed { seal, to, arrival }
+            if *seal == ours && arrival.is_none_or(|it| it == target) =>
+        {
+            let door = Door::Sealed { seal: ours, to: to.clone(), arrival: Some(target) };
+            Ok(Fleet { door, ..fleet.clone() })
+        }
+        _ => Err(overtaken(from)),
+    });
+    named.map(drop)
+}
+
+/// Step 5.
+fn open_target(
+    from: &dyn Records,
+    to: &Client,
+    (seal, ours): (u64, u64),
+    arrivals: &[Arrival],
+) -> Result<Moved, StoreError> {
+    let opened = |fleet: &Fleet| match fleet.door {
+        Door::Arriving { arrival, .. } if arrival == ours => {
+            Ok(Fleet { door: Door::Open, ..fleet.clone() })
+        }
+        _ => Err(overtaken(to)),
+    };
+    let fleet = opened(&to.fleet()?)?;
+    let namespaces = arrivals.iter().map(|arrival| arrival.begin(to, &fleet));
+    let namespaces: Vec<_> = namespaces.collect::<Result<_, _>>()?;
+    // The target's other namespaces may have a new range, or the fence of an earlier move.
+    for other in to.namespaces()? {
+        if namespaces.iter().all(|copied| copied.namespace != other) {
+            to.fence(other, &fleet)?;
+        }
+    }
+    for key in [key_of_move(seal), key_of_source(&from.label())] {
+        put_note(to, &key, &ours.to_string())?;
+    }
+    Ok(Moved { fleet: amend(to, opened)?, was_complete: false, namespaces })
+}
+
+fn overtaken(store: &dyn Records) -> StoreError {
+    StoreError::fleet(&store.place(), "has changed during the move; run it again")
+}

@@ -1,0 +1,330 @@
+//! The client of a server: its settings, and how it opens a namespace and obeys the fleet's record.
+
+use core::time::Duration;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use idgen_core::{Name, UnixTime};
+
+use super::namespaces::{Namespaces, TRIES, Timed};
+use super::server::{Namespace, Node, Reading, Rewrite, Server};
+use super::{Incarnation, Margins, before};
+use crate::charter::is_short_counter;
+use crate::fleet::{Door, Fleet, FleetId, Granted, Nodes, PLAIN, Records, amend};
+use crate::{Block, PerProcess, Realm, StoreError};
+
+/// The settings of a [`Client`].
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Terms {
+    /// The margins of the namespaces that the client creates.
+    pub margins: Margins,
+    /// How long a silent holder keeps its node id: 60 s by default.
+    pub time_to_live: Duration,
+    /// Whether the client takes a requested node id even if it is held.
+    pub takes_over: bool,
+    /// Whether the operator declares that the server keeps every acknowledged write.
+    pub is_durable: bool,
+    /// Whether an idle lease may stop renewing its window: see [`Idle`](crate::Idle).
+    pub may_rest: bool,
+    /// The fleet that the server must belong to.
+    pub fleet: Option<FleetId>,
+    /// The range that the server must have when the process starts. An unused server records it.
+    pub nodes: Option<Nodes>,
+}
+
+impl Default for Terms {
+    fn default() -> Self {
+        Self {
+            margins: Margins::default(),
+            time_to_live: Duration::from_secs(60),
+            takes_over: false,
+            is_durable: false,
+            may_rest: true,
+            fleet: None,
+            nodes: None,
+        }
+    }
+}
+
+/// A [`Store`](crate::Store) on a [`Server`]. Its clones share what they have seen of the server.
+#[derive(Clone, Debug)]
+pub struct Client {
+    /// The settings.
+    pub terms: Terms,
+    pub(crate) namespaces: Namespaces,
+    shared: Arc<Shared>,
+}
+
+#[derive(Debug, Default)]
+struct Shared {
+    /// A forked child starts without a memory, as a new process does.
+    memory: PerProcess<Mutex<Memory>>,
+    /// The smallest `longest_window` of the namespaces opened so far, in nanoseconds, or 0 before
+    /// the first is opened. That margin limits how far ahead a holder may reserve ticks.
+    longest: AtomicU64,
+}
+
+/// What a running process knows that the server may forget.
+#[derive(Debug, Default)]
+struct Memory {
+    /// The fleet's record as it was last accepted, or the seal that ended the process's use of it.
+    fleet: Fleet,
+    /// Whether the recorded range has matched [`Terms::nodes`]. A running process follows later
+    /// changes of the range.
+    is_range_checked: bool,
+}
+
+/// A namespace that is ready for writes, with the requested records of its blocks.
+#[derive(Clone, Debug)]
+pub(super) struct Opened {
+    pub(super) margins: Margins,
+    pub(super) incarnation: Incarnation,
+    /// The server's time.
+    pub(super) now: UnixTime,
+    pub(super) nodes: Vec<Node>,
+    pub(super) granted: Granted,
+}
+
+impl Opened {
+    pub(super) fn node(&self, block: Block) -> Option<&Node> {
+        self.nodes.iter().find(|node| node.block() == block)
+    }
+}
+
+impl Client {
+    /// Creates a client. Sends nothing yet.
+    pub fn new(server: Arc<dyn Server>, terms: Terms) -> Self {
+        Self { terms, namespaces: Namespaces(server), shared: Arc::default() }
+    }
+
+    pub(crate) fn server(&self) -> &dyn Server {
+        &*self.namespaces.0
+    }
+
+    /// Checks that this process may use the server, and returns the fleet's record.
+    ///
+    /// If the server has lost an identity or a range that this process has seen there, this call
+    /// records the loss, and restores the record.
+    ///
+    /// # Errors
+    /// If the server cannot be reached, does not belong to [`Terms::fleet`], or takes part in a
+    /// move. A process that has seen a seal fails from then on, even if the server forgets the seal.
+    pub fn admit(&self) -> Result<Fleet, StoreError> {
+        let known = self.memory().fleet.clone();
+        self.admit_knowing(&known)
+    }
+
+    pub(super) fn admit_knowing(&self, known: &Fleet) -> Result<Fleet, StoreError> {
+        let place = self.server().place();
+        known.check_door(place)?;
+        let mut fleet = self.fleet()?;
+        if fleet.restored(known) != fleet && fleet.door == Door::Open {
+            fleet.check_id(self.terms.fleet, place)?;
+            fleet = self.restore(known)?;
+        }
+        fleet.check_id(self.terms.fleet, place)?;
+        if matches!(fleet.door, Door::Sealed { .. }) {
+            self.memory().fleet = fleet.clone();
+        }
+        fleet.check_door(place)?;
+        if let (None, Some(id)) = (fleet.id, self.terms.fleet) {
+            return Err(StoreError::fleet(
+                place,
+                format!(
+                    "has no record of the fleet {id}; correct the address if it leads to the wrong \
+                     place; if the store has lost its data, run `idgen store init` with this address"
+                ),
+            ));
+        }
+        let mut memory = self.memory();
+        // Another thread may have seen a seal meanwhile.
+        memory.fleet.check_door(place)?;
+        memory.fleet = fleet.restored(&memory.fleet);
+        Ok(fleet)
+    }
+
+    /// Records a loss everywhere, and then writes back the parts of `known` that the server lacks.
+    fn restore(&self, known: &Fleet) -> Result<Fleet, StoreError> {
+        let read = self.namespaces.read_all(None)?;
+        // Many processes notice the same loss. If another has restored the record by now, the
+        // namespaces that were just read may be newer than the loss, and need no second wait.
+        let fleet = self.fleet()?;
+        if fleet.restored(known) == fleet {
+            return Ok(fleet);
+        }
+        self.namespaces.record_loss_in(&read)?;
+        let fleet = amend(self, |fleet| Ok(fleet.restored(known)))?;
+        // Processes that know no range may have opened namespaces while the record was missing.
+        for name in if fleet.restricts() { self.likely_namespaces()? } else { Vec::new() } {
+            self.fence(name, &fleet)?;
+        }
+        Ok(fleet)
+    }
+
+    /// Like `admit`, and at the start of a process also checks the range that its address names.
+    /// `reading` is of the namespace that the process is about to use.
+    pub(super) fn admit_with_range(&self, reading: &Reading) -> Result<Fleet, StoreError> {
+        let mut fleet = self.admit()?;
+        let wanted = self.terms.nodes.filter(|_| !self.memory().is_range_checked);
+        let Some(wanted) = wanted else { return Ok(fleet) };
+        if fleet.nodes.is_none() {
+            let is_unused = reading.namespace.is_none() && self.likely_namespaces()?.is_empty();
+            let first = Some(wanted).filter(|_| is_unused);
+            amend(self, |fleet| Ok(Fleet { nodes: fleet.nodes.or(first), ..fleet.clone() }))?;
+            fleet = self.admit()?;
+        }
+        let recorded = fleet.nodes.unwrap_or(Nodes::All);
+        if recorded != wanted {
+            let why = format!(
+                "has {}, but the address says {}; correct the address, or change the store's range \
+                 with `idgen store range {wanted}`",
+                recorded.option(),
+                wanted.option(),
+            );
+            return Err(StoreError::fleet(self.server().place(), why));
+        }
+        self.memory().is_range_checked = true;
+        Ok(fleet)
+    }
+
+    /// Reads a namespace's record, and the records that overlap `block` (all if `None`). First
+    /// begins a new incarnation if there is no record, or if the server may have lost writes.
+    pub(super) fn open(&self, realm: &Realm, block: Option<Block>) -> Result<Opened, StoreError> {
+        let (name, place) = (realm.namespace(), self.server().place());
+        let mut unexplained = None;
+        for _ in 0..TRIES {
+            let read = self.read(realm, block)?;
+            let fleet = self.admit_with_range(&read.reading)?;
+            let granted = Granted::new(fleet.nodes, &realm.scheme().layout, place)?;
+            let known = read.reading.namespace.as_ref();
+            if let Some(known) = known
+                && let Err(lost) = fleet.check_explains(known.format, place)
+            {
+                // A move may have ended between the two reads. Its end changes the token.
+                let token = Some(known.incarnation.token);
+                if core::mem::replace(&mut unexplained, token) == token {
+                    return Err(lost);
+                }
+                continue;
+            }
+            match read.reading.current() {
+                Some(known) if known.format == PLAIN && fleet.restricts() => {
+                    self.namespaces.retoken(name, known, fleet.format())?;
+                }
+                Some(known) => return self.opened(realm, known.clone(), read, granted),
+                None => {
+                    let margins = known.map_or(self.terms.margins, |known| known.margins);
+                    let realm = known.map_or_else(|| realm.describe(), |it| it.realm.clone());
+                    let format = known.map_or(PLAIN, |known| known.format).max(fleet.format());
+                    let record = (format, &*realm, margins);
+                    self.namespaces.record_loss(name, &read, record, UnixTime::EPOCH)?;
+                }
+            }
+        }
+        Err(self.namespaces.contended())
+    }
+
+    /// Reads records without writing. Fails if the namespace belongs to another scheme.
+    pub(super) fn read(&self, realm: &Realm, block: Option<Block>) -> Result<Timed, StoreError> {
+        let read = self.namespaces.read(realm.namespace(), block)?;
+        if let Some(known) = &read.reading.namespace {
+            self.check_realm(realm.namespace(), &realm.describe(), known)?;
+        }
+        Ok(read)
+    }
+
+    pub(crate) fn check_realm(
+        &self,
+        namespace: Name,
+        ours: &str,
+        known: &Namespace,
+    ) -> Result<(), StoreError> {
+        if known.realm == ours {
+            return Ok(());
+        }
+        let (theirs, path) = (known.realm.clone(), self.server().place().into());
+        Err(StoreError::Foreign { namespace, theirs, ours: ours.into(), path })
+    }
+
+    fn opened(
+        &self,
+        realm: &Realm,
+        Namespace { margins, incarnation, .. }: Namespace,
+        Timed { reading, .. }: Timed,
+        granted: Granted,
+    ) -> Result<Opened, StoreError> {
+        let has_time = realm.scheme().timebase.is_some();
+        if incarnation.first_seen.is_some() && !has_time && incarnation.begins(realm, &margins) == 0
+        {
+            let why = "the server may have lost writes, and these ids have no timestamp and too \
+                few tick bits to skip the lost range; use a state folder, or run \
+                `idgen store init` before a namespace's first use";
+            return Err(self.namespaces.failed("read node ids", why));
+        }
+        let longest = u64::try_from(margins.longest_window.as_nanos()).unwrap_or(u64::MAX);
+        // If namespaces have different limits, the shortest is safe for all of them.
+        let shortest = |known| Some(if known == 0 { longest } else { longest.min(known) });
+        let _ = self.shared.longest.fetch_update(Ordering::Relaxed, Ordering::Relaxed, shortest);
+        Ok(Opened { margins, incarnation, now: reading.now, nodes: reading.nodes, granted })
+    }
+
+    /// Declares that no id was ever made in a namespace, so that its first windows begin at once.
+    /// Returns `false`, and changes nothing, if the server knows the namespace.
+    ///
+    /// # Errors
+    /// As for [`admit`](Self::admit), and if the namespace belongs to another scheme.
+    pub fn declare_unused(&self, realm: &Realm) -> Result<bool, StoreError> {
+        self.create(realm, None)
+    }
+
+    /// Creates a namespace that was first seen at this time, unless it exists. A counter that is too
+    /// short to skip a loss is created as unused, because it could never be used otherwise.
+    pub(super) fn create(
+        &self,
+        realm: &Realm,
+        first_seen: Option<UnixTime>,
+    ) -> Result<bool, StoreError> {
+        for _ in 0..TRIES {
+            let reading = self.read(realm, Some(Block::FIRST))?.reading;
+            let fleet = self.admit_with_range(&reading)?;
+            Granted::new(fleet.nodes, &realm.scheme().layout, self.server().place())?;
+            if reading.namespace.is_some() {
+                return Ok(false);
+            }
+            let Some(server) = reading.server else {
+                self.server().prepare()?;
+                continue;
+            };
+            let (realm_text, margins) = (realm.describe(), self.terms.margins);
+            // Another store may have used the node ids of a range until now. So grant no past tick,
+            // even to a holder whose clock is behind.
+            let past = fleet.restricts().then(|| before(reading.now, margins.wait()));
+            let first_seen =
+                first_seen.max(past).filter(|_| !is_short_counter(&realm_text, reading.now));
+            let record = Namespace {
+                format: fleet.format(),
+                realm: realm_text,
+                margins,
+                incarnation: Incarnation { token: self.server().random()?, server, first_seen },
+            };
+            let rewrite = Rewrite { replaces: None, record, is_loss: false };
+            if self.server().rewrite(realm.namespace(), rewrite)? {
+                return Ok(true);
+            }
+        }
+        Err(self.namespaces.contended())
+    }
+
+    /// The longest window that all namespaces opened so far allow.
+    pub(super) fn longest(&self) -> Duration {
+        match self.shared.longest.load(Ordering::Relaxed) {
+            0 => self.terms.margins.longest_window,
+            nanos => Duration::from_nanos(nanos),
+        }
+    }
+
+    fn memory(&self) -> MutexGuard<'_, Memory> {
+        self.shared.memory.here().lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

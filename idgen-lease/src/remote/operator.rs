@@ -1,0 +1,152 @@
+//! What an operator does to a whole server: gives it an identity, reads it, and fences it.
+
+use idgen_core::{Name, UnixTime};
+
+use super::before;
+use super::client::Client;
+use super::namespaces::TRIES;
+use super::server::Namespace;
+use crate::charter::is_short_counter;
+use crate::fleet::{Contents, Fleet, FleetId, Records, amend};
+use crate::{Block, Realm, StoreError};
+
+/// The result of [`Client::init`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Initialised {
+    /// The fleet's record. It has an identity.
+    pub fleet: Fleet,
+    /// Whether the server had lost the identity that the address names.
+    pub is_restored: bool,
+    /// Whether the server had neither an identity nor a namespace, and the address names no fleet.
+    pub was_empty: bool,
+    /// Whether the call created the namespace.
+    pub is_new: bool,
+    /// When the namespace's first ids can be issued, if that is in the future.
+    pub waits_until: Option<UnixTime>,
+}
+
+impl Client {
+    /// Gives the server an identity if it has none, and creates the namespace of `realm`.
+    ///
+    /// Without [`Terms::fleet`](super::Terms::fleet), the call declares that no id was ever made in
+    /// the namespace. Its ids then begin at once, unless the server shows signs of a loss. With a
+    /// fleet, the call declares nothing, and is always safe: it restores a lost identity, and
+    /// keeps the wait.
+    ///
+    /// # Errors
+    /// As for [`admit`](Self::admit), and if the namespace belongs to another scheme.
+    pub fn init(&self, realm: &Realm) -> Result<Initialised, StoreError> {
+        let (found, others) = (self.fleet()?, self.namespaces.read_all(None)?);
+        let is_known = self.read(realm, Some(Block::FIRST))?.reading.namespace.is_some();
+        let pinned = self.terms.fleet;
+        let is_restored = found.id.is_none() && pinned.is_some();
+        if is_restored {
+            self.admit_knowing(&Fleet { id: pinned, nodes: self.terms.nodes, ..Fleet::default() })?;
+        }
+        if pinned.is_none() {
+            self.create(realm, others.iter().filter_map(|(_, it)| it.reading.last_loss()).max())?;
+        }
+        let opened = self.open(realm, Some(Block::FIRST))?;
+        let id = Some(FleetId(self.server().random()?));
+        let fleet = amend(self, |fleet| Ok(Fleet { id: fleet.id.or(id), ..fleet.clone() }))?;
+        let begins = realm.dated(opened.incarnation.begins(realm, &opened.margins)).time;
+        let waits_until = begins.filter(|&begins| begins > opened.now);
+        let was_empty = found.id.is_none() && pinned.is_none() && !is_known && others.is_empty();
+        Ok(Initialised { fleet, is_restored, was_empty, is_new: !is_known, waits_until })
+    }
+
+    /// Changes a namespace's record, if it has one, and gives it a new token. `change` also gets
+    /// the server's time.
+    fn retoken(
+        &self,
+        name: Name,
+        change: impl Fn(&mut Namespace, UnixTime),
+    ) -> Result<(), StoreError> {
+        for _ in 0..TRIES {
+            let reading = self.namespaces.read(name, Some(Block::FIRST))?.reading;
+            let Some(mut known) = reading.namespace else { return Ok(()) };
+            change(&mut known, reading.now);
+            if self.namespaces.retoken(name, &known, known.format)? {
+                return Ok(());
+            }
+        }
+        Err(self.namespaces.contended())
+    }
+}
+
+impl Records for Client {
+    fn place(&self) -> String {
+        self.server().place().into()
+    }
+
+    fn label(&self) -> String {
+        self.server().label()
+    }
+
+    fn pinned(&self) -> Option<FleetId> {
+        self.terms.fleet
+    }
+
+    fn wall(&self) -> UnixTime {
+        self.server().clock().wall()
+    }
+
+    fn identity(&self) -> Result<String, StoreError> {
+        for _ in 0..TRIES {
+            // Any namespace will do, and it need not exist.
+            match self.server().read(Name::new("any"), Some(Block::FIRST))?.server {
+                Some(identity) => return Ok(identity),
+                None => self.server().prepare()?,
+            }
+        }
+        Err(self.namespaces.contended())
+    }
+
+    fn note(&self, key: &str) -> Result<Option<String>, StoreError> {
+        self.server().note(key)
+    }
+
+    fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError> {
+        self.server().replace_note(key, old, new)
+    }
+
+    fn namespaces(&self) -> Result<Vec<Name>, StoreError> {
+        self.server().namespaces().map(sorted)
+    }
+
+    fn likely_namespaces(&self) -> Result<Vec<Name>, StoreError> {
+        self.server().likely_namespaces().map(sorted)
+    }
+
+    fn contents(&self, namespace: Name) -> Result<Option<Contents>, StoreError> {
+        let reading = self.namespaces.read(namespace, None)?.reading;
+        let last_loss = reading.last_loss();
+        let (Some(known), now, mut nodes) = (reading.namespace, reading.now, reading.nodes) else {
+            return Ok(None);
+        };
+        for node in nodes.iter_mut().filter(|it| it.record.is_free(now, self.terms.time_to_live)) {
+            node.record.stamp = 0;
+        }
+        let (margins, reach) = (Some(known.margins), known.margins.wait());
+        Ok(Some(Contents { realm: known.realm, margins, now, reach, last_loss, nodes }))
+    }
+
+    fn fence(&self, namespace: Name, fleet: &Fleet) -> Result<(), StoreError> {
+        self.retoken(namespace, |known, _| known.format = fleet.format())
+    }
+
+    fn skip_past(&self, namespace: Name) -> Result<(), StoreError> {
+        self.retoken(namespace, |known, now| {
+            if !is_short_counter(&known.realm, now) {
+                let past = before(now.min(self.wall()), known.margins.wait());
+                known.incarnation.first_seen = known.incarnation.first_seen.max(Some(past));
+            }
+        })
+    }
+}
+
+fn sorted(mut names: Vec<Name>) -> Vec<Name> {
+    names.sort_unstable_by(|one, other| one.as_str().cmp(other.as_str()));
+    names
+}

@@ -1,0 +1,168 @@
+//! The atomic steps that a server provides, and the records that they read and write.
+
+use core::fmt;
+
+use idgen_core::clock::Clock;
+use idgen_core::{Name, UnixTime};
+
+use super::{Acquisition, Incarnation, Margins, Record, Update};
+use crate::{Block, StoreError};
+
+/// One process's connection to a server. [`Client`](super::Client) makes all decisions.
+///
+/// **Contract.** Each write is one atomic step on the server, and is durable when the method
+/// returns. After an error, the write may or may not have happened. The methods that read write
+/// nothing, and take a server without tables for an empty one.
+#[expect(clippy::missing_errors_doc, reason = "each method fails if the server does not answer")]
+pub trait Server: Send + Sync + fmt::Debug {
+    /// The server's address, without a password.
+    fn place(&self) -> &str;
+
+    /// The server's address without login and options, except for those that select the records.
+    fn label(&self) -> String {
+        self.place().into()
+    }
+
+    /// The clock of this process.
+    fn clock(&self) -> &dyn Clock;
+
+    /// A random number from 1 to 2^63 - 1.
+    fn random(&self) -> Result<u64, StoreError>;
+
+    /// Whether all blocks of a namespace must have the same size.
+    fn has_one_block_size(&self) -> bool {
+        false
+    }
+
+    /// Reads a namespace's record, and then the records that overlap `block` (all if `None`).
+    fn read(&self, namespace: Name, block: Option<Block>) -> Result<Reading, StoreError>;
+
+    /// Gives the server an identity, after a [`Reading`] showed none. Makes missing tables.
+    fn prepare(&self) -> Result<(), StoreError>;
+
+    /// Creates or replaces a namespace's record. Returns `false` if the record has changed since it
+    /// was read.
+    fn rewrite(&self, namespace: Name, rewrite: Rewrite) -> Result<bool, StoreError>;
+
+    /// Takes a block of node ids for `holder`, as [`Acquisition::decide`] says. Returns the
+    /// server's time, or `None` if the server refuses.
+    fn acquire(
+        &self,
+        namespace: Name,
+        acquisition: Acquisition,
+        holder: String,
+    ) -> Result<Option<UnixTime>, StoreError>;
+
+    /// Updates a holder's record, as [`Update::decide`] says. Returns the server's time, or `None`
+    /// if the server refuses.
+    fn update(&self, namespace: Name, update: Update) -> Result<Option<UnixTime>, StoreError>;
+
+    /// Lists the namespaces, in any order.
+    fn namespaces(&self) -> Result<Vec<Name>, StoreError>;
+
+    /// See [`Records::likely_namespaces`](crate::fleet::Records::likely_namespaces).
+    fn likely_namespaces(&self) -> Result<Vec<Name>, StoreError> {
+        self.namespaces()
+    }
+
+    /// See [`Records::note`](crate::fleet::Records::note).
+    fn note(&self, key: &str) -> Result<Option<String>, StoreError>;
+
+    /// See [`Records::replace_note`](crate::fleet::Records::replace_note).
+    fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError>;
+
+    /// Records a loss in everything that the server keeps beside node ids, such as sequences.
+    fn record_loss(&self) -> Result<(), StoreError> {
+        Ok(())
+    }
+}
+
+/// The result of [`Server::read`].
+#[derive(Clone, Debug)]
+pub struct Reading {
+    /// The server's identity (see [`Incarnation::server`]), or `None` if it has no valid one.
+    pub server: Option<String>,
+    /// The server's time.
+    pub now: UnixTime,
+    /// The namespace's record, if there is one.
+    pub namespace: Option<Namespace>,
+    /// The requested records of blocks.
+    pub nodes: Vec<Node>,
+}
+
+impl Reading {
+    /// The namespace's record, unless the server may have lost writes since it was written.
+    #[must_use]
+    pub fn current(&self) -> Option<&Namespace> {
+        self.namespace.as_ref().filter(|it| Some(&it.incarnation.server) == self.server.as_ref())
+    }
+
+    /// The last time at which the server may have lost writes of the namespace, if it ever has.
+    pub(crate) fn last_loss(&self) -> Option<UnixTime> {
+        let recorded = self.namespace.as_ref().and_then(|it| it.incarnation.first_seen);
+        recorded.max(self.current().is_none().then_some(self.now))
+    }
+}
+
+/// The record of a namespace.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Namespace {
+    /// 1, or 2 if a program must obey the [fleet's record](crate::fleet) to use the namespace.
+    pub format: u64,
+    /// The scheme, layout, epoch and tick length: see [`Realm::describe`](crate::Realm::describe).
+    pub realm: String,
+    /// The margins that all holders use.
+    pub margins: Margins,
+    /// The present incarnation.
+    pub incarnation: Incarnation,
+}
+
+/// A client's request to create or replace the record of a namespace.
+#[derive(Clone, Debug)]
+pub struct Rewrite {
+    /// The incarnation's token in the record that was read, or `None` if there was no record.
+    pub replaces: Option<u64>,
+    /// The new record. An existing record keeps its realm and its margins.
+    pub record: Namespace,
+    /// Whether the server may have lost writes. It must then raise the incarnation's `first_seen`
+    /// to its own time, because the request may have been delayed.
+    pub is_loss: bool,
+}
+
+impl Rewrite {
+    /// Decides whether the server accepts the request, given its time and the present record.
+    /// Returns the record to write.
+    #[must_use]
+    pub fn decide(&self, now: UnixTime, present: Option<&Namespace>) -> Option<Namespace> {
+        let mut record = self.record.clone();
+        if self.is_loss {
+            record.incarnation.first_seen = record.incarnation.first_seen.max(Some(now));
+        }
+        (present.map(|it| it.incarnation.token) == self.replaces).then_some(record)
+    }
+}
+
+/// The record of a block of node ids, with its last holder.
+#[derive(Clone, Debug)]
+pub struct Node {
+    /// The block's first node id.
+    pub first: u64,
+    /// The block has 2^`bits` node ids.
+    pub bits: u32,
+    /// The record.
+    pub record: Record,
+    /// The last holder's host and process id, such as `web-1:4711`.
+    pub holder: String,
+}
+
+impl Node {
+    /// The block's last node id.
+    #[must_use]
+    pub const fn last(&self) -> u64 {
+        self.block().last()
+    }
+
+    pub(crate) const fn block(&self) -> Block {
+        Block::containing(self.first, self.bits)
+    }
+}

@@ -1,0 +1,224 @@
+//! Takes, lists and frees blocks of node ids on a server.
+
+use core::time::Duration;
+
+use idgen_core::UnixTime;
+
+use super::client::{Client, Opened};
+use super::hold::RemoteHold;
+use super::namespaces::{CLOCKS_AGREE_WITHIN, TRIES};
+use super::server::Node;
+use super::{Acquisition, Holding, Margins, Record, Update};
+use crate::choice::{Order, take_any};
+use crate::holder::Holder;
+use crate::{Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
+
+/// How long to keep trying to take a node id. The limit is generous, because a thousand clients may
+/// start at once and queue up behind each other.
+const TAKE_WITHIN: Duration = Duration::from_secs(30);
+
+/// The most attempts to take a node id or to free one.
+const ATTEMPTS: u32 = 10_000;
+
+impl Client {
+    /// Frees a block of node ids, and returns whether a process held it. This is safe even if that
+    /// process is still running: it moves to another block, and no id is issued twice.
+    ///
+    /// # Errors
+    /// As for [`admit`](Self::admit). Also if a process holds node ids of the block as part of
+    /// another block, or if the namespace belongs to another scheme.
+    pub fn release(&self, realm: &Realm, block: Block) -> Result<bool, StoreError> {
+        if self.read(realm, Some(block))?.reading.namespace.is_none() {
+            return Ok(false);
+        }
+        for _ in 0..TRIES {
+            let opened = self.open(realm, Some(block))?;
+            let own = opened.node(block).map(|node| node.record).filter(|it| it.stamp != 0);
+            let Some(Record { stamp, mark, .. }) = own else {
+                return self.holder(&opened, block).map_or(Ok(false), |other| {
+                    let (first, last) = (other.first, other.last());
+                    let why = format!(
+                        "{} holds the node ids {first}..={last} as one block; name exactly that \
+                         block: `idgen node release {}`",
+                        other.holder,
+                        other.block().arguments()
+                    );
+                    Err(self.namespaces.failed("release a node id", why))
+                });
+            };
+            let update = Update {
+                incarnation: opened.incarnation.token,
+                block,
+                read: (stamp, mark),
+                write: (0, mark),
+                not_before: UnixTime::EPOCH,
+            };
+            // The update is refused if the holder has renewed its window since the record was read.
+            if self.server().update(realm.namespace(), update)?.is_some() {
+                return Ok(true);
+            }
+        }
+        Err(self.namespaces.failed("release a node id", "its holder keeps renewing; try again"))
+    }
+
+    /// Takes the block that this process held on the server from which the fleet has moved. Returns
+    /// `None` if another process has it here, or if it lies outside the range.
+    pub(crate) fn resume(
+        &self,
+        realm: &Realm,
+        block: Block,
+    ) -> Result<Option<Box<dyn Hold>>, StoreError> {
+        let (opened, here) = (self.open(realm, Some(block))?, Holder::here().to_string());
+        let is_taken = self.holder(&opened, block).is_some_and(|node| node.holder != here);
+        if is_taken || !opened.granted.contains(block) {
+            return Ok(None);
+        }
+        Ok(self.take(realm, &opened, block)?.map(|hold| Box::new(hold) as _))
+    }
+
+    /// The record of a live holder that overlaps `block`.
+    fn holder<'a>(&self, opened: &'a Opened, block: Block) -> Option<&'a Node> {
+        let is_held = |node: &Node| !node.record.is_free(opened.now, self.terms.time_to_live);
+        opened.nodes.iter().find(|node| node.block().overlaps(block) && is_held(node))
+    }
+
+    /// Chooses the block to take.
+    fn choose(&self, realm: &Realm, opened: &Opened, wanted: Wanted) -> Result<Block, StoreError> {
+        let (namespace, place) = (realm.namespace(), self.server().place());
+        match wanted {
+            Wanted::This(block) => {
+                opened.granted.check(block)?;
+                let Some(node) = self.holder(opened, block).filter(|_| !self.terms.takes_over)
+                else {
+                    return Ok(block);
+                };
+                let Holder { host, process } = Holder::read(&node.holder);
+                let (what, place) = (block.to_string(), format!("{place} of {host}"));
+                Err(StoreError::Held { what, namespace, process, place })
+            }
+            Wanted::Any { bits } => {
+                let begins = opened.incarnation.begins(realm, &opened.margins);
+                let due = realm.tick_at(opened.now).unwrap_or(u64::MAX).max(begins);
+                let mark = |block: Block| {
+                    let overlapping = opened.nodes.iter().filter(|it| it.block().overlaps(block));
+                    Some(overlapping.map(|node| node.record.mark).max().unwrap_or(0))
+                };
+                // A random order, so that clients which start at the same time rarely choose the
+                // same block.
+                let order =
+                    Order::within(realm, bits, self.server().random()?, &opened.granted.nodes);
+                let free = take_any(order, due, mark, |block| {
+                    let holder = self.holder(opened, block).map(Node::block);
+                    Ok::<_, StoreError>(holder.map_or(Ok(block), Err))
+                })?;
+                free.ok_or_else(|| opened.granted.none_free(realm, bits, 0, place))
+            }
+        }
+    }
+
+    /// Tries to take `block`, which was free when the records in `opened` were read. Returns `None`
+    /// if the records on the server have changed since then.
+    fn take(
+        &self,
+        realm: &Realm,
+        opened: &Opened,
+        block: Block,
+    ) -> Result<Option<RemoteHold>, StoreError> {
+        let stamp = self.server().random()?;
+        let (margins, incarnation) = (opened.margins, opened.incarnation.clone());
+        let records = opened.nodes.iter().map(|node| (node.block(), node.record));
+        let acquisition = Acquisition::new(realm, &margins, &incarnation, block, stamp, records);
+        let holding = Holding::new(*realm, margins, incarnation, &acquisition);
+        let (term, holder) = (acquisition.term, Holder::here().to_string());
+        let now = match self.server().acquire(realm.namespace(), acquisition, holder) {
+            Ok(Some(now)) => now,
+            Ok(None) => return Ok(None),
+            Err(fault) => {
+                // The request may have succeeded although its answer was lost. Check the record.
+                let Ok(again) = self.open(realm, Some(block)) else { return Err(fault) };
+                if again.node(block).is_none_or(|node| node.record.stamp != stamp) {
+                    return Err(fault);
+                }
+                again.now
+            }
+        };
+        // Give the holder the margins from the namespace's record, and not this client's own, which
+        // can differ. If the server loses the record, the holder will recreate it with the same
+        // margins.
+        let mut client = self.clone();
+        client.terms.margins = margins;
+        Ok(Some(RemoteHold::new(client, *realm, (block, term), holding, now)))
+    }
+}
+
+impl Store for Client {
+    fn acquire(
+        &self,
+        realm: &Realm,
+        wanted: Wanted,
+        events: &dyn Fn(Event),
+    ) -> Result<Box<dyn Hold>, StoreError> {
+        let clock = self.server().clock();
+        let begun = clock.monotonic();
+        let only = match wanted {
+            Wanted::This(block) => Some(block),
+            Wanted::Any { .. } => None,
+        };
+        let mut opened = self.open(realm, only)?;
+        for _ in 0..ATTEMPTS {
+            let begins = opened.incarnation.begins(realm, &opened.margins);
+            if realm.tick_at(opened.now).is_some_and(|now| now < begins) {
+                events(Event::NewStore { begins: realm.dated(begins).time });
+            }
+            let block = self.choose(realm, &opened, wanted)?;
+            if let Some(hold) = self.take(realm, &opened, block)? {
+                events(Event::Acquired { block, term: hold.term() });
+                return Ok(Box::new(hold));
+            }
+            if clock.monotonic().saturating_sub(begun) > TAKE_WITHIN {
+                break;
+            }
+            // Read only the records that overlap the block again. Reading them all would overload
+            // the server when many clients start at once. Stale records are harmless: the server
+            // refuses an acquisition if a record has changed since it was read.
+            let known = core::mem::replace(&mut opened, self.open(realm, Some(block))?).nodes;
+            opened.nodes.extend(known.into_iter().filter(|node| !node.block().overlaps(block)));
+        }
+        let why = "other clients took every free node id first; try again later";
+        Err(self.namespaces.failed("take a node id", why))
+    }
+
+    fn nodes(&self, realm: &Realm) -> Result<Vec<NodeState>, StoreError> {
+        let reading = self.read(realm, None)?.reading;
+        let is_held = |node: &&Node| !node.record.is_free(reading.now, self.terms.time_to_live);
+        let state = |node: &Node| {
+            let block = node.block();
+            let held = reading.nodes.iter().filter(is_held).filter(|it| it.block().overlaps(block));
+            let mut state = NodeState::new(block);
+            (state.term, state.mark) = (node.record.term, node.record.mark);
+            state.written = Some(node.record.written);
+            if let Some(held) = held.min_by_key(|it| (it.block() != block, it.block())) {
+                let Holder { host, process } = Holder::read(&held.holder);
+                (state.holder, state.process, state.host) =
+                    (Some(held.block()), process, Some(host));
+            }
+            state
+        };
+        let mut nodes: Vec<_> = reading.nodes.iter().map(state).collect();
+        nodes.sort_unstable_by_key(|node| (node.block.first(), node.block.bits()));
+        Ok(nodes)
+    }
+
+    fn longest_window(&self) -> Duration {
+        self.longest()
+    }
+
+    fn longest_start(&self) -> Duration {
+        let Margins { max_skew, server_skew, .. } = self.terms.margins;
+        // In a new namespace, the first ids are delayed by
+        // `longest_window + max_skew + server_skew`, on the server's clock. Add another `max_skew`,
+        // because this machine waits by its own clock, which can be that much behind the server's.
+        // The client that recorded the loss may have had a clock that is ahead, too.
+        self.longest() + 2 * max_skew + server_skew + CLOCKS_AGREE_WITHIN
+    }
+}

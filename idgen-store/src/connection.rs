@@ -1,0 +1,245 @@
+//! One process's connection to a server: runs the asynchronous client of its kind, and waits.
+
+use core::fmt;
+use core::time::Duration;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use idgen_core::clock::{Clock, SystemClock};
+use idgen_core::{Name, UnixTime};
+use idgen_lease::remote::{Acquisition, Reading, Rewrite, Server, Update};
+use idgen_lease::{Block, PerProcess, StoreError};
+use idgen_range::{Entry, Error, SequenceStore, moving};
+
+use crate::address::Address;
+use crate::client::{Answer, Client, Fault, Search, Shelf};
+use crate::runtime;
+
+/// How long to wait for the server to answer a request. A lease begins each renewal early, so that
+/// more than one request can time out before its reserved ticks run out.
+pub(crate) const ANSWER_WITHIN: Duration = Duration::from_secs(3);
+
+/// How long to wait for the answer to a renewal. After a timeout, the holder reads the record to
+/// learn whether the renewal succeeded.
+const GRANT_WITHIN: Duration = Duration::from_secs(2);
+
+/// How long to wait for a server that is busy. The limit is generous, because a thousand clients may
+/// start at once and queue up behind each other.
+const TAKE_WITHIN: Duration = Duration::from_secs(30);
+
+/// How long the search for all namespaces may take. On Redis it goes through all keys.
+const SEARCH_WITHIN: Duration = Duration::from_secs(600);
+
+const CHECK_THE_SERVER: &str = "check the server and the network";
+
+/// Creates a client. The argument is the prefix of all table and key names on the server. The
+/// calling thread must have entered the async runtime.
+pub(crate) type Connect = dyn Fn(&str) -> Result<Arc<dyn Client>, Fault> + Send + Sync;
+
+/// A server. It is connected at the first request, and again in a forked child.
+pub(crate) struct Connection {
+    pub(crate) address: Address,
+    pub(crate) connect: Arc<Connect>,
+    place: String,
+    clients: PerProcess<Arc<dyn Client>>,
+    /// Counts the server's answers. No other memory depends on it, so relaxed ordering is enough.
+    answers: AtomicU64,
+}
+
+impl Connection {
+    pub(crate) fn new(address: Address, connect: Arc<Connect>) -> Self {
+        let (place, clients) = (address.place(), PerProcess::new());
+        Self { address, connect, place, clients, answers: AtomicU64::new(0) }
+    }
+
+    /// Sends a request to the server, and waits for the answer.
+    pub(crate) fn ask<T: Send + 'static>(
+        &self,
+        doing: &'static str,
+        limit: Duration,
+        request: impl FnOnce(Arc<dyn Client>) -> Answer<T>,
+    ) -> Result<T, StoreError> {
+        let answer = self.client().and_then(|client| runtime::wait_for(limit, request(client)));
+        self.answers.fetch_add(answer.is_ok().into(), Ordering::Relaxed);
+        answer.map_err(|fault| self.failed(doing, format!("{fault}; {CHECK_THE_SERVER}").into()))
+    }
+
+    /// Sends a request that only reads, and repeats it if another attempt may fare better:
+    ///
+    /// - once after a quick failure, because an idle connection may have broken;
+    /// - once for each other host in the address;
+    /// - after a timeout, while the server keeps answering this process's other threads.
+    pub(crate) fn query<T: Send + 'static>(
+        &self,
+        doing: &'static str,
+        request: impl Fn(Arc<dyn Client>) -> Answer<T>,
+    ) -> Result<T, StoreError> {
+        let (begun, mut hosts, mut is_first) =
+            (SystemClock.monotonic(), 1..self.address.hosts(), true);
+        loop {
+            let (asked, answers) = (SystemClock.monotonic(), self.answers.load(Ordering::Relaxed));
+            let answer = self.ask(doing, ANSWER_WITHIN, &request);
+            let now = SystemClock.monotonic();
+            let is_worth_another = match now.saturating_sub(asked) < ANSWER_WITHIN {
+                true => core::mem::take(&mut is_first),
+                false => {
+                    self.answers.load(Ordering::Relaxed) != answers && now < begun + TAKE_WITHIN
+                }
+            };
+            if answer.is_ok() || !(is_worth_another || hosts.next().is_some()) {
+                return answer;
+            }
+        }
+    }
+
+    /// The client of this process.
+    pub(crate) fn client(&self) -> Result<Arc<dyn Client>, Fault> {
+        let client = self.clients.try_here(|| {
+            let _entered = runtime::enter()?;
+            (self.connect)(self.address.prefix())
+        });
+        client.map(Arc::clone)
+    }
+
+    pub(crate) fn failed(&self, doing: &'static str, fault: Fault) -> StoreError {
+        let source = self.address.without_password(fault);
+        StoreError::Server { doing, place: self.place.clone(), source }
+    }
+
+    fn entry(&self, doing: &'static str, shelf: Shelf, key: &str) -> Result<Entry, StoreError> {
+        self.query(doing, |client| {
+            let key = key.to_owned();
+            Box::pin(async move { client.shelves().entry(shelf, &key).await })
+        })
+    }
+
+    fn replace(
+        &self,
+        doing: &'static str,
+        shelf: Shelf,
+        read: &Entry,
+        text: &str,
+    ) -> Result<bool, StoreError> {
+        let (read, text) = (read.clone(), text.to_owned());
+        self.ask(doing, ANSWER_WITHIN, |client| {
+            Box::pin(async move { client.shelves().replace(shelf, &read, &text).await })
+        })
+    }
+}
+
+impl Server for Connection {
+    fn place(&self) -> &str {
+        &self.place
+    }
+
+    fn label(&self) -> String {
+        self.address.label()
+    }
+
+    fn clock(&self) -> &dyn Clock {
+        &SystemClock
+    }
+
+    fn random(&self) -> Result<u64, StoreError> {
+        crate::random()
+    }
+
+    fn has_one_block_size(&self) -> bool {
+        self.client().is_ok_and(|client| client.has_one_block_size())
+    }
+
+    fn read(&self, namespace: Name, block: Option<Block>) -> Result<Reading, StoreError> {
+        self.query("read node ids", |client| client.read(namespace, block))
+    }
+
+    fn prepare(&self) -> Result<(), StoreError> {
+        self.ask("prepare the store", TAKE_WITHIN, Client::prepare)
+    }
+
+    fn rewrite(&self, namespace: Name, rewrite: Rewrite) -> Result<bool, StoreError> {
+        self.ask("record a namespace", ANSWER_WITHIN, |client| client.rewrite(namespace, rewrite))
+    }
+
+    fn acquire(
+        &self,
+        namespace: Name,
+        acquisition: Acquisition,
+        holder: String,
+    ) -> Result<Option<UnixTime>, StoreError> {
+        let take = |client: Arc<dyn Client>| client.acquire(namespace, acquisition, holder);
+        self.ask("take a node id", TAKE_WITHIN, take)
+    }
+
+    fn update(&self, namespace: Name, update: Update) -> Result<Option<UnixTime>, StoreError> {
+        self.ask("renew a node id", GRANT_WITHIN, |client| client.update(namespace, update))
+    }
+
+    fn namespaces(&self) -> Result<Vec<Name>, StoreError> {
+        self.ask("list the namespaces", SEARCH_WITHIN, |client| client.namespaces(Search::Complete))
+    }
+
+    fn likely_namespaces(&self) -> Result<Vec<Name>, StoreError> {
+        self.query("list the namespaces", |client| client.namespaces(Search::Quick))
+    }
+
+    fn note(&self, key: &str) -> Result<Option<String>, StoreError> {
+        self.entry("read the fleet's record", Shelf::Notes, key).map(|entry| entry.text)
+    }
+
+    fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError> {
+        let entry = self.entry("read the fleet's record", Shelf::Notes, key)?;
+        Ok(entry.text.as_deref() == old
+            && self.replace("write the fleet's record", Shelf::Notes, &entry, new)?)
+    }
+
+    fn record_loss(&self) -> Result<(), StoreError> {
+        let stopped = moving::stop_all(&self.sequences(false));
+        stopped.map_err(|error| self.failed("record a loss", error.into()))
+    }
+}
+
+impl Connection {
+    pub(crate) const fn sequences(&self, is_durable: bool) -> StoredSequences<'_> {
+        StoredSequences { connection: self, is_durable }
+    }
+}
+
+impl fmt::Debug for Connection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.place.fmt(f)
+    }
+}
+
+/// The sequences on a server, whatever the fleet's record says.
+#[derive(Debug)]
+pub(crate) struct StoredSequences<'a> {
+    connection: &'a Connection,
+    is_durable: bool,
+}
+
+impl SequenceStore for StoredSequences<'_> {
+    fn read(&self, key: &str) -> Result<Entry, Error> {
+        self.connection.entry("read sequences", Shelf::Sequences, key).map_err(Error::unavailable)
+    }
+
+    fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
+        let replaced = self.connection.replace("write a sequence", Shelf::Sequences, read, text);
+        replaced.map_err(Error::unavailable)
+    }
+
+    fn entries(&self) -> Result<Vec<Entry>, Error> {
+        let entries = self.connection.query("read sequences", |client| {
+            Box::pin(async move { client.shelves().sequences().await })
+        });
+        entries.map_err(Error::unavailable)
+    }
+
+    fn is_durable(&self) -> bool {
+        self.is_durable
+    }
+
+    fn may_come_back_empty(&self) -> bool {
+        let address = self.connection.address.shown();
+        !self.is_durable && ["redis", "valkey"].iter().any(|scheme| address.starts_with(scheme))
+    }
+}

@@ -1,0 +1,223 @@
+//! Moves node ids and sequences to another server, and lets a process follow.
+
+use core::time::Duration;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use idgen_lease::fleet::Records;
+use idgen_lease::{Event, FileStore, Hold, NodeState, Realm, Store, StoreError, Wanted, moving};
+use idgen_range::moving::{self as sequences, Copied};
+use idgen_range::{Entry, Error, FileSequences, SequenceStore};
+
+use crate::RemoteStore;
+
+/// The environment variable with the address of the server to which the fleet will move.
+pub const NEXT_STORE_VARIABLE: &str = "IDGEN_NEXT_STORE";
+
+/// The store that a fleet leaves.
+#[derive(Clone, Debug)]
+pub enum Source {
+    /// A state folder.
+    Folder(FileStore),
+    /// A server.
+    Server(RemoteStore),
+}
+
+impl Source {
+    fn records(&self) -> Arc<dyn Records> {
+        match self {
+            Self::Folder(store) => Arc::new(store.clone()),
+            Self::Server(store) => Arc::new(store.client.clone()),
+        }
+    }
+}
+
+/// The result of [`RemoteStore::move_from`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Moved {
+    /// What was copied of the node ids.
+    pub node_ids: moving::Moved,
+    /// What was copied of the sequences; `None` if an earlier call had completed the move.
+    pub sequences: Option<Copied>,
+}
+
+impl RemoteStore {
+    /// Moves all node ids and sequences of `from` to this server, and seals `from`. Processes may
+    /// keep running. After a failure or a crash, call it again.
+    ///
+    /// Afterwards, cut `from` off from its clients: a store can forget its seal as it can forget
+    /// any write. [`idgen_lease::moving`] describes the steps.
+    ///
+    /// # Errors
+    /// If a store cannot be reached, or takes part in another move. Also if the two stores have one
+    /// name for different schemes or strides; nothing is sealed in that case.
+    pub fn move_from(&self, from: &Source) -> Result<Moved, StoreError> {
+        let source: Box<dyn SequenceStore> = match from {
+            Source::Folder(store) => Box::new(FileSequences::new(store.folder())),
+            Source::Server(store) => Box::new(store.stored_sequences()),
+        };
+        let (source, target) = (&*source, &self.stored_sequences());
+        let failed = |error: Error| self.failed("move sequences", error.into());
+        sequences::check(source, target).map_err(failed)?;
+        let mut copied = None;
+        let node_ids = moving::run(&*from.records(), &self.client, || {
+            sequences::prepare(source, target).map_err(failed)?;
+            sequences::seal(source).map_err(failed)?;
+            copied = Some(sequences::copy(source, target).map_err(failed)?);
+            Ok::<_, StoreError>(())
+        })?;
+        Ok(Moved { node_ids, sequences: copied })
+    }
+}
+
+/// A store of node ids and sequences that follows its fleet to the next server, without a restart.
+///
+/// It changes only when [`RemoteStore::move_from`] has completed a move between the two stores, and
+/// never changes back. Its clones change together.
+///
+/// # Example
+/// ```no_run
+/// use idgen_core::generator::Builder;
+/// use idgen_lease::Lease;
+/// use idgen_snowflake::Snowflake;
+/// use idgen_store::{Following, RemoteStore, Source};
+///
+/// let present = Source::Server(RemoteStore::connect("redis://cache.example.org")?);
+/// let next = RemoteStore::connect("postgres://app@db.example.org/shop")?;
+/// let ids = Lease::of::<Snowflake>(Following::new(&present, next))
+///     .start(|settings| Builder::<Snowflake>::new().settings(settings).shared())?;
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+#[derive(Clone, Debug)]
+pub struct Following {
+    node_ids: moving::Following,
+    from: Arc<dyn SequenceStore>,
+    next: RemoteStore,
+    /// Whether a read of sequences has asked the next store. No other memory depends on it.
+    has_looked: Arc<AtomicBool>,
+}
+
+/// The start of the version of an entry that was read from the next store.
+const OF_NEXT: char = '>';
+
+impl Following {
+    /// Creates the store. Sends nothing yet.
+    #[must_use]
+    pub fn new(from: &Source, next: RemoteStore) -> Self {
+        let node_ids = moving::Following::new(from.records(), next.client.clone());
+        let from: Arc<dyn SequenceStore> = match from {
+            Source::Folder(store) => Arc::new(FileSequences::new(store.folder())),
+            Source::Server(store) => Arc::new(store.clone()),
+        };
+        Self { node_ids, from, next, has_looked: Arc::default() }
+    }
+
+    /// Creates the store with the address in `IDGEN_NEXT_STORE`. Returns `None` if that variable is
+    /// missing or empty.
+    ///
+    /// # Errors
+    /// As for [`RemoteStore::connect`].
+    pub fn from_env(from: &Source) -> Result<Option<Self>, StoreError> {
+        let address = std::env::var(NEXT_STORE_VARIABLE).unwrap_or_default();
+        if address.trim().is_empty() {
+            return Ok(None);
+        }
+        let next = RemoteStore::connect(&address).map_err(|mut error| {
+            if let StoreError::Server { doing, .. } = &mut error {
+                *doing = "use the store of IDGEN_NEXT_STORE";
+            }
+            error
+        })?;
+        Ok(Some(Self::new(from, next)))
+    }
+
+    /// The next store.
+    #[must_use]
+    pub const fn next_store(&self) -> &RemoteStore {
+        &self.next
+    }
+
+    /// Whether this process has changed to the next store. The call asks no store.
+    #[must_use]
+    pub fn has_moved(&self) -> bool {
+        self.node_ids.has_moved()
+    }
+
+    /// Reads from the store that has the sequences now. The `bool` says whether that is the next.
+    fn read_with<T>(
+        &self,
+        read: impl Fn(&dyn SequenceStore) -> Result<T, Error>,
+        is_missing: impl Fn(&T) -> bool,
+    ) -> Result<(T, bool), Error> {
+        if !self.has_moved() {
+            let found = read(&*self.from);
+            // The seal is read last: without a seal now, the records were valid when they were read.
+            let is_valid = found.as_ref().is_ok_and(|found| !is_missing(found))
+                && self.node_ids.is_sealed().is_ok_and(|is_sealed| !is_sealed)
+                && self.has_looked.load(Ordering::Relaxed);
+            if is_valid || !self.node_ids.follow_patiently().map_err(Error::unavailable)? {
+                self.has_looked.store(true, Ordering::Relaxed);
+                return found.map(|found| (found, false));
+            }
+        }
+        read(&self.next).map(|found| (found, true))
+    }
+
+    fn present(&self) -> &dyn SequenceStore {
+        if self.has_moved() { &self.next } else { &*self.from }
+    }
+}
+
+impl Store for Following {
+    fn acquire(
+        &self,
+        realm: &Realm,
+        wanted: Wanted,
+        events: &dyn Fn(Event),
+    ) -> Result<Box<dyn Hold>, StoreError> {
+        self.node_ids.acquire(realm, wanted, events)
+    }
+
+    fn nodes(&self, realm: &Realm) -> Result<Vec<NodeState>, StoreError> {
+        self.node_ids.nodes(realm)
+    }
+
+    fn longest_window(&self) -> Duration {
+        self.node_ids.longest_window()
+    }
+
+    fn longest_start(&self) -> Duration {
+        self.node_ids.longest_start()
+    }
+}
+
+impl SequenceStore for Following {
+    fn read(&self, key: &str) -> Result<Entry, Error> {
+        let (mut entry, is_next) =
+            self.read_with(|store| store.read(key), |it| it.text.is_none())?;
+        if is_next {
+            entry.version.insert(0, OF_NEXT);
+        }
+        Ok(entry)
+    }
+
+    fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
+        match read.version.strip_prefix(OF_NEXT) {
+            Some(version) => self.next.replace(&read.clone().with_version(version.into()), text),
+            None => Ok(!self.has_moved() && self.from.replace(read, text)?),
+        }
+    }
+
+    fn entries(&self) -> Result<Vec<Entry>, Error> {
+        self.read_with(|store| store.entries(), Vec::is_empty).map(|(entries, _)| entries)
+    }
+
+    fn is_durable(&self) -> bool {
+        self.present().is_durable()
+    }
+
+    fn may_come_back_empty(&self) -> bool {
+        self.present().may_come_back_empty()
+    }
+}

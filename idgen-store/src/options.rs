@@ -1,0 +1,175 @@
+//! The options at the end of an address: ours, the client library's, and mistakes.
+//!
+//! Client libraries ignore the options that they do not know. A misspelt option would then select
+//! another fleet, or leave a connection unverified, and nothing would show it.
+
+use idgen_lease::fleet::{FleetId, Nodes};
+
+/// The options that idgen reads itself.
+const OURS: [&str; 5] = ["idgen", "durable", "fleet", "nodes", "datacenter"];
+
+/// An unknown option that contains one of these is taken for a mistaken one of ours.
+const STEMS: [(&str, &str); 6] = [
+    ("idgen", "idgen"),
+    ("prefix", "idgen"),
+    ("durab", "durable"),
+    ("fleet", "fleet"),
+    ("nodeid", "nodes"),
+    ("datacent", "datacenter"),
+];
+
+/// An unknown option that contains one of these concerns TLS.
+const TLS_STEMS: [&str; 9] =
+    ["ssl", "tls", "cert", "verif", "crypt", "secur", "trust", "keystore", "channelbinding"];
+
+/// The options that a client library reads, and how to ask it for TLS.
+fn library(scheme: &str) -> (&'static str, &'static str) {
+    match scheme {
+        "postgres" | "postgresql" => (
+            "sslmode ssl-mode sslrootcert ssl-root-cert ssl-ca sslcert ssl-cert sslkey ssl-key \
+             statement-cache-capacity host hostaddr port dbname user password application_name \
+             options",
+            "the options for TLS are sslmode (such as verify-full), sslrootcert, sslcert and sslkey",
+        ),
+        "mysql" | "mariadb" => (
+            "sslmode ssl-mode sslca ssl-ca sslcert ssl-cert sslkey ssl-key charset collation \
+             statement-cache-capacity socket timezone time-zone",
+            "the options for TLS are ssl-mode (such as VERIFY_IDENTITY), ssl-ca, ssl-cert and ssl-key",
+        ),
+        "sqlite" => ("mode cache immutable vfs", "a file needs no TLS"),
+        "redis" | "rediss" | "valkey" | "valkeys" => ("protocol", "for TLS, begin with rediss://"),
+        "etcd" | "etcds" => ("", "for TLS, begin with etcds://"),
+        "kubernetes" | "kubernetess" => ("", "for TLS, begin with kubernetess://"),
+        _ => ("", "this kind of server has no TLS here"),
+    }
+}
+
+/// The options of an address, sorted by what reads them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Options {
+    /// The prefix of the names of tables and keys.
+    pub(crate) prefix: Option<String>,
+    pub(crate) is_durable: bool,
+    pub(crate) fleet: Option<FleetId>,
+    pub(crate) nodes: Option<Nodes>,
+    /// The options for the client library, as they were written.
+    pub(crate) theirs: Vec<String>,
+    /// The names of the options that nothing reads.
+    pub(crate) ignored: Vec<String>,
+}
+
+impl Options {
+    /// Parses the text after the `?`. No error shows the value of an option that is not ours.
+    pub(crate) fn read(scheme: &str, query: &str) -> Result<Self, String> {
+        let (mut options, (known, tls)) = (Self::default(), library(scheme));
+        for option in query.split('&').filter(|option| !option.is_empty()) {
+            let (name, value) = option.split_once('=').unwrap_or((option, ""));
+            let is_joined = |ours: &&str| {
+                ['?', ';', ','].iter().any(|c| value.contains(&format!("{c}{ours}=")))
+            };
+            if let Some(ours) = OURS.into_iter().find(is_joined) {
+                return Err(format!("write & before the option {ours}"));
+            }
+            let is_setting = scheme.starts_with("postgres")
+                && (name.starts_with("options[") || name.to_uppercase().starts_with("OPTIONS%5B"));
+            match name {
+                "idgen" => options.prefix = Some(value.into()),
+                "durable" => {
+                    options.is_durable =
+                        value.parse().or(Err("write durable=true or durable=false"))?;
+                }
+                "fleet" => set_once(&mut options.fleet, value.parse()?, "fleet")?,
+                "nodes" | "datacenter" => set_once(&mut options.nodes, option.parse()?, "range")?,
+                _ if is_setting
+                    || known.split(' ').any(|known| known == name && !name.is_empty()) =>
+                {
+                    options.theirs.push(option.into());
+                }
+                _ => {
+                    check_unknown(name, tls)?;
+                    options.ignored.push(name.into());
+                }
+            }
+        }
+        Ok(options)
+    }
+}
+
+fn set_once<T: PartialEq>(place: &mut Option<T>, value: T, what: &str) -> Result<(), String> {
+    if place.as_ref().is_some_and(|earlier| *earlier != value) {
+        return Err(format!("the address names more than one {what}; keep the right one"));
+    }
+    *place = Some(value);
+    Ok(())
+}
+
+/// Refuses an unknown option that looks like one of ours, or concerns TLS.
+fn check_unknown(name: &str, tls: &str) -> Result<(), String> {
+    let letters =
+        name.chars().filter(char::is_ascii_alphanumeric).collect::<String>().to_lowercase();
+    let is_near = |ours: &&str| strsim::osa_distance(&letters, ours) <= 1 + ours.len() / 7;
+    let by_stem = || STEMS.iter().find(|(stem, _)| letters.contains(stem)).map(|(_, ours)| *ours);
+    if let Some(ours) = OURS.into_iter().find(is_near).or_else(by_stem) {
+        return Err(format!("there is no option '{name}'; write {ours}, or remove it"));
+    }
+    if TLS_STEMS.iter().any(|stem| letters.contains(stem)) || ["ca", "cafile"].contains(&&*letters)
+    {
+        return Err(format!("the option '{name}' would have no effect; {tls}"));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_near_miss_of_our_options_is_refused() {
+        for (query, meant) in [
+            ("idgne=shop", "idgen"),
+            ("IDGEN=shop", "idgen"),
+            ("amp;idgen=shop", "idgen"),
+            ("key_prefix=shop", "idgen"),
+            ("protocol=2?idgen=shop", "idgen"),
+            ("durible=true", "durable"),
+            ("flet=5f0c9a1b7e3d2c48", "fleet"),
+            ("fleet_id=5f0c9a1b7e3d2c48", "fleet"),
+            ("node=32-511", "nodes"),
+            ("data-centre=3", "datacenter"),
+        ] {
+            let error = Options::read("redis", query).unwrap_err();
+            assert!(error.contains(&format!(" {meant}")), "{query}: {error}");
+        }
+    }
+
+    #[test]
+    fn an_unknown_option_for_tls_is_refused() {
+        for (scheme, query, way) in [
+            ("mysql", "sslMode=VERIFY_IDENTITY", "ssl-mode"),
+            ("mysql", "verifyServerCertificate=true", "ssl-mode"),
+            ("postgres", "ssl=true", "sslmode"),
+            ("postgres", "channel_binding=require", "sslmode"),
+            ("redis", "tls=true", "rediss://"),
+            ("etcd", "cacert=ca.pem", "etcds://"),
+        ] {
+            let error = Options::read(scheme, query).unwrap_err();
+            assert!(error.contains(way), "{query}: {error}");
+        }
+    }
+
+    #[test]
+    fn other_options_go_to_the_library_or_are_ignored() {
+        let query = "sslmode=require&options[search_path]=ids&connect_timeout=5&datacenter=3";
+        let options = Options::read("postgres", query).unwrap();
+        assert_eq!(options.theirs, ["sslmode=require", "options[search_path]=ids"]);
+        assert_eq!(options.ignored, ["connect_timeout"]);
+        assert_eq!(options.nodes, Some(Nodes::Datacenter(3)));
+    }
+
+    #[test]
+    fn an_empty_or_second_value_is_refused() {
+        for query in ["fleet=", "nodes=", "durable=", "durable", "nodes=1-2&datacenter=3"] {
+            assert!(Options::read("redis", query).is_err(), "{query}");
+        }
+    }
+}

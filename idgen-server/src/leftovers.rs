@@ -35,7 +35,7 @@ pub(crate) struct Leftovers {
 /// fleet's identity names its records beyond doubt, so no folder matters then.
 pub(crate) fn earlier_folder(place: &Place) -> Option<PathBuf> {
     match place {
-        Place::Remote(store) if !store.address().contains("fleet=") => idgen::state_folder(),
+        Place::Remote(store) if store.fleet_id().is_none() => idgen::state_folder(),
         _ => None,
     }
 }

@@ -16,6 +16,7 @@ use crate::health::MAX_SEQUENCES;
 use crate::http::Http;
 use crate::listener::{Connections, bind};
 use crate::log::log;
+use crate::place::Place;
 use crate::redis::Redis;
 use crate::service::Service;
 use crate::signals::Signals;
@@ -64,6 +65,10 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
     let mut signals =
         Signals::new().map_err(|error| Error::data(format!("cannot handle signals: {error}")))?;
     let connections = listen(arguments, service)?;
+    if let Place::Remote(store) = service.place.clone() {
+        // The call may wait for the store, which must not delay the start.
+        tokio::task::spawn_blocking(move || store.warnings().iter().for_each(|line| log(line)));
+    }
     let watched = Arc::clone(service);
     tokio::spawn(async move {
         watched.leftovers.watch(&watched.numbers, &Advice::full(&watched.place)).await;

@@ -65,8 +65,11 @@ pub enum Guard {
     SecondRead,
     /// A client takes no node id outside the store's range.
     RangeCheck,
-    /// A store that gains a node id waits as after a loss.
+    /// The target of a move waits as after a loss. Between two changes of ranges, the operator
+    /// waits as long.
     Wait,
+    /// A store whose range changes grants no tick of the past.
+    Past,
     /// The wait after a move begins at the later of the two stores' clocks.
     SourceClock,
     /// The target opens only after the copy.
@@ -90,7 +93,7 @@ pub struct Fleet {
     pub runs: usize,
     /// The losses that can happen, in this order.
     pub losses: &'static [Loss],
-    /// Last tick of true time.
+    /// The last tick that true time reaches, unless the operator waits.
     pub last_tick: u8,
     /// How many ticks the source's clock is ahead of the target's, beyond the allowed skew.
     pub source_ahead: u8,

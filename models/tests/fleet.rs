@@ -118,10 +118,11 @@ fn model_a_range_needs_a_check_a_new_token_and_a_new_format() {
     needs(Fleet::RANGE, Guard::Format, 12);
 }
 
-/// The last holder on the other store still has its window.
+/// The last holder on the other store still has its window, and a slow clock asks for past ticks.
 #[test]
-fn model_a_range_that_grows_needs_a_wait() {
-    needs(Fleet::RANGE, Guard::Wait, 11);
+fn model_a_range_that_grows_needs_a_wait_and_must_skip_the_past() {
+    needs(Fleet::RANGE, Guard::Past, 12);
+    needs(Fleet::RANGE, Guard::Wait, 12);
 }
 
 #[test]

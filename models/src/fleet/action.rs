@@ -51,6 +51,8 @@ impl fmt::Display for Step {
             Self::Wait => "makes the target wait",
             Self::Open => "opens the target",
             Self::Narrow => "takes the node id out of the source's range",
+            Self::Settle => "waits until the source's windows have ended",
+            Self::Skip => "makes the target skip the past",
             Self::Widen => "adds the node id to the target's range",
         })
     }

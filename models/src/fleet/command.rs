@@ -3,6 +3,10 @@
 use super::state::{Door, NEW_TOKEN, Namespace, SOURCE, State, TARGET};
 use super::{Change, Fleet, Guard};
 
+/// How many ticks the windows of an incarnation begin after it was first seen: the sum of the
+/// margins.
+const WAIT: u8 = 4;
+
 /// One read or conditional write of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
@@ -26,6 +30,10 @@ pub enum Step {
     Open,
     /// The source's range loses the node id.
     Narrow,
+    /// The operator waits until the source's windows have ended.
+    Settle,
+    /// The target's namespace gets a new incarnation, whose windows begin now.
+    Skip,
     /// The target's range gains the node id.
     Widen,
 }
@@ -48,10 +56,12 @@ pub(super) struct Run {
 impl Fleet {
     /// The steps of the operator's command, in order.
     pub(super) fn steps(&self) -> &'static [Step] {
-        use Step::{Close, Confirm, Copy, Fence, Leave, Narrow, Open, Read, Seal, Wait, Widen};
+        use Step::{
+            Close, Confirm, Copy, Fence, Leave, Narrow, Open, Read, Seal, Settle, Skip, Wait, Widen,
+        };
         match (self.change, self.without) {
             (Change::Nothing, _) => &[],
-            (Change::Range, _) => &[Narrow, Fence(SOURCE), Wait, Widen, Fence(TARGET)],
+            (Change::Range, _) => &[Narrow, Fence(SOURCE), Settle, Skip, Widen, Fence(TARGET)],
             (Change::Move, Some(Guard::Seal)) => {
                 &[Close, Fence(TARGET), Fence(SOURCE), Read, Copy, Wait, Open]
             }
@@ -98,7 +108,15 @@ impl Fleet {
                     target.mark = mark.max(least);
                 }
             }
-            Step::Wait if self.lacks(Guard::Wait) => {}
+            Step::Wait | Step::Settle if self.lacks(Guard::Wait) => {}
+            Step::Settle => state.now += WAIT,
+            Step::Skip if self.lacks(Guard::Past) => {}
+            Step::Skip => {
+                if let Some(namespace) = &mut target.namespace {
+                    let first_seen = namespace.first_seen.max(clocks[TARGET].checked_sub(WAIT));
+                    *namespace = Namespace { token: NEW_TOKEN, first_seen, ..*namespace };
+                }
+            }
             Step::Wait => {
                 let source = if self.lacks(Guard::SourceClock) { 0 } else { run.clock };
                 if let Some(namespace) = &mut target.namespace {

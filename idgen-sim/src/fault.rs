@@ -5,6 +5,7 @@ use std::fmt;
 use idgen_testkit::SplitMix64;
 
 use crate::Place;
+use crate::story::Story;
 
 /// A fault that can happen in a simulated world.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -89,11 +90,26 @@ pub enum Fault {
     ServerClock,
     /// A request reaches the server long after its sender gave up.
     LateRequest,
+    /// The server crashes, and returns with a clock that is far ahead or behind. This happens only
+    /// if the clocks of the hosts are right, because only they can show the error.
+    FarOffServer,
+    /// A backup is restored, and the server keeps its identity.
+    ///
+    /// The first process to call the server afterwards is a witness: the backup lacks its window,
+    /// and its clock is right. It either renews its lease or ends. Windows that are granted before
+    /// the first witness has called lie outside the guarantee.
+    RestoredServer,
+    /// An operator moves the fleet to the next store, or runs an interrupted move again. The
+    /// command is often killed.
+    Move,
+    /// An operator takes the next step in shifting node ids from one store's range to the other's.
+    /// The command is often killed.
+    Range,
 }
 
 impl Fault {
     /// All faults.
-    pub const ALL: [Self; 29] = [
+    pub const ALL: [Self; 33] = [
         Self::ClockJump,
         Self::ClockDrift,
         Self::ClockFreeze,
@@ -123,6 +139,10 @@ impl Fault {
         Self::ServerBack,
         Self::ServerClock,
         Self::LateRequest,
+        Self::FarOffServer,
+        Self::RestoredServer,
+        Self::Move,
+        Self::Range,
     ];
 
     /// Whether the fault can happen to processes that keep their node ids in this kind of store.
@@ -149,6 +169,10 @@ impl Fault {
                 | Self::ServerBack
                 | Self::ServerClock
                 | Self::LateRequest
+                | Self::FarOffServer
+                | Self::RestoredServer
+                | Self::Move
+                | Self::Range
         );
         match place {
             Place::Folder => !of_servers,
@@ -160,11 +184,14 @@ impl Fault {
     /// the world's clocks may be wrong, and `has_second_folder` whether it has two folders.
     pub(crate) fn any(
         random: &mut SplitMix64,
-        place: Place,
+        story: Story,
         clocks_can_fail: bool,
         has_second_folder: bool,
     ) -> Self {
-        let faults: Vec<_> = Self::ALL.into_iter().filter(|fault| fault.is_in(place)).collect();
+        let is_in = |fault: &Self| fault.is_in(story.place());
+        let mut faults: Vec<_> = Self::ALL.into_iter().filter(is_in).collect();
+        faults.retain(|fault| !Story::OWN_FAULTS.contains(fault));
+        faults.extend(story.faults());
         loop {
             let fault = faults[pick(random, faults.len())];
             let clocks = matches!(fault, Self::ClockJump | Self::ClockDrift | Self::ClockFreeze);
@@ -177,11 +204,13 @@ impl Fault {
                     | Self::ClockFreeze
                     | Self::DamagedNamespace
                     | Self::LostStore
+                    | Self::FarOffServer
             );
             let possible = (clocks_can_fail || !clocks)
                 && (has_second_folder || !needs_second)
                 && (has_second_folder || !clocks_can_fail || fault != Self::RemovedFolder)
                 && (!has_second_folder || fault != Self::DamagedNamespace)
+                && (!clocks_can_fail || fault != Self::FarOffServer)
                 && fault != Self::FoundedAhead;
             if possible && (!rare || random.below(3) == 0) {
                 return fault;

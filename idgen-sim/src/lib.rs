@@ -2,11 +2,12 @@
 //!
 //! Each seed makes a *world*: hosts with their own clocks, and processes on them that lease node
 //! ids and make ids. The leases are recorded in a folder on a shared disk, or on a server that can
-//! lose its last writes (see [`Place`]).
+//! lose its last writes (see [`Place`]). On servers, an operator also moves the fleet, divides its
+//! node ids between two stores, or restores a backup.
 //!
 //! Clocks, disks, servers and processes are simulated, but the code that runs on them is real. The
-//! generators come from `idgen-core`. The leases, the folder store and the lease protocol for
-//! servers come from `idgen-lease`.
+//! generators come from `idgen-core`. The leases, the folder store, the client for servers and the
+//! operator's commands come from `idgen-lease`.
 //!
 //! The simulator injects [faults](Fault) into the world, one after the other. It checks that no id
 //! repeats, and that the ids of each generator increase. At the end all faults stop, and every
@@ -24,6 +25,7 @@
 //! finds every mutation.
 
 mod disk;
+mod environment;
 mod errand;
 mod fault;
 mod mutation;
@@ -31,6 +33,7 @@ mod place;
 mod process;
 mod report;
 mod server;
+mod story;
 mod time;
 mod world;
 

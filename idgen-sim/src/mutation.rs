@@ -43,11 +43,19 @@ pub enum Mutation {
     OneStamp,
     /// A client takes a block of node ids without evicting the holders of overlapping blocks.
     OverlappingHolders,
+    /// A process ignores the seal of the store that its fleet has left.
+    NoSeal,
+    /// A process ignores the range of node ids that its store grants.
+    NoRangeCheck,
+    /// A holder records no loss when the server shows less than the holder was granted.
+    NoWitness,
+    /// A counter without time may run ahead of the microseconds of the server's clock.
+    UnpacedCounter,
 }
 
 impl Mutation {
     /// All mutations.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 16] = [
         Self::ReserveAfterIssuing,
         Self::ForgetFolderSync,
         Self::TrustClockOnRestart,
@@ -60,6 +68,10 @@ impl Mutation {
         Self::UnboundedWindow,
         Self::OneStamp,
         Self::OverlappingHolders,
+        Self::NoSeal,
+        Self::NoRangeCheck,
+        Self::NoWitness,
+        Self::UnpacedCounter,
     ];
 
     /// The kind of store that this bug applies to.
@@ -77,7 +89,11 @@ impl Mutation {
             | Self::UnnamedIncarnation
             | Self::UnboundedWindow
             | Self::OneStamp
-            | Self::OverlappingHolders => Place::Server,
+            | Self::OverlappingHolders
+            | Self::NoSeal
+            | Self::NoRangeCheck
+            | Self::NoWitness
+            | Self::UnpacedCounter => Place::Server,
         }
     }
 
@@ -97,6 +113,10 @@ impl Mutation {
             Self::UnboundedWindow => "unbounded-window",
             Self::OneStamp => "one-stamp",
             Self::OverlappingHolders => "overlapping-holders",
+            Self::NoSeal => "no-seal",
+            Self::NoRangeCheck => "no-range-check",
+            Self::NoWitness => "no-witness",
+            Self::UnpacedCounter => "unpaced-counter",
         }
     }
 }

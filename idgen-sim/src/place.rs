@@ -1,6 +1,7 @@
 //! The two kinds of store that the simulator tests: folders and servers.
 
 use core::time::Duration;
+use std::sync::Arc;
 
 use idgen_lease::{Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
 
@@ -17,7 +18,7 @@ pub enum Place {
 
 /// A store of either kind.
 #[derive(Debug)]
-pub(crate) struct PlacedStore(pub(crate) Box<dyn Store>);
+pub(crate) struct PlacedStore(pub(crate) Arc<dyn Store>);
 
 impl Store for PlacedStore {
     fn acquire(

@@ -119,6 +119,6 @@ impl Clock for HostClock {
     }
 }
 
-fn nanos(time: Duration) -> i128 {
+pub(crate) fn nanos(time: Duration) -> i128 {
     i128::try_from(time.as_nanos()).unwrap_or(i128::MAX)
 }

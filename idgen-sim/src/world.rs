@@ -4,21 +4,25 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use idgen_lease::LeaseError;
 use idgen_testkit::SplitMix64;
 
 use crate::disk::SimDisk;
+use crate::environment::{Environment, FOLDERS};
 use crate::errand::Errand;
 use crate::fault::pick;
-use crate::process::{Environment, FOLDERS, Host, LeaseSettings, LiveProcess};
-use crate::server::Cluster;
+use crate::process::{Host, LeaseSettings, LiveProcess};
+use crate::story::Story;
 use crate::time::TrueTime;
 use crate::{Failure, Fault, Mutation, Place, Report};
 
 mod happen;
+mod operate;
 mod recover;
+
+use operate::Progress;
 
 /// How many steps a world runs with faults, before it must recover.
 const STEPS: u64 = 200;
@@ -40,6 +44,8 @@ pub struct World {
     damaged: Option<Vec<u8>>,
     /// The state folder that faults are injected into. A second folder, if any, stays intact.
     faulty_folder: &'static Path,
+    /// How far the operator has come with moves or ranges.
+    progress: Progress,
     faults: BTreeMap<Fault, u64>,
     /// How long processes lived, summed over all of them, in nanoseconds.
     lived: u128,
@@ -134,7 +140,8 @@ impl World {
         let longest = Duration::from_secs([2, 20, 300, 3_600][size]);
         let has_second_folder = random.below(2) == 0 && place == Place::Folder;
         let tick = if random.below(3) == 0 { 1 } else { [10, 100, 1_000, 10_000][size] };
-        let env = Environment {
+        let story = Story::any(&mut random, place);
+        let mut env = Environment {
             true_time: Arc::clone(&true_time),
             platter: Arc::default(),
             seen: Arc::default(),
@@ -142,31 +149,21 @@ impl World {
             longest,
             tick,
             has_second_folder,
-            cluster: (place == Place::Server)
-                .then(|| Arc::new(Mutex::new(Cluster::new(longest, mutation)))),
+            story,
+            sites: Vec::new(),
         };
+        env.sites = story.sites(&mut random, &env);
         let hosts: Vec<_> =
             (0..=random.below(3)).map(|_| Host::new(&true_time, random.below(2) == 0)).collect();
-        let processes = (0..2 + random.below(5)).map(|number| Process {
+        let processes = (0..2 + pick(&mut random, 5)).map(|number| Process {
             host: pick(&mut random, hosts.len()),
-            lease_settings: {
-                let bits = u32::from(random.below(4) == 0);
-                let node = (random.below(3) == 0).then_some(number >> bits << bits);
-                let drift = (random.below(2) == 0).then_some(longest / 64);
-                LeaseSettings {
-                    node,
-                    bits,
-                    drift,
-                    laned: random.below(3) == 0,
-                    rests: number % 3 == 1,
-                }
-            },
+            lease_settings: story.lease_settings(&mut random, number, longest),
             starting: None,
             life: None,
             idle_until: Duration::ZERO,
         });
         let processes = processes.collect();
-        let clocks_can_fail = random.below(4) != 0;
+        let clocks_can_fail = random.below(4) != 0 && story.allows_wrong_clocks();
         let faulty_folder =
             Path::new(FOLDERS[if has_second_folder { pick(&mut random, 2) } else { 0 }]);
         Self {
@@ -178,6 +175,7 @@ impl World {
             backup: BTreeMap::new(),
             damaged: None,
             faulty_folder,
+            progress: Progress::default(),
             faults: BTreeMap::new(),
             lived: 0,
             issued: 0,
@@ -206,6 +204,7 @@ impl World {
             self.step()?;
         }
         self.heal();
+        self.finish_operations()?;
         self.recover()
     }
 
@@ -218,10 +217,9 @@ impl World {
         };
         self.pass(pass);
         if self.random.below(5) < 2 {
-            let place = self.env.place();
             let fault = Fault::any(
                 &mut self.random,
-                place,
+                self.env.story,
                 self.clocks_can_fail,
                 self.env.has_second_folder,
             );
@@ -231,6 +229,7 @@ impl World {
         if self.is_namespace_damaged() && self.random.below(8) == 0 {
             self.replace_namespace();
         }
+        self.attend();
         for number in 0..self.processes.len() {
             self.run_process(number);
             self.check()?;
@@ -271,7 +270,7 @@ impl World {
     /// Gives a process its turn: starts it if it is dead, and lets it renew its lease and make ids.
     fn run_process(&mut self, number: usize) {
         let began = self.now();
-        if began < self.processes[number].idle_until {
+        if began < self.processes[number].idle_until || !self.is_deployed(number) {
             return;
         }
         if self.processes[number].life.is_none() {
@@ -319,6 +318,7 @@ impl World {
     /// wrapped in a coroutine (an `Errand`), which `start` then runs.
     fn begin(&mut self, number: usize, disk: SimDisk) {
         let was_damaged = self.is_namespace_damaged();
+        self.redeploy(number);
         let Process { host, lease_settings, .. } = self.processes[number];
         let (env, time) = (self.env.clone(), Arc::clone(&self.hosts[host].time));
         let own_disk = disk.clone();

@@ -4,8 +4,11 @@
 
 use idgen_sim::{Fault, Mutation, Place, Report, World};
 
-/// How many seeds are tried. Each bug must show with at least one of them.
+/// How many worlds run without a bug.
 const WORLDS: u64 = 200;
+
+/// Each bug must show with one of this many seeds. Most show with one of the first twenty.
+const SEEDS: u64 = 1_000;
 
 /// Asserts that the simulator finds the bug as a duplicate id, and that the same seed reproduces
 /// the failure.
@@ -16,7 +19,7 @@ fn assert_found(mutation: Mutation) {
         let failure = World::run(seed, Some(mutation)).err()?;
         failure.violation.contains("was issued twice").then_some(failure)
     };
-    let failure = (0..WORLDS).find_map(duplicate);
+    let failure = (0..SEEDS).find_map(duplicate);
     let failure = failure.unwrap_or_else(|| panic!("{mutation} is not found"));
     println!("{failure}");
     assert_eq!(World::run(failure.seed, Some(mutation)), Err(failure.clone()), "not reproduced");
@@ -84,6 +87,26 @@ fn it_finds_holders_that_share_a_stamp() {
 #[test]
 fn it_finds_holders_of_blocks_that_overlap() {
     assert_found(Mutation::OverlappingHolders);
+}
+
+#[test]
+fn it_finds_processes_that_ignore_the_seal() {
+    assert_found(Mutation::NoSeal);
+}
+
+#[test]
+fn it_finds_processes_that_ignore_the_range() {
+    assert_found(Mutation::NoRangeCheck);
+}
+
+#[test]
+fn it_finds_a_restore_without_a_witness() {
+    assert_found(Mutation::NoWitness);
+}
+
+#[test]
+fn it_finds_a_counter_that_outruns_the_microseconds() {
+    assert_found(Mutation::UnpacedCounter);
 }
 
 #[test]

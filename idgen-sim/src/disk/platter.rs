@@ -81,9 +81,11 @@ impl Platter {
         self.folders.get(path).copied()
     }
 
+    /// The names of the files and subfolders in a folder.
     pub(crate) fn list(&self, folder: &Path) -> Vec<String> {
         let inside = |path: &&PathBuf| path.parent() == Some(folder);
-        let names = self.files.keys().filter(inside).filter_map(|path| path.file_name());
+        let paths = self.files.keys().chain(self.folders.keys());
+        let names = paths.filter(inside).filter_map(|path| path.file_name());
         names.map(|name| name.to_string_lossy().into_owned()).collect()
     }
 

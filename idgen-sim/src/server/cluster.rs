@@ -1,198 +1,233 @@
 //! A simulated primary server, and the lagging replicas that can replace it.
 
 use core::time::Duration;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 
 use idgen_core::{Name, UnixTime};
-use idgen_lease::Block;
+use idgen_lease::fleet::{Door, Fleet};
 use idgen_lease::remote::{
-    Acquisition, Conflict, Margins, Namespace, Node, Present, Reading, Record, Rewrite, Update,
+    Acquisition, Margins, Namespace, Node, Present, Reading, Record, Rewrite, Update,
 };
+use idgen_lease::{Block, Realm};
 use idgen_testkit::SplitMix64;
 
 use crate::Mutation;
 use crate::fault::pick;
+use crate::time::{TrueTime, nanos};
 
 /// The greatest number of writes by which a replica can lag behind.
 const MOST_LACKED: usize = 64;
 
-/// What a server stores: one record for the namespace, and one for each block of node ids.
+/// The key of the note that holds the fleet's record.
+pub(super) const FLEET: &str = "fleet";
+
+/// What a server stores: one namespace, a record for each of its blocks, and notes.
 #[derive(Clone, Debug, Default)]
 struct Data {
-    namespace: Option<(Name, Namespace)>,
-    notes: BTreeMap<String, String>,
-    records: BTreeMap<Block, Record>,
+    namespace: Option<Arc<(Name, Namespace)>>,
+    /// Each record has the name of its last holder beside it.
+    records: BTreeMap<Block, (Record, Arc<str>)>,
+    notes: Arc<BTreeMap<String, String>>,
 }
 
 /// A conditional write.
 #[derive(Clone, Debug)]
-pub(crate) enum Write {
-    Namespace(Name, Rewrite),
-    Note { key: String, old: Option<String>, new: String },
-    Acquire(Acquisition),
+pub(super) enum Write {
+    Rewrite(Name, Rewrite),
+    Acquire(Acquisition, Arc<str>),
     Update(Update),
+    Note { key: String, old: Option<String>, new: String },
 }
 
 /// The servers of a store.
 #[derive(Debug)]
 pub(crate) struct Cluster {
     data: Data,
-    /// A snapshot of the data after each recent write, oldest first. A lagging replica may be in
-    /// any of these states.
-    past: Vec<Data>,
-    /// Name of the server that answers. The name changes whenever the server may have lost writes.
+    /// A snapshot of the data after each recent write, oldest first. A lagging replica or a backup
+    /// may be in any of these states.
+    past: VecDeque<Data>,
+    /// Name of the server that answers. The name changes whenever the server may have lost writes,
+    /// except in a [`restore`](Self::restore).
     server: u64,
-    /// How far the server's clock is ahead of true time.
-    ahead: Duration,
+    /// Whether the server tells its name. A new server does so only after a client has prepared it.
+    is_prepared: bool,
+    true_time: Arc<TrueTime>,
+    /// How far the server's clock is ahead of true time, in nanoseconds.
+    ahead: i128,
     /// Requests that are still on their way, with the true time at which they arrive.
     late: Vec<(Duration, Write)>,
-    /// The last value that `number` returned.
-    numbers: u64,
+    /// The source of the clients' random numbers.
+    random: SplitMix64,
     /// Whether clients cannot reach the server.
     pub(crate) is_down: bool,
-    pub(crate) margins: Margins,
+    /// Whether a range, once recorded, survives every loss. The record that a fleet has left always
+    /// does. Both are conditions of the guarantee.
+    pub(crate) keeps_ranges: bool,
+    /// Whether the server holds a record that must survive every loss.
+    is_kept: bool,
+    /// How many calls have reached the server.
+    pub(crate) calls: u64,
+    margins: Margins,
     mutation: Option<Mutation>,
 }
 
 impl Cluster {
-    pub(crate) fn new(longest: Duration, mutation: Option<Mutation>) -> Self {
-        let skew = longest / 8;
+    pub(crate) fn new(
+        true_time: Arc<TrueTime>,
+        seed: u64,
+        margins: Margins,
+        mutation: Option<Mutation>,
+    ) -> Self {
         Self {
             data: Data::default(),
-            past: vec![Data::default()],
+            past: [Data::default()].into(),
             server: 1,
-            ahead: Duration::ZERO,
+            is_prepared: false,
+            true_time,
+            ahead: 0,
             late: Vec::new(),
-            numbers: 0,
+            random: SplitMix64::new(seed),
             is_down: false,
-            margins: Margins { longest_window: longest, max_skew: skew, server_skew: skew },
+            keeps_ranges: false,
+            is_kept: false,
+            calls: 0,
+            margins,
             mutation,
         }
     }
 
-    /// Returns a unique number, to identify the holder of a block or an `Incarnation` of the store.
-    /// Real clients draw these numbers at random, but a counter is enough here.
-    pub(crate) const fn number(&mut self) -> u64 {
-        self.numbers += 1;
-        self.numbers
+    /// Draws a random number from 1 to 2^63 - 1.
+    pub(super) fn number(&mut self) -> u64 {
+        1 + self.random.below(u64::MAX / 2)
     }
 
-    /// What the server's clock shows at this true time.
-    fn clock(&self, now: UnixTime) -> UnixTime {
-        let ahead = i128::try_from(self.ahead.as_nanos()).unwrap_or(0);
-        UnixTime::from_nanos(now.as_nanos() + ahead)
+    /// What the server's clock shows.
+    pub(super) fn clock(&self) -> UnixTime {
+        UnixTime::from_nanos(self.true_time.unix_time().as_nanos() + self.ahead)
     }
 
-    /// Reads the namespace, and the records that overlap `block`, in one atomic step.
-    pub(crate) fn read(&self, now: UnixTime, block: Option<Block>) -> Reading {
+    /// Reads the namespace, and the records that overlap `block` (all if `None`).
+    pub(super) fn read(&self, block: Option<Block>) -> Reading {
         let records = self.data.records.iter();
-        let records =
-            records.filter(|(other, _)| block.is_none_or(|block| block.overlaps(**other)));
-        let node = |(block, &record): (&Block, _)| Node {
+        let records = records.filter(|(other, _)| block.is_none_or(|it| it.overlaps(**other)));
+        let nodes = records.map(|(block, (record, holder))| Node {
             first: block.first(),
             bits: block.bits(),
-            record,
-            holder: String::new(),
-        };
+            record: *record,
+            holder: holder.to_string(),
+        });
         Reading {
-            server: Some(self.server.to_string()),
-            now: self.clock(now),
-            namespace: self.data.namespace.clone().map(|(_, record)| record),
-            nodes: records.map(node).collect(),
+            server: self.is_prepared.then(|| self.server.to_string()),
+            now: self.clock(),
+            namespace: self.data.namespace().cloned(),
+            nodes: nodes.collect(),
         }
     }
 
-    pub(crate) fn namespaces(&self) -> Vec<Name> {
-        self.data.namespace.iter().map(|&(name, _)| name).collect()
+    pub(super) const fn prepare(&mut self) {
+        self.is_prepared = true;
     }
 
-    pub(crate) fn note(&self, key: &str) -> Option<String> {
+    /// The namespace's name, if it has a record.
+    pub(super) fn name(&self) -> Option<Name> {
+        self.data.namespace.as_ref().map(|namespace| namespace.0)
+    }
+
+    pub(super) fn note(&self, key: &str) -> Option<String> {
         self.data.notes.get(key).cloned()
     }
 
-    /// Records a new incarnation if the server was replaced, as the first client to notice does.
-    pub(crate) fn open(&mut self, now: UnixTime) {
-        let Some((name, known)) = self.data.namespace.clone() else { return };
-        let (token, server) = (self.number(), self.server.to_string());
-        let present = Present { server: &server, now, incarnation: Some(&known.incarnation) };
-        if let Some(incarnation) = present.found(token) {
-            let replaces = Some(known.incarnation.token);
-            let rewrite =
-                Rewrite { replaces, record: Namespace { incarnation, ..known }, is_loss: true };
-            let _ = self.carry_out(now, Write::Namespace(name, rewrite));
-        }
-    }
-
-    fn write(&mut self, data: Data) {
-        self.data = data;
-        self.past.push(self.data.clone());
-        if self.past.len() > MOST_LACKED {
-            self.past.remove(0);
-        }
-    }
-
-    /// Carries out a write in one atomic step, and returns the server's time.
-    pub(crate) fn carry_out(&mut self, now: UnixTime, write: Write) -> Result<UnixTime, Conflict> {
-        let known = self.data.namespace.clone().map(|(_, record)| record.incarnation);
-        let server = self.server.to_string();
-        let now = self.clock(now);
-        let mut present = Present { server: &server, now, incarnation: known.as_ref() };
-        let mut data = self.data.clone();
-        match write {
-            Write::Namespace(name, rewrite) => {
-                let known = data.namespace.as_ref().map(|(_, record)| record);
-                let mut record = rewrite.decide(now, known).ok_or(Conflict::Incarnation)?;
-                if self.mutation == Some(Mutation::NoWait) {
-                    record.incarnation.first_seen = None;
-                }
-                data.namespace = Some((name, record));
-            }
-            Write::Note { key, old, new } => {
-                if data.notes.insert(key, new) != old {
-                    return Err(Conflict::Record);
-                }
-            }
-            Write::Acquire(mut acquisition) => {
-                let overlapping = data.records.iter().map(|(block, record)| (*block, *record));
-                let overlapping: Vec<_> =
-                    overlapping.filter(|(block, _)| block.overlaps(acquisition.block)).collect();
-                if self.mutation == Some(Mutation::UnnamedIncarnation) {
-                    acquisition.incarnation = known.as_ref().map_or(0, |known| known.token);
-                }
-                let mut written = acquisition.decide(&present, &overlapping)?;
-                if self.mutation == Some(Mutation::OverlappingHolders) {
-                    written.retain(|(block, _)| *block == acquisition.block);
-                }
-                data.records.extend(written);
-            }
-            Write::Update(mut update) => {
-                let record = data.records.get(&update.block);
-                match self.mutation {
-                    Some(Mutation::UnnamedIncarnation) => {
-                        update.incarnation = known.as_ref().map_or(0, |known| known.token);
-                    }
-                    Some(Mutation::UnboundedWindow) => present.now = update.not_before.max(now),
-                    _ => {}
-                }
-                let written = update.decide(&present, record)?;
-                data.records.insert(update.block, written);
+    /// Carries out a write in one atomic step. Returns `false` if the server refuses it.
+    pub(super) fn carry_out(&mut self, write: Write) -> bool {
+        let written = match write {
+            Write::Rewrite(name, rewrite) => self.rewrite(name, rewrite),
+            Write::Acquire(acquisition, holder) => self.acquire(acquisition, &holder),
+            Write::Update(update) => self.update(update),
+            Write::Note { key, old, new } => self.replace_note(key, old.as_deref(), new),
+        };
+        if written.is_some() {
+            self.past.push_back(self.data.clone());
+            if self.past.len() > MOST_LACKED {
+                self.past.pop_front();
             }
         }
-        self.write(data);
-        Ok(now)
+        written.is_some()
     }
 
-    /// Queues a write that reaches the server only at the time `until`.
-    pub(crate) fn delay(&mut self, until: Duration, write: Write) {
-        self.late.push((until, write));
+    fn rewrite(&mut self, name: Name, rewrite: Rewrite) -> Option<()> {
+        let known = self.data.namespace();
+        let mut record = rewrite.decide(self.clock(), known)?;
+        let is_same_server =
+            known.is_some_and(|known| known.incarnation.server == record.incarnation.server);
+        match self.mutation {
+            Some(Mutation::NoWitness) if rewrite.is_loss && is_same_server => return Some(()),
+            Some(Mutation::NoWait) => record.incarnation.first_seen = None,
+            // The clients' random numbers are all equal, but only their stamps are meant to be.
+            Some(Mutation::OneStamp) => record.incarnation.token = self.number(),
+            _ => {}
+        }
+        self.data.namespace = Some(Arc::new((name, record)));
+        Some(())
     }
 
-    /// Carries out the writes that have arrived by now.
-    pub(crate) fn receive(&mut self, passed: Duration, now: UnixTime) {
-        let (due, late) = std::mem::take(&mut self.late).into_iter().partition(|it| it.0 <= passed);
+    fn acquire(&mut self, mut acquisition: Acquisition, holder: &Arc<str>) -> Option<()> {
+        let (known, server) = (&self.data.namespace()?.incarnation, self.server.to_string());
+        let present = Present { server: &server, now: self.clock(), incarnation: Some(known) };
+        let records = self.data.records.iter().map(|(block, (record, _))| (*block, *record));
+        let overlapping: Vec<_> =
+            records.filter(|(block, _)| block.overlaps(acquisition.block)).collect();
+        if self.mutation == Some(Mutation::UnnamedIncarnation) {
+            acquisition.incarnation = known.token;
+        }
+        let mut written = acquisition.decide(&present, &overlapping).ok()?;
+        if self.mutation == Some(Mutation::OverlappingHolders) {
+            written.retain(|(block, _)| *block == acquisition.block);
+        }
+        let written = written.into_iter().map(|(block, it)| (block, (it, Arc::clone(holder))));
+        self.data.records.extend(written);
+        Some(())
+    }
+
+    fn update(&mut self, mut update: Update) -> Option<()> {
+        let (known, server) = (&self.data.namespace()?.incarnation, self.server.to_string());
+        let present = Present { server: &server, now: self.clock(), incarnation: Some(known) };
+        match self.mutation {
+            Some(Mutation::UnnamedIncarnation) => update.incarnation = known.token,
+            Some(Mutation::UnboundedWindow) => update.not_before = UnixTime::EPOCH,
+            _ => {}
+        }
+        let (record, _) = self.data.records.get(&update.block)?;
+        let written = update.decide(&present, Some(record)).ok()?;
+        self.data.records.get_mut(&update.block)?.0 = written;
+        Some(())
+    }
+
+    fn replace_note(&mut self, key: String, old: Option<&str>, new: String) -> Option<()> {
+        (self.data.notes.get(&key).map(String::as_str) == old).then_some(())?;
+        let fleet = serde_json::from_str::<Fleet>(&new).ok().filter(|_| key == FLEET);
+        let has_left = |fleet: &Fleet| matches!(fleet.door, Door::Sealed { arrival: Some(_), .. });
+        if fleet.is_some_and(|fleet| self.keeps_ranges || has_left(&fleet)) {
+            self.past.clear();
+            self.is_kept = true;
+        }
+        Arc::make_mut(&mut self.data.notes).insert(key, new);
+        Some(())
+    }
+
+    /// Queues a write that reaches the server only after this time.
+    pub(super) fn delay(&mut self, by: Duration, write: Write) {
+        self.late.push((self.true_time.now() + by, write));
+    }
+
+    /// Counts a call, and first carries out the delayed writes that have arrived by now.
+    pub(super) fn receive(&mut self) {
+        self.calls += 1;
+        let now = self.true_time.now();
+        let (due, late) = std::mem::take(&mut self.late).into_iter().partition(|it| it.0 <= now);
         self.late = late;
         for (_, write) in due {
-            let _ = self.carry_out(now, write);
+            self.carry_out(write);
         }
     }
 
@@ -201,26 +236,76 @@ impl Cluster {
     /// the failed server.
     pub(crate) fn promote(&mut self, random: &mut SplitMix64) {
         let most = if random.below(3) == 0 { self.past.len() } else { self.past.len().min(5) };
-        let lacks = pick(random, most.max(1));
-        self.data = self.past.get(self.past.len() - 1 - lacks).cloned().unwrap_or_default();
+        self.data = self.past[self.past.len() - 1 - pick(random, most)].clone();
         self.restart(random);
     }
 
     /// The server loses all data. In half of the cases another server takes its place.
     pub(crate) fn lose(&mut self, random: &mut SplitMix64) {
+        if self.is_kept {
+            return;
+        }
         self.data = Data::default();
         if random.below(2) == 0 {
             self.restart(random);
         }
     }
 
+    /// Restores a backup, and keeps the server's name, so that only a witness can tell.
+    ///
+    /// The witness holds `block`, and its window ends at `end`. Returns `false`, and restores
+    /// nothing, unless the witness can reach the server and will find that window missing.
+    pub(crate) fn restore(
+        &mut self,
+        random: &mut SplitMix64,
+        realm: &Realm,
+        (block, end): (Block, u64),
+    ) -> bool {
+        let backup = &self.past[pick(random, self.past.len())];
+        let mark = |data: &Data| data.records.get(&block).map_or(0, |(record, _)| record.mark);
+        let begins = backup.namespace().map_or(0, |it| it.incarnation.begins(realm, &it.margins));
+        let is_witnessed = mark(&self.data) == end && mark(backup).max(begins) < end;
+        if !is_witnessed || self.is_down || self.is_clock_far_off() {
+            return false;
+        }
+        self.data = backup.clone();
+        // A delayed request could get a window before the witness calls.
+        self.late.clear();
+        true
+    }
+
     fn restart(&mut self, random: &mut SplitMix64) {
-        self.server += 1;
+        (self.server, self.is_prepared) = (self.server + 1, false);
         self.set_clock(random);
     }
 
-    /// Steps the server's clock, within the skew that servers are allowed.
+    /// Steps the server's clock, to within the skew that servers are allowed.
     pub(crate) fn set_clock(&mut self, random: &mut SplitMix64) {
-        self.ahead = self.margins.server_skew / 8 * u32::try_from(random.below(9)).unwrap_or(0);
+        self.ahead = nanos(self.margins.server_skew) / 8 * i128::from(random.below(9));
+    }
+
+    /// The server crashes, loses its last writes, and returns with a clock far ahead or behind.
+    pub(crate) fn crash_clock(&mut self, random: &mut SplitMix64) {
+        self.promote(random);
+        let error = nanos(self.margins.longest_window * 8 + Duration::from_secs(60));
+        self.ahead = if random.below(2) == 0 { error } else { -error };
+    }
+
+    fn is_clock_far_off(&self) -> bool {
+        !(0..=nanos(self.margins.server_skew)).contains(&self.ahead)
+    }
+
+    /// Makes the server reachable, and sets its clock right if that is far off.
+    pub(crate) fn heal(&mut self) {
+        self.is_down = false;
+        if self.is_clock_far_off() {
+            self.ahead = 0;
+        }
+    }
+}
+
+impl Data {
+    fn namespace(&self) -> Option<&Namespace> {
+        self.namespace.as_ref().map(|namespace| &namespace.1)
     }
 }

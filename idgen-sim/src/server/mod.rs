@@ -1,7 +1,7 @@
-//! A simulated remote store: its servers, and the client of each process.
+//! A simulated remote store: its servers, and each process's connection to them.
 
-mod client;
 mod cluster;
+mod connection;
 
-pub(crate) use client::ServerStore;
 pub(crate) use cluster::Cluster;
+pub(crate) use connection::Connection;

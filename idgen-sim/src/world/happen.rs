@@ -7,10 +7,10 @@ use idgen_core::clock::Clock;
 use idgen_testkit::SplitMix64;
 
 use super::{Process, World};
-use crate::Fault;
 use crate::errand::at_once;
 use crate::fault::pick;
 use crate::process::{Host, LeaseSettings, LiveProcess};
+use crate::{Fault, Place};
 
 /// File name of the namespace's record.
 const NAMESPACE: &str = "namespace.json";
@@ -95,7 +95,10 @@ impl World {
             | Fault::LostStore
             | Fault::ServerDown
             | Fault::ServerBack
-            | Fault::ServerClock => self.server_fault(fault),
+            | Fault::ServerClock
+            | Fault::FarOffServer => self.server_fault(fault, number),
+            Fault::RestoredServer => self.restore_server(number),
+            Fault::Move | Fault::Range => self.operate(number),
         }
     }
 
@@ -166,10 +169,14 @@ impl World {
 
     fn fork(&mut self, parent: usize) {
         let replaced = pick(&mut self.random, self.processes.len());
-        let Some(life) = self.processes[parent].life.as_ref().filter(|_| replaced != parent) else {
+        let [address, other] =
+            [parent, replaced].map(|it| self.processes[it].lease_settings.address);
+        // Each store keeps its number of processes, so that its range has room for them all.
+        let is_possible = replaced != parent && address.site == other.site;
+        let Some(life) = self.processes[parent].life.as_ref().filter(|_| is_possible) else {
             return;
         };
-        let Some(child) = life.fork(&self.env) else { return };
+        let Some(child) = life.fork(&self.env, address) else { return };
         let Process { host, lease_settings, idle_until, .. } = self.processes[parent];
         self.processes[replaced].die();
         self.processes[replaced] =
@@ -220,22 +227,55 @@ impl World {
         self.log(format_args!("{fault} of process {number}, {calls} calls from now"));
     }
 
-    fn server_fault(&mut self, fault: Fault) {
-        let Some(mut cluster) = self.env.cluster() else { return };
+    /// Applies a fault to a store that process `number` uses, or will use.
+    fn server_fault(&mut self, fault: Fault, number: usize) {
+        let site = self.site_near(number);
+        let Some(mut cluster) = self.env.cluster(site) else { return };
         match fault {
             Fault::PromotedReplica => cluster.promote(&mut self.random),
             Fault::LostStore => cluster.lose(&mut self.random),
             Fault::ServerClock => cluster.set_clock(&mut self.random),
-            _ => cluster.is_down = fault == Fault::ServerDown,
+            Fault::FarOffServer => cluster.crash_clock(&mut self.random),
+            Fault::ServerDown => cluster.is_down = true,
+            _ => cluster.heal(),
         }
         drop(cluster);
-        self.log(fault);
+        self.log(format_args!("{fault}: store {site}"));
+    }
+
+    /// Restores a backup of the server, if process `number` can be its witness. All other processes
+    /// are paused until the witness has called the server.
+    fn restore_server(&mut self, number: usize) {
+        let Process { host, life: Some(life), .. } = &self.processes[number] else { return };
+        // The witness ends at once, or it goes on until its next call. Its clock must stay right.
+        let ends = self.clocks_can_fail || self.random.below(2) == 0;
+        let error =
+            self.hosts[*host].time.wall().as_nanos() - self.env.true_time.unix_time().as_nanos();
+        let is_witness = error.abs() < 1_000_000_000 && life.ids.health().is_good();
+        let Some((block, _)) = life.ids.held().filter(|_| is_witness) else { return };
+        let (realm, window) = (self.env.realm(), (block, life.ids.window_end()));
+        if !self.env.cluster(0).is_some_and(|mut it| it.restore(&mut self.random, &realm, window)) {
+            return;
+        }
+        life.disk.faults().heal();
+        self.log(format_args!("{}, and process {number} is its witness", Fault::RestoredServer));
+        if ends {
+            self.processes[number].life = None;
+            return self.delay_restart(number);
+        }
+        let calls = |world: &Self| world.env.cluster(0).map(|cluster| cluster.calls);
+        let before = calls(self);
+        while calls(self) == before {
+            self.pass(self.env.longest / 32);
+            self.processes[number].life.iter_mut().for_each(|life| life.keep(&self.env));
+        }
     }
 
     /// Returns a closure to run while process `number` is paused in a call. In the closure, time
     /// passes, and another process starts, makes ids and ends.
     pub(super) fn interlude(&mut self, number: usize) -> Box<dyn FnOnce() + Send> {
         let env = self.env.clone();
+        let number = if self.is_deployed(number) { number } else { 0 };
         // If `hasty` is set, the other process does not wait for its first window. It then often
         // only creates the folders, and makes no ids.
         let hasty = self.random.below(2) == 0;
@@ -243,13 +283,15 @@ impl World {
         let time = Arc::clone(&self.hosts[self.processes[number].host].time);
         let life = self.processes[number].life.as_ref();
         let held = life.and_then(|life| life.ids.held()).map(|(block, _)| block.first());
-        let is_server = env.cluster.is_some();
+        let is_server = env.place() == Place::Server;
+        let (address, site) =
+            (self.processes[number].lease_settings.address, self.site_near(number));
         let removed = !is_server
             && (!self.clocks_can_fail || env.has_second_folder)
             && self.random.below(2) == 0;
         let node = held.filter(|_| removed || self.random.below(2) == 0);
         let lease_settings =
-            LeaseSettings { node, bits: 0, drift: None, laned: false, rests: false };
+            LeaseSettings { address, node, bits: 0, drift: None, laned: false, rests: false };
         let faulty_folder = self.faulty_folder;
         let replaced = is_server && self.random.below(2) == 0;
         let ends = is_server && self.random.below(2) == 0;
@@ -269,16 +311,18 @@ impl World {
                 }
                 if ends { drop(other) } else { other.die() }
             }
-            if let Some(mut cluster) = env.cluster().filter(|_| replaced) {
+            if let Some(mut cluster) = env.cluster(site).filter(|_| replaced) {
                 cluster.promote(&mut random);
-                cluster.open(env.true_time.unix_time()); // by another client
                 drop(cluster);
-                env.log("meanwhile a replica takes the place of the server");
+                env.log(format_args!("meanwhile a replica takes the place of store {site}"));
+                if site == address.site {
+                    env.notice_loss(site);
+                }
             }
         })
     }
 
-    fn random_duration(&mut self) -> Duration {
+    pub(super) fn random_duration(&mut self) -> Duration {
         self.env.longest / 8 * u32::try_from(1 + self.random.below(24)).unwrap_or(1)
     }
 

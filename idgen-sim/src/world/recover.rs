@@ -20,8 +20,8 @@ impl World {
         }
         self.hosts.iter().for_each(Host::heal);
         self.env.platter().full = false;
-        if let Some(mut cluster) = self.env.cluster() {
-            cluster.is_down = false;
+        for site in 0..self.env.sites.len() {
+            self.env.cluster(site).iter_mut().for_each(|cluster| cluster.heal());
         }
         for process in &mut self.processes {
             process.idle_until = Duration::ZERO;

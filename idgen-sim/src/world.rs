@@ -18,6 +18,8 @@ use crate::story::Story;
 use crate::time::TrueTime;
 use crate::{Failure, Fault, Mutation, Place, Report};
 
+#[cfg(test)]
+mod cases;
 mod happen;
 mod operate;
 mod recover;

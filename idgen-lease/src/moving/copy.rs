@@ -181,3 +181,21 @@ impl Arrival {
         Err(to.namespaces.contended())
     }
 }
+
+/// Gives a namespace that only the target has the format and the incarnation with which the target
+/// opens. It waits too, because the source may have lost that namespace just before the move.
+pub(super) fn begin_other(to: &Client, fleet: &Fleet, name: Name) -> Result<(), StoreError> {
+    for _ in 0..TRIES {
+        let read = to.namespaces.read(name, Some(Block::FIRST))?;
+        let Some(known) = &read.reading.namespace else { return Ok(()) };
+        if is_short_counter(&known.realm, read.reading.now) {
+            // It has too few bits to skip a loss, and a recorded loss would stop it for good.
+            return to.fence(name, fleet);
+        }
+        let record = (fleet.format(), &*known.realm, known.margins);
+        if to.namespaces.record_loss(name, &read, record, UnixTime::EPOCH)? {
+            return Ok(());
+        }
+    }
+    Err(to.namespaces.contended())
+}

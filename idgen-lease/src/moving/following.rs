@@ -77,13 +77,15 @@ impl Following {
         if self.has_moved() {
             return Ok(true);
         }
-        // A source that is cut off, or has forgotten its seal, is known to the target by its label.
         let is_sealed = self.is_sealed().unwrap_or(false);
-        let key = match is_sealed {
-            true => key_of_move(seal.load(Ordering::Relaxed)),
-            false => key_of_source(&from.label()),
+        let has_arrived = || {
+            // The target also knows the source by its label, because a source can be cut off, or
+            // forget its seal and get another.
+            let is_noted = is_sealed
+                && to.note(&key_of_move(seal.load(Ordering::Relaxed)))?.is_some()
+                || to.note(&key_of_source(&from.label()))?.is_some();
+            Ok(is_noted && to.fleet()?.door == Door::Open)
         };
-        let has_arrived = || Ok(to.note(&key)?.is_some() && to.fleet()?.door == Door::Open);
         match has_arrived() {
             Ok(true) => has_moved.store(true, Ordering::Relaxed),
             _ if !is_sealed => {}

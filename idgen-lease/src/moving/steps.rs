@@ -1,6 +1,6 @@
 //! The steps of a move, in their order.
 
-use super::copy::{Arrival, Copied};
+use super::copy::{Arrival, Copied, begin_other};
 use super::{key_of_move, key_of_source};
 use crate::StoreError;
 use crate::fleet::{Door, Fleet, LONGEST_ADDRESS, Records, amend, put_note};
@@ -53,13 +53,17 @@ pub fn run<E: From<StoreError>>(
         arrivals.extend(Arrival::copy(from, &sealed, to, namespace)?);
     }
     copy_more()?;
+    // Once the source names this target, no other can open. So the target must still be arriving.
+    let fleet = opened(to, &to.fleet()?, arrival)?;
     name_target(from, seal, arrival)?;
+    let namespaces = begin_target(from, to, &fleet, (seal, arrival), &arrivals)?;
     // A server that failed over may have kept a later write of the move and lost an earlier one.
     if servers()? != before {
         let why = format!("or {} may have lost writes during the move; run it again", to.place());
         return Err(StoreError::fleet(&from.place(), why).into());
     }
-    Ok(open_target(from, to, (seal, arrival), &arrivals)?)
+    let fleet = amend(to, |fleet| opened(to, fleet, arrival))?;
+    Ok(Moved { fleet, was_complete: false, namespaces })
 }
 
 /// Returns the seal of an interrupted move, or a new one. Returns `None` if the move is complete.
@@ -79,8 +83,8 @@ fn seal_to_use(
                 return Ok(None);
             }
             let why = format!(
-                "has moved to {first} already, so its records are outdated; move the fleet on from \
-                 there, or if that store has lost its data, run `idgen store init` on it"
+                "has moved to {first} already, so its records are outdated; use that store, or \
+                 move the fleet on from there"
             );
             return Err(StoreError::fleet(&from.place(), why));
         }
@@ -181,32 +185,35 @@ fn name_target(from: &dyn Records, ours: u64, target: u64) -> Result<(), StoreEr
     named.map(drop)
 }
 
-/// Step 5.
-fn open_target(
+/// Step 5, up to the write that opens the target. `fleet` is the record that this write will leave.
+fn begin_target(
     from: &dyn Records,
     to: &Client,
+    fleet: &Fleet,
     (seal, ours): (u64, u64),
     arrivals: &[Arrival],
-) -> Result<Moved, StoreError> {
-    let opened = |fleet: &Fleet| match fleet.door {
-        Door::Arriving { arrival, .. } if arrival == ours => {
-            Ok(Fleet { door: Door::Open, ..fleet.clone() })
-        }
-        _ => Err(overtaken(to)),
-    };
-    let fleet = opened(&to.fleet()?)?;
-    let namespaces = arrivals.iter().map(|arrival| arrival.begin(to, &fleet));
+) -> Result<Vec<Copied>, StoreError> {
+    let namespaces = arrivals.iter().map(|arrival| arrival.begin(to, fleet));
     let namespaces: Vec<_> = namespaces.collect::<Result<_, _>>()?;
-    // The target's other namespaces may have a new range, or the fence of an earlier move.
     for other in to.namespaces()? {
         if namespaces.iter().all(|copied| copied.namespace != other) {
-            to.fence(other, &fleet)?;
+            begin_other(to, fleet, other)?;
         }
     }
     for key in [key_of_move(seal), key_of_source(&from.label())] {
         put_note(to, &key, &ours.to_string())?;
     }
-    Ok(Moved { fleet: amend(to, opened)?, was_complete: false, namespaces })
+    Ok(namespaces)
+}
+
+/// Returns the target's record with an open door. Fails unless the target awaits this arrival.
+fn opened(to: &Client, fleet: &Fleet, ours: u64) -> Result<Fleet, StoreError> {
+    match fleet.door {
+        Door::Arriving { arrival, .. } if arrival == ours => {
+            Ok(Fleet { door: Door::Open, ..fleet.clone() })
+        }
+        _ => Err(overtaken(to)),
+    }
 }
 
 fn overtaken(store: &dyn Records) -> StoreError {

@@ -274,7 +274,8 @@ impl Cluster {
         true
     }
 
-    fn restart(&mut self, random: &mut SplitMix64) {
+    /// Another server takes over, with the data as it is.
+    pub(crate) fn restart(&mut self, random: &mut SplitMix64) {
         (self.server, self.is_prepared) = (self.server + 1, false);
         self.set_clock(random);
     }

@@ -1,0 +1,113 @@
+//! Scripted cases of moves that random worlds reach only rarely.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use idgen_lease::fleet::{Door, Records};
+use idgen_lease::moving::{self, Following};
+use idgen_lease::remote::Client;
+use idgen_lease::{Ask, Store, StoreError, Wanted};
+use idgen_testkit::SplitMix64;
+
+use super::World;
+use crate::Place;
+use crate::disk::SimDisk;
+use crate::environment::Environment;
+use crate::story::Story;
+use crate::time::HostClock;
+
+/// A world with three empty servers, in which nothing has happened.
+fn servers() -> Environment {
+    let mut worlds = (0..).map(|seed| World::new(Place::Server, seed, None).env);
+    worlds.find(|env| env.story == Story::Moves).unwrap()
+}
+
+/// Clients for the source and the target, in one process.
+fn clients(env: &Environment, disk: &SimDisk) -> [Client; 2] {
+    let time = Arc::new(HostClock::new(Arc::clone(&env.true_time))) as _;
+    [0, 1].map(|site| env.client(site, disk, &time, false).unwrap())
+}
+
+fn run_move(env: &Environment, disk: &SimDisk) -> Result<(), StoreError> {
+    let [source, target] = clients(env, disk);
+    moving::run(&source, &target, || Ok(())).map(drop)
+}
+
+fn empty(env: &Environment, site: usize) {
+    env.cluster(site).unwrap().lose(&mut SplitMix64::new(0));
+}
+
+#[test]
+fn a_target_waits_for_the_windows_of_a_source_that_was_emptied() {
+    let env = servers();
+    let (realm, [source, target]) = (env.realm(), clients(&env, &env.disk()));
+    assert!(source.declare_unused(&realm).unwrap() && target.declare_unused(&realm).unwrap());
+    let wanted = Wanted::This(realm.block(7, 0).unwrap());
+    let mut hold = source.acquire(&realm, wanted, &|_| ()).unwrap();
+    let from = realm.tick_at(env.true_time.unix_time()).unwrap();
+    let window = hold.grant(Ask { from, length: 100 }).unwrap();
+    empty(&env, 0);
+    run_move(&env, &env.disk()).unwrap();
+    assert!(target.acquire(&realm, wanted, &|_| ()).unwrap().begins() >= window.end());
+}
+
+#[test]
+fn a_process_follows_though_the_source_forgot_the_seal_that_it_saw() {
+    let env = servers();
+    let [source, target] = clients(&env, &env.disk());
+    for calls in (0..).take_while(|_| source.fleet().unwrap().door == Door::Open) {
+        let disk = env.disk();
+        disk.faults().crash_in = Some(calls);
+        run_move(&env, &disk).unwrap_err();
+    }
+    let following = Following::new(Arc::new(source), target);
+    assert!(following.is_sealed().unwrap() && following.follow().is_err());
+    empty(&env, 0);
+    run_move(&env, &env.disk()).unwrap();
+    assert!(following.follow().unwrap());
+}
+
+#[test]
+fn a_move_can_be_run_again_if_the_target_was_emptied_during_the_copy() {
+    let env = servers();
+    let [source, target] = clients(&env, &env.disk());
+    let copy_more = || {
+        empty(&env, 1);
+        Ok::<_, StoreError>(())
+    };
+    moving::run(&source, &target, copy_more).unwrap_err();
+    run_move(&env, &env.disk()).unwrap();
+}
+
+/// `idgen store init` would declare the namespace unused, and its ids would begin without a wait.
+#[test]
+fn a_move_to_a_target_that_was_emptied_since_advises_no_init() {
+    let env = servers();
+    run_move(&env, &env.disk()).unwrap();
+    empty(&env, 1);
+    let error = run_move(&env, &env.disk()).unwrap_err().to_string();
+    assert!(error.contains("has moved to") && !error.contains("init"), "{error}");
+}
+
+/// The target may have lost a part of the copy. No check can cover the two calls that open it.
+#[test]
+fn a_move_fails_if_the_target_fails_over_before_it_opens() {
+    let mut outcomes = Vec::new();
+    for calls in 0..100 {
+        let (env, has_failed_over) = (servers(), Arc::new(AtomicBool::new(false)));
+        let (disk, [source, target]) = (env.disk(), clients(&env, &env.disk()));
+        source.declare_unused(&env.realm()).unwrap();
+        let (inner, flag) = (env.clone(), Arc::clone(&has_failed_over));
+        let fail_over = move || {
+            if target.fleet().unwrap().door != Door::Open {
+                inner.cluster(1).unwrap().restart(&mut SplitMix64::new(0));
+                flag.store(true, Ordering::Relaxed);
+            }
+        };
+        disk.faults().interlude = Some((calls, Box::new(fail_over)));
+        let is_moved = run_move(&env, &disk).is_ok();
+        outcomes.extend(has_failed_over.load(Ordering::Relaxed).then_some(is_moved));
+    }
+    let before_opening = &outcomes[..outcomes.len() - 2];
+    assert!(before_opening.len() > 10 && !before_opening.contains(&true), "{outcomes:?}");
+}

@@ -71,6 +71,11 @@ impl Notes {
             Event::Failed { error } => vec![format!("windows cannot be renewed: {error}")],
             Event::Recovered => vec!["windows are renewed again".into()],
             Event::Lost { error } => vec![format!("{error}"), "taking another node id".into()],
+            Event::Restored => {
+                vec![
+                    "the clock jumped ahead, as in a restored snapshot: taking a new window".into(),
+                ]
+            }
             Event::Damaged { error } => vec![error.to_string()],
             Event::OldRecord { block, written } => {
                 let written = written.to_string();

@@ -73,6 +73,11 @@ impl Buffer {
         }
     }
 
+    pub(crate) fn clear(&mut self) {
+        self.batches.clear();
+        self.len = 0;
+    }
+
     /// Fills the front of `out` from the oldest batch. Returns the number of values and the instant
     /// at which they expire, or `None` if the buffer is empty.
     #[inline]

@@ -6,13 +6,13 @@
 //!
 //! - The lane belongs to another buffer, which has a different number.
 //! - The lane's ids are too old, so the buffer has revoked the number.
-//! - The process is the child of a fork, which resets the number.
+//! - The process is the child of a fork or a restored snapshot, which resets the number.
 
 use core::cell::RefCell;
 use core::time::Duration;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
-use idgen_fork::ForkCell;
+use idgen_fork::{ForkCell, Restore};
 
 /// Number of lanes in each thread. Each buffer uses one of them, so with more buffers than this,
 /// some share a lane.
@@ -64,7 +64,9 @@ impl Stamp {
         /// Counts the buffers, to assign the slots in rotation. Correctness does not depend on
         /// which slot a buffer gets.
         static CREATED: AtomicUsize = AtomicUsize::new(0);
-        Self { current: ForkCell::new(0), slot: CREATED.fetch_add(1, Ordering::Relaxed) % SLOTS }
+        let current = ForkCell::new(0);
+        current.reset_on(Restore::Suspected);
+        Self { current, slot: CREATED.fetch_add(1, Ordering::Relaxed) % SLOTS }
     }
 
     /// The stamp's number, for marking a newly filled lane. The caller holds the buffer's lock.

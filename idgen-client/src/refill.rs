@@ -14,6 +14,7 @@ use std::thread;
 
 use event_listener::Event;
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_core::restore;
 
 use crate::buffer::Buffer;
 use crate::error::Error;
@@ -38,6 +39,9 @@ pub(crate) struct Refill {
 /// All instants are monotonic time.
 pub(crate) struct State {
     pub(crate) buffer: Buffer,
+    /// The era in which the buffered values were requested. In a later era the process may be a
+    /// restored snapshot, and other copies would have the same values.
+    pub(crate) era: u64,
     /// A pending request to the fetcher for a batch, with the number of values that a caller still
     /// needs. `None` if no caller has asked for a batch since the fetcher began its last attempt.
     pub(crate) order: Option<usize>,
@@ -59,6 +63,7 @@ impl Refill {
     pub(crate) fn new(buffer: Buffer, rotation: Rotation, stamp: Arc<Stamp>) -> Self {
         let state = State {
             buffer,
+            era: restore::era(),
             order: None,
             ordered_at: None,
             outage: None,
@@ -80,9 +85,17 @@ impl Refill {
         }
     }
 
+    /// Locks the state, and empties the buffer if the process may be a restored snapshot.
     #[inline]
     pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let era = restore::era();
+        if state.era != era {
+            state.era = era;
+            state.buffer.clear();
+            self.stamp.revoke();
+        }
+        state
     }
 
     /// Asks the fetcher thread for a batch. `missing` is how many values the caller still needs.
@@ -152,9 +165,12 @@ impl Refill {
     fn run_fetcher(&self) {
         let mut rotation = self.rotation.lock().unwrap_or_else(PoisonError::into_inner);
         while let Some(count) = self.next_order() {
+            let era = restore::era();
             let fetched = rotation.fetch(count);
             let mut state = self.lock();
             match fetched {
+                // The snapshot may contain this answer. The waiting callers order another batch.
+                Ok(_) if state.era != era => {}
                 Ok(batch) => {
                     state.buffer.push(batch, SystemClock.monotonic());
                     state.batches += 1;

@@ -6,6 +6,7 @@
 
 use core::convert::Infallible;
 use core::ops::ControlFlow;
+use core::sync::atomic::{Ordering, fence};
 use core::time::Duration;
 use std::sync::Arc;
 
@@ -79,7 +80,10 @@ impl Supply {
             if count > 1 {
                 refill.revoke_lanes_by(&mut state, expiry).ok()?;
             }
-            Some((count, self.stamp.issue()))
+            let stamp = self.stamp.issue();
+            // A restore may have reset the stamp since these ids left the buffer.
+            fence(Ordering::SeqCst);
+            (state.era == idgen_fork::era()).then_some((count, stamp))
         });
         from_lane.or_else(|| {
             let mut out = [0];

@@ -10,7 +10,7 @@
 //! one that it claimed before it read them.
 
 use crate::sequencer::Sequencer;
-use crate::sync::{AtomicU64, ForkCell, Ordering};
+use crate::sync::{AtomicU64, ForkCell, Ordering, Restore};
 
 /// The current window, in positions.
 #[derive(Debug)]
@@ -24,7 +24,7 @@ pub(crate) struct Held {
     /// window.
     ///
     /// In a forked child, this field is reset to 0. The child then has no window, and cannot use
-    /// the positions that its parent had reserved.
+    /// the positions that its parent had reserved. The same happens in a restored snapshot.
     end: ForkCell,
     /// The first position of the current window. It does not change when a window is extended.
     ///
@@ -44,7 +44,14 @@ pub(crate) struct Held {
 impl Held {
     /// No window.
     pub(crate) fn none() -> Self {
-        Self { end: ForkCell::new(0), start: AtomicU64::new(0), granted: AtomicU64::new(0) }
+        let end = ForkCell::new(0);
+        end.reset_on(Restore::Reported);
+        Self { end, start: AtomicU64::new(0), granted: AtomicU64::new(0) }
+    }
+
+    /// Makes a jump of wall time revoke the window, like a reported restore of a snapshot.
+    pub(crate) fn revoke_on_jump(&self) {
+        self.end.reset_on(Restore::Suspected);
     }
 
     /// The end of the window, or 0 if there is none.

@@ -28,6 +28,7 @@
 //! | control time or random bits in a test | [`clock::ScriptedClock`], [`random::ScriptedRandom`] |
 //! | give order ids and user ids different types | [`typed`] |
 //! | store ids in a database | the module `db`, which needs a `sqlx-*` or `diesel-*` feature |
+//! | run in a restored snapshot of a process or machine | `after_restore`, which needs `std` |
 //! | find all ids of a time range | [`Id::between`], [`Scheme::words_between`] |
 //!
 //! # Features
@@ -81,6 +82,8 @@ mod name;
 pub mod observer;
 pub mod random;
 mod range;
+#[cfg(feature = "std")]
+pub mod restore;
 #[cfg(feature = "schemars")]
 mod schema;
 mod scheme;
@@ -109,6 +112,8 @@ pub use id::{Id, Inspection, IntegerError};
 pub use line::Line;
 pub use name::{Name, NameError};
 pub use range::TimeRangeError;
+#[cfg(feature = "std")]
+pub use restore::after_restore;
 pub use scheme::{IdScheme, ParseIdError, Scheme};
 pub use stall::Stall;
 pub use time::{TimeConversionError, UnixTime};

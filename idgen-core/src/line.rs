@@ -38,6 +38,7 @@ const BATCH: u64 = 64;
 /// | the clock steps back | continues from its last position, up to the allowed drift |
 /// | the window ends, or is revoked | stalls: [`Stall::WindowEnded`] |
 /// | the process forks | stalls in the child, until the child is granted its own window |
+/// | the program calls `after_restore` | stalls until it is granted a new window |
 /// | the layout's last tick is used up | stalls for good: [`Stall::LayoutEnded`] |
 /// | a thread retries while the line is stalled | stays at its position, so retries waste no ids |
 ///
@@ -174,6 +175,17 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// after it.
     pub fn revoke(&self) {
         self.held.revoke();
+    }
+
+    /// Returns the first tick after the current window, or 0 if there is no window.
+    pub fn window_end(&self) -> u64 {
+        self.axis.tick_of(self.held.end())
+    }
+
+    /// See [`Windowed::watch_for_restore`](crate::Windowed::watch_for_restore).
+    pub(crate) fn watch_for_restore(&self) {
+        self.held.revoke_on_jump();
+        self.fast_limit.store(0, Ordering::Relaxed);
     }
 
     /// Lets a forked child use its parent's window, which the fork has revoked in the child.

@@ -95,7 +95,7 @@ impl fmt::Display for NoWindow {
         }
         f.write_str(
             "this generator has no window: none was granted yet, it was revoked, or the process is \
-             the child of a fork; grant it a new one",
+             the child of a fork or a restored snapshot; grant it a new one, or lease the node id",
         )
     }
 }

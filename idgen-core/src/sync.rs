@@ -14,7 +14,15 @@ pub(crate) struct Padded<T>(pub(crate) T);
 
 /// An atomic integer that reads 0 in the child of a fork.
 #[cfg(all(feature = "std", not(loom)))]
-pub(crate) use idgen_fork::ForkCell;
+pub(crate) use idgen_fork::{ForkCell, Restore};
+
+/// Stands in for `idgen_fork::Restore`.
+#[cfg(not(all(feature = "std", not(loom))))]
+#[derive(Clone, Copy)]
+pub(crate) enum Restore {
+    Suspected,
+    Reported,
+}
 
 /// A plain atomic integer that stands in for `idgen_fork::ForkCell`. It is used without `std`,
 /// where there is no fork, and under loom, which tests memory orderings and not forks.
@@ -27,6 +35,9 @@ impl ForkCell {
     pub(crate) fn new(value: u64) -> Self {
         Self(AtomicU64::new(value))
     }
+
+    #[expect(clippy::unused_self, reason = "the same signature as the real cell")]
+    pub(crate) fn reset_on(&self, _: Restore) {}
 }
 
 #[cfg(not(all(feature = "std", not(loom))))]

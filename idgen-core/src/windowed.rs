@@ -42,6 +42,13 @@ pub trait Windowed: Send + Sync {
     /// Tells the clock that an earlier process has already issued ids with this tick. If wall time
     /// is far behind, a `Disciplined` clock continues from `tick` instead of from wall time.
     fn go_on_from(&self, tick: u64);
+
+    /// From now on, a jump of wall time revokes the window, because the process may be a restored
+    /// snapshot. The caller must then grant a new window.
+    ///
+    /// Each call also makes the next id look for such a jump. Call it again when the generator
+    /// becomes idle.
+    fn watch_for_restore(&self) {}
 }
 
 impl<T: Ticks, O: Observer> Windowed for Line<T, O> {
@@ -82,5 +89,9 @@ impl<T: Ticks, O: Observer> Windowed for Line<T, O> {
 
     fn go_on_from(&self, tick: u64) {
         self.ticks().go_on_from(tick);
+    }
+
+    fn watch_for_restore(&self) {
+        self.watch_for_restore();
     }
 }

@@ -4,8 +4,8 @@ use std::fmt;
 use std::ops::Deref;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::handler;
 use crate::slot::Slot;
+use crate::{Restore, handler};
 
 /// An atomic integer that reads 0 in every child of a fork, until the child itself writes to it.
 ///
@@ -37,6 +37,15 @@ impl ForkCell {
         handler::register();
         let slot = Slot::take(value);
         Self { word: slot.word(), slot }
+    }
+
+    /// Makes [`restored`](crate::restored) set the cell to 0 too. A cell that asks for
+    /// [`Restore::Suspected`] is also reset by a reported restore.
+    ///
+    /// Unlike a fork, a restore resets the cell while other threads run. So the cell must not be a
+    /// lock.
+    pub fn reset_on(&self, restore: Restore) {
+        self.slot.reset_on(restore);
     }
 
     /// Returns the cell's atomic integer. Reading through this reference takes one load less than
@@ -95,6 +104,24 @@ mod tests {
         drop(cells);
         let again = ForkCell::new(7);
         assert!(places.contains(&ptr::from_ref(again.slot)), "the dropped slots were not reused");
+    }
+
+    #[test]
+    fn a_restore_resets_only_the_cells_that_asked_for_it() {
+        let _serial = SERIAL.lock();
+        // The next cell reuses this slot, and must not inherit the request.
+        ForkCell::new(1).reset_on(Restore::Suspected);
+        let cells = [1, 2, 3].map(ForkCell::new);
+        cells[1].reset_on(Restore::Reported);
+        cells[2].reset_on(Restore::Suspected);
+        let values = || cells.each_ref().map(|cell| cell.load(Ordering::Relaxed));
+        let (generation, era) = (crate::generation(), crate::era());
+        crate::restored(Restore::Suspected);
+        assert_eq!(values(), [1, 2, 0]);
+        cells[2].store(3, Ordering::Relaxed);
+        crate::restored(Restore::Reported);
+        assert_eq!(values(), [1, 0, 0]);
+        assert!(crate::generation() == generation && crate::era() != era);
     }
 
     #[test]

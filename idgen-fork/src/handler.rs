@@ -5,8 +5,9 @@ use std::sync::atomic::{AtomicPtr, AtomicU64, Ordering};
 
 use crate::slot::Slot;
 
-/// Points to a counter that stores the fork generation plus 1. A fork resets the counter to 0 in
-/// the child, and `count_fork` then sets it.
+/// Points to a counter. Its lower 32 bits store the fork generation plus 1, and its upper 32 bits
+/// count this process's restores. A fork resets the counter to 0 in the child, and `count_fork`
+/// then sets it.
 ///
 /// The pointer is stored with release ordering after the fork handler is registered. So a thread
 /// that loads the new pointer with acquire ordering knows that the handler is in place.
@@ -15,7 +16,10 @@ static CURRENT: AtomicPtr<AtomicU64> = AtomicPtr::new(ptr::from_ref(&UNREGISTERE
 /// The counter that `CURRENT` points to until the handler is registered. It is always 0.
 static UNREGISTERED: AtomicU64 = AtomicU64::new(0);
 
-/// The greatest value that the counter behind `CURRENT` has had in this process or its ancestors.
+/// What a restore adds to the counter behind `CURRENT`.
+const RESTORE: u64 = 1 << 32;
+
+/// The greatest value that `count_fork` has stored in this process or its ancestors.
 ///
 /// A forked child finds the counter reset to 0, but inherits `GREATEST`, and continues with
 /// `GREATEST + 1`. A fork can happen at any moment, so `count_fork` raises `GREATEST` first, and
@@ -35,7 +39,27 @@ static GREATEST: AtomicU64 = AtomicU64::new(1);
 #[inline]
 #[must_use]
 pub fn generation() -> u64 {
-    current().load(Ordering::Acquire).checked_sub(1).unwrap_or_else(first_generation_here)
+    era() % RESTORE - 1
+}
+
+/// Returns a number that changes in the child of a fork, and with each call of
+/// [`restored`](crate::restored). It is never 0.
+///
+/// # Panics
+/// As [`generation`].
+#[inline]
+#[must_use]
+pub fn era() -> u64 {
+    match current().load(Ordering::Acquire) {
+        0 => first_era_here(),
+        era => era,
+    }
+}
+
+/// Begins a new era in the same generation.
+pub(crate) fn count_restore() {
+    let _ = era(); // the generation must be set first
+    current().fetch_add(RESTORE, Ordering::SeqCst);
 }
 
 #[inline]
@@ -52,10 +76,10 @@ fn is_registered() -> bool {
 }
 
 #[cold]
-fn first_generation_here() -> u64 {
+fn first_era_here() -> u64 {
     register();
     count_fork();
-    generation()
+    era()
 }
 
 /// Sets the generation of a newly forked child. If several threads race here, the first one wins.

@@ -25,9 +25,12 @@
 //!
 //! # What is not detected
 //!
-//! A clone of a virtual machine is not detected. Neither is a child of `vfork` or `posix_spawn`,
-//! but such a child has no copy of the parent's memory: it shares that memory, and may only call
-//! exec. On systems without fork, such as Windows, the cells are plain atomic integers.
+//! A restored snapshot of a process or machine is not detected. Code that learns of one calls
+//! [`restored`], which changes the [`era`] and resets the cells that asked for it.
+//!
+//! A child of `vfork` or `posix_spawn` is not detected either, but it has no copy of the parent's
+//! memory: it shares that memory, and may only call exec. On systems without fork, such as Windows,
+//! the cells are plain atomic integers.
 //!
 //! On Linux before 4.14, and on all other systems, detection depends on this crate's fork handler.
 //! There, the parent's values are still visible in two cases:
@@ -51,7 +54,9 @@ pub struct Readme;
 mod cell;
 mod handler;
 mod page;
+mod restore;
 mod slot;
 
 pub use cell::ForkCell;
-pub use handler::generation;
+pub use handler::{era, generation};
+pub use restore::{Restore, restored};

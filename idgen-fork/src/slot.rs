@@ -1,18 +1,29 @@
 //! The list of all atomic integers that are set to zero in a forked child. The list only grows.
 
 use std::ptr;
-use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicPtr, AtomicU64, Ordering};
 
+use crate::Restore;
 use crate::page::{self, Word};
+
+/// Flags in `Slot::state`: a cell uses the slot, and which restores reset the cell.
+const OWNED: u64 = 1;
+const RESET_IF_REPORTED: u64 = 2;
+const RESET_IF_SUSPECTED: u64 = 4;
+
+/// What a thread adds to `Slot::state` while it resets the slot after a restore.
+const PIN: u64 = 8;
 
 /// An entry of the list, which refers to one integer. Only the integer is zeroed in a forked child.
 /// The entry is in ordinary memory, so the child inherits it unchanged.
 pub(crate) struct Slot {
     word: &'static Word,
-    /// Whether a `ForkCell` is using this slot. The flag is set with acquire ordering and cleared
-    /// with release ordering. So when a slot is reused, the new owner's writes come after those of
-    /// the previous owner.
-    owned: AtomicBool,
+    /// The flags above, plus a `PIN` for each thread that is resetting the slot. Only a slot in the
+    /// state 0 can be taken, so a reset that was meant for one cell never hits the next.
+    ///
+    /// Taking uses acquire ordering, and freeing and unpinning use release ordering. So when a slot
+    /// is reused, the new owner's writes come after all earlier ones.
+    state: AtomicU64,
     /// The slot that was made before this slot. The field is written before the slot joins the
     /// list, and never changes afterwards.
     next: Option<&'static Slot>,
@@ -39,7 +50,7 @@ fn slots() -> impl Iterator<Item = &'static Slot> {
 
 /// Adds a free slot to the list.
 fn push(word: &'static Word) {
-    let slot = Box::leak(Box::new(Slot { word, owned: AtomicBool::new(false), next: None }));
+    let slot = Box::leak(Box::new(Slot { word, state: AtomicU64::new(0), next: None }));
     loop {
         let next = last();
         slot.next = next;
@@ -64,7 +75,12 @@ impl Slot {
     }
 
     fn try_take(&self) -> bool {
-        !self.owned.load(Ordering::Relaxed) && !self.owned.swap(true, Ordering::Acquire)
+        self.state.load(Ordering::Relaxed) == 0
+            && self.state.compare_exchange(0, OWNED, Ordering::Acquire, Ordering::Relaxed).is_ok()
+    }
+
+    pub(crate) fn reset_on(&self, restore: Restore) {
+        self.state.fetch_or(RESET_IF_REPORTED | flag_of(restore), Ordering::SeqCst);
     }
 
     pub(crate) fn word(&self) -> &'static AtomicU64 {
@@ -74,7 +90,24 @@ impl Slot {
     /// Frees the slot for a later cell.
     pub(crate) fn release(&self) {
         self.word().store(0, Ordering::Relaxed);
-        self.owned.store(false, Ordering::Release);
+        self.state.fetch_and(!(PIN - 1), Ordering::Release);
+    }
+}
+
+const fn flag_of(restore: Restore) -> u64 {
+    match restore {
+        Restore::Suspected => RESET_IF_SUSPECTED,
+        Restore::Reported => RESET_IF_REPORTED,
+    }
+}
+
+/// Clears every slot whose cell asked to be reset by this kind of restore.
+pub(crate) fn clear_restored(restore: Restore) {
+    for slot in slots() {
+        if slot.state.fetch_add(PIN, Ordering::Acquire) & flag_of(restore) != 0 {
+            slot.word().store(0, Ordering::SeqCst);
+        }
+        slot.state.fetch_sub(PIN, Ordering::Release);
     }
 }
 

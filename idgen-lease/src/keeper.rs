@@ -2,7 +2,7 @@
 //! another node id when one is lost.
 
 use core::time::Duration;
-use std::sync::atomic::{AtomicBool, Ordering, fence};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering, fence};
 use std::sync::{Arc, mpsc};
 use std::thread;
 
@@ -21,10 +21,14 @@ const PAUSES: (Duration, Duration) = (Duration::from_millis(1), Duration::from_m
 /// How long dropping a generator may block while its unused ticks are given back to the store.
 const LAST_WAIT: Duration = Duration::from_secs(1);
 
+/// After a restore, a lease takes another node id only while it has fewer links than this. Links
+/// are never freed, and a clock that keeps jumping must not fill the memory with them.
+const MOST_LINKS: usize = 8;
+
 /// The state of a running lease, shared by the program's threads and the keeper thread.
 ///
 /// It has a chain of [`Link`]s, each of which is a generator with its own node id. A new link is
-/// appended after a fork, or when the node id is lost.
+/// appended after a fork or a restore, or when the node id is lost.
 pub(crate) struct Tenancy<G> {
     pub(crate) lease: Lease,
     make: Make<G>,
@@ -43,12 +47,15 @@ pub(crate) struct Tenancy<G> {
     /// Set if the lease is abandoned. In that case another thread might still be generating ids, so
     /// unused ticks must not be given back to the store. This flag is written before `ended`.
     given_up: AtomicBool,
+    /// The end of the last dropped window that was reported, so that each is reported once. Only
+    /// `keep` uses it, so relaxed ordering is enough.
+    reported_drop: AtomicU64,
     process: PerProcess<Process>,
 }
 
 impl<G: ErasedGenerator + 'static> Tenancy<G> {
     pub(crate) fn begin(lease: Lease, make: Make<G>) -> Result<Arc<Self>, LeaseError> {
-        let first = Link::acquire(&lease, &make, 0, &AtomicBool::new(false))?;
+        let first = Link::acquire(&lease, &make, 0, false, &AtomicBool::new(false))?;
         let tenancy = Arc::new(Self::new(lease, make, first));
         if tenancy.lease.kept {
             tenancy.start_keeper().map_err(LeaseError::Keeper)?;
@@ -58,7 +65,8 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
 
     fn new(lease: Lease, make: Make<G>, first: Link<G>) -> Self {
         let (ended, given_up) = (AtomicBool::new(false), AtomicBool::new(false));
-        Self { lease, make, first, ended, given_up, process: PerProcess::new() }
+        let reported_drop = AtomicU64::new(0);
+        Self { lease, make, first, ended, given_up, reported_drop, process: PerProcess::new() }
     }
 
     /// Simulates a fork, and returns the child's copy of this state. The copy uses `store`. `None`
@@ -112,6 +120,16 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         if link.is_abandoned() {
             return self.replace_link(link, None);
         }
+        if phase != Phase::Resting && link.is_dropped() {
+            if self.reported_drop.swap(link.end(), Ordering::Relaxed) != link.end() {
+                self.lease.report(&Event::Restored);
+            }
+            // Another node id has a window at once. With its own node id, the lease has to wait
+            // for the end of the dropped window, and the store decides which copy gets the next.
+            if self.lease.settings.node.is_none() && self.links().count() < MOST_LINKS {
+                return self.replace_link(link, None);
+            }
+        }
         let kept = match phase {
             Phase::Resting => link.keep_resting().inspect_err(|_| _ = self.rest().interrupt()),
             Phase::Awake | Phase::Waking => link.renew(&self.lease),
@@ -144,7 +162,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         // call could also hang: if another thread held the link's mutex during the fork, the mutex
         // stays locked for ever in the child.
         let from = if link.born == generation() { link.abandon() } else { link.line().reached() };
-        match Link::acquire(&self.lease, &self.make, from, &self.ended) {
+        match Link::acquire(&self.lease, &self.make, from, link.is_dropped(), &self.ended) {
             Ok(next) => {
                 // `link.next` is normally empty, because only `keep` sets it. If two threads run
                 // `keep` at once, the second `set` fails, and its link is dropped.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use idgen_core::clock::Ticks;
 use idgen_core::generator::{ErasedGenerator, Generator, Patience};
-use idgen_core::{FillError, GenerateError, Id, Scheme, Stall};
+use idgen_core::{FillError, GenerateError, Id, Scheme, Stall, restore};
 use idgen_fork::generation;
 
 use crate::keeper::Tenancy;
@@ -27,6 +27,10 @@ const LONGEST_POLL: Duration = Duration::from_millis(10);
 const STORE_HANGS: &str =
     "the disk or server that stores the lease does not answer; ids will resume when it does";
 
+/// The reason given for a stall while the lease waits for the end of a dropped window.
+const RESTORED: &str = "the process may be a restored snapshot, so it dropped its window; ids will \
+    resume when that window has ended";
+
 /// A generator with a leased node id. It issues ids from windows: ranges of ticks that the lease
 /// reserves in a store before they are needed.
 ///
@@ -41,6 +45,9 @@ const STORE_HANGS: &str =
 ///
 /// A forked child never issues ids from its parent's window. It takes a node id of its own, or
 /// returns an error if the lease asks for a specific node id.
+///
+/// A [restored snapshot](idgen_core::restore) drops its window too, and takes another node id. If
+/// the lease asks for a specific node id, it waits for the end of the dropped window.
 ///
 /// All clones share one generator. Give each thread its own clone: an `Arc` around the generator
 /// would add one more pointer to follow for each id. The lease ends when the last clone is dropped,
@@ -219,14 +226,28 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     }
 
     /// Retries until an attempt succeeds, or the lease's `max_wait` has passed.
+    ///
+    /// A step of the clock can drop the window, and must not make calls fail. So unless the program
+    /// has set `max_wait`, the call also waits for the end of a dropped window.
     #[cold]
     fn wait<R>(
         &self,
         stall: Stall,
-        attempt: impl Fn() -> Result<R, Stall>,
+        mut attempt: impl FnMut() -> Result<R, Stall>,
     ) -> Result<R, GenerateError> {
-        let ticks = LastLine(&self.tenancy);
-        self.patience(&ticks).until(stall, attempt).map_err(|error| self.explained(error))
+        let (lease, ticks) = (&self.tenancy.lease, LastLine(&self.tenancy));
+        let mut wait =
+            |most| Patience::new(&ticks, most, self.scheme().name).until(stall, &mut attempt);
+        let link = self.tenancy.last();
+        let era = link.era();
+        wait(lease.max_wait())
+            .or_else(|error| match lease.settings.max_wait {
+                None if link.born == generation() && era != restore::era() => {
+                    wait(lease.max_wait().saturating_add(lease.store.longest_window()))
+                }
+                _ => Err(error),
+            })
+            .map_err(|error| self.explained(error))
     }
 
     /// Fills the rest of `out`. Its first `filled` ids are already there.
@@ -247,16 +268,14 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         out: &mut [I],
         attempt: impl Fn(&mut [I]) -> Result<usize, Stall>,
     ) -> Result<(), FillError> {
-        let ticks = LastLine(&self.tenancy);
-        self.patience(&ticks).fill(out, attempt).map_err(
-            |FillError { filled, asked, error, .. }| {
-                FillError::new(filled, asked, self.explained(error))
-            },
-        )
-    }
-
-    fn patience<'a>(&self, ticks: &'a LastLine<'a, G>) -> Patience<'a, LastLine<'a, G>> {
-        Patience::new(ticks, self.tenancy.lease.max_wait(), self.scheme().name)
+        let (mut filled, asked) = (0, out.len());
+        while filled < asked {
+            let rest = &mut out[filled..];
+            filled += attempt(rest)
+                .or_else(|stall| self.wait(stall, || attempt(rest)))
+                .map_err(|error| FillError::new(filled, asked, error))?;
+        }
+        Ok(())
     }
 
     /// If the error is that the window has ended, adds the reason why it was not renewed.
@@ -265,6 +284,9 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         match self.health().error() {
             Some(why) => ended.because(why.in_short()).into(),
             None if self.tenancy.last().is_renewing() => ended.because(STORE_HANGS).into(),
+            None if self.held().is_some() && self.tenancy.last().is_dropped() => {
+                ended.because(RESTORED).into()
+            }
             None => error,
         }
     }

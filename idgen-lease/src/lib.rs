@@ -67,6 +67,7 @@ mod charter;
 pub mod choice;
 mod error;
 mod file;
+mod first_window;
 pub mod fleet;
 pub mod grant;
 mod health;

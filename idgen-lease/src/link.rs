@@ -1,16 +1,17 @@
 //! Connects one generator to one leased node id, and passes the store's windows to the generator.
 
 use core::time::Duration;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering, fence};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
 
 use idgen_core::catalog::Settings;
-use idgen_core::clock::{Clock, SystemClock, Ticks};
-use idgen_core::generator::{BuildError, ErasedGenerator, Patience, Start};
-use idgen_core::{Stall, UnixTime, Window, WindowError, Windowed};
+use idgen_core::clock::{Clock, SystemClock};
+use idgen_core::generator::{BuildError, ErasedGenerator, Start};
+use idgen_core::{Window, WindowError, Windowed, restore};
 use idgen_fork::generation;
 use once_cell::race::OnceBox;
 
+use crate::first_window::wait_for_start;
 use crate::grant::Reach;
 use crate::interval::Progress;
 use crate::rest::Activity;
@@ -19,22 +20,25 @@ use crate::{Ask, Block, Event, Hold, Interval, Lease, LeaseError, StoreError};
 /// The greatest factor by which an [`Interval::Count`] may grow.
 const GROWTH: u64 = 64;
 
-/// The time between checks for a dropped generator, while a lease waits for its first window. The
-/// checks are further apart if the wait takes minutes.
-const DROP_CHECK_PERIOD: Duration = Duration::from_millis(100);
-
 /// Builds a generator from settings.
 pub(crate) type Make<G> = Arc<dyn Fn(&Settings) -> Result<G, BuildError> + Send + Sync>;
 
 /// A generator together with its leased node id, which never changes.
 ///
 /// Links form a chain. The next link takes over when this link can issue no more ids, which happens
-/// in a forked child or when the node id is lost.
+/// in a forked child, in a restored snapshot, or when the node id is lost.
 pub(crate) struct Link<G> {
     pub(crate) generator: G,
     /// The value of `idgen_fork::generation` when this link was made. If the current value differs,
     /// this process is a forked child, and the link belongs to its parent.
     pub(crate) born: u64,
+    /// The [era](restore::era) in which the current window was requested. In a later era the
+    /// process may be one of several copies with this window, so the window is *dropped*: it is
+    /// neither used nor given back. Synchronised like `end`.
+    era: AtomicU64,
+    /// The era of the oldest request that has not been answered with a window, or 0. A store may
+    /// answer a later request with the window of that one. Only used under the lock of `hold`.
+    asked_in: AtomicU64,
     /// The store's handle for the node id, or `None` once the node id is released.
     ///
     /// This mutex can stay locked for a long time, because it is held during calls to the store: by
@@ -76,7 +80,8 @@ pub(crate) struct Link<G> {
 
 impl<G: ErasedGenerator> Link<G> {
     /// Takes a node id, builds a generator, waits until the first window may begin, and requests
-    /// that window. The window begins at the tick `from` or later.
+    /// that window. The window begins at the tick `from` or later. `is_restored` says that the
+    /// previous link has [dropped](Self::is_dropped) its window.
     ///
     /// The flag `ended` is set when the application drops its `Leased` generator. This function
     /// then fails without requesting a window.
@@ -91,12 +96,13 @@ impl<G: ErasedGenerator> Link<G> {
         lease: &Lease,
         make: &Make<G>,
         from: u64,
+        is_restored: bool,
         ended: &AtomicBool,
     ) -> Result<Self, LeaseError> {
         let is_wanted =
             || if ended.load(Ordering::Relaxed) { Err(LeaseError::Ended) } else { Ok(()) };
         is_wanted()?;
-        let born = generation();
+        let (born, era) = (generation(), restore::era());
         let report = |event| lease.report(&event);
         let mut hold = lease.store.acquire(&lease.realm, lease.wanted()?, &report)?;
         is_wanted()?;
@@ -108,6 +114,9 @@ impl<G: ErasedGenerator> Link<G> {
         let line = generator.windowed().ok_or(LeaseError::NoLine { scheme: scheme.name })?;
         let reach = Reach::of(lease.realm.scheme().timebase, lease.store.longest_window());
         let (interval, longest) = intervals(lease, line, reach)?;
+        if is_restored {
+            catch_up_with_store(line, &*hold, reach);
+        }
         let early = wait_for_start(lease, line, &*hold, from, reach, ended)?;
         is_wanted()?;
         if born != generation() {
@@ -123,7 +132,8 @@ impl<G: ErasedGenerator> Link<G> {
             WindowError::PastEnd { start, end, last }
         })?;
         let window = hold.grant(ask)?;
-        line.grant(Window::new(window.start().max(from), window.end())?)?;
+        line.watch_for_restore();
+        grant_in_era(line, Window::new(window.start().max(from), window.end())?, era)?;
         lease.report(&Event::Granted { start: window.start(), end: window.end() });
         Ok(Self {
             end: AtomicU64::new(window.end()),
@@ -131,6 +141,8 @@ impl<G: ErasedGenerator> Link<G> {
             rest_period: hold.rest_period(),
             generator,
             born,
+            era: AtomicU64::new(era),
+            asked_in: AtomicU64::new(0),
             held: (hold.block(), hold.term()),
             abandoned: AtomicBool::new(false),
             hold: Mutex::new(Some(hold)),
@@ -157,6 +169,8 @@ impl<G: ErasedGenerator> Link<G> {
                 rest_period: None,
                 generator,
                 born: self.born.wrapping_sub(1), // in another process
+                era: AtomicU64::new(restore::era()),
+                asked_in: AtomicU64::new(0),
                 hold: Mutex::new(None),
                 held: self.held,
                 abandoned: AtomicBool::new(true),
@@ -194,7 +208,19 @@ impl<G: ErasedGenerator> Link<G> {
 
     /// Keeps the node id without renewing the window.
     pub(crate) fn keep_resting(&self) -> Result<(), StoreError> {
+        self.line().watch_for_restore();
         self.hold().as_mut().map_or(Ok(()), |hold| hold.keep_resting())
+    }
+
+    /// Whether the window was dropped because the process may be a restored snapshot, and no later
+    /// window has been granted.
+    pub(crate) fn is_dropped(&self) -> bool {
+        self.born == generation() && self.era() != restore::era()
+    }
+
+    /// The era in which the current window was requested.
+    pub(crate) fn era(&self) -> u64 {
+        self.era.load(Ordering::Relaxed)
     }
 
     /// The generator's progress and the current time, from which the keeper decides whether the
@@ -214,22 +240,34 @@ impl<G: ErasedGenerator> Link<G> {
     fn next_window(&self) -> Result<Option<Window>, StoreError> {
         let (line, mut hold) = (self.line(), self.hold());
         let Some(hold) = hold.as_mut() else { return Ok(None) };
-        let (end, reached, interval) = (self.end(), line.reached(), self.interval());
-        let ask = Progress { now: line.now(), reached, end }.due(interval, self.reach);
+        let (era, end, interval) = (restore::era(), self.end(), self.interval());
+        let is_dropped = self.era() != era;
+        if is_dropped {
+            line.revoke();
+        }
+        let (now, reached) = (line.now(), if is_dropped { end } else { line.reached() });
+        // After a dropped window, ask only when the generator can use the next one.
+        let is_early = is_dropped && now.saturating_add(line.max_drift()) < end;
+        let ask = Progress { now, reached, end }.due(interval, self.reach).filter(|_| !is_early);
         let Some(Ok(ask)) = ask.map(|ask| within_layout(line, ask)) else {
             return hold.keep().map(|()| None);
         };
+        let _ = self.asked_in.compare_exchange(0, era, Ordering::Relaxed, Ordering::Relaxed);
         let window = hold.grant(ask)?;
-        if interval < self.longest && (reached >= end || line.now() >= window.end()) {
+        let era = self.asked_in.swap(0, Ordering::Relaxed);
+        if is_dropped {
+            catch_up_with_store(line, &**hold, self.reach);
+        } else if interval < self.longest && (reached >= end || line.now() >= window.end()) {
             // The store is too slow for this interval: the last window was used up before the new
             // window arrived, or the new window has already expired.
             self.interval.store(self.longest.min(interval.saturating_mul(2)), Ordering::Relaxed);
         }
         // This call should not fail, because the window fits the layout and comes after the
         // previous window.
-        let granted = line.grant(window).is_ok();
+        let granted = grant_in_era(line, window, era).is_ok();
         if granted {
-            if window.start() > end {
+            self.era.store(era, Ordering::Relaxed);
+            if window.start() > end || is_dropped {
                 self.moved_to.store(window.start(), Ordering::Relaxed);
             }
             self.end.store(window.end(), Ordering::Relaxed);
@@ -280,7 +318,8 @@ impl<G: ErasedGenerator> Link<G> {
             line.revoke();
             held.take().filter(|_| !self.abandoned.swap(true, Ordering::Relaxed))
         };
-        let Some(hold) = hold else { return };
+        // Another copy of this process may be using a dropped window, so nothing is given back.
+        let Some(hold) = hold.filter(|_| !self.is_dropped()) else { return };
         let block = hold.block();
         // If the release fails, the rest of the window is wasted, as after a crash.
         if hold.release(line.reached()).is_ok() {
@@ -304,84 +343,26 @@ impl<G: ErasedGenerator> Link<G> {
     }
 }
 
-/// Waits until the clock allows the first window to begin. The window begins at the node id's first
-/// free tick, or at `from` if that is later.
-///
-/// The wait is normally short, because the previous holder can have reserved ticks only a little
-/// ahead of the clock: by the store's `longest_window` at most.
-///
-/// A longer wait suggests that the wall clock was set back, say from 12:00 to 11:00. This function
-/// then looks for proof that some clock had already reached 12:00. The proof is either an earlier
-/// holder's record in the store, or the tick that a previous generator reached in this process or
-/// its parent. If there is proof, the function tells the generator's clock to continue from 12:00.
-///
-/// All leases of the process share the clock, so moving it affects them all. It is therefore not
-/// moved in these cases:
-///
-/// - The store is new. A new store always puts its first window in the future, so that window is no
-///   sign of a wrong clock.
-/// - The store would refuse the window even if the clock were moved. [`Hold::shown`] then returns
-///   an error, before the clock is touched.
-///
-/// On success, returns a closure that builds a `LeaseError::Early`. The caller fails with that
-/// error if the clock is set back between this wait and the request for the window.
-fn wait_for_start<'a>(
-    lease: &'a Lease,
-    line: &'a dyn Windowed,
-    hold: &dyn Hold,
-    from: u64,
-    reach: Reach,
-    ended: &AtomicBool,
-) -> Result<impl Fn() -> LeaseError + use<'a>, LeaseError> {
-    let begins = hold.begins().max(from);
-    let first = begins.saturating_sub(line.max_drift());
-    let base = lease.realm.scheme().timebase;
-    let time = move |ticks: u64| {
-        Duration::from_nanos(base.map_or(0, |base| ticks.saturating_mul(base.tick_nanos())))
-    };
-    let left = move || time(first.saturating_sub(line.now()));
-    // A previous generator reached the tick `from`, and ran at most `max_drift` ticks ahead of its
-    // clock. So its clock must have reached `from - max_drift`.
-    let own = (from > 0).then(|| from.saturating_sub(line.max_drift()));
-    let shown = hold.shown(from)?.max(own);
-    let (what, recorded) = (hold.block().describe(), shown.is_some());
-    let early = move || LeaseError::Early {
-        what: what.clone(),
-        begins: base.map_or(UnixTime::EPOCH, |base| base.time_of(begins)),
-        wait: left(),
-        recorded,
-    };
-    // The longest wait that we accept. If the clock is correct, the wait is never longer than this.
-    let bound = lease.max_start_wait.max(lease.store.longest_start()).max(time(reach.ticks()));
-    if left() > bound
-        && let Some(shown) = shown
-        && let Some(behind) = shown.checked_sub(line.now())
-        && time(first.saturating_sub(shown)) <= bound
+/// Gives the generator a window that was requested in `era`, unless that era is over.
+fn grant_in_era(line: &dyn Windowed, window: Window, era: u64) -> Result<(), WindowError> {
+    if era == restore::era() {
+        line.grant(window)?;
+    }
+    // Another thread may have noticed a restore just before the grant: see `idgen_fork::restored`.
+    fence(Ordering::SeqCst);
+    if era != restore::era() {
+        line.revoke();
+    }
+    Ok(())
+}
+
+/// Moves the generator's clock forward if the store's clock is far ahead. A disciplined clock does
+/// not follow the jump of wall time in a restored snapshot, but the store's clock confirms it.
+fn catch_up_with_store(line: &dyn Windowed, hold: &dyn Hold, reach: Reach) {
+    if let Ok(Some(shown)) = hold.shown(0)
+        && shown > reach.end(line.now())
     {
-        lease.report(&Event::ClockBehind { seconds: time(behind).as_secs_f64().ceil() });
         line.go_on_from(shown);
-    }
-    let wait = left();
-    if wait > bound {
-        return Err(early());
-    }
-    if wait.is_zero() || base.is_none() {
-        return Ok(early);
-    }
-    lease.report(&Event::Waiting { seconds: wait.as_secs_f64() });
-    let stall = |now| Stall::ClockRegressed { now, last: begins, retry: first };
-    let reached = || match line.now() {
-        now if now < first && !ended.load(Ordering::Relaxed) => Err(stall(now)),
-        _ => Ok(()),
-    };
-    // Allow at least twice the expected wait, because a clock that is correcting itself may run
-    // slow. There must be some limit, or a clock that stands still would make us wait forever.
-    let most = bound.max(wait * 2);
-    let ticks = LineTicks { line, max_pause: (most / 1_000).max(DROP_CHECK_PERIOD) };
-    let patience = Patience::new(&ticks, most, lease.realm.scheme().name);
-    match patience.until(stall(line.now()), reached) {
-        Ok(()) => Ok(early),
-        Err(_) => Err(early()),
     }
 }
 
@@ -392,27 +373,6 @@ fn within_layout(line: &dyn Windowed, ask: Ask) -> Result<Ask, Ask> {
     match (line.last_tick() + 1).checked_sub(ask.from) {
         None | Some(0) => Err(ask),
         Some(left) => Ok(Ask { length: ask.length.min(left), ..ask }),
-    }
-}
-
-/// Wraps a generator's clock, and splits a long wait into short pauses. Between the pauses, the
-/// caller can check whether the generator was dropped.
-struct LineTicks<'a> {
-    line: &'a dyn Windowed,
-    /// The longest pause between two checks.
-    max_pause: Duration,
-}
-
-impl Ticks for LineTicks<'_> {
-    fn now(&self) -> u64 {
-        self.line.now()
-    }
-
-    fn wait_for(&self, tick: u64, at_most: Duration) -> Duration {
-        let pause = at_most.min(self.max_pause);
-        // The caller adds up the returned durations until it reaches its time limit. Report at
-        // least half of the pause, so that it reaches the limit even if the clock stands still.
-        self.line.wait_for(tick, pause).max(pause / 2)
     }
 }
 

@@ -1,5 +1,5 @@
 //! Tests that a forked child reserves its own segment (range of numbers) instead of using its
-//! parent's.
+//! parent's, and that a restored snapshot does the same.
 //!
 //! This test is a separate binary. If it ran beside other tests, the child would inherit the locks
 //! that their threads hold inside SQLite.
@@ -38,4 +38,7 @@ fn a_child_takes_its_own_segment_over_its_own_connection() {
     let first = parent.block_on(next());
     assert_eq!(in_child(|| vec![runtime().block_on(next())]), [first + 64]);
     assert_eq!(parent.block_on(next()), first + 1);
+    // Other copies of a restored snapshot would have the rest of the segment too.
+    idgen_core::after_restore();
+    assert_eq!(parent.block_on(next()), first + 128);
 }

@@ -14,6 +14,8 @@
 //! On macOS the system's own time service does not always inform the kernel. The kernel may then
 //! report "not synchronised" for a correct clock, so that answer is ignored.
 //!
+//! [`coarse_wall_millis`] reads the kernel's cheapest wall clock.
+//!
 //! The tests run on Linux. For the other systems the crate is only compiled.
 //!
 //! ```
@@ -99,6 +101,28 @@ fn state_of(code: libc::c_int, timex: &libc::timex) -> Option<KernelState> {
 )))]
 #[must_use]
 pub fn kernel_state() -> Option<KernelState> {
+    None
+}
+
+/// Wall time in milliseconds since 1970, as of the kernel's last timer interrupt: up to 10 ms ago.
+/// It is several times as cheap to read as the exact time, and shows a step of the clock at once.
+/// `None` if the system has no such clock; only Linux has one.
+#[inline]
+#[must_use]
+pub fn coarse_wall_millis() -> Option<u64> {
+    #[cfg(target_os = "linux")]
+    {
+        #[expect(unsafe_code, reason = "a C function")]
+        // SAFETY: the structure holds only integers, so all zeros is a valid value. The call writes
+        // only to the structure, and does not keep the pointer.
+        let (code, time) = unsafe {
+            let mut time: libc::timespec = std::mem::zeroed();
+            (libc::clock_gettime(libc::CLOCK_REALTIME_COARSE, &raw mut time), time)
+        };
+        let seconds = u64::try_from(time.tv_sec).ok().filter(|_| code == 0)?;
+        Some(seconds.wrapping_mul(1_000) + u64::try_from(time.tv_nsec).ok()? / 1_000_000)
+    }
+    #[cfg(not(target_os = "linux"))]
     None
 }
 

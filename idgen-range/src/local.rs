@@ -3,6 +3,7 @@
 use core::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_core::restore;
 
 use crate::buffer::Buffer;
 use crate::error::Error;
@@ -17,6 +18,8 @@ const RETRY_AFTER: Duration = Duration::from_millis(250);
 /// The state of a sequence in one process.
 pub(crate) struct Local {
     pub(crate) buffer: Buffer,
+    /// The era in which the buffered numbers were requested.
+    era: u64,
     pub(crate) pace: Pace,
     /// The record as this process last saw it.
     pub(crate) record: Record,
@@ -37,6 +40,7 @@ impl Local {
     pub(crate) fn new(record: Record) -> Self {
         Self {
             buffer: Buffer::default(),
+            era: restore::era(),
             pace: Pace::new(now()),
             last: record.last(),
             record,
@@ -48,7 +52,18 @@ impl Local {
         }
     }
 
+    /// Returns the current [era](restore::era). If it has changed, the process may be a restored
+    /// snapshot. Other copies would have the same numbers, so the buffer is emptied.
+    pub(crate) fn update_era(&mut self) -> u64 {
+        let era = restore::era();
+        if core::mem::replace(&mut self.era, era) != era {
+            self.buffer.clear();
+        }
+        era
+    }
+
     pub(crate) fn take(&mut self, count: u64) -> Option<Run> {
+        self.update_era();
         self.is_active = true;
         let run = self.buffer.take(count)?;
         self.pace.issued += count;

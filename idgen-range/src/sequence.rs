@@ -190,9 +190,10 @@ impl Sequence {
     /// so that the caller is served before other threads. If `needed` is 0, only checks the record.
     fn refill(
         &self,
-        local: MutexGuard<'_, Local>,
+        mut local: MutexGuard<'_, Local>,
         needed: u64,
     ) -> Result<MutexGuard<'_, Local>, Error> {
+        let era = local.update_era();
         let size = local.pace.next_size(now(), &self.0.ledger.options);
         let (floor, tail) = (local.buffer.end(), local.buffer.tail());
         let request = Request { known: local.record.clone(), floor, tail, needed, size };
@@ -204,7 +205,8 @@ impl Sequence {
             range
         });
         let range = range.inspect_err(|error| local.note_failure(error))?;
-        if needed > 0 {
+        // A snapshot that was taken during the request may contain the answer.
+        if needed > 0 && local.update_era() == era {
             local.buffer.push(range);
             local.pace.note_refill(now(), size);
         }
@@ -278,6 +280,7 @@ impl<'a> Turn<'a> {
         let Self(sequence) = self;
         let mut local = sequence.lock();
         local.is_active = false;
+        local.update_era();
         let Some(unused) = local.buffer.tail() else { return Ok(()) };
         // Empty the buffer first, and leave it empty even if the write reports an error. The store
         // may have applied the write anyway, and another process could then reserve these numbers.

@@ -26,6 +26,9 @@ pub(crate) fn log_event(namespace: &str, event: &Event) {
         Event::Failed { error } => format!("windows cannot be renewed: {error}"),
         Event::Recovered => "windows are renewed again".into(),
         Event::Lost { error } => format!("{error}; taking another node id"),
+        Event::Restored => {
+            "the clock jumped ahead, as in a restored snapshot: taking a new window".into()
+        }
         Event::Damaged { error } => error.to_string(),
         _ => return,
     };

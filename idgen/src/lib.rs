@@ -48,6 +48,9 @@
 //! `Lazy<Leased<Shared<Snowflake>>>`. Such a generator gets a new node id in the child and
 //! continues.
 //!
+//! If your platform restores snapshots of the process, call [`after_restore`] from its restore
+//! hook.
+//!
 //! # Features
 //!
 //! `snowflake`: the scheme above and its presets.

@@ -183,7 +183,7 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
 
     /// Tells the clock that another process has already issued ids with the time `issued`. If wall
     /// time is far behind `issued`, the clock continues from `issued`, as if wall time had jumped
-    /// back.
+    /// back. If wall time has jumped ahead, the clock follows at least as far as `issued`.
     ///
     /// Use this when you start a generator from a stored record of an earlier generator. Pass the
     /// time at which the earlier generator's last window was granted: that generator's clock is

@@ -38,6 +38,8 @@ pub use scripted::ScriptedClock;
 #[cfg(feature = "std")]
 pub use system::SystemClock;
 #[cfg(feature = "std")]
+pub(crate) use system::{coarse_wall_millis, wall_nanos};
+#[cfg(feature = "std")]
 pub use ticker::{CachedTicks, Ticker};
 pub use ticks::{ClockTicks, Ticks, Timeless};
 

@@ -51,6 +51,11 @@ impl ProcessClock {
         })
     }
 
+    /// The clock of the process, if it is in use.
+    pub(crate) fn if_started() -> Option<&'static Self> {
+        GLOBAL.get()
+    }
+
     /// Sets the thresholds of the clock of the process.
     ///
     /// # Errors

@@ -52,6 +52,21 @@ impl Clock for SystemClock {
     }
 }
 
+/// Whether the target has a clock. Reading the time panics if it has none.
+const HAS_CLOCK: bool = !cfg!(all(target_family = "wasm", target_os = "unknown"));
+
+/// Wall time in nanoseconds, or 0 if the target has no clock.
+pub(crate) fn wall_nanos() -> i128 {
+    if HAS_CLOCK { SystemClock.wall().as_nanos() } else { 0 }
+}
+
+/// Wall time in milliseconds, from the cheapest source. It may be 10 ms old.
+#[inline]
+pub(crate) fn coarse_wall_millis() -> u64 {
+    let exact = || u64::try_from(wall_nanos() / 1_000_000).unwrap_or(0);
+    idgen_ntp::coarse_wall_millis().unwrap_or_else(exact)
+}
+
 #[cfg(target_os = "linux")]
 fn since_boot() -> Duration {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);

@@ -206,6 +206,14 @@ impl<C: Clock> Timeless<C> {
 impl<C: Clock> Ticks for Timeless<C> {
     #[inline]
     fn now(&self) -> u64 {
+        // Only slow paths get here. They look for a restored snapshot in place of a ticker thread.
+        #[cfg(all(feature = "std", not(loom)))]
+        crate::restore::era();
+        0
+    }
+
+    #[inline(always)]
+    fn peek(&self) -> u64 {
         0
     }
 

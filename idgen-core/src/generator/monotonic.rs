@@ -9,7 +9,7 @@ use crate::clock::{Clock, ClockTicks, Ticks};
 use crate::layout::Parts;
 use crate::line::IDS_PER_CLOCK_READ;
 use crate::random::{RandomSource, SystemRandom};
-use crate::sync::{ForkCell, Ordering};
+use crate::sync::{ForkCell, Ordering, Restore};
 use crate::{Id, IdScheme, Scheme, Stall, Word};
 
 /// A generator for one owner. Its ids consist of a tick and random bits, and are strictly
@@ -21,7 +21,8 @@ use crate::{Id, IdScheme, Scheme, Stall, Word};
 /// - If the clock steps back, ids keep the last tick.
 /// - If the random bits are all ones, adding 1 would overflow into the tick. The generator returns
 ///   [`Stall::SequenceExhausted`] instead.
-/// - In the child of a fork, the generator continues in a later tick, with new random bits.
+/// - In the child of a fork and in a restored snapshot, the generator continues in a later tick,
+///   with new random bits.
 ///
 /// The random bits make collisions between independent generators unlikely. However, anyone with
 /// one id can guess the next ids of the same tick. If that matters, use [`Tailed`](super::Tailed),
@@ -52,8 +53,8 @@ pub struct Monotonic<S, T = DefaultTicks, R = SystemRandom> {
     random: R,
     last: Option<Last>,
     /// Detects a fork: 1 if this process issued the last id, and 0 in a newly forked child. The
-    /// child must not add 1 to the last id, because its parent will issue that same id. Only this
-    /// generator reads the flag, so relaxed ordering is enough.
+    /// child must not add 1 to the last id, because its parent will issue that same id. A restored
+    /// snapshot resets the flag too. It guards no other data, so relaxed ordering is enough.
     own: ForkCell,
     scheme: PhantomData<fn() -> S>,
 }
@@ -94,7 +95,9 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// `ticks` must count from the scheme's epoch; this is not checked. The scheme's layout must be
     /// a tick followed by random bits, or the call does not compile.
     pub fn from(ticks: T, random: R) -> Self {
-        Self { ticks, random, last: None, own: ForkCell::new(1), scheme: PhantomData }
+        let own = ForkCell::new(1);
+        own.reset_on(Restore::Suspected);
+        Self { ticks, random, last: None, own, scheme: PhantomData }
     }
 
     /// Makes the generator continue after the id `last`. Use this if your program stores its last
@@ -192,13 +195,9 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// Reserves up to `want` consecutive ids. Returns the first id and the number of ids.
     #[inline(never)]
     fn reserve(&mut self, want: usize) -> Result<(u128, usize), Stall> {
-        let own = self.own.load(Ordering::Relaxed) == 1;
         let source = Source::<S, _, _>::new(&self.ticks, &self.random);
-        let (first, len, last) = source.step(self.last, own, want)?;
+        let (first, len, last) = source.step(self.last, &self.own, want)?;
         self.last = Some(last);
-        if !own {
-            self.own.store(1, Ordering::Relaxed);
-        }
         Ok((first, len))
     }
 }
@@ -245,21 +244,28 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Source<'a, S, T, R> {
     }
 
     /// Takes up to `want` consecutive ids after `last`. Returns the first of them, how many there
-    /// are, and the new value for `last`. `own` is false if `last` was inherited through a fork.
+    /// are, and the new value for `last`. `own` is 0 if another process may have `last` too.
     #[inline]
     pub(super) fn step(
         &self,
         last: Option<Last>,
-        own: bool,
+        own: &ForkCell,
         want: usize,
     ) -> Result<(u128, usize, Last), Stall> {
         let now = match last {
             Some(last) if is_clock_read_due(last.word, want) => self.ticks.read(),
             _ => self.ticks.now(),
         };
+        // Read the flag after the clock, because reading the clock can notice a restore.
+        let is_own = own.load(Ordering::Relaxed) == 1;
         let Last { tick, word: first } = match last {
-            Some(last) if now <= last.tick && own => self.count_on(now, last)?,
-            _ => self.begin(now, last)?,
+            Some(last) if now <= last.tick && is_own => self.count_on(now, last)?,
+            _ if is_own => self.begin(now, last)?,
+            _ => {
+                // Set the flag before drawing bits, so that a restore in between resets it again.
+                own.store(1, Ordering::Relaxed);
+                self.begin(now, last).inspect_err(|_| own.store(0, Ordering::Relaxed))?
+            }
         };
         let left = Self::MAX_PARTS.payload - (first & Self::MAX_PARTS.payload);
         let len = usize::try_from(left).map_or(want, |left| want.min(left.saturating_add(1)));

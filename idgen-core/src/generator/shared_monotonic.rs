@@ -58,7 +58,7 @@ pub struct SharedMonotonic<S, T = DefaultTicks, R = SystemRandom> {
     /// A fork resets the lock to 0 in the child. Otherwise it could stay locked forever, because
     /// the thread that held it does not exist in the child.
     held: ForkCell,
-    /// 1 if this process wrote the last id. A fork resets it to 0 in the child.
+    /// 1 if this process wrote the last id. A fork or a restored snapshot resets it to 0.
     own: ForkCell,
     /// One more than the tick of the last id, or 0 if there is no last id.
     ///
@@ -101,13 +101,9 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
     /// Reserves up to `want` neighbouring ids. Returns the first id and the number of ids.
     fn reserve(&self, want: usize) -> Result<(u128, usize), Stall> {
         let _held = Held::lock(&self.held);
-        let own = self.own.load(Ordering::Relaxed) == 1;
         let source = Source::<S, _, _>::new(&self.ticks, &self.random);
-        let (first, len, last) = source.step(self.last(), own, want)?;
+        let (first, len, last) = source.step(self.last(), &self.own, want)?;
         self.remember(last);
-        if !own {
-            self.own.store(1, Ordering::Relaxed);
-        }
         Ok((first, len))
     }
 

@@ -5,7 +5,7 @@
 //! - A word is erased from the buffer when it is returned.
 //! - Before any word of a buffer is returned, the key that made the buffer is overwritten with a
 //!   part of its own keystream. Reading the memory later therefore does not reveal earlier words.
-//! - A buffer that was filled before a fork is discarded in the child.
+//! - A buffer that was filled before a fork or a snapshot is discarded in the copy.
 //!
 //! `docs/random.md` explains why the construction is secure, and what it does not protect.
 //!
@@ -16,11 +16,11 @@
 use core::cell::{Cell, RefCell};
 use core::convert::identity;
 
-use idgen_fork::generation;
 use idgen_stream::keystream::{Key, Stamp};
 
 use super::RandomSource;
-use crate::{Id, IdScheme, Word};
+use crate::clock::{coarse_wall_millis, wall_nanos};
+use crate::{Id, IdScheme, Word, restore};
 
 /// The number of 128-bit words in a thread's buffer. They take 4 KiB, a small part of the
 /// processor's cache.
@@ -30,24 +30,30 @@ const WORDS: usize = 256;
 /// and the key is replaced after each piece.
 const MAX_WORDS_PER_KEY: usize = 1_024;
 
-/// Number of 128-bit words after which the operating system is asked for a new seed: every 2 MiB. A
-/// process does not notice when its virtual machine is cloned. Regular seeding limits how many
-/// words the clone shares with the original.
+/// Number of 128-bit words after which the operating system is asked for a new seed: every 2 MiB. If
+/// nothing signals that a virtual machine was cloned, regular seeding limits how many words the
+/// clone shares with the original.
 const WORDS_PER_SEED: usize = 128 * 1_024;
+
+/// A thread is *busy* once it has used up `BUSY_BUFFERS` buffers in a row, each within
+/// `BUSY_MILLIS`. A busy thread looks for a restored snapshot once per buffer. Any other thread
+/// looks before each word, which takes a few nanoseconds.
+const BUSY_BUFFERS: u32 = 64;
+const BUSY_MILLIS: u64 = 10;
 
 /// The cryptographically secure source of random bits for ids: AES-128 in counter mode. Each thread
 /// has its own key, which is replaced each time the thread refills its buffer.
 ///
-/// It is safe after a fork: the child starts from its own seed. A clone of a virtual machine may
-/// yield the same bits as the original until the current seed is used up: up to 2 MiB for each
-/// thread.
+/// It is safe after a fork: the child starts from its own seed. So does a
+/// [restored snapshot](crate::restore). If nothing signals the restore, the copy may yield the same
+/// bits as the original until the current seed is used up: up to 2 MiB for each thread.
 ///
 /// Do not use this source in a signal handler. The signal could arrive while the thread is in the
 /// middle of updating its buffer.
 ///
 /// # Panics
 /// If the operating system provides no random bits. A thread asks for them at its first use, after
-/// a fork, and every 2 MiB.
+/// a fork or a restore, and every 2 MiB.
 ///
 /// # Example
 /// ```
@@ -97,9 +103,14 @@ struct Buffer {
     _gap: [u8; 64],
     /// Number of 128-bit words that are left. The words from this index on are erased.
     left: Cell<usize>,
-    /// The value of `generation()`, which counts forks, when the buffer was filled. If the value
-    /// has changed since then, this process is a forked child and must not use the words.
-    generation: Cell<u64>,
+    /// Equal to `era` if the thread is busy, and 0 otherwise. No era is 0, so only a busy thread
+    /// takes the fast path.
+    busy_era: Cell<u64>,
+    /// The era in which the buffer was filled. If the era has changed since then, this process is a
+    /// forked child or a restored snapshot, and must not use the words.
+    era: Cell<u64>,
+    /// The wall time of the last refill in milliseconds, and how many quick refills led up to it.
+    refills: Cell<(u64, u32)>,
     keys: RefCell<Keys>,
 }
 
@@ -109,25 +120,26 @@ impl Buffer {
             words: [const { Cell::new(0) }; WORDS],
             _gap: [0; 64],
             left: Cell::new(0),
-            generation: Cell::new(0),
+            busy_era: Cell::new(0),
+            era: Cell::new(0),
+            refills: Cell::new((0, 0)),
             keys: RefCell::new(Keys::UNSEEDED),
         }
     }
 
     #[inline(always)]
     fn word(&self) -> u128 {
-        match self.take_buffered() {
-            Some(word) => word,
-            None => self.refill_and_take(),
+        if self.busy_era.get() == idgen_fork::era()
+            && let Some(word) = self.take_buffered()
+        {
+            return word;
         }
+        self.check_and_take()
     }
 
-    /// The next 128 random bits, if the buffer is not empty and this process filled it.
+    /// The next 128 random bits, if the buffer is not empty.
     #[inline(always)]
     fn take_buffered(&self) -> Option<u128> {
-        if self.generation.get() != generation() {
-            return None;
-        }
         // If no word is left, the index wraps and is out of range.
         let last = self.left.get().wrapping_sub(1);
         let word = self.words.get(last)?.take();
@@ -135,15 +147,17 @@ impl Buffer {
         Some(word)
     }
 
+    /// The slow path. Refills the buffer if it is empty, or if another process may have a copy.
     #[cold]
     #[inline(never)]
-    fn refill_and_take(&self) -> u128 {
-        // The loop repeats only if the process forked during the refill.
+    fn check_and_take(&self) -> u128 {
         loop {
-            self.refill();
-            if let Some(word) = self.take_buffered() {
+            if self.era.get() == restore::era()
+                && let Some(word) = self.take_buffered()
+            {
                 return word;
             }
+            self.refill();
         }
     }
 
@@ -159,7 +173,7 @@ impl Buffer {
             self.encrypt(piece, stamp, wrap);
         }
         while !rest.is_empty() {
-            if self.left.get() == 0 || self.generation.get() != generation() {
+            if self.left.get() == 0 || self.era.get() != restore::era() {
                 self.refill();
             }
             let left = self.left.get();
@@ -176,11 +190,15 @@ impl Buffer {
     /// Fills the buffer with new words.
     fn refill(&self) {
         self.left.set(0);
-        // The generation is read before the words are made. If the process forks in between, the
-        // child discards the words.
-        let fork_generation = generation();
+        // The era is read before the words are made. If the process is copied in between, the copy
+        // discards the words.
+        let era = idgen_fork::era();
         self.encrypt(&self.words, Stamp::NONE, identity);
-        self.generation.set(fork_generation);
+        let (now, (last, quick)) = (coarse_wall_millis(), self.refills.get());
+        let quick = if now.wrapping_sub(last) <= BUSY_MILLIS { quick + 1 } else { 0 };
+        self.refills.set((now, quick.min(BUSY_BUFFERS)));
+        self.busy_era.set(if quick >= BUSY_BUFFERS { era } else { 0 });
+        self.era.set(era);
         self.left.set(WORDS);
     }
 
@@ -203,20 +221,20 @@ struct Keys {
     key: Key,
     /// Number of 128-bit words that may still be made from the seed.
     words_until_reseed: usize,
-    /// The value of `generation()`, which counts forks, in the process that seeded the key.
-    generation: u64,
+    /// The era in which the key was seeded.
+    era: u64,
 }
 
 impl Keys {
-    const UNSEEDED: Self = Self { key: Key::ZERO, words_until_reseed: 0, generation: 0 };
+    const UNSEEDED: Self = Self { key: Key::ZERO, words_until_reseed: 0, era: 0 };
 
     /// Returns the key for making this many words, after reseeding it if necessary.
     fn key_for(&mut self, words: usize) -> &mut Key {
-        let generation = generation();
-        if self.generation != generation {
-            // This is the child of a fork, and the parent has the same key. Force a new seed, so
-            // that the keys differ.
-            (self.words_until_reseed, self.generation) = (0, generation);
+        let era = restore::era();
+        if self.era != era {
+            // This is the child of a fork or a restored snapshot, so another process may have the
+            // same key. Force a new seed, so that the keys differ.
+            (self.words_until_reseed, self.era) = (0, era);
         }
         if self.words_until_reseed < words {
             self.seed();
@@ -231,6 +249,8 @@ impl Keys {
     fn seed(&mut self) {
         let mut seed = [0; 16];
         getrandom::fill(&mut seed).expect("the operating system provides no random bits");
+        // In a restored snapshot, the kernel's generator may be a copy too. The time still differs.
+        seed = (i128::from_ne_bytes(seed) ^ wall_nanos()).to_ne_bytes();
         self.key.mix(&seed);
         // Erase the seed from the stack, because it can reveal the key. A thread's key starts as
         // zero, so after the first `mix` the key equals the seed.
@@ -281,7 +301,7 @@ mod tests {
             core::array::from_fn(|i| self.words[i].get())
         }
 
-        /// Simulates a fork. Returns a copy of the buffer and key with a different `generation`, so
+        /// Simulates a fork. Returns a copy of the buffer and key with a different `era`, so
         /// that the copy appears to have been inherited from a parent process.
         fn copied(&self) -> Self {
             let child_buffer = Self::none();
@@ -289,8 +309,8 @@ mod tests {
                 child.set(parent.get());
             }
             child_buffer.left.set(self.left.get());
-            child_buffer.keys.replace(Keys { generation: u64::MAX, ..self.keys.borrow().clone() });
-            child_buffer.generation.set(u64::MAX);
+            child_buffer.keys.replace(Keys { era: u64::MAX, ..self.keys.borrow().clone() });
+            child_buffer.era.set(u64::MAX);
             child_buffer
         }
     }
@@ -332,8 +352,8 @@ mod tests {
         assert!(of_child.iter().all(|word| !made.contains(word)));
     }
 
-    /// A clone of a virtual machine has the same key and the same fork generation. It returns the
-    /// same words as the original until the seed is used up, and different words after that.
+    /// A clone that nothing signals has the same key and the same era. It returns the same words as
+    /// the original until the seed is used up, and different words after that.
     #[test]
     fn a_clone_yields_other_words_once_the_seed_is_used_up() {
         let (original, clone) = (Buffer::none(), Buffer::none());

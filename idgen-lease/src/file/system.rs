@@ -5,7 +5,7 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
-use idgen_fork::generation;
+use idgen_fork::era;
 
 use super::disk::{Disk, Folder, Lock};
 use super::handle::{For, Handle};
@@ -140,11 +140,9 @@ impl Folder for SystemFolder {
             opened => opened?,
         };
         match if shared { file.try_lock_shared() } else { file.try_lock() } {
-            Ok(()) => Ok(Some(Box::new(FileLock {
-                file,
-                path: self.path.join(name),
-                born: generation(),
-            }))),
+            Ok(()) => {
+                Ok(Some(Box::new(FileLock { file, path: self.path.join(name), born: era() })))
+            }
             Err(TryLockError::WouldBlock) => Ok(None),
             Err(TryLockError::Error(error)) => Err(error),
         }
@@ -168,18 +166,18 @@ impl Folder for SystemFolder {
 /// A forked child inherits a copy of the open file. Closing the file releases the lock only once
 /// all copies are closed, so a child could keep the node id locked without using it. To prevent
 /// that, the process that took the lock unlocks explicitly on drop. A child only closes its copy.
+/// So does a restored snapshot, which may share the lock with the original.
 #[derive(Debug)]
 struct FileLock {
     file: File,
     path: PathBuf,
-    /// The fork generation of the process that took the lock. A forked child has another
-    /// generation.
+    /// The era in which the lock was taken. A forked child or a restored snapshot has another era.
     born: u64,
 }
 
 impl Drop for FileLock {
     fn drop(&mut self) {
-        if self.born == generation() {
+        if self.born == era() {
             // If unlocking fails, closing the file releases the lock, unless a forked child has the
             // file open.
             let _ = self.file.unlock();

@@ -67,7 +67,9 @@ fn a_child_does_not_wait_for_the_link_that_its_parent_was_setting() {
             setting.first.next.get_or_init(|| {
                 begin.send(()).unwrap();
                 ended.recv().unwrap_err();
-                Box::new(Link::acquire(&setting.lease, &setting.make, 0, &setting.ended).unwrap())
+                Box::new(
+                    Link::acquire(&setting.lease, &setting.make, 0, false, &setting.ended).unwrap(),
+                )
             });
         });
         begun.recv().unwrap();
@@ -108,7 +110,7 @@ fn a_wait_ends_when_the_generator_is_dropped() {
     let make: Make<Shared<Snowflake, _>> = Arc::new(move |settings| {
         Builder::<Snowflake>::on(Arc::clone(&own_clock)).settings(settings).shared()
     });
-    let taken = Link::acquire(&lease, &make, 0, &ended);
+    let taken = Link::acquire(&lease, &make, 0, false, &ended);
     assert!(matches!(taken, Err(LeaseError::Ended)));
     assert!(clock.wall() < UnixTime::from_seconds(1_700_000_060), "it waited on");
 }

@@ -3,6 +3,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use idgen_core::restore;
 use idgen_lease::PerProcess;
 use idgen_range::{Buffer, Run};
 
@@ -27,14 +28,16 @@ pub enum Number {
 /// in a single round trip, while the other tasks wait.
 ///
 /// The numbers of one process increase, but there is no order across processes. After a fork, the
-/// child process opens its own connection and takes its own segments.
+/// child process opens its own connection and takes its own segments. A restored snapshot of the
+/// process takes its own segments too.
 #[derive(Debug)]
 pub struct Segments {
     address: String,
     name: String,
     source: Source,
     size: i64,
-    buffer: PerProcess<Mutex<Buffer>>,
+    /// The numbers, and the era in which they were requested.
+    buffer: PerProcess<Mutex<(Buffer, u64)>>,
     /// The task that takes the next segment holds this lock.
     connection: PerProcess<tokio::sync::Mutex<Option<Session>>>,
 }
@@ -74,22 +77,32 @@ impl Segments {
             if let Some(number) = self.try_next() {
                 return Ok(Number::Ours(number));
             }
+            let era = restore::era();
             let ranges = self.take(&mut connection).await?;
             if ranges.is_empty() {
                 return Ok(Number::Database);
             }
-            ranges.into_iter().for_each(|range| self.buffer().push(range));
+            let (buffer, buffer_era) = &mut *self.buffer();
+            if *buffer_era == era {
+                ranges.into_iter().for_each(|range| buffer.push(range));
+            }
         }
     }
 
     /// A number from the current segment; `None` if the segment is used up.
     #[must_use]
     pub fn try_next(&self) -> Option<i64> {
-        self.buffer().take(1).and_then(|run| i64::try_from(run.first).ok())
+        self.buffer().0.take(1).and_then(|run| i64::try_from(run.first).ok())
     }
 
-    fn buffer(&self) -> MutexGuard<'_, Buffer> {
-        self.buffer.here().lock().unwrap_or_else(PoisonError::into_inner)
+    /// Locks the buffer, and empties it if the process may be a restored snapshot.
+    fn buffer(&self) -> MutexGuard<'_, (Buffer, u64)> {
+        let mut buffer = self.buffer.here().lock().unwrap_or_else(PoisonError::into_inner);
+        let era = restore::era();
+        if buffer.1 != era {
+            *buffer = (Buffer::default(), era);
+        }
+        buffer
     }
 
     /// Reserves a new segment. Its numbers need not be consecutive, so this returns a list of

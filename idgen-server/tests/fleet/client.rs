@@ -194,3 +194,23 @@ fn a_child_of_fork_repeats_nothing_that_its_parent_has_buffered() {
     let taken = [take(), idgen_testkit::in_child(take), idgen_testkit::in_child(take), take()];
     assert_eq!(taken.iter().flatten().collect::<HashSet<_>>().len(), 4 * 1_200);
 }
+
+/// Other copies of a restored snapshot would have the same buffers. A restore affects all threads,
+/// so the client runs in its own process.
+#[test]
+fn a_restored_client_uses_nothing_that_it_fetched_before() {
+    let folder = tempdir().unwrap();
+    let server = Server::in_folder(folder.path(), "");
+    idgen_testkit::in_child(|| {
+        let client = patient_client([&server]).batch_sizes(1_000..=1_000).build().unwrap();
+        let (ids, tickets) = (client.ids::<Snowflake>(), client.sequence("tickets"));
+        // Quick calls also fill this thread's lane.
+        (0..100).for_each(|_| _ = ids.generate().unwrap());
+        assert_eq!(tickets.take(), Ok(1));
+        let later = client.ids::<Snowflake>().generate().unwrap();
+        idgen::after_restore();
+        assert!(ids.generate().unwrap() > later);
+        assert!(tickets.take().unwrap() > 1_000);
+        Vec::new()
+    });
+}

@@ -48,7 +48,8 @@ pub struct Reading {
 ///
 /// Its input is monotonic time, wall time and the time in the latest id. Its output is the time to
 /// show, a state, and events. The state depends on how far wall time is from the clock's own time.
-/// If the latest id has a later time than the clock, "behind" is measured from that id's time.
+/// If the latest id has a later time than the clock, both "behind" and "ahead" are measured from
+/// that id's time.
 ///
 /// | wall time is | state | what the clock does |
 /// |---|---|---|
@@ -176,7 +177,7 @@ impl Discipline {
         let high = before.high.max(shown).max(issued);
 
         self.end_finished_slew(at);
-        let (state, pace) = self.next_state(at, wall, high);
+        let (state, pace) = self.next_state(at, wall, high, issued);
         let mut events = ClockEvents::default();
         let fell = (high - wall).max(0);
         let apart = if fell > 0 { -fell } else { wall - self.running(at) };
@@ -213,7 +214,7 @@ impl Discipline {
     }
 
     /// Decides the state and the pace from this instant on, by the table of [`Discipline`].
-    fn next_state(&self, at: u64, wall: i128, high: i128) -> (ClockState, Pace) {
+    fn next_state(&self, at: u64, wall: i128, high: i128, issued: i128) -> (ClockState, Pace) {
         use ClockState::{Alert, Following, LargeRegression, Skew, SmallRegression};
         let s = &self.settings;
         let [regression, skew, alert] = [s.regression, s.skew, s.alert].map(|limit| {
@@ -242,6 +243,8 @@ impl Discipline {
                 _ => (SmallRegression, follow),
             };
         }
+        // A jump ahead is plausible as far as another process has issued ids.
+        let running = running.max(issued.min(wall));
         let ahead = wall - running;
         let slewing = self.track.pace.slew() == Slew::Forward && ahead > TOLERANCE;
         match ahead {

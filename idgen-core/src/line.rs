@@ -177,6 +177,18 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         self.held.revoke();
     }
 
+    /// Treats all ticks before `tick` as used up, for example by an earlier generator. The `Line`
+    /// stalls until it is granted a window that starts at `tick` or later.
+    ///
+    /// # Errors
+    /// If `tick` is not after all earlier windows, or lies past the layout's end.
+    pub fn resume_at(&self, tick: u64) -> Result<(), WindowError> {
+        let Some(last) = tick.checked_sub(1) else { return Ok(()) };
+        // Move the counter first, so that no thread gets a position of this window.
+        self.observe(self.axis.first_of(tick) - 1)?;
+        self.grant(Window::new(last, tick)?)
+    }
+
     /// Returns the first tick after the current window, or 0 if there is no window.
     pub fn window_end(&self) -> u64 {
         self.axis.tick_of(self.held.end())

@@ -127,11 +127,12 @@ impl<T: Ticks + Clone> Host<T> {
     pub fn release(&mut self, shard: Shard) -> Result<Handover, HostError> {
         let generator = self.generators.remove(&shard).ok_or(HostError::NotHere { shard })?;
         let line = generator.line();
+        let end_tick = Some(line.window_end()).filter(|&end| end < line.axis().end_tick());
         line.revoke();
         let (next, axis) = (line.next(), line.axis());
         let begun = axis.tick_of(next);
         let first_tick = if axis.first_of(begun) == next { begun } else { begun + 1 };
-        Ok(Handover { shard, first_tick })
+        Ok(Handover { shard, first_tick, end_tick })
     }
 
     /// Starts the next generator of a shard that another server has released.
@@ -140,13 +141,29 @@ impl<T: Ticks + Clone> Host<T> {
     /// that tick lies in the future. Ids can run ahead of the clock only by the allowed drift, so
     /// the generator issues none until the clock is close enough.
     ///
+    /// If the shard was started [in a window](Self::start_in), the new generator gets the rest of
+    /// that window. Grant it further windows as before.
+    ///
     /// # Errors
     /// If the shard is already here, or the layout has run out of ticks. The error contains the
     /// handover.
     pub fn accept(&mut self, handover: Handover) -> Result<(), AcceptError> {
-        let window = Window::from_start(handover.first_tick);
-        self.start_in(handover.shard, window)
-            .map_err(|source| AcceptError { handover, source: Box::new(source) })
+        let Handover { shard, first_tick, end_tick } = handover;
+        match Window::new(first_tick, end_tick.unwrap_or(u64::MAX)) {
+            Ok(rest) => self.start_in(shard, rest),
+            Err(_) => self.start_used_up(shard, first_tick),
+        }
+        .map_err(|source| AcceptError { handover, source: Box::new(source) })
+    }
+
+    /// Starts a generator that waits for a window from `first_tick` on.
+    fn start_used_up(&mut self, shard: Shard, first_tick: u64) -> Result<(), HostError> {
+        self.begin(shard, Builder::no_window)?;
+        let resumed = self.generators[&shard].line().resume_at(first_tick);
+        resumed.map_err(|error| {
+            self.generators.remove(&shard);
+            BuildError::from(error).into()
+        })
     }
 
     /// Returns the next id of a shard, and waits up to a second for it if necessary.
@@ -186,13 +203,39 @@ impl<T> fmt::Debug for Host<T> {
 ///
 /// A handover cannot be cloned. With the feature `serde` it can be sent to another server. Then the
 /// sender must make sure that the handover is accepted only once: two servers that both accept it
-/// would repeat each other's ids.
+/// would repeat each other's ids. Send a shard that uses windows in a human-readable format such as
+/// JSON, because compact formats leave out the end of the window.
 #[derive(Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[must_use = "a shard that is released and not accepted has no generator"]
 pub struct Handover {
     shard: Shard,
     first_tick: u64,
+    /// The end of the old generator's window, if it had an end.
+    #[cfg_attr(
+        feature = "serde",
+        serde(default, skip_serializing_if = "Option::is_none", with = "if_readable")
+    )]
+    end_tick: Option<u64>,
+}
+
+/// Keeps a field only in human-readable formats. Compact formats have no names for their fields,
+/// so with one more field they could not read the handovers of earlier versions.
+#[cfg(feature = "serde")]
+mod if_readable {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
+    pub(super) fn serialize<S: Serializer>(end: &Option<u64>, to: S) -> Result<S::Ok, S::Error> {
+        if to.is_human_readable() { end.serialize(to) } else { to.serialize_unit() }
+    }
+
+    pub(super) fn deserialize<'a, D: Deserializer<'a>>(from: D) -> Result<Option<u64>, D::Error> {
+        match from.is_human_readable() {
+            true => Option::deserialize(from),
+            false => <()>::deserialize(from).map(|()| None),
+        }
+    }
 }
 
 impl Handover {

@@ -63,14 +63,18 @@ impl Stride {
     /// If the offset is not in 1 to `count`, or is 2^63 or more, or the window begins past the last
     /// round.
     pub fn new(offset: u64, count: u64, rounds: Window) -> Result<Self, StrideError> {
+        let stride = Self::without_window(offset, count)?;
+        stride.grant(rounds)?;
+        Ok(stride)
+    }
+
+    fn without_window(offset: u64, count: u64) -> Result<Self, StrideError> {
         // The first number of a stride is its offset, so the offset must not exceed `LAST`.
         if offset == 0 || offset > count.min(LAST) {
             return Err(StrideError::Offset { offset, count });
         }
         let line = Line::new(axis(), Timeless::new(SystemClock), u64::MAX);
-        let stride = Self { line, offset, count };
-        stride.grant(rounds)?;
-        Ok(stride)
+        Ok(Self { line, offset, count })
     }
 
     /// Odd numbers: offset 1 of 2.
@@ -94,9 +98,7 @@ impl Stride {
     /// # Errors
     /// If the window overlaps an earlier window, or begins past the last round.
     pub fn grant(&self, rounds: Window) -> Result<(), StrideError> {
-        // Find the last round whose number is at most `LAST`. The subtraction cannot underflow,
-        // because `new` checked that the offset is at most `LAST`.
-        let last = (LAST - self.offset) / self.count;
+        let last = self.last_round();
         let end = rounds.end().min(last + 1);
         let window = Window::new(rounds.start(), end).map_err(|_| WindowError::PastEnd {
             start: rounds.start(),
@@ -146,12 +148,20 @@ impl Stride {
         self.count
     }
 
+    /// The round of the next number. After [`regroup`](Self::regroup), the first window must start
+    /// at this round or later.
+    #[must_use]
+    pub fn next_round(&self) -> u64 {
+        self.line.next()
+    }
+
     /// Stops the stride for good and returns where it stopped. No other caller can be using it,
     /// because this method takes ownership.
     pub fn retire(self) -> Retired {
+        let is_endless = self.line.window_end() > self.last_round();
         self.line.revoke();
         let next_round = self.line.next();
-        Retired { offset: self.offset, count: self.count, next_round }
+        Retired { offset: self.offset, count: self.count, next_round, is_endless }
     }
 
     /// Changes the number of strides: replaces all the `retired` strides with `count` new ones.
@@ -160,6 +170,10 @@ impl Stride {
     /// (count 2) and in 1, 4, 7 (count 3). This function therefore requires all old strides to be
     /// retired. The new strides begin above the highest number that any old stride issued or
     /// skipped.
+    ///
+    /// The old windows do not apply to the new count, so the new strides have no window. Record one
+    /// that starts at [`next_round`](Self::next_round) or later, and [`grant`](Self::grant) it.
+    /// Only if every old stride had a window without an end do the new strides get such a window.
     ///
     /// # Errors
     /// If `count` is 0, an old stride is missing or given twice, or no number is left above the
@@ -177,8 +191,30 @@ impl Stride {
         if count == 0 {
             return Err(StrideError::Offset { offset: 1, count });
         }
-        let rounds = Window::from_start(mark.div_ceil(count));
-        (1..=count).map(|offset| Self::new(offset, count, rounds)).collect()
+        let first = mark.div_ceil(count);
+        let is_endless = retired.iter().all(|stride| stride.is_endless);
+        let new = |offset| match is_endless {
+            true => Self::new(offset, count, Window::from_start(first)),
+            false => Self::waiting_at(offset, count, first),
+        };
+        (1..=count).map(new).collect()
+    }
+
+    /// Makes a stride that has no rounds yet, and accepts only windows from the round `first` on.
+    fn waiting_at(offset: u64, count: u64, first: u64) -> Result<Self, StrideError> {
+        let stride = Self::without_window(offset, count)?;
+        let last = stride.last_round();
+        if first > last {
+            return Err(WindowError::PastEnd { start: first, end: u64::MAX, last }.into());
+        }
+        stride.line.resume_at(first)?;
+        Ok(stride)
+    }
+
+    /// The last round whose number is at most `LAST`.
+    fn last_round(&self) -> u64 {
+        // The subtraction cannot underflow, because the offset is at most `LAST`.
+        (LAST - self.offset) / self.count
     }
 
     fn number(&self, round: u64) -> u64 {
@@ -198,14 +234,25 @@ impl fmt::Debug for Stride {
 
 /// A record of where a stride stopped, for `Stride::regroup`. It cannot be cloned, because two
 /// calls of `regroup` with the same records would make two sets of strides that repeat each other's
-/// numbers.
-#[derive(Debug, PartialEq, Eq)]
+/// numbers. The strides that are made from deserialized records always need a grant.
+#[derive(Debug, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 #[must_use = "the next strides must begin above its mark"]
 pub struct Retired {
     offset: u64,
     count: u64,
     next_round: u64,
+    /// Whether the stride's window had no end. A serialized record can be read twice, so it never
+    /// gives the right to issue numbers without a grant.
+    #[cfg_attr(feature = "serde", serde(skip))]
+    is_endless: bool,
+}
+
+/// Compares where the strides stopped.
+impl PartialEq for Retired {
+    fn eq(&self, other: &Self) -> bool {
+        (self.offset, self.count, self.next_round) == (other.offset, other.count, other.next_round)
+    }
 }
 
 impl Retired {

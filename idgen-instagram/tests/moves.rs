@@ -306,3 +306,43 @@ fn strides_stay_within_their_windows() {
         );
     }
 }
+
+/// A number outside a recorded window would come again after a restart.
+#[test]
+fn regrouped_strides_wait_for_a_grant() {
+    let odd = Stride::odd(Window::new(0, 10).unwrap()).unwrap();
+    let even = Stride::even(Window::from_start(0)).unwrap();
+    assert_eq!([odd.try_next(), odd.try_next(), odd.try_next()], [Ok(1), Ok(3), Ok(5)]);
+    let three = Stride::regroup(vec![odd.retire(), even.retire()], 3).unwrap();
+    for stride in &three {
+        assert_eq!(stride.try_next(), Err(Stall::WindowEnded { now: 0, end: 2 }));
+        assert!(stride.grant(Window::new(1, 5).unwrap()).is_err(), "round 1 has the number 5");
+    }
+    three[0].grant(Window::new(three[0].next_round(), 3).unwrap()).unwrap();
+    assert_eq!(three[0].try_next(), Ok(7));
+    assert!(three[0].try_next().is_err());
+    let one = Stride::regroup(three.into_iter().map(Stride::retire).collect(), 1).unwrap();
+    assert!(one[0].try_next().is_err() && one[0].next_round() >= 7);
+}
+
+#[test]
+fn a_moved_shard_stays_within_its_window() {
+    let base = Instagram::TIMEBASE.unwrap();
+    let clock = ScriptedClock::at(base.time_of(1_000));
+    let mut host = Host::over(ClockTicks::new(&clock, base));
+    let shard = Shard::new(5).unwrap();
+    host.start_in(shard, Window::new(1_000, 1_002).unwrap()).unwrap();
+    let mut move_and_generate = || {
+        let handover = host.release(shard).unwrap();
+        #[cfg(feature = "serde")]
+        let handover = serde_json::from_value(serde_json::to_value(handover).unwrap()).unwrap();
+        host.accept(handover).unwrap();
+        host.generator(shard).unwrap().try_generate().map(|id| id.tick())
+    };
+    let ended = Err(Stall::WindowEnded { now: 1_000, end: 1_002 });
+    assert_eq!([(); 4].map(|()| move_and_generate()), [Ok(1_000), Ok(1_001), ended, ended]);
+    let line = host.generator(shard).unwrap().line();
+    assert!(line.grant(Window::new(1_001, 1_009).unwrap()).is_err());
+    line.grant(Window::new(1_002, 1_009).unwrap()).unwrap();
+    assert_eq!(host.generate(shard).unwrap().tick(), 1_002);
+}

@@ -263,6 +263,30 @@ fn copies_take_different_numbers_and_give_back_none_of_the_snapshot() {
     }
 }
 
+/// The original ends normally, so the store shows less than the snapshot was granted.
+#[test]
+fn a_copy_does_not_mistake_what_the_original_gave_back_for_a_loss() {
+    alone(|| {
+        let folder = tempfile::tempdir().unwrap();
+        let sequences = Sequences::new(Arc::new(FileSequences::new(&folder)), Options::new());
+        let tickets = sequences.open_or_create("tickets").unwrap();
+        tickets.take(1).unwrap();
+        let lease = Lease::of::<Lamport>(store(folder.path(), 50)).without_keeper().node(7);
+        let mut ids = lease.start(|settings| Lamport::builder().settings(settings).shared()).ok();
+        in_child(|| {
+            sequences.close().unwrap();
+            drop(ids.take());
+            Vec::new()
+        });
+        let record = || std::fs::read(folder.path().join("lamport/namespace.json")).unwrap();
+        let before = record();
+        after_restore();
+        assert_eq!(tickets.take(1).unwrap().first, 2);
+        take_kept(&ids.unwrap());
+        assert!(record() == before, "the copy recorded a loss");
+    });
+}
+
 #[test]
 fn the_hook_stops_generators_without_a_lease_on_all_threads_and_moves_the_clock() {
     alone(|| {

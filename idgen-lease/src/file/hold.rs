@@ -6,7 +6,7 @@ use std::io;
 use std::sync::Arc;
 
 use idgen_core::clock::Clock;
-use idgen_core::{Timebase, UnixTime, Window};
+use idgen_core::{Timebase, UnixTime, Window, restore};
 
 use super::disk::Disk;
 use super::folders::Folders;
@@ -40,6 +40,8 @@ pub(super) struct FileHold<D> {
     /// can be greater than `mark`, if a window was written to disk but an error then kept it from
     /// being handed out.
     recorded: Option<u64>,
+    /// The era of the last successful write.
+    recorded_in: u64,
     /// The monotonic time of the last successful write.
     recorded_at: Duration,
     /// Each write stamps the record with the time. These are the stamps of this process's last
@@ -106,6 +108,7 @@ impl<D: Disk> FileHold<D> {
             first: mark,
             mark,
             recorded: None,
+            recorded_in: 0,
             recorded_at: Duration::ZERO,
             stamps: Vec::new(),
             max_ahead: base.map_or(u64::MAX, ahead),
@@ -124,7 +127,8 @@ impl<D: Disk> FileHold<D> {
     /// process, also records that loss for all other processes.
     fn check(&mut self) -> Result<(), StoreError> {
         let checked = self.check_record();
-        if checked.as_ref().is_err_and(StoreError::is_lost) && self.recorded.is_some() {
+        // A restored snapshot is no witness: the original may have given the window back.
+        if checked.as_ref().is_err_and(StoreError::is_lost) && self.recorded_in == restore::era() {
             // The block is lost in any case, and that is what the caller must learn.
             let present = self.folders.at_present();
             let _ =
@@ -264,6 +268,7 @@ impl<D: Disk> FileHold<D> {
             _ => error,
         })?;
         self.recorded = Some(mark);
+        self.recorded_in = restore::era();
         self.recorded_at = self.clock.monotonic();
         self.stamps = vec![stamp];
         self.mark = mark;

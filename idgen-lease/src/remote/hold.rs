@@ -4,7 +4,7 @@ use core::fmt;
 use core::time::Duration;
 
 use idgen_core::clock::Clock;
-use idgen_core::{UnixTime, Window};
+use idgen_core::{UnixTime, Window, restore};
 use idgen_fork::generation;
 
 use super::client::{Client, Opened};
@@ -52,6 +52,8 @@ pub(super) struct RemoteHold {
     /// The fork generation of the process that took the block. A child of fork has a different
     /// generation.
     fork_generation: u64,
+    /// The era in which the last window was granted.
+    granted_in: u64,
     /// Whether the block was given back or lost.
     is_over: bool,
 }
@@ -73,6 +75,7 @@ impl RemoteHold {
             term,
             pause: Pause::default(),
             fork_generation: generation(),
+            granted_in: restore::era(),
             is_over: false,
         }
     }
@@ -166,7 +169,10 @@ impl RemoteHold {
         for _ in 0..TRIES {
             let opened = client.open(&self.realm, block)?;
             let own = opened.node(self.block).map(|node| &node.record);
-            let Some(granted_until) = self.holding.forgotten(&opened.incarnation, own) else {
+            let forgotten = self.holding.forgotten(&opened.incarnation, own);
+            // A restored snapshot is no witness: the original may have given the window back.
+            let Some(granted_until) = forgotten.filter(|_| self.granted_in == restore::era())
+            else {
                 return Ok(opened);
             };
             // Once this namespace shows the loss, no holder in it is a witness. So it comes last.
@@ -316,7 +322,8 @@ impl Hold for RemoteHold {
     }
 
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
-        self.with_backoff(|hold| hold.next(ask))
+        let era = restore::era();
+        self.with_backoff(|hold| hold.next(ask)).inspect(|_| self.granted_in = era)
     }
 
     fn keep(&mut self) -> Result<(), StoreError> {

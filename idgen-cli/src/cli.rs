@@ -26,10 +26,11 @@ impl Cli {
     /// Parses the arguments of the process, or exits with clap's error.
     pub(crate) fn from_arguments() -> Self {
         Self::try_parse_from(crate::arguments::command_line()).unwrap_or_else(|error| {
-            // clap's error quotes the argument as it was typed, so it may be very long or contain
-            // control characters. Shorten and escape it.
-            let mut message = error.render().ansi().to_string();
-            let mut is_changed = false;
+            // clap's error quotes the argument as it was typed, so it may be very long, or contain
+            // a password or control characters. Hide the password, and shorten and escape the rest.
+            let rendered = error.render().ansi().to_string();
+            let mut message = crate::exit::without_passwords(&rendered);
+            let mut is_changed = message != rendered;
             for argument in env::args_os().skip(1) {
                 let argument = argument.to_string_lossy();
                 let (flag, value) = argument.split_once('=').unwrap_or_default();

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use anstyle::AnsiColor;
 use idgen::input::escaped;
+use idgen::lease::password::hide_quoted;
 
 use crate::width::{error_columns, wrapped_message};
 
@@ -55,9 +56,15 @@ pub(crate) fn note(message: &str) {
     print("note:", AnsiColor::Yellow, message);
 }
 
+/// Hides the passwords of the command line in a message that may quote its arguments.
+pub(crate) fn without_passwords(message: &str) -> String {
+    hide_quoted(message, std::env::args_os().map(|word| word.to_string_lossy().into_owned()))
+}
+
 /// Prints a message with all control characters escaped, except for line ends. Messages quote ids,
 /// names and files, which may contain such characters.
 fn print(label: &str, color: AnsiColor, message: &str) {
+    let message = without_passwords(message);
     let lines: Vec<_> = message.split('\n').map(escaped).collect();
     let mut text = format!("{label} {}", lines.join("\n"));
     if let Some(width) = error_columns() {

@@ -107,3 +107,45 @@ fn help_lists_only_usable_schemes() {
     assert!(failure("sql uuid-v7").1.contains("is not a 64-bit layout with only tick, node"));
     assert!(failure("generate uuid-v5").1.contains("are made from names"));
 }
+
+/// Each address is wrong, so no command connects.
+#[test]
+fn no_error_shows_a_password() {
+    let addresses = [
+        "host=db password=hunter2",
+        "host=db password='a hunter2' user=me",
+        "Server=db;User Id=me;Pwd={hunter2}",
+        "jdbc:postgresql://db/shop?user=me&password=hunter2",
+        "me:hunter2@tcp(db:3306)/shop",
+        "postgress:/me:hunter2@db/shop",
+        "oracle://me:hunter2@db/shop?token=hunter2",
+        "postgres://me:hunter2@127.0.0.1:99999/shop?sslpassword=hunter2",
+    ];
+    for line in [
+        "migrate status --database *",
+        "generate --store *",
+        "generate --stor=*",
+        "generate --node *",
+        "generate --config *",
+        "generate *",
+        "node list --store *",
+        "sequence list --store *",
+        "sequence from-redis * key",
+        "serve --listen 127.0.0.1:0 --store *",
+        "serve --listen 127.0.0.1:0 --generator *",
+        "*",
+    ] {
+        for address in addresses {
+            let folder = tempfile::tempdir().unwrap();
+            let mut command = Command::new(cargo_bin!("idgen"));
+            command.args(line.split(' ').map(|word| word.replace('*', address)));
+            command.env("IDGEN_STATE", folder.path()).timeout(std::time::Duration::from_secs(20));
+            let output = command.output().unwrap();
+            let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+            assert!(
+                matches!(output.status.code(), Some(1 | 2)) && !text.contains("hunter"),
+                "{line}: {text}"
+            );
+        }
+    }
+}

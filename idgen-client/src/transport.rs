@@ -6,6 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_lease::PerProcess;
+use idgen_lease::password::without_password;
 use serde_json::Value;
 use ureq::Agent;
 use ureq::config::Config;
@@ -191,7 +192,7 @@ fn base_url(address: &str) -> Result<String, Error> {
         Some("http" | "https") => return Ok(address.into()),
         _ => "is not of the form http://host:7474",
     };
-    Err(Error::Setting(format!("the address {address:?} {problem}")))
+    Err(Error::Setting(format!("the address {:?} {problem}", without_password(address))))
 }
 
 /// The port needs its own check: `Uri` accepts an invalid port such as 99999 and then reports no
@@ -252,8 +253,9 @@ mod tests {
 
     #[test]
     fn errors_do_not_show_secrets() {
-        let errors = [base_url("http://a:secret@host").err(), bearer("secret\r\nX: y").err()];
-        assert!(errors.into_iter().all(|error| !error.unwrap().to_string().contains("secret")));
+        let errors = ["http://a:secret@host", "host;token=secret"].map(|it| base_url(it).err());
+        let mut errors = errors.into_iter().chain([bearer("secret\r\nX: y").err()]);
+        assert!(errors.all(|error| !error.unwrap().to_string().contains("secret")));
     }
 
     #[test]

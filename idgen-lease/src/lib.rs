@@ -80,6 +80,7 @@ mod leased;
 mod link;
 pub mod moving;
 mod on_thread;
+pub mod password;
 mod process;
 mod realm;
 pub mod remote;

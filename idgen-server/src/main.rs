@@ -13,8 +13,17 @@ struct Cli {
 }
 
 fn main() -> ExitCode {
-    let Err(error) = idgen_server::run(&Cli::parse().arguments) else { return ExitCode::SUCCESS };
-    let message = format!("error: {error}");
+    let (message, is_usage) = match Cli::try_parse() {
+        Ok(cli) => match idgen_server::run(&cli.arguments) {
+            Ok(()) => return ExitCode::SUCCESS,
+            Err(error) => (format!("error: {error}"), error.is_usage()),
+        },
+        Err(help) if !help.use_stderr() => help.exit(),
+        Err(error) => (error.to_string(), true),
+    };
+    // The message may quote an argument that is an address.
+    let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
+    let message = idgen::lease::password::hide_quoted(&message, words);
     message.lines().for_each(|line| eprintln!("{}", idgen::input::escaped(line)));
-    ExitCode::from(if error.is_usage() { 2 } else { 1 })
+    ExitCode::from(if is_usage { 2 } else { 1 })
 }

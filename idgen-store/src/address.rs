@@ -1,5 +1,7 @@
 //! Parses the address of a store, and keeps its password out of messages.
 
+use idgen_lease::password::{passwords, without_password};
+
 use crate::client::Fault;
 use crate::options::Options;
 
@@ -18,7 +20,8 @@ pub(crate) struct Address {
     shown: String,
     /// `shown` without its user and its options.
     bare: String,
-    password: Option<String>,
+    /// Each password, both as it is written and decoded.
+    passwords: Vec<String>,
     prefix: String,
     pub(crate) options: Options,
 }
@@ -34,13 +37,16 @@ impl Address {
                     .into(),
             );
         }
-        let options = Options::read(path.split(':').next().unwrap_or_default(), query)?;
-        let is_not_password = |option: &&str| !option.to_ascii_lowercase().contains("pass");
+        let mut options = Options::read(path.split(':').next().unwrap_or_default(), query)?;
+        let passwords = passwords(text);
+        // After an unescaped `&`, the rest of a password looks like the name of an option.
+        for name in &mut options.ignored {
+            if passwords.iter().any(|it| it.split('&').skip(1).any(|part| part == name)) {
+                *name = "…".into();
+            }
+        }
         let theirs = options.theirs.iter().map(String::as_str);
-        let (shown, password_options): (Vec<_>, Vec<_>) = theirs.clone().partition(is_not_password);
-        let (with_user, password) = without_password(path);
-        let option = password_options.first().and_then(|option| option.split_once('='));
-        let password = password.or(option.map(|(_, value)| value));
+        let with_user = without_password(path);
         let bare = match (with_user.split_once("://"), with_user.rsplit_once('@')) {
             (Some((scheme, _)), Some((_, host))) if scheme != "sqlite" => {
                 format!("{scheme}://{host}")
@@ -48,10 +54,10 @@ impl Address {
             _ => with_user.clone(),
         };
         let address = Self {
-            url: with_options(path, theirs),
-            shown: with_options(&with_user, shown),
+            url: with_options(path, theirs.clone()),
+            shown: without_password(&with_options(&with_user, theirs)),
             bare,
-            password: password.map(decoded).filter(|password| !password.is_empty()),
+            passwords: passwords.iter().flat_map(|&it| [it.into(), decoded(it)]).collect(),
             prefix: String::new(),
             options: options.clone(),
         };
@@ -67,7 +73,7 @@ impl Address {
             url,
             shown,
             bare,
-            password: None,
+            passwords: Vec::new(),
             prefix: PREFIX.into(),
             options: Options::default(),
         }
@@ -139,10 +145,8 @@ impl Address {
     /// Removes the password from an error of the client library.
     pub(crate) fn without_password(&self, fault: Fault) -> Fault {
         let text = fault.to_string();
-        match &self.password {
-            Some(password) if text.contains(password) => text.replace(password, "…").into(),
-            _ => fault,
-        }
+        let hidden = self.passwords.iter().fold(text.clone(), |text, it| text.replace(it, "…"));
+        if hidden == text { fault } else { hidden.into() }
     }
 }
 
@@ -175,22 +179,6 @@ fn has_delimiter_in_login(address: &str) -> bool {
     let rest = address.split_once("://").filter(|&(scheme, _)| scheme != "sqlite");
     let login = rest.and_then(|(_, rest)| rest.rsplit_once('@'));
     login.is_some_and(|(login, _)| login.contains(['/', '?', '#']))
-}
-
-/// Splits off the password in front of the host.
-fn without_password(path: &str) -> (String, Option<&str>) {
-    let Some((scheme, rest)) = path.split_once("://") else { return (path.into(), None) };
-    // Some client libraries accept an @ in the password, so split at the last one.
-    let Some((login, host)) = rest.rsplit_once('@') else { return (path.into(), None) };
-    match login.split_once(':') {
-        Some(("", password)) => (format!("{scheme}://{host}"), Some(password)),
-        Some((user, password)) => (format!("{scheme}://{user}@{host}"), Some(password)),
-        // redis-cli treats a login without a colon as the password.
-        None if scheme.starts_with("redis") || scheme.starts_with("valkey") => {
-            (format!("{scheme}://{host}"), Some(login))
-        }
-        None => (path.into(), None),
-    }
 }
 
 /// Decodes a part of an address: `%40` is `@`.

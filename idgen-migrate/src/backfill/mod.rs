@@ -34,7 +34,7 @@ use crate::engine::{and_refers, dialect};
 use crate::options::Options;
 use crate::plural;
 use crate::schema::Plan;
-use crate::session::Session;
+use crate::session::{Address, Session};
 use crate::store::{self, Chunk, State};
 use crate::target::Lanes;
 use crate::{Error, fnv};
@@ -46,7 +46,7 @@ const KEEP_ALIVE: Duration = Duration::from_secs(5);
 /// The state that workers share during a pass. A pass fills one column of new ids.
 #[derive(Debug)]
 struct Pass {
-    address: String,
+    address: Address,
     plan: Plan,
     /// The version of the migration's state when the pass began. If an operator changes the state,
     /// the version no longer matches, and the workers must stop.

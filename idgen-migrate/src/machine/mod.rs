@@ -15,7 +15,7 @@ use crate::gate;
 use crate::options::Options;
 use crate::runner::Done;
 use crate::schema::{Plan, check_name};
-use crate::session::{Session, without_password};
+use crate::session::{Address, Session, without_password};
 use crate::status::{self, Status};
 use crate::store::{self, Note, State, Transition};
 use crate::verify::{self, Report};
@@ -35,7 +35,7 @@ const BEGINNING: &str = "a migration begins";
 /// The operator's handle on a migration.
 #[derive(Debug)]
 pub struct Migration {
-    address: String,
+    address: Address,
     session: Session,
     state: State,
     options: Options,
@@ -344,7 +344,7 @@ impl Migration {
                 self.options.pass("key planned")?;
             }
             Phase::Backfilled => {
-                let (session, address) = (&mut self.session, self.address.as_str());
+                let (session, address) = (&mut self.session, &*self.address);
                 let checks = backfill::fill(session, address, &self.state, &self.options).await?;
                 evidence.checks.extend(checks);
                 gate::pass(to.name(), &evidence.checks, &self.options)?;

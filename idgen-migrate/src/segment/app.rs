@@ -10,7 +10,7 @@ use idgen_range::{Buffer, Run};
 use super::Source;
 use super::change::{self, Kept};
 use crate::Error;
-use crate::session::{ANSWER_WITHIN, Session};
+use crate::session::{ANSWER_WITHIN, Address, Session};
 
 /// The key value for a new row, or the instruction to let the database generate it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub enum Number {
 /// process takes its own segments too.
 #[derive(Debug)]
 pub struct Segments {
-    address: String,
+    address: Address,
     name: String,
     source: Source,
     size: i64,

@@ -20,7 +20,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use address::{engine_of, without_password};
+pub(crate) use address::Address;
+pub use address::engine_of;
+pub use idgen_lease::password::without_password;
 pub use row::{Row, Value};
 
 use crate::Error;

@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Session;
+use super::{Address, Session};
 use crate::Error;
 
 /// While a statement runs, a second connection checks at this interval that the statement's
@@ -29,7 +29,7 @@ pub(super) enum Patience {
 /// Identifies a connection: the server's address, and the connection's id on that server.
 #[derive(Debug)]
 pub(super) struct Watched {
-    pub(super) address: String,
+    pub(super) address: Address,
     pub(super) id: i64,
 }
 

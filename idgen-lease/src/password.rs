@@ -1,0 +1,271 @@
+//! Keeps the passwords in addresses out of messages.
+//!
+//! Messages often quote an address because it is wrong. So this module accepts any text, and knows
+//! the forms of other tools too. If in doubt, it hides too much.
+//!
+//! | form | example |
+//! |---|---|
+//! | URL, also of JDBC | `postgres://me:secret@db/shop?sslpassword=secret` |
+//! | libpq | `host=db password='a secret'` |
+//! | ADO.NET, ODBC | `Server=db;Pwd={secret}`, `cache:6379,password=secret` |
+//! | Go | `me:secret@tcp(db)/shop` |
+
+use core::ops::Range;
+
+/// An option is secret if its name contains one of these words, and does not end in `file`.
+const SECRET_WORDS: [&str; 5] = ["pass", "pwd", "secret", "token", "credential"];
+
+/// Returns the address without its passwords and tokens, so that it is safe to show.
+///
+/// # Example
+/// ```
+/// use idgen_lease::password::without_password;
+///
+/// assert_eq!(without_password("postgres://me:secret@db/shop"), "postgres://me@db/shop");
+/// assert_eq!(without_password("host=db password='a secret' user=me"), "host=db user=me");
+/// ```
+#[must_use]
+pub fn without_password(address: &str) -> String {
+    let secrets = secrets(address);
+    let is_kept = |at: &usize| !secrets.iter().any(|secret| secret.whole.contains(at));
+    let kept: String =
+        address.char_indices().filter(|(at, _)| is_kept(at)).map(|(_, c)| c).collect();
+    match secrets.iter().any(|secret| secret.whole.end == address.len()) {
+        true => kept.trim_end_matches(is_separator).into(),
+        false => kept,
+    }
+}
+
+/// Returns the passwords and tokens in an address, as they are written there.
+#[must_use]
+pub fn passwords(address: &str) -> Vec<&str> {
+    let values = secrets(address).into_iter().map(|secret| &address[secret.value]);
+    values.filter(|value| !value.is_empty()).collect()
+}
+
+/// Hides passwords wherever `message` quotes one of `addresses`, or the beginning of one.
+///
+/// A program can pass its whole command line. An address is then safe even as the value of the
+/// wrong flag.
+#[must_use]
+pub fn hide_quoted(message: &str, addresses: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+    addresses.into_iter().fold(message.into(), |message, word| {
+        let word = word.as_ref();
+        let value = word.strip_prefix("--").and_then(|flag| flag.split_once('='));
+        hide_one(&message, value.map_or(word, |(_, value)| value))
+    })
+}
+
+fn hide_one(message: &str, address: &str) -> String {
+    let values = secrets(address).into_iter().map(|secret| secret.value);
+    let values: Vec<_> = values.filter(|value| !value.is_empty()).collect();
+    let Some(first) = values.iter().map(|value| value.start).min() else { return message.into() };
+    let (mut hidden, mut rest) = (String::new(), message);
+    while let Some(start) = rest.find(&address[..first]) {
+        hidden += &rest[..start + first];
+        rest = &rest[start + first..];
+        for (at, c) in address.char_indices().skip_while(|&(at, _)| at < first) {
+            let Some(after) = rest.strip_prefix(c) else { break };
+            rest = after;
+            if !values.iter().any(|value| value.contains(&at)) {
+                hidden.push(c);
+            } else if !hidden.ends_with('…') {
+                hidden.push('…');
+            }
+        }
+    }
+    hidden + rest
+}
+
+/// Where a secret is in an address, in bytes.
+struct Secret {
+    /// Never at the start of the address.
+    value: Range<usize>,
+    /// The value, with its name and its separator.
+    whole: Range<usize>,
+}
+
+fn secrets(address: &str) -> Vec<Secret> {
+    let options = address.match_indices('=').filter_map(|(at, _)| secret_option(address, at));
+    options.chain(secret_login(address)).collect()
+}
+
+/// Finds the password in front of the host.
+fn secret_login(address: &str) -> Option<Secret> {
+    let colon = address.find(':')?;
+    if address.starts_with("sqlite:") {
+        return None;
+    }
+    let is_scheme = |at: &usize| *at == colon || address.starts_with("jdbc:");
+    let start = address.find("://").filter(is_scheme).map_or(0, |at| at + "://".len());
+    if start == 0 && address[..colon].contains('=') {
+        return None; // a list of options
+    }
+    // A password may contain an unescaped `/`, `?` or `@`, so the login ends at the last `@`.
+    let rest = &address[start..];
+    let end = start + rest[..start_of_options(rest)].rfind('@')?;
+    let takes_bare_secret = ["redis", "valkey", "http"].iter().any(|it| address.starts_with(it));
+    match address[start..end].find(':') {
+        Some(0) => Some(Secret { value: start + 1..end, whole: start..end + 1 }),
+        Some(at) => Some(Secret { value: start + at + 1..end, whole: start + at..end }),
+        // redis-cli treats a login without a colon as the password, and so do many HTTP servers.
+        None if takes_bare_secret && start > 0 => {
+            Some(Secret { value: start..end, whole: start..end + 1 })
+        }
+        None => None,
+    }
+}
+
+/// Returns where the query options of a URL start: at the first `?name=` after a `/`. `text` begins
+/// at the login. Returns its length if it has no options.
+fn start_of_options(text: &str) -> usize {
+    let path = text.find('/').unwrap_or(text.len());
+    let host = text[..path].rsplit(['@', ']', ',']).next().unwrap_or_default();
+    let is_port = |port: &str| port.bytes().all(|byte| byte.is_ascii_digit());
+    if host.split_once(':').is_some_and(|(_, port)| !is_port(port.trim_end_matches(')'))) {
+        return text.len(); // the `/` is part of a password
+    }
+    let is_option = |at: usize| text[at..].chars().find(|&c| "=@".contains(c)) == Some('=');
+    let mut marks = text.match_indices('?').map(|(at, _)| at);
+    marks.find(|&at| at > path && is_option(at)).unwrap_or(text.len())
+}
+
+/// Returns the option whose `=` is at the byte `equals`, if its name says that it is secret.
+fn secret_option(address: &str, equals: usize) -> Option<Secret> {
+    let named = address[..equals].trim_end();
+    let before = named.trim_end_matches(is_in_name);
+    let name = named[before.len()..].to_ascii_lowercase();
+    let is_secret = SECRET_WORDS.iter().any(|word| name.contains(word))
+        || (name.ends_with("key") && !name.starts_with("ssl"))
+        || name == "auth";
+    if !is_secret || name.ends_with("file") {
+        return None;
+    }
+    let separators: &[char] = match before.trim_end().chars().next_back() {
+        Some('?' | '&') => &['&'],
+        Some(';') => &[';'],
+        Some(',') => &[','],
+        _ if before.ends_with(char::is_whitespace) && !before.contains(';') => &[' '],
+        _ => &[' ', ';'],
+    };
+    let start = address.len() - address[equals + 1..].trim_start().len();
+    let unquoted = start + quoted_length(&address[start..]);
+    // A separator ends the value only if another option follows. Otherwise it may be part of the
+    // password.
+    let end_at = |&separator: &char| {
+        let mut ends = address[unquoted..].match_indices(separator).map(|(at, _)| unquoted + at);
+        ends.find(|&end| starts_with_option(&address[end + 1..], separator))
+    };
+    let end = separators.iter().filter_map(end_at).max().unwrap_or(address.len());
+    Some(Secret { value: start..end, whole: before.len()..address.len().min(end + 1) })
+}
+
+/// The length of the quoted part at the start of `value`, or 0 if it has none.
+fn quoted_length(value: &str) -> usize {
+    let close = match value.chars().next() {
+        Some('{') => '}',
+        Some(quote @ ('\'' | '"')) => quote,
+        _ => return 0,
+    };
+    let mut chars = value.char_indices().skip(1).peekable();
+    while let Some((at, c)) = chars.next() {
+        // libpq escapes a quote with a backslash, and ADO.NET doubles it.
+        if c == '\\' || (c == close && chars.peek().is_some_and(|&(_, next)| next == close)) {
+            chars.next();
+        } else if c == close {
+            return at + 1;
+        }
+    }
+    value.len()
+}
+
+fn starts_with_option(text: &str, separator: char) -> bool {
+    // ADO.NET has names such as `User Id`.
+    let is_part = |c| is_in_name(c) || (c == ' ' && separator == ';');
+    let name = text.split_once('=').map(|(name, _)| name.trim());
+    name.is_some_and(|name| !name.is_empty() && name.chars().all(is_part))
+}
+
+const fn is_in_name(c: char) -> bool {
+    c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.')
+}
+
+const fn is_separator(c: char) -> bool {
+    matches!(c, '?' | '&' | ';' | ',' | ' ')
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn each_form_is_shown_without_its_password() {
+        for (address, shown) in [
+            ("postgres://me:secret@host:5432/db", "postgres://me@host:5432/db"),
+            ("postgres://me:a?b@host/db", "postgres://me@host/db"),
+            ("postgres://me:1/b@c/d@host/db", "postgres://me@host/db"),
+            ("postgres://me:a/b?c=d@host/db", "postgres://me@host/db"),
+            ("postgres:/me:secret@host/db", "postgres@host/db"),
+            ("redis://:secret@host", "redis://host"),
+            ("rediss://secret@host", "rediss://host"),
+            ("postgres://host:1/db?password=a@b", "postgres://host:1/db"),
+            ("postgres://host?password=a@b", "postgres://host"),
+            ("postgres://h/db?sslpassword=a&b&user=me&PWD=c", "postgres://h/db?user=me"),
+            ("kubernetes://h/ns?token=a&token-file=/t", "kubernetes://h/ns?token-file=/t"),
+            ("jdbc:mysql://me:a@h/db?user=me&password=b", "jdbc:mysql://me@h/db?user=me"),
+            ("jdbc:sqlserver://h:1;password={a;b=c}}};user=me", "jdbc:sqlserver://h:1;user=me"),
+            ("host=db password=secret", "host=db"),
+            (r"host=db password = 'a\' b=c' user=me@db", "host=db user=me@db"),
+            ("password=a b host=db", "host=db"),
+            ("Server=db;Password=a b=c;User Id=me", "Server=db;User Id=me"),
+            (r#"Pwd="a"";b=c";Server=db"#, "Server=db"),
+            ("cache:6379,password=secret,ssl=true", "cache:6379,ssl=true"),
+            ("me:se://cret@tcp(db:3306)/shop?tls=true", "me@tcp(db:3306)/shop?tls=true"),
+        ] {
+            assert_eq!(without_password(address), shown);
+        }
+    }
+
+    #[test]
+    fn an_address_without_a_password_is_unchanged() {
+        for address in [
+            "postgres://me@[::1]:5432/db?sslkey=/k.pem&application_name=a@b",
+            "etcd://a:1,b:2",
+            "sqlite:///a:b/me@home.db?mode=ro",
+            "host=::1 user=me@db",
+            "kubernetes:",
+        ] {
+            assert_eq!(without_password(address), address);
+        }
+    }
+
+    #[test]
+    fn a_quoted_address_is_hidden_even_if_it_is_cut_off() {
+        let line = ["idgen", "--stor=redis://me:secret@db?pwd=other", "password=a"];
+        let message = "'redis://me:secret@db?pwd=other', 'redis://me:sec', a 'password=a'";
+        let hidden = "'redis://me:…@db?pwd=…', 'redis://me:…', a 'password=…'";
+        assert_eq!(hide_quoted(message, line), hidden);
+    }
+
+    proptest! {
+        #[test]
+        fn prop_no_part_of_a_password_is_shown(password in "Q[Q:/?@#&;, 'é]{0,9}", form in 0..5_usize) {
+            let address = [
+                "postgres://me:*@db:1/shop?sslmode=require",
+                "postgres://db/shop?password=*&user=me",
+                "host=db password=* user=me",
+                "Server=db;Pwd=*;User Id=me",
+                "me:*@tcp(db)/shop",
+            ][form].replace('*', &password);
+            prop_assert!(!without_password(&address).contains('Q'));
+            prop_assert!(!hide_quoted(&address, [&address]).contains('Q'));
+        }
+
+        #[test]
+        fn prop_any_text_is_accepted(text in "(pwd|redis|://|[a:/?@&;,= '{}\\\\é\u{a0}]){0,12}") {
+            let _ = (without_password(&text), passwords(&text), hide_quoted(&text, [&text]));
+        }
+    }
+}

@@ -57,7 +57,7 @@ pub enum Guard {
     Token,
     /// A seal or a range raises the namespace's format, which stops released programs.
     Format,
-    /// A move ends its work on the source by checking that the source has not failed over meanwhile.
+    /// Before the target opens, a move checks that the source has not failed over meanwhile.
     SameServer,
     /// A client reads the namespace's record first, and the fleet's record second.
     Order,

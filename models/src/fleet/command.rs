@@ -100,7 +100,7 @@ impl Fleet {
             }
             Step::Copy => {
                 if let Some(mark) = run.mark {
-                    // A paused run can create the namespace after another run has opened the target.
+                    // A paused run can get here after another run has opened the target.
                     let first_seen = (!self.lacks(Guard::Wait)).then_some(clocks[TARGET]);
                     let new = Namespace { token: NEW_TOKEN, server, first_seen, is_fenced: true };
                     target.namespace.get_or_insert(new);

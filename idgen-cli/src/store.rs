@@ -1,5 +1,7 @@
 //! `idgen store`: prepares a server for the node ids of several machines.
 
+mod check;
+
 use std::io::Write as _;
 use std::sync::Arc;
 
@@ -15,6 +17,7 @@ pub(crate) const EXAMPLES: &str = "\
 Examples:
   idgen store init --store redis://cache
   idgen store init twitter --store postgres://app@db/shop
+  idgen store check --store redis://cache --strict
   idgen store sql --store mysql://app@db/shop
 
 Without `idgen store init` the first start on a new server waits for 12 s, in case the server had \
@@ -22,7 +25,7 @@ granted node ids before and lost them.
 
 Exit codes:
   0  success
-  1  data: the server cannot be reached
+  1  data: the server cannot be reached, or a check has failed
   2  usage: a bad flag or value";
 
 #[derive(Args, Debug)]
@@ -36,6 +39,10 @@ enum Action {
     /// Declare that a server is new and has never granted node ids. Without this, the first program
     /// that uses the server waits, in case the server has lost earlier records
     Init(NodeIds),
+    /// Report whether a store is fit for a fleet, and what to change
+    ///
+    /// The check changes nothing. It exits with code 1 if it finds a fault.
+    Check(check::Arguments),
     /// Print the SQL that creates the tables, for an administrator to run
     ///
     /// Programs create the tables themselves if they have the privilege to do so.
@@ -45,6 +52,7 @@ enum Action {
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.action {
         Action::Init(ids) => init(ids),
+        Action::Check(arguments) => check::run(arguments),
         Action::Sql(ids) => sql(ids),
     }
 }

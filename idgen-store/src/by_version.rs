@@ -19,6 +19,8 @@ use idgen_lease::remote::{
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::check::Finding;
+use crate::check::consensus::Cluster;
 use crate::client::{Answer, Client, Fault, Search, Shelves};
 
 /// Reads and conditionally writes records on one kind of server.
@@ -35,6 +37,9 @@ pub(crate) trait Records: Shelves + 'static {
     fn prepare(&self) -> impl Future<Output = Result<(), Fault>> + Send {
         async { Ok(()) }
     }
+
+    /// Asks the servers about themselves and the user's rights. Writes nothing.
+    fn cluster(&self) -> impl Future<Output = Result<Cluster, Fault>> + Send;
 
     /// Lists the names that may be namespaces. Other names in the list are ignored.
     fn names(&self) -> impl Future<Output = Result<Vec<String>, Fault>> + Send;
@@ -284,6 +289,10 @@ impl<R: Records> ByVersion<R> {
 impl<R: Records> Client for ByVersion<R> {
     fn shelves(&self) -> &dyn Shelves {
         &self.0
+    }
+
+    fn check(self: Arc<Self>, _: bool) -> Answer<Vec<Finding>> {
+        Box::pin(async move { Ok(self.0.cluster().await?.findings()) })
     }
 
     fn has_one_block_size(&self) -> bool {

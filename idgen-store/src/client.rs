@@ -10,8 +10,22 @@ use idgen_lease::Block;
 use idgen_lease::remote::{Acquisition, Reading, Rewrite, Update};
 use idgen_range::Entry;
 
+use crate::check::Finding;
+
 /// An error of a client library.
 pub(crate) type Fault = Box<dyn std::error::Error + Send + Sync>;
+
+/// A fault whose text names the way to go on. The server and the network work.
+#[derive(Debug)]
+pub(crate) struct Refusal(pub(crate) String);
+
+impl core::fmt::Display for Refusal {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for Refusal {}
 
 /// The future of an answer.
 pub(crate) type Answer<T> = Pin<Box<dyn Future<Output = Result<T, Fault>> + Send>>;
@@ -29,6 +43,9 @@ pub(crate) trait Client: Send + Sync {
     fn warnings(self: Arc<Self>) -> Answer<Vec<String>> {
         Box::pin(async { Ok(Vec::new()) })
     }
+
+    /// Examines the server's settings and the user's rights. `is_durable` is the address's claim.
+    fn check(self: Arc<Self>, is_durable: bool) -> Answer<Vec<Finding>>;
 
     fn has_one_block_size(&self) -> bool {
         false

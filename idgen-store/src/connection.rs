@@ -12,7 +12,7 @@ use idgen_lease::{Block, PerProcess, StoreError};
 use idgen_range::{Entry, Error, SequenceStore, moving};
 
 use crate::address::Address;
-use crate::client::{Answer, Client, Fault, Search, Shelf};
+use crate::client::{Answer, Client, Fault, Refusal, Search, Shelf};
 use crate::runtime;
 
 /// How long to wait for the server to answer a request. A lease begins each renewal early, so that
@@ -61,7 +61,10 @@ impl Connection {
     ) -> Result<T, StoreError> {
         let answer = self.client().and_then(|client| runtime::wait_for(limit, request(client)));
         self.answers.fetch_add(answer.is_ok().into(), Ordering::Relaxed);
-        answer.map_err(|fault| self.failed(doing, format!("{fault}; {CHECK_THE_SERVER}").into()))
+        answer.map_err(|fault| match fault.is::<Refusal>() {
+            true => self.failed(doing, fault),
+            false => self.failed(doing, format!("{fault}; {CHECK_THE_SERVER}").into()),
+        })
     }
 
     /// Sends a request that only reads, and repeats it if another attempt may fare better:

@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
+use crate::check::consensus::Cluster;
 use crate::client::{Client, Fault, Pending, Shelf, Shelves};
 use crate::http::{Http, Reply};
 
@@ -135,6 +136,33 @@ impl Records for Etcd {
         let Reply { body, .. } = self.call("/v3/kv/range", &range).await?;
         let keys = body["kvs"].as_array().into_iter().flatten().map(|pair| decode(&pair["key"]));
         keys.map(|key| Ok(key?.replacen(&start, "", 1))).collect()
+    }
+
+    async fn cluster(&self) -> Result<Cluster, Fault> {
+        let key = encode(&self.namespace(Name::new("check")));
+        let mut denied = Vec::new();
+        // etcd checks the rights for both branches of a transaction. Without a condition, it takes
+        // the empty one.
+        for (right, request) in [("read", "request_range"), ("write", "request_put")] {
+            let transaction = json!({ "failure": [{ request: { "key": key } }] });
+            match self.call("/v3/kv/txn", &transaction).await {
+                Err(error) if error.to_string().contains("permission denied") => denied.push(right),
+                Err(error) if error.to_string().contains("space exceeded") => {} // an alarm
+                answer => _ = answer?,
+            }
+        }
+        let ask =
+            async |path| self.call(path, &json!({})).await.map(|it| it.body).unwrap_or_default();
+        let (status, members) =
+            (ask("/v3/maintenance/status").await, ask("/v3/cluster/member/list").await);
+        let voters = |all: &Vec<Value>| all.iter().filter(|it| it["isLearner"] != true).count();
+        Ok(Cluster {
+            product: format!("etcd {}", status["version"].as_str().unwrap_or_default()),
+            voters: members["members"].as_array().map(voters),
+            denied: Some(denied),
+            grant: format!("grant the user's role readwrite on the prefix {}/", self.prefix),
+            alarm: status["errors"][0].as_str().map(|alarm| alarm.trim().into()),
+        })
     }
 
     async fn latest(&self, read: &Read) -> Result<UnixTime, Fault> {

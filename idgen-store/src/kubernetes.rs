@@ -16,6 +16,7 @@ use reqwest::{Certificate, Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
+use crate::check::consensus::Cluster;
 use crate::client::{Client, Fault, Pending, Shelf, Shelves};
 use crate::http::{Http, Reply};
 
@@ -222,6 +223,34 @@ impl Records for Kubernetes {
             Some(object["metadata"]["name"].as_str()?.strip_prefix(&start)?.replace("--", "_"))
         });
         Ok(names.collect())
+    }
+
+    async fn cluster(&self) -> Result<Cluster, Fault> {
+        let version = self.send(Method::GET, "/version", None).await?.body;
+        let space = self.leases.rsplit('/').nth(1).unwrap_or_default();
+        let mut denied = Some(Vec::new());
+        for verb in ["get", "list", "create", "update"] {
+            // The server answers such a review, and does not store it.
+            let review = json!({ "spec": { "resourceAttributes": {
+                "namespace": space, "verb": verb, "group": "coordination.k8s.io", "resource": "leases",
+            } } });
+            let path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
+            let reply = self.send(Method::POST, path, Some(&review)).await?;
+            match (reply.body["status"]["allowed"].as_bool(), &mut denied) {
+                (None, _) => denied = None,
+                (Some(false), Some(denied)) => denied.push(verb),
+                _ => {}
+            }
+        }
+        Ok(Cluster {
+            product: format!("Kubernetes {}", version["gitVersion"].as_str().unwrap_or_default()),
+            voters: None,
+            denied,
+            grant: format!(
+                "bind a Role that allows get, list, create and update of leases in {space}"
+            ),
+            alarm: None,
+        })
     }
 
     async fn latest(&self, read: &Read) -> Result<UnixTime, Fault> {

@@ -72,6 +72,7 @@ pub struct Readme;
 mod address;
 #[cfg(any(feature = "etcd", feature = "kubernetes", feature = "zookeeper"))]
 mod by_version;
+pub mod check;
 mod client;
 mod connect;
 mod connection;

@@ -17,6 +17,7 @@ use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Client as Server, Script, ScriptInvocation};
 use tokio::sync::Mutex;
 
+use crate::check::{self, Finding};
 use crate::client::{Answer, Client, Fault, Pending, Search, Shelf, Shelves};
 
 const CONNECT_WITHIN: Duration = Duration::from_secs(2);
@@ -137,6 +138,12 @@ impl RedisClient {
 impl Client for RedisClient {
     fn shelves(&self) -> &dyn Shelves {
         self
+    }
+
+    fn check(self: Arc<Self>, is_durable: bool) -> Answer<Vec<Finding>> {
+        Box::pin(async move {
+            check::redis::findings(self.connection().await?, &self.prefix, is_durable).await
+        })
     }
 
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading> {

@@ -21,6 +21,7 @@ use zookeeper_client::{
 };
 
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
+use crate::check::consensus::Cluster;
 use crate::client::{Client, Fault, Pending, Shelf, Shelves};
 
 /// The `idgen_fork::generation()` of the process that first connected to ZooKeeper, plus 1. It is 0
@@ -223,6 +224,34 @@ impl Records for ZooKeeper {
             names.extend(found.filter(|entry| !entry.text.is_empty()).map(|_| name));
         }
         Ok(names)
+    }
+
+    async fn cluster(&self) -> Result<Cluster, Fault> {
+        let (session, mut denied) = (self.session().await?, Vec::new());
+        let has_root = session.check_stat(&self.root).await?.is_some();
+        if matches!(session.get_data(&self.root).await, Err(Error::NoAuth)) {
+            denied.push("read");
+        }
+        // ZooKeeper checks the rights for the first step. The second step then aborts both.
+        let path = if has_root { format!("{}/check.d", self.root) } else { self.root.clone() };
+        let mut writer = session.new_multi_writer();
+        writer.add_create(&path, b"", &self.create_options())?;
+        writer.add_check_version(&path, i32::MAX)?;
+        match writer.commit().await.map_err(Error::from) {
+            Err(Error::BadVersion | Error::NodeExists) => {}
+            Err(Error::NoAuth) => denied.push("write"),
+            Err(Error::NoNode) => return Err("the path in the address does not exist".into()),
+            result => _ = result?,
+        }
+        // A server that runs alone has an empty configuration.
+        let config = session.get_config().await.ok().and_then(|it| String::from_utf8(it.0).ok());
+        Ok(Cluster {
+            product: "ZooKeeper".into(),
+            voters: config.map(|text| text.matches(":participant").count().max(1)),
+            denied: Some(denied),
+            grant: format!("use the login that created {}, or change its ACL", self.root),
+            alarm: None,
+        })
     }
 
     async fn latest(&self, _read: &Read) -> Result<UnixTime, Fault> {

@@ -9,9 +9,12 @@ step_stores() {
     start_zookeeper
     need_debian kubernetes-client kubectl
     need_debian iproute2 ip
+    need_debian mariadb-client mariadb-dump
     # Run the fleet tests separately. Their load could make the requests of other tests time out.
-    tests --test stores -- --include-ignored --skip faults:: --skip fleet:: --skip network::
-    tests --test stores -- --ignored --test-threads 2 faults:: fleet:: network::
+    tests --test stores -- --include-ignored --skip faults:: --skip fleet:: --skip network:: \
+        --skip restores::
+    tests --test stores -- --ignored --test-threads 2 faults:: fleet:: network:: restores:: \
+        --skip oracles_mysql
     ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 \
         tests --test stores -- --include-ignored --test-threads 1 many_clients
     tests --test sequence -- --ignored

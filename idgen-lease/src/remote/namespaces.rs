@@ -15,7 +15,7 @@ pub(crate) const TRIES: u32 = 20;
 
 /// How far the clocks of a client and a server may differ when the client records a loss. The time
 /// of a loss decides where all later windows begin, so one clock alone is not trusted with it.
-pub(crate) const CLOCKS_AGREE_WITHIN: Duration = Duration::from_secs(5);
+pub const CLOCKS_AGREE_WITHIN: Duration = Duration::from_secs(5);
 
 /// A [`Reading`], with this machine's wall time before and after the request.
 pub(crate) struct Timed {

@@ -215,6 +215,13 @@ impl Ledger {
                 let stopped = Error::stopped(&known.name, Loss::Forgotten);
                 return Ok((Some(encode(&record)?), (record, Err(stopped), is_rollback)));
             }
+            if let Some(stopped @ Error::Stopped { loss: Loss::NewIncarnation, .. }) = &refusal
+                && entry.incarnation.is_empty()
+            {
+                // The store has noticed a loss that no read may record. A write makes it begin a
+                // new incarnation, which also stops programs that cannot notice that loss.
+                return Ok((entry.text.clone(), (record, Err(stopped.clone()), false)));
+            }
             let range = refusal.map_or_else(|| next_range(&record, request), Err);
             let Ok(range @ Run { count: 1.., .. }) = range else {
                 return Ok((None, (record, range, false)));

@@ -3,10 +3,14 @@
 use futures_util::future::BoxFuture;
 use sqlx::Database;
 
+use super::evidence::Testimony;
+use super::statements::schema;
+use crate::client::Pending;
+
 /// A kind of database, with the parts of the SQL that differ.
 ///
 /// Statements have a `?` for each parameter.
-pub(crate) trait Engine: Database {
+pub(crate) trait Engine: Database + Testimony {
     /// An SQL expression for the server's time, in microseconds since 1970. The time must not be
     /// earlier than the start of the statement.
     const NOW: &'static str;
@@ -40,6 +44,24 @@ pub(crate) trait Engine: Database {
 
     /// The SQL that makes the table for the token that identifies the server.
     fn server_table(prefix: &str) -> String;
+
+    /// Makes the missing tables.
+    fn make_tables<'a>(connection: &'a mut Self::Connection, prefix: &'a str) -> Pending<'a, ()> {
+        Box::pin(async move {
+            for sql in schema::<Self>(prefix).split_terminator(";\n") {
+                Self::rows(connection, sql, &[]).await?;
+            }
+            Ok(())
+        })
+    }
+
+    /// Looks for tables of the same names that the same address could lead another user to.
+    fn other_tables<'a>(
+        _connection: &'a mut Self::Connection,
+        _prefix: &'a str,
+    ) -> Pending<'a, Option<OtherTables>> {
+        Box::pin(async { Ok(None) })
+    }
 
     /// Sets the isolation level of the next transaction. On some databases, the default level would
     /// let a transaction that renews a lease deadlock with one that acquires a lease.
@@ -76,6 +98,27 @@ pub(crate) trait Engine: Database {
             Ok(rows.first().and_then(|row| row.number(0)))
         })
     }
+}
+
+/// A set of idgen's tables that a connection does not use.
+pub(crate) struct OtherTables {
+    /// Whether the connection has tables of its own.
+    pub(crate) has_own: bool,
+    pub(crate) fact: String,
+    pub(crate) remedy: String,
+}
+
+/// Whether the server aborted a transaction because it conflicted with another.
+pub(super) fn is_conflict(error: &sqlx::Error) -> bool {
+    let code = error.as_database_error().and_then(|error| error.code());
+    matches!(code.as_deref(), Some("40001" | "40P01"))
+}
+
+pub(crate) fn is_missing_table(error: &sqlx::Error) -> bool {
+    error.as_database_error().is_some_and(|error| {
+        matches!(error.code().as_deref(), Some("42P01" | "42S02"))
+            || error.message().starts_with("no such table")
+    })
 }
 
 /// A parameter, or a field of a row.

@@ -3,14 +3,21 @@
 //! Three tables hold the namespaces, the blocks of node ids, and the sequences. A fourth table
 //! holds one random token, and serves to detect lost writes. It is `UNLOGGED` on PostgreSQL and
 //! `MEMORY` on MySQL, so a crash empties it. A missing token therefore warns that the other three
-//! tables may have lost writes.
+//! tables may have lost writes. If the token survives a loss, the evidence beside it shows that.
 
 mod connection;
 mod engine;
+mod evidence;
+mod facts;
+mod identity;
 #[cfg(feature = "mysql")]
 mod mysql;
 #[cfg(feature = "postgres")]
 mod postgres;
+mod records;
+#[cfg(feature = "postgres")]
+mod schemas;
+mod shelves;
 #[cfg(feature = "sqlite")]
 mod sqlite;
 mod statements;
@@ -18,21 +25,24 @@ mod statements;
 use core::time::Duration;
 use std::sync::Arc;
 
-use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
-use idgen_lease::remote::{
-    Acquisition, Incarnation, Margins, Namespace, Node, Present, Reading, Record, Rewrite, Update,
-};
-use idgen_range::Entry;
+use idgen_lease::remote::{Acquisition, Margins, Namespace, Present, Reading, Rewrite, Update};
 use sqlx::Connection;
 
-use crate::client::{Answer, Client, Fault, Pending, Search, Shelf, Shelves};
+use crate::check::Finding;
+use crate::check::sql::Database;
+use crate::client::{Answer, Client, Fault, Refusal, Search, Shelves};
 pub(crate) use connection::Connections;
-pub(crate) use engine::{Engine, Row, Value};
+use engine::is_conflict;
+pub(crate) use engine::{Engine, OtherTables, Row, Value, is_missing_table};
+use identity::Examined;
+use identity::Identity;
+pub(crate) use identity::Verdict;
+use records::{micros, read_found, read_node, time};
 use statements::Statements;
 
-/// The most attempts at creating the tables, which can conflict with other clients.
+/// The most attempts at a step that can conflict with other clients.
 const TRIES: u32 = 20;
 
 /// How long to wait for the tables that another client makes.
@@ -41,96 +51,136 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// A client of one database.
 pub(crate) struct SqlClient<DB: Engine> {
     connections: Connections<DB>,
+    prefix: String,
+    /// Statements that see no identity. Those that see one come from `identity`.
     statements: Statements,
+    identity: Identity,
 }
 
 impl<DB: Engine> SqlClient<DB> {
     pub(crate) fn on(connections: Connections<DB>, prefix: &str) -> Arc<dyn Client> {
-        Arc::new(Self { connections, statements: Statements::with_prefix::<DB>(prefix) })
-    }
-
-    async fn run(&self, sql: &str, values: &[Value]) -> sqlx::Result<Vec<Row>> {
-        let mut connection = self.connections.lend().await?;
-        let rows = DB::rows(&mut connection, sql, values).await?;
-        connection.give_back();
-        Ok(rows)
+        let (statements, identity) = (Statements::new::<DB>(prefix, "NULL"), Identity::new(prefix));
+        Arc::new(Self { connections, prefix: prefix.into(), statements, identity })
     }
 
     /// Runs a query. Returns `None` if a table is missing.
     async fn query(&self, sql: &str, values: &[Value]) -> sqlx::Result<Option<Vec<Row>>> {
-        match self.run(sql, values).await {
-            Err(sqlx::Error::Database(error)) if is_missing_table(&*error) => Ok(None),
-            rows => rows.map(Some),
-        }
+        let mut connection = self.connections.lend().await?;
+        let rows = DB::rows(&mut connection, sql, values).await;
+        let rows = match rows.inspect_err(|_| self.identity.forget()) {
+            Err(error) if is_missing_table(&error) => None,
+            rows => Some(rows?),
+        };
+        connection.give_back();
+        Ok(rows)
     }
 
-    /// Runs a conditional write, and returns whether it changed a row. Of several clients that
-    /// insert the same row, only the first succeeds.
-    async fn change(&self, sql: &str, values: &[Value]) -> Result<bool, Fault> {
+    /// Examines the server's identity, and writes nothing. Returns `None` if a table is missing.
+    async fn examine(&self) -> Result<Option<Arc<Examined>>, Fault> {
+        let mut connection = self.connections.lend().await?;
+        let examined = match self.identity.examine::<DB>(&mut connection).await {
+            Err(error) if is_missing_table(&error) => None,
+            examined => Some(examined?),
+        };
+        connection.give_back();
+        Ok(examined)
+    }
+
+    /// Runs a query whose first column is the server's identity, or NULL if it has no valid one.
+    async fn query_identified(
+        &self,
+        sql: fn(&Statements) -> &str,
+        values: &[Value],
+    ) -> Result<Option<Vec<Row>>, Fault> {
+        let mut examined = self.identity.known();
+        for _ in 0..TRIES {
+            if let Some(examined) = examined {
+                let rows = self.query(sql(&examined.statements), values).await?;
+                if rows.as_ref().is_some_and(|rows| rows.iter().any(|row| row.text(0).is_some())) {
+                    return Ok(rows);
+                } else if rows.is_none() {
+                    break;
+                }
+            }
+            examined = self.examine().await?.filter(|examined| examined.verdict.is_valid());
+            if examined.is_none() {
+                break;
+            }
+        }
+        Ok(self.query(sql(&self.statements), values).await?)
+    }
+
+    /// Returns the statements for a write. First gives the server a valid token with evidence.
+    async fn settled(&self) -> Result<Arc<Examined>, Fault> {
+        if let Some(known) = self.identity.known().filter(|it| it.verdict == Verdict::Intact) {
+            return Ok(known);
+        }
+        let mut connection = self.connections.lend().await?;
+        let examined = self.identity.settle::<DB>(&mut connection).await?;
+        connection.give_back();
+        Ok(examined)
+    }
+
+    /// Runs a conditional write. Returns the number that it reports if it changed a row. Of several
+    /// clients that insert the same row, only the first succeeds.
+    async fn change(
+        &self,
+        sql: fn(&Statements) -> &str,
+        values: &[Value],
+    ) -> Result<Option<i64>, Fault> {
+        let examined = self.settled().await?;
         let mut connection = self.connections.lend().await?;
         DB::isolate(&mut connection).await?;
-        let changed = match DB::updated(&mut connection, sql, values).await {
-            Err(sqlx::Error::Database(error)) if error.is_unique_violation() => Ok(None),
-            changed => changed.map_err(Fault::from),
+        let changed = match DB::updated(&mut connection, sql(&examined.statements), values).await {
+            Err(sqlx::Error::Database(error)) if error.is_unique_violation() => None,
+            Err(error) if is_conflict(&error) => None,
+            changed => changed.inspect_err(|_| self.identity.forget())?,
         };
-        let changed =
-            changed.or_else(|error| if is_conflict(&error) { Ok(None) } else { Err(error) })?;
         connection.give_back();
-        Ok(changed.is_some())
+        Ok(changed)
     }
 
-    /// Runs a query on the table of sequences. Returns the server's identity, which is empty if it
-    /// has none, and the rows.
-    async fn find_sequences(
-        &self,
-        sql: &str,
-        values: &[Value],
-    ) -> Result<(String, Vec<Row>), Fault> {
-        for _ in 0..TRIES {
-            let rows = self.query(sql, values).await?.unwrap_or_default();
-            match rows.first().map(|row| (row.text(0), row.text(1))) {
-                Some((Some(server), _)) => return Ok((server.into(), rows)),
-                // Records outlive the token in a crash. They must be compared with a new identity.
-                Some((None, Some(_))) => self.make_identity().await?,
-                _ => return Ok((String::new(), Vec::new())),
-            }
-        }
-        Err("the server does not keep the token that identifies it".into())
-    }
-
-    /// Makes the tables and the token that identifies the server, as far as they are missing.
-    async fn make_identity(&self) -> Result<(), Fault> {
+    /// Makes the tables if the token or the table that `sql` reads is missing. Then gives the
+    /// server a valid identity.
+    async fn prepare_for(&self, sql: &str) -> Result<(), Fault> {
         let (mut tries, key) = (0..TRIES, [Value::Text(String::new())]);
-        let rows = loop {
-            let has_sequences = self.query(&self.statements.sequence, &key).await?.is_some();
-            match self.query(&self.statements.find, &key).await? {
-                Some(rows) if has_sequences || tries.start > 0 => break rows,
-                _ => {}
-            }
-            let made = self.make_tables().await;
-            // If several clients make the tables at the same time, some of them may fail.
-            match (tries.next(), made) {
-                (None, made) => return Ok(made?),
-                (_, Err(_)) => tokio::time::sleep(PAUSE).await,
-                (_, Ok(())) => {}
-            }
-        };
-        if read_found(&rows)?.server.is_none() {
-            match self.run(&self.statements.add_server_token, &[crate::random()?.into()]).await {
-                Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {}
-                added => _ = added?,
+        while self.query(sql, &key).await?.is_none() || self.examine().await?.is_none() {
+            let mut connection = self.connections.lend().await?;
+            let made = DB::make_tables(&mut connection, &self.prefix).await;
+            match (made, tries.next()) {
+                (Ok(()), Some(_)) => connection.give_back(),
+                (Ok(()), None) => return Err("the server does not keep the tables".into()),
+                // If several clients make the tables at the same time, some of them may fail.
+                (Err(error), Some(_)) if !error.is::<Refusal>() => {
+                    drop(connection);
+                    tokio::time::sleep(PAUSE).await;
+                }
+                (Err(error), _) => return Err(error),
             }
         }
-        Ok(())
+        self.settled().await.map(drop)
     }
 
-    async fn make_tables(&self) -> sqlx::Result<()> {
-        let mut connection = self.connections.lend().await?;
-        for sql in self.statements.schema.split_terminator(";\n") {
-            DB::rows(&mut connection, sql, &[]).await?;
+    /// The losses that the server cannot show. Without tables, only the product can tell.
+    async fn blind_spot(
+        &self,
+        examined: Option<&Examined>,
+    ) -> Result<Option<(String, String)>, Fault> {
+        if let Some(examined) = examined {
+            return Ok(examined.blind_spot.clone());
         }
+        let mut connection = self.connections.lend().await?;
+        let product = facts::product::<DB>(&mut connection).await?;
         connection.give_back();
-        Ok(())
+        Ok(evidence::other_storage(&product, &self.prefix))
+    }
+
+    /// The facts and remedies that concern other sets of the same tables.
+    async fn other_tables(&self) -> Result<Option<OtherTables>, Fault> {
+        let mut connection = self.connections.lend().await?;
+        let others = DB::other_tables(&mut connection, &self.prefix).await?;
+        connection.give_back();
+        Ok(others)
     }
 
     async fn take(
@@ -140,12 +190,14 @@ impl<DB: Engine> SqlClient<DB> {
         holder: String,
     ) -> Result<Option<UnixTime>, Fault> {
         let (own, name) = (acquisition.block, Value::Text(namespace.to_string()));
+        let examined = self.settled().await?;
         let mut connection = self.connections.lend().await?;
         DB::isolate(&mut connection).await?;
         // A transaction that is dropped is rolled back.
         let mut transaction = connection.begin_with(DB::BEGIN).await?;
         let rows =
-            DB::rows(&mut transaction, &self.statements.lock, std::slice::from_ref(&name)).await?;
+            DB::rows(&mut transaction, &examined.statements.lock, std::slice::from_ref(&name))
+                .await?;
         if rows.is_empty() {
             return Ok(None);
         }
@@ -199,6 +251,31 @@ impl<DB: Engine> Client for SqlClient<DB> {
         Some(self.statements.schema.clone())
     }
 
+    fn warnings(self: Arc<Self>) -> Answer<Vec<String>> {
+        Box::pin(async move {
+            let second_set = self.other_tables().await?.filter(|others| others.has_own);
+            let second_set = second_set.map(|others| (others.fact, others.remedy));
+            let blind_spot = self.blind_spot(self.examine().await?.as_deref()).await?;
+            let all = second_set.into_iter().chain(blind_spot);
+            Ok(all.map(|(fact, remedy)| format!("{fact}; {remedy}")).collect())
+        })
+    }
+
+    fn check(self: Arc<Self>, is_durable: bool) -> Answer<Vec<Finding>> {
+        Box::pin(async move {
+            let others = self.other_tables().await?;
+            // If the user may not read the tables, the finding about rights says so.
+            let examined = self.examine().await.ok().flatten();
+            let blind_spot = self.blind_spot(examined.as_deref()).await?;
+            let verdict = examined.map(|examined| examined.verdict);
+            let mut connection = self.connections.lend().await?;
+            let mut database = Database::<DB> { connection: &mut connection, prefix: &self.prefix };
+            let findings = database.findings(verdict, blind_spot, others, is_durable).await?;
+            connection.give_back();
+            Ok(findings)
+        })
+    }
+
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading> {
         Box::pin(async move {
             // Read the namespace before the blocks, because the server may lose writes between the
@@ -206,14 +283,14 @@ impl<DB: Engine> Client for SqlClient<DB> {
             // the namespace's incarnation from after it. The outdated blocks would then look
             // current.
             let name = Value::Text(namespace.to_string());
-            let found = self.query(&self.statements.find, std::slice::from_ref(&name)).await?;
+            let found = self.query_identified(|all| &all.find, std::slice::from_ref(&name)).await?;
             let (first, last) = block.map_or((0, i64::MAX as u64), |it| (it.first(), it.last()));
             let range = [name, first.into(), last.into()];
             let (Some(found), Some(rows)) =
                 (found, self.query(&self.statements.nodes, &range).await?)
             else {
-                let (now, nodes) = (SystemClock.wall(), Vec::new());
-                return Ok(Reading { server: None, now, namespace: None, nodes });
+                let rows = self.query(&format!("SELECT NULL, {}", DB::NOW), &[]).await?;
+                return read_found(&rows.unwrap_or_default());
             };
             let nodes = rows.iter().map(read_node).collect::<Option<_>>();
             let nodes = nodes.ok_or("the tables are not in idgen's format")?;
@@ -222,7 +299,7 @@ impl<DB: Engine> Client for SqlClient<DB> {
     }
 
     fn prepare(self: Arc<Self>) -> Answer<()> {
-        Box::pin(async move { self.make_identity().await })
+        Box::pin(async move { self.prepare_for(&self.statements.note).await })
     }
 
     fn rewrite(self: Arc<Self>, namespace: Name, rewrite: Rewrite) -> Answer<bool> {
@@ -238,10 +315,10 @@ impl<DB: Engine> Client for SqlClient<DB> {
                 let margins = [longest_window, max_skew, server_skew]
                     .map(|time| Value::from(u64::try_from(time.as_micros()).unwrap_or(0)));
                 let values = [&[name, format.into(), realm.into()][..], &margins, &new].concat();
-                return self.change(&self.statements.add_namespace, &values).await;
+                return Ok(self.change(|all| &all.add_namespace, &values).await?.is_some());
             };
             let values = [&[format.into()][..], &new, &[name, token.into()]].concat();
-            self.change(&self.statements.renew, &values).await
+            Ok(self.change(|all| &all.renew, &values).await?.is_some())
         })
     }
 
@@ -260,7 +337,7 @@ impl<DB: Engine> Client for SqlClient<DB> {
     ) -> Answer<Option<UnixTime>> {
         Box::pin(async move {
             match self.take(namespace, &acquisition, holder).await {
-                Err(error) if is_conflict(&error) => Ok(None),
+                Err(error) if error.downcast_ref().is_some_and(is_conflict) => Ok(None),
                 taken => taken,
             }
         })
@@ -279,116 +356,7 @@ impl<DB: Engine> Client for SqlClient<DB> {
                 update.incarnation.into(),
                 micros(update.not_before).into(),
             ];
-            let mut connection = self.connections.lend().await?;
-            DB::isolate(&mut connection).await?;
-            let now = DB::updated(&mut connection, &self.statements.update, &values).await?;
-            connection.give_back();
-            Ok(now.map(time))
+            Ok(self.change(|all| &all.update, &values).await?.map(time))
         })
     }
-}
-
-impl<DB: Engine> Shelves for SqlClient<DB> {
-    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, Entry> {
-        Box::pin(async move {
-            if shelf == Shelf::Notes {
-                let rows = self.query(&self.statements.note, &[note_name(key).into()]).await?;
-                let text = rows.iter().flatten().find_map(|row| row.text(0)).map(Into::into);
-                return Ok(Entry::new(key, text, if rows.is_some() { "table" } else { "" }));
-            }
-            let values = [key.to_owned().into()];
-            let (server, rows) = self.find_sequences(&self.statements.sequence, &values).await?;
-            Ok(Entry::new(key, rows.first().and_then(|row| row.text(2)).map(Into::into), &server))
-        })
-    }
-
-    fn replace<'a>(&'a self, shelf: Shelf, read: &'a Entry, text: &'a str) -> Pending<'a, bool> {
-        Box::pin(async move {
-            if read.incarnation.is_empty() {
-                return self.make_identity().await.map(|()| false);
-            }
-            let Statements { add_sequence, replace_sequence, add_note, replace_note, .. } =
-                &self.statements;
-            let (key, note, server) = (&*read.key, &*note_name(&read.key), &*read.incarnation);
-            let (sql, values) = match (shelf, read.text.as_deref()) {
-                (Shelf::Sequences, Some(old)) => (replace_sequence, vec![text, key, old, server]),
-                (Shelf::Sequences, None) => (add_sequence, vec![text, key, server]),
-                (Shelf::Notes, Some(old)) => (replace_note, vec![text, note, old]),
-                (Shelf::Notes, None) => (add_note, vec![text, note]),
-            };
-            let values: Vec<_> = values.into_iter().map(|text| Value::Text(text.into())).collect();
-            self.change(sql, &values).await
-        })
-    }
-
-    fn sequences(&self) -> Pending<'_, Vec<Entry>> {
-        Box::pin(async move {
-            let (server, rows) = self.find_sequences(&self.statements.sequences, &[]).await?;
-            let entry =
-                |row: &Row| Some(Entry::new(row.text(1)?, row.text(2).map(Into::into), &server));
-            Ok(rows.iter().filter_map(entry).collect())
-        })
-    }
-}
-
-/// The name of a note's row in the table of namespaces.
-fn note_name(key: &str) -> String {
-    format!("{}/{key}", Shelf::Notes.name())
-}
-
-/// Whether the server aborted a transaction because it conflicted with another.
-fn is_conflict(error: &Fault) -> bool {
-    let error = error.downcast_ref::<sqlx::Error>().and_then(sqlx::Error::as_database_error);
-    matches!(error.and_then(|error| error.code()).as_deref(), Some("40001" | "40P01"))
-}
-
-fn is_missing_table(error: &dyn sqlx::error::DatabaseError) -> bool {
-    let code = error.code();
-    matches!(code.as_deref(), Some("42P01" | "42S02"))
-        || error.message().starts_with("no such table")
-}
-
-fn time(micros: i64) -> UnixTime {
-    UnixTime::from_nanos(i128::from(micros) * 1_000)
-}
-
-fn micros(time: UnixTime) -> i64 {
-    i64::try_from(time.as_nanos().div_euclid(1_000)).unwrap_or(i64::MAX)
-}
-
-/// Parses the row returned by `Statements::find`. The result has no records of blocks.
-fn read_found(rows: &[Row]) -> Result<Reading, Fault> {
-    let row = rows.first().ok_or("the query for the namespace returned no row")?;
-    let duration = |index| row.unsigned(index).map(Duration::from_micros);
-    let record = || {
-        let margins = Margins {
-            longest_window: duration(4)?,
-            max_skew: duration(5)?,
-            server_skew: duration(6)?,
-        };
-        let incarnation = Incarnation {
-            token: row.unsigned(7)?,
-            server: row.text(8)?.into(),
-            first_seen: row.number(9).map(time),
-        };
-        Some(Namespace {
-            format: row.unsigned(2)?,
-            realm: row.text(3)?.into(),
-            margins,
-            incarnation,
-        })
-    };
-    let now = row.number(0).map(time).ok_or("the server's time is not a number")?;
-    Ok(Reading { server: row.text(1).map(Into::into), now, namespace: record(), nodes: Vec::new() })
-}
-
-fn read_node(row: &Row) -> Option<Node> {
-    let record = Record {
-        stamp: row.unsigned(2)?,
-        mark: row.unsigned(3)?,
-        term: row.unsigned(4)?,
-        written: time(row.number(5)?),
-    };
-    let bits = u32::try_from(row.number(1)?).ok()?;
-    Some(Node { first: row.unsigned(0)?, bits, record, holder: row.text(6)?.into() })
 }

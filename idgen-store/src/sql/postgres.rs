@@ -3,7 +3,9 @@
 use futures_util::future::BoxFuture;
 use sqlx::Postgres;
 
-use super::engine::{Engine, Row, Value, rows};
+use super::engine::{Engine, OtherTables, Row, Value, rows};
+use super::schemas::{self, Schemas};
+use crate::client::Pending;
 
 impl Engine for Postgres {
     const NOW: &'static str = "CAST(extract(epoch FROM clock_timestamp()) * 1000000 AS bigint)";
@@ -25,6 +27,17 @@ impl Engine for Postgres {
             "CREATE UNLOGGED TABLE IF NOT EXISTS {prefix}_server \
              (one bigint PRIMARY KEY, token bigint NOT NULL)"
         )
+    }
+
+    fn make_tables<'a>(connection: &'a mut Self::Connection, prefix: &'a str) -> Pending<'a, ()> {
+        Box::pin(schemas::make_tables(connection, prefix))
+    }
+
+    fn other_tables<'a>(
+        connection: &'a mut Self::Connection,
+        prefix: &'a str,
+    ) -> Pending<'a, Option<OtherTables>> {
+        Box::pin(async move { Ok(Schemas::read(connection, prefix).await?.conflict(prefix)) })
     }
 
     fn rows<'a>(

@@ -4,6 +4,9 @@ use futures_util::future::BoxFuture;
 use sqlx::Sqlite;
 
 use super::engine::{Engine, Row, Value, rows};
+use super::evidence::Testimony;
+
+impl Testimony for Sqlite {}
 
 impl Engine for Sqlite {
     const NOW: &'static str = "CAST(unixepoch('subsec') * 1000000 AS integer)";

@@ -6,13 +6,11 @@ use super::Engine;
 pub(crate) struct Statements {
     /// Makes missing tables.
     pub(super) schema: String,
-    /// Reads the server's time, the server's identity and the namespace's record. If there is no
+    /// Reads the server's identity, the server's time and the namespace's record. If there is no
     /// record, it still returns a row, with NULL in the record's columns.
     pub(super) find: String,
     /// Reads and locks the same record. Returns no row if there is none.
     pub(super) lock: String,
-    /// Stores the random token that identifies the server.
-    pub(super) add_server_token: String,
     /// Records a namespace.
     pub(super) add_namespace: String,
     /// Replaces the format and the incarnation of a namespace.
@@ -47,9 +45,9 @@ pub(crate) struct Statements {
 }
 
 impl Statements {
-    pub(super) fn with_prefix<DB: Engine>(prefix: &str) -> Self {
-        let (now, server) = (DB::NOW, DB::server(prefix));
-        let (lock, durable) = (DB::LOCK, DB::DURABLE);
+    /// `server` is an SQL expression for the server's identity.
+    pub(super) fn new<DB: Engine>(prefix: &str, server: &str) -> Self {
+        let (now, lock, durable) = (DB::NOW, DB::LOCK, DB::DURABLE);
         let record =
             "format, realm, longest_window, max_skew, server_skew, incarnation, server, first_seen";
         let nodes = format!(
@@ -72,14 +70,13 @@ impl Statements {
         let all = Self {
             schema: schema::<DB>(prefix),
             find: format!(
-                "SELECT {now}, {server}, {record} FROM (SELECT 1 AS one) AS one \
+                "SELECT {server}, {now}, {record} FROM (SELECT 1 AS one) AS one \
                  LEFT JOIN {prefix}_namespaces AS space ON space.namespace = ?"
             ),
             lock: format!(
-                "SELECT {now}, {server}, {record} FROM {prefix}_namespaces \
+                "SELECT {server}, {now}, {record} FROM {prefix}_namespaces \
                  WHERE namespace = ? AND {durable}{lock}"
             ),
-            add_server_token: format!("INSERT INTO {prefix}_server (one, token) VALUES (1, ?)"),
             add_namespace: format!(
                 "INSERT INTO {prefix}_namespaces (namespace, {record}) \
                  SELECT ?, ?, ?, ?, ?, ?, ?, ?, {first_seen} FROM (SELECT 1 AS one) AS one \
@@ -126,22 +123,13 @@ impl Statements {
                  WHERE name = ? AND record = ? AND {is_same_server}"
             ),
         };
-        if DB::NAME == "PostgreSQL" { all.numbered() } else { all }
+        all.numbered::<DB>()
     }
 
-    /// Replaces each `?` by `$1`, `$2` and so on. Nothing else in the statements contains a `?`.
-    fn numbered(mut self) -> Self {
-        let number = |sql: &mut String| {
-            let parts = sql.split('?').enumerate();
-            *sql = parts
-                .map(|(i, part)| if i == 0 { part.into() } else { format!("${i}{part}") })
-                .collect();
-        };
-        let Self { find, lock, add_server_token, add_namespace, renew, nodes, lock_nodes, .. } =
-            &mut self;
-        [find, lock, add_server_token, add_namespace, renew, nodes, lock_nodes]
-            .into_iter()
-            .for_each(number);
+    fn numbered<DB: Engine>(mut self) -> Self {
+        let number = |sql: &mut String| *sql = numbered::<DB>(sql);
+        let Self { find, lock, add_namespace, renew, nodes, lock_nodes, .. } = &mut self;
+        [find, lock, add_namespace, renew, nodes, lock_nodes].into_iter().for_each(number);
         let Self { vacate, take, add, update, sequence, add_sequence, replace_sequence, .. } =
             &mut self;
         [vacate, take, add, update, sequence, add_sequence, replace_sequence]
@@ -153,7 +141,16 @@ impl Statements {
     }
 }
 
-fn schema<DB: Engine>(prefix: &str) -> String {
+/// For PostgreSQL, replaces each `?` by `$1`, `$2` and so on. Nothing else may contain a `?`.
+pub(super) fn numbered<DB: Engine>(sql: &str) -> String {
+    if DB::NAME != "PostgreSQL" {
+        return sql.into();
+    }
+    let parts = sql.split('?').enumerate();
+    parts.map(|(i, part)| if i == 0 { part.into() } else { format!("${i}{part}") }).collect()
+}
+
+pub(super) fn schema<DB: Engine>(prefix: &str) -> String {
     let text = DB::TEXT;
     let schema = [
         format!(

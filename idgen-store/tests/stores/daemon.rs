@@ -56,6 +56,13 @@ impl Daemon {
         }
     }
 
+    /// Asks the server to shut down, and waits until it has.
+    pub(crate) fn stop(&mut self) {
+        let mut child = self.child.take().unwrap();
+        signal(child.id(), Signal::INT);
+        child.wait().unwrap();
+    }
+
     /// Suspends all processes of the server while `meanwhile` runs.
     pub(crate) fn frozen(&self, meanwhile: impl FnOnce()) {
         let family = family(self.child.as_ref().unwrap().id());

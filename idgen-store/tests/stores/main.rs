@@ -6,6 +6,8 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
 mod addresses;
+#[cfg(unix)]
+mod check;
 mod cluster;
 #[cfg(unix)]
 mod daemon;
@@ -18,6 +20,9 @@ mod losses;
 mod network;
 mod proxy;
 mod rest;
+#[cfg(unix)]
+mod restores;
+mod schemas;
 #[cfg(unix)]
 mod sequences;
 mod server;

@@ -129,3 +129,23 @@ async fn drop_tables(address: &str, prefix: &str) {
         connection.execute(&*sql).await.unwrap();
     }
 }
+
+/// Runs statements on a SQL server. Returns the first column of the rows, if it is text.
+#[track_caller]
+pub(crate) fn sql(address: &str, statements: &str) -> Vec<String> {
+    install_default_drivers();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let rows = runtime.block_on(async {
+        AnyConnection::connect(address).await?.fetch_all(sqlx::raw_sql(statements)).await
+    });
+    let rows = rows.unwrap_or_else(|error| panic!("{statements}: {error}"));
+    rows.iter().filter_map(|row| sqlx::Row::try_get(row, 0).ok()).collect()
+}
+
+/// Creates an empty database on the shared PostgreSQL, and returns its address.
+pub(crate) fn new_database(test: &str) -> String {
+    let server = Server::postgres(test);
+    let (address, name) = server.address.split_once("?idgen=").unwrap();
+    sql(address, &format!("CREATE DATABASE {name}"));
+    format!("{}/{name}", address.rsplit_once('/').unwrap().0)
+}

@@ -1,0 +1,83 @@
+//! `idgen store check`: one report on a store, as text or as JSON.
+
+use std::io::Write as _;
+
+use anstyle::{AnsiColor, Style};
+use clap::Args;
+use idgen::input::escaped;
+use idgen::store::check::{self, Finding, Level};
+use serde_json::json;
+
+use crate::exit::Failure;
+use crate::state::{Place, State};
+use crate::width::{columns, hanging};
+
+/// The widths of the columns for the level and the topic.
+const LEVEL: usize = 9;
+const TOPIC: usize = 12;
+
+#[derive(Args, Debug)]
+pub(super) struct Arguments {
+    #[command(flatten)]
+    state: State,
+    /// Print the report as JSON
+    #[arg(long)]
+    json: bool,
+    /// Exit with code 1 for a warning too
+    #[arg(long)]
+    strict: bool,
+}
+
+pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let (place, findings) = match arguments.state.place()? {
+        Place::Server(store) => (store.address().to_owned(), store.check()),
+        Place::Folder(store) => (store.folder().display().to_string(), check::folder(&store)),
+    };
+    let level = findings.iter().map(|finding| finding.level).max().unwrap_or(Level::Ok);
+    let has_passed = level < if arguments.strict { Level::Warning } else { Level::Fault };
+    let report = if arguments.json {
+        let findings = findings.iter().map(|Finding { topic, level, fact, remedy, .. }| {
+            json!({ "topic": topic, "level": level.name(), "fact": fact, "remedy": remedy })
+        });
+        let (level, findings) = (level.name(), findings.collect::<Vec<_>>());
+        let all =
+            json!({ "store": place, "level": level, "passed": has_passed, "findings": findings });
+        format!("{all:#}\n")
+    } else {
+        text(&place, &findings)
+    };
+    let printed = anstream::stdout().lock().write_all(report.as_bytes());
+    // A closed pipe must not turn a failed check into a success.
+    if has_passed { Ok(printed?) } else { Err(Failure::Reported) }
+}
+
+fn text(place: &str, findings: &[Finding]) -> String {
+    let (bold, width, indent) = (Style::new().bold(), columns(), LEVEL + TOPIC);
+    let mut text = format!("{bold}{}{bold:#}\n\n", escaped(place));
+    for Finding { topic, level, fact, remedy, .. } in findings {
+        let color = match level {
+            Level::Ok => AnsiColor::Green.on_default(),
+            Level::Unknown => Style::new().dimmed(),
+            Level::Warning => AnsiColor::Yellow.on_default().bold(),
+            _ => AnsiColor::Red.on_default().bold(),
+        };
+        let label = format!("{color}{level:<LEVEL$}{color:#}{topic:<TOPIC$}");
+        text += &hanging(&label, indent, &escaped(fact).to_string(), width);
+        if let Some(remedy) = remedy {
+            let label = format!("{:indent$}{bold}->{bold:#} ", "");
+            text += &hanging(&label, indent + 3, &escaped(remedy).to_string(), width);
+        }
+    }
+    let count = |level: Level, one: &str, many: &str| match findings
+        .iter()
+        .filter(|finding| finding.level == level)
+        .count()
+    {
+        0 => format!("no {one}"),
+        1 => format!("1 {one}"),
+        count => format!("{count} {many}"),
+    };
+    let (faults, warnings) =
+        (count(Level::Fault, "fault", "faults"), count(Level::Warning, "warning", "warnings"));
+    format!("{text}\n{bold}{faults}, {warnings}{bold:#}\n")
+}

@@ -1,0 +1,57 @@
+//! Checks the servers that keep each write on a majority: etcd, ZooKeeper and Kubernetes.
+
+use super::Finding;
+
+/// What such a server tells about itself. `None` means that it does not tell.
+pub(crate) struct Cluster {
+    pub(crate) product: String,
+    /// How many servers vote on a write.
+    pub(crate) voters: Option<usize>,
+    /// The operations that the user may not do.
+    pub(crate) denied: Option<Vec<&'static str>>,
+    /// The rights that the user needs.
+    pub(crate) grant: String,
+    /// An alarm that stops writes.
+    pub(crate) alarm: Option<String>,
+}
+
+impl Cluster {
+    pub(crate) fn findings(self) -> Vec<Finding> {
+        let Self { product, voters, denied, grant, alarm } = self;
+        let product = product.trim_end();
+        let losses = match product.starts_with("etcd") {
+            true => Finding::ok(
+                "losses",
+                "a crash loses nothing; idgen notices a restored snapshot only if the restore \
+                 sets a new --initial-cluster-token",
+            ),
+            false => super::without_sign_of_restore("the cluster"),
+        };
+        let server = match alarm {
+            Some(alarm) => Finding::fault(
+                "server",
+                format!("{product}, with the alarm {alarm}"),
+                "remove its cause, and run `etcdctl alarm disarm`",
+            ),
+            None => Finding::ok("server", product),
+        };
+        let rights = match denied.map(|denied| denied.join(", ")) {
+            None => Finding::unknown("rights", "the server does not tell", grant),
+            Some(denied) if denied.is_empty() => {
+                Finding::ok("rights", "the user may read and write")
+            }
+            Some(denied) => Finding::fault("rights", format!("the user may not {denied}"), grant),
+        };
+        let replicas = match voters {
+            Some(1) => "one server; ids stall while it is down".into(),
+            Some(voters) => format!("{voters} servers; a majority confirms each write"),
+            None => "a majority of the cluster's servers confirms each write".into(),
+        };
+        let durability = Finding::unknown(
+            "durability",
+            "the server does not show whether it syncs each write to disk",
+            "keep its default, which does",
+        );
+        vec![server, rights, Finding::ok("replicas", replicas), durability, losses]
+    }
+}

@@ -1,0 +1,84 @@
+//! One line of a check's report.
+
+use core::fmt;
+
+/// How much a [`Finding`] matters. The levels are ordered from harmless to serious.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum Level {
+    /// Nothing needs to change.
+    Ok,
+    /// The store does not show this setting, or not to this user.
+    Unknown,
+    /// The store works, but an event such as a failover could stop ids or repeat them.
+    Warning,
+    /// The store does not work, or its settings break a promise that idgen relies on.
+    Fault,
+}
+
+impl Level {
+    /// The level's name, in lower case.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Ok => "ok",
+            Self::Unknown => "unknown",
+            Self::Warning => "warning",
+            Self::Fault => "fault",
+        }
+    }
+}
+
+impl fmt::Display for Level {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+/// A fact about a store, with the change that it calls for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Finding {
+    /// One word for what was checked, such as `clock` or `rights`.
+    pub topic: &'static str,
+    /// How much the fact matters.
+    pub level: Level,
+    /// What the check found. The wording can change between versions.
+    pub fact: String,
+    /// What to change. Every warning and every fault has a remedy.
+    pub remedy: Option<String>,
+}
+
+impl Finding {
+    pub(crate) fn ok(topic: &'static str, fact: impl Into<String>) -> Self {
+        Self { topic, level: Level::Ok, fact: fact.into(), remedy: None }
+    }
+
+    pub(crate) fn unknown(
+        topic: &'static str,
+        fact: impl Into<String>,
+        remedy: impl Into<String>,
+    ) -> Self {
+        Self { level: Level::Unknown, ..Self::ok(topic, fact).with_remedy(remedy) }
+    }
+
+    pub(crate) fn warning(
+        topic: &'static str,
+        fact: impl Into<String>,
+        remedy: impl Into<String>,
+    ) -> Self {
+        Self { level: Level::Warning, ..Self::ok(topic, fact).with_remedy(remedy) }
+    }
+
+    pub(crate) fn fault(
+        topic: &'static str,
+        fact: impl Into<String>,
+        remedy: impl Into<String>,
+    ) -> Self {
+        Self { level: Level::Fault, ..Self::ok(topic, fact).with_remedy(remedy) }
+    }
+
+    pub(crate) fn with_remedy(self, remedy: impl Into<String>) -> Self {
+        Self { remedy: Some(remedy.into()), ..self }
+    }
+}

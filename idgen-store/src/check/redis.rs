@@ -1,0 +1,127 @@
+//! Checks the settings of Redis and Valkey.
+
+use redis::aio::MultiplexedConnection;
+
+use super::Finding;
+use super::durability::Durability;
+use crate::Fault;
+
+/// Returns the commands that the user may not run on the key. Needs Redis 7 or later.
+const DENIED: &str = "local denied = {}
+for _, call in ipairs({ { 'HGET', KEYS[1], 'a' }, { 'HMGET', KEYS[1], 'a' }, { 'HGETALL', KEYS[1] },
+    { 'HSET', KEYS[1], 'a', 'b' }, { 'TIME' }, { 'INFO' }, { 'EVALSHA', 'a', '1', KEYS[1] },
+    { 'SCRIPT', 'LOAD', 'a' }, { 'SCAN', '0' } }) do
+    if not redis.acl_check_cmd(unpack(call)) then denied[#denied + 1] = call[1] end
+end
+return denied";
+
+const RIGHTS: &str = "+eval +evalsha +script|load +hget +hset +hmget +hgetall +info +time +scan";
+
+pub(crate) async fn findings(
+    mut connection: MultiplexedConnection,
+    prefix: &str,
+    is_durable: bool,
+) -> Result<Vec<Finding>, Fault> {
+    let info: String = redis::cmd("INFO").query_async(&mut connection).await?;
+    let field = |name: &str| info.lines().find_map(|it| it.strip_prefix(name)?.strip_prefix(':'));
+    let mut durability = Durability::default();
+    let is_appending = field("aof_enabled").map(|it| if it == "1" { "yes" } else { "no" });
+    durability.needs("appendonly", is_appending, &["yes"]);
+    for (name, wanted) in [("appendfsync", "always"), ("no-appendfsync-on-rewrite", "no")] {
+        durability.needs(name, setting(&mut connection, name).await.as_deref(), &[wanted]);
+    }
+    let (policy, limit) = (field("maxmemory_policy"), field("maxmemory"));
+    if policy.is_some_and(|it| it.starts_with("allkeys")) && limit != Some("0") {
+        durability.loses("the server evicts any key", "stop the eviction");
+    }
+    let replicas = field("connected_slaves").unwrap_or("0");
+    if replicas != "0" {
+        durability.lags("never let a replica take over");
+    }
+    let product = match field("valkey_version") {
+        Some(version) => format!("Valkey {version}"),
+        None => format!("Redis {}", field("redis_version").unwrap_or_default()),
+    };
+    let server = if field("role") == Some("slave") {
+        Finding::fault("server", format!("{product}, a replica"), "use the primary's address")
+    } else if field("cluster_enabled") == Some("1") {
+        let fact = format!("{product} in cluster mode; idgen follows no key to another server");
+        Finding::warning("server", fact, "use a server without cluster mode, or a proxy")
+    } else {
+        Finding::ok("server", product)
+    };
+    let least = setting(&mut connection, "min-replicas-to-write").await;
+    Ok(vec![
+        server,
+        rights(&mut connection, prefix).await,
+        eviction(policy, limit),
+        replication(replicas, least.as_deref()),
+        durability.finding(is_durable),
+        Finding::ok("losses", "a restart, a failover and an emptied server are noticed"),
+    ])
+}
+
+/// Reads a setting. Managed services often forbid or rename `CONFIG`.
+async fn setting(connection: &mut MultiplexedConnection, name: &str) -> Option<String> {
+    let pairs = redis::cmd("CONFIG").arg("GET").arg(name).query_async(connection).await;
+    pairs.ok().and_then(|mut pairs: std::collections::HashMap<String, String>| pairs.remove(name))
+}
+
+async fn rights(connection: &mut MultiplexedConnection, prefix: &str) -> Finding {
+    let key = format!("{prefix}:{}", crate::client::Shelf::Sequences.name());
+    let denied = redis::cmd("EVAL").arg(DENIED).arg(1).arg(key).query_async(connection).await;
+    let remedy = format!("give the user {RIGHTS} on the keys {prefix}:*");
+    match denied.map(|denied: Vec<String>| denied.join(", ")) {
+        Ok(denied) if denied.is_empty() => Finding::ok("rights", "the user may read and write"),
+        Ok(denied) if denied == "SCAN" => {
+            let fact = "the user may not run SCAN, which finds the namespaces for `idgen store`";
+            Finding::warning("rights", fact, remedy)
+        }
+        Ok(denied) => Finding::fault("rights", format!("the user may not run {denied}"), remedy),
+        Err(error) if error.code() == Some("NOPERM") => {
+            Finding::fault("rights", error.to_string(), remedy)
+        }
+        Err(_) => Finding::unknown("rights", "the server cannot list the user's rights", remedy),
+    }
+}
+
+fn eviction(policy: Option<&str>, limit: Option<&str>) -> Finding {
+    let remedy = "set maxmemory-policy to noeviction or volatile-lru; idgen's keys never expire";
+    let Some(policy) = policy else {
+        return Finding::unknown("eviction", "the server does not show maxmemory-policy", remedy);
+    };
+    let fact = format!("maxmemory-policy is {policy}");
+    if !policy.starts_with("allkeys") {
+        Finding::ok("eviction", format!("{fact}, which keeps idgen's keys"))
+    } else if limit == Some("0") {
+        let fact = format!("{fact}; once maxmemory is set, the server can evict idgen's records");
+        Finding::warning("eviction", fact, remedy)
+    } else {
+        Finding::fault(
+            "eviction",
+            format!("{fact}, so the server can evict idgen's records"),
+            remedy,
+        )
+    }
+}
+
+fn replication(replicas: &str, least: Option<&str>) -> Finding {
+    let remedy = "set min-replicas-to-write to 1, and min-replicas-max-lag below the time after \
+        which a replica takes over";
+    let fact = format!("{replicas} connected");
+    match (replicas, least) {
+        ("0", Some("0") | None) => Finding::ok("replicas", "none connected"),
+        ("0", Some(least)) => Finding::fault(
+            "replicas",
+            format!("none connected, and the server refuses writes without {least}"),
+            "start a replica, or lower min-replicas-to-write",
+        ),
+        (_, None) => Finding::unknown(
+            "replicas",
+            format!("{fact}; the server does not show min-replicas-to-write"),
+            remedy,
+        ),
+        (_, Some("0")) => Finding::warning("replicas", format!("{fact}; {}", super::SPLIT), remedy),
+        (_, Some(least)) => Finding::ok("replicas", format!("{fact}; a write needs {least}")),
+    }
+}

@@ -1,0 +1,262 @@
+//! Checks the settings of SQL databases, and the user's rights.
+
+use super::Finding;
+use super::durability::Durability;
+use crate::Fault;
+use crate::sql::{Engine, OtherTables, Verdict, is_missing_table};
+
+/// A connection on which the check asks questions.
+pub(crate) struct Database<'a, DB: Engine> {
+    pub(crate) connection: &'a mut DB::Connection,
+    pub(crate) prefix: &'a str,
+}
+
+impl<DB: Engine> Database<'_, DB> {
+    /// `verdict` is `None` if the tables are missing or cannot be read.
+    pub(crate) async fn findings(
+        &mut self,
+        verdict: Option<Verdict>,
+        blind_spot: Option<(String, String)>,
+        others: Option<OtherTables>,
+        is_durable: bool,
+    ) -> Result<Vec<Finding>, Fault> {
+        // SQLite has no users. The caller checks the rights on its file.
+        if DB::NAME == "SQLite" {
+            return self.sqlite().await;
+        }
+        let mut findings = vec![self.rights().await?];
+        findings.extend(others.map(|OtherTables { has_own, fact, remedy }| match has_own {
+            true => Finding::warning("tables", fact, remedy),
+            false => Finding::fault("tables", fact, remedy),
+        }));
+        let mut durability = Durability::default();
+        let (noticed, unnoticed) = match DB::NAME {
+            "PostgreSQL" => {
+                findings.extend(self.postgres(&mut durability).await);
+                (
+                    "a crash, a failover, and a restored dump or base backup",
+                    "a copy of the stopped server's files",
+                )
+            }
+            _ => {
+                findings.extend(self.mysql(&mut durability).await);
+                (
+                    "a restart, a failover, and a restored dump or backup",
+                    "rows that are loaded into the existing tables",
+                )
+            }
+        };
+        findings.push(durability.finding(is_durable));
+        findings.push(match blind_spot {
+            Some((fact, remedy)) => Finding::warning("losses", fact, remedy),
+            None => Finding::ok("losses", format!("idgen notices {noticed}; not {unnoticed}")),
+        });
+        let fact = |event| format!("{event}; the next write records a possible loss");
+        let remedy = "ids resume 12 s later; see `idgen sequence list` for stopped sequences";
+        if let Some(Verdict::Lost(event)) = verdict {
+            findings.push(Finding::warning("losses", fact(event), remedy));
+        }
+        Ok(findings)
+    }
+
+    /// The first value that a query returns, or `None` if the server refuses the query.
+    async fn value(&mut self, expression: &str) -> Option<String> {
+        let sql = format!("SELECT {expression}");
+        DB::rows(self.connection, &sql, &[]).await.ok()?.first()?.text(0).map(Into::into)
+    }
+
+    /// `EXPLAIN` needs the same rights as the statement, and does not run it.
+    async fn rights(&mut self) -> Result<Finding, Fault> {
+        let prefix = self.prefix;
+        let tables = [
+            ("namespaces", "format"),
+            ("nodes", "mark"),
+            ("sequences", "record"),
+            ("server", "token"),
+        ];
+        let (mut denied, mut missing) = (Vec::new(), Vec::new());
+        for (table, column) in tables {
+            let table = format!("{prefix}_{table}");
+            let mut rights = Vec::new();
+            for (right, rest) in [
+                ("SELECT", format!("{column} FROM {table}")),
+                ("INSERT", format!("INTO {table} ({column}) VALUES ('1')")),
+                ("UPDATE", format!("{table} SET {column} = '1'")),
+            ] {
+                match DB::rows(self.connection, &format!("EXPLAIN {right} {rest}"), &[]).await {
+                    Err(error) if is_missing_table(&error) => {
+                        missing.push(table.clone());
+                        break;
+                    }
+                    Err(sqlx::Error::Database(error))
+                        if error.message().contains("denied")
+                            || error.code().as_deref() == Some("42501") =>
+                    {
+                        rights.push(right)
+                    }
+                    Err(error @ sqlx::Error::Io(_)) => return Err(error.into()),
+                    _ => {}
+                }
+            }
+            if !rights.is_empty() {
+                denied.push(format!("{} on {table}", rights.join(", ")));
+            }
+        }
+        if !denied.is_empty() {
+            let remedy = format!("grant SELECT, INSERT and UPDATE on the tables {prefix}_*");
+            let fact = format!("the user lacks {}", denied.join("; "));
+            return Ok(Finding::fault("rights", fact, remedy));
+        }
+        if missing.is_empty() {
+            return Ok(Finding::ok("rights", "the user may read, insert and update"));
+        }
+        let may_create = match DB::NAME {
+            "PostgreSQL" => {
+                let right = "has_schema_privilege(current_schema(), 'CREATE')";
+                self.value(&format!("CAST(COALESCE({right}, false) AS text)")).await
+            }
+            _ => None,
+        };
+        let fact = format!("missing tables: {}", missing.join(", "));
+        let remedy = "let an administrator run the output of `idgen store sql`";
+        Ok(match may_create.as_deref() {
+            Some("true") => Finding::ok("rights", format!("{fact}; the user may create them")),
+            Some(_) => {
+                Finding::fault("rights", format!("{fact}; the user may not create them"), remedy)
+            }
+            None => Finding::unknown("rights", fact, format!("if the user lacks CREATE, {remedy}")),
+        })
+    }
+
+    async fn postgres(&mut self, durability: &mut Durability) -> [Finding; 2] {
+        let setting = |name: &str| format!("current_setting('{name}')");
+        for name in ["fsync", "full_page_writes"] {
+            durability.needs(name, self.value(&setting(name)).await.as_deref(), &["on"]);
+        }
+        let version = self.value(&setting("server_version")).await.unwrap_or_default();
+        let product = format!("PostgreSQL {}", version.split(' ').next().unwrap_or_default());
+        let is_read_only = self.value(&setting("transaction_read_only")).await;
+        // An ordinary role sees one row for each receiver of the log, but not its state.
+        let standbys = "CAST(count(*) AS text) FROM pg_stat_replication WHERE NOT EXISTS \
+            (SELECT 1 FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical')";
+        let count = self.value(standbys).await;
+        let names = self.value(&setting("synchronous_standby_names")).await.unwrap_or_default();
+        let remedy = "set synchronous_standby_names";
+        let replicas = match (count.as_deref(), names.as_str()) {
+            (None, _) => Finding::unknown("replicas", "the server does not list them", remedy),
+            (Some("0"), "") => Finding::ok("replicas", "none connected"),
+            (Some("0"), _) => Finding::fault(
+                "replicas",
+                format!("none connected, so writes wait for the synchronous standby {names}"),
+                "start the standby, or clear synchronous_standby_names",
+            ),
+            (Some(count), "") => {
+                durability.lags(remedy);
+                let fact = format!("{count} connected, none synchronous; {}", super::SPLIT);
+                Finding::warning("replicas", fact, remedy)
+            }
+            (Some(count), _) => {
+                Finding::ok("replicas", format!("{count} connected; a write waits for {names}"))
+            }
+        };
+        [server(product, is_read_only.as_deref() == Some("on")), replicas]
+    }
+
+    async fn mysql(&mut self, durability: &mut Durability) -> Vec<Finding> {
+        let variable = |name: &str| format!("CONCAT(@@{name})");
+        let is_on = |value: Option<String>| value.is_some_and(|it| !["0", "OFF"].contains(&&*it));
+        let flush = "innodb_flush_log_at_trx_commit";
+        durability.needs(flush, self.value(&variable(flush)).await.as_deref(), &["1"]);
+        let has_log = is_on(self.value(&variable("log_bin")).await);
+        if has_log {
+            let value = self.value(&variable("sync_binlog")).await;
+            durability.needs("sync_binlog", value.as_deref(), &["1"]);
+        }
+        let version = self.value("VERSION()").await.unwrap_or_default();
+        let name = if version.contains("MariaDB") { "MariaDB" } else { "MySQL" };
+        let product = format!("{name} {}", version.split('-').next().unwrap_or_default());
+        let mut findings = vec![server(product, is_on(self.value(&variable("read_only")).await))];
+        if has_log && self.value(&variable("binlog_format")).await.as_deref() == Some("STATEMENT") {
+            let fact = "binlog_format is STATEMENT, with which InnoDB refuses idgen's writes";
+            findings.push(Finding::fault("server", fact, "set binlog_format to ROW or MIXED"));
+        }
+        let engines = format!(
+            "CONCAT(GROUP_CONCAT(table_name)) FROM information_schema.tables \
+             WHERE table_schema = DATABASE() AND engine <> 'InnoDB' \
+             AND table_name IN ('{0}_namespaces', '{0}_nodes', '{0}_sequences')",
+            self.prefix
+        );
+        if let Some(tables) = self.value(&engines).await {
+            let fact = format!("{tables}: not InnoDB, so two clients can take one node id");
+            findings.push(Finding::fault("tables", fact, "run `ALTER TABLE … ENGINE = InnoDB`"));
+        }
+        findings.push(self.mysql_replicas(has_log, durability).await);
+        findings
+    }
+
+    async fn mysql_replicas(&mut self, has_log: bool, durability: &mut Durability) -> Finding {
+        if !has_log {
+            return Finding::ok("replicas", "none, because the binary log is off");
+        }
+        let sql = "SHOW GLOBAL STATUS WHERE variable_name IN \
+            ('Slaves_connected', 'Rpl_semi_sync_master_status', 'Rpl_semi_sync_source_status')";
+        let rows = DB::rows(self.connection, sql, &[]).await.unwrap_or_default();
+        let status = |end: &str| {
+            rows.iter().find(|row| row.text(0).is_some_and(|it| it.ends_with(end)))?.text(1)
+        };
+        // MySQL has no count of replicas. It lists them to users with the right REPLICATION SLAVE.
+        let count = match status("connected") {
+            Some(count) => count.parse().ok(),
+            None => DB::rows(self.connection, "SHOW REPLICAS", &[]).await.ok().map(|it| it.len()),
+        };
+        let remedy = "use semi-synchronous replication with a timeout that never passes";
+        match count {
+            _ if status("status") == Some("ON") => {
+                Finding::ok("replicas", "a write waits for a semi-synchronous replica")
+            }
+            Some(0) => Finding::ok("replicas", "none connected"),
+            Some(count) => {
+                durability.lags(remedy);
+                Finding::warning("replicas", format!("{count} connected; {}", super::SPLIT), remedy)
+            }
+            None => {
+                durability.needs("its replicas", None, &[]);
+                let remedy = format!("if there are any, {remedy}");
+                Finding::unknown("replicas", "the user may not list them", remedy)
+            }
+        }
+    }
+
+    async fn sqlite(&mut self) -> Result<Vec<Finding>, Fault> {
+        // This fails if the file is no database.
+        DB::rows(self.connection, "SELECT 1 FROM sqlite_master", &[]).await?;
+        let version = self.value("sqlite_version()").await.unwrap_or_default();
+        let level = self.value("CAST(synchronous AS text) FROM pragma_synchronous").await;
+        let durability = match level.as_deref() {
+            Some("0" | "1") => Finding::fault(
+                "durability",
+                "a power failure can lose writes, and idgen would not notice",
+                "set `PRAGMA synchronous = FULL` on the pool's connections",
+            ),
+            _ => Finding::ok("durability", "each write waits for the disk"),
+        };
+        let server = Finding::ok("server", format!("SQLite {version}"));
+        Ok(vec![server, durability, super::without_sign_of_restore("the file")])
+    }
+}
+
+fn server(product: String, is_read_only: bool) -> Finding {
+    match is_read_only {
+        true => {
+            Finding::fault("server", format!("{product}, read-only"), "use the primary's address")
+        }
+        false => Finding::ok("server", product),
+    }
+}
+
+/// The file that an address of SQLite names.
+#[cfg(feature = "sqlite")]
+pub(super) fn sqlite_file(url: &str) -> Option<std::path::PathBuf> {
+    let options: sqlx::sqlite::SqliteConnectOptions = url.parse().ok()?;
+    url.starts_with("sqlite:").then(|| options.get_filename().into())
+}

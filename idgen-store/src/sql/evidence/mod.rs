@@ -1,0 +1,140 @@
+//! Evidence: facts about a server that a restore, a failover or a crash changes.
+//!
+//! The server's identity rests on a token in a table. A dump, a binary log or a standby can carry
+//! that token along with outdated records. So a client records evidence together with the token.
+//! If a later client finds the same token with other evidence, it replaces the token. Programs
+//! that know only the token then notice the loss too.
+
+#[cfg(feature = "mysql")]
+mod mysql;
+#[cfg(feature = "postgres")]
+mod postgres;
+
+use core::fmt;
+use core::time::Duration;
+use std::collections::BTreeMap;
+
+/// The name of the row of the table of namespaces that holds the evidence.
+pub(super) const NOTE: &str = "server.evidence";
+
+/// The fact that holds the token itself.
+pub(super) const TOKEN: &str = "token";
+
+/// How one kind of database gives evidence. The defaults suit a database without a token.
+pub(crate) trait Testimony {
+    /// Queries whose answers together name the product and its version.
+    const PRODUCT: &'static [&'static str] = &[];
+
+    /// A fact about the row that holds the evidence, and an SQL expression that predicts the fact
+    /// in the statement that writes the row.
+    const WRITER: Option<(&'static str, &'static str)> = None;
+
+    /// The facts to read. `product` is the answer to [`PRODUCT`](Self::PRODUCT), in lower case.
+    fn probes(_prefix: &str, _product: &str) -> Vec<Probe> {
+        Vec::new()
+    }
+
+    /// Compares the evidence of one token. Returns the event that may have lost writes, if any.
+    fn loss(_recorded: &Evidence, _live: &Evidence) -> Option<&'static str> {
+        None
+    }
+
+    /// The events that this evidence cannot show, and the way to change that.
+    fn blind_spot(_prefix: &str, _live: &Evidence) -> Option<(String, String)> {
+        None
+    }
+
+    /// How long a restore would still give the same evidence, because times have whole seconds.
+    fn ambiguous_for(_live: &Evidence) -> Duration {
+        Duration::ZERO
+    }
+}
+
+/// An SQL expression for one fact.
+#[derive(Clone, Debug)]
+pub(crate) struct Probe {
+    pub(super) fact: &'static str,
+    /// Returns a value without spaces, or NULL if the fact is absent.
+    pub(super) sql: String,
+    pub(super) purpose: Purpose,
+}
+
+/// When a fact is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// The fact is recorded, and every statement checks that it has not changed.
+    Both,
+    /// The fact is recorded, but it is too slow to read in every statement.
+    Record,
+    /// The fact is recorded. Its SQL is a whole `SHOW` statement, which returns a name and a value.
+    Show,
+    /// Every statement checks the fact. A change only makes the client read the evidence again.
+    Guard,
+    /// The fact helps to judge the others. It is neither recorded nor checked.
+    Context,
+}
+
+impl Probe {
+    pub(super) fn new(fact: &'static str, purpose: Purpose, sql: impl Into<String>) -> Self {
+        Self { fact, sql: sql.into(), purpose }
+    }
+
+    pub(super) const fn is_recorded(&self) -> bool {
+        matches!(self.purpose, Purpose::Both | Purpose::Record | Purpose::Show)
+    }
+
+    pub(super) const fn is_guard(&self) -> bool {
+        matches!(self.purpose, Purpose::Both | Purpose::Guard)
+    }
+}
+
+/// A set of facts. Its text form is `name=value name=value`.
+///
+/// Clients can have different rights, and so read different facts. A fact that is absent on one
+/// side of a comparison proves nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Evidence(BTreeMap<String, String>);
+
+impl Evidence {
+    pub(super) fn parse(text: &str) -> Self {
+        let facts = text.split(' ').filter_map(|fact| fact.split_once('='));
+        Self(facts.map(|(name, value)| (name.into(), value.into())).collect())
+    }
+
+    pub(super) fn get(&self, fact: &str) -> Option<&str> {
+        self.0.get(fact).map(String::as_str)
+    }
+
+    pub(super) fn number(&self, fact: &str) -> Option<i64> {
+        self.get(fact)?.parse().ok()
+    }
+
+    pub(super) fn set(&mut self, fact: &str, value: &str) {
+        self.0.insert(fact.into(), value.into());
+    }
+
+    pub(super) fn remove(&mut self, fact: &str) {
+        self.0.remove(fact);
+    }
+
+    /// Whether both sides have this fact, with different values.
+    pub(super) fn differs(&self, other: &Self, fact: &str) -> bool {
+        self.get(fact).zip(other.get(fact)).is_some_and(|(own, other)| own != other)
+    }
+}
+
+impl fmt::Display for Evidence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let facts: Vec<_> = self.0.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        f.write_str(&facts.join(" "))
+    }
+}
+
+/// The blind spot of a product that speaks the protocol of PostgreSQL or MySQL, but stores its data
+/// in another way. `product` is the server's description of itself, in lower case.
+pub(super) fn other_storage(product: &str, prefix: &str) -> Option<(String, String)> {
+    let mut names = ["Aurora", "CockroachDB", "TiDB"].into_iter();
+    let name = names.find(|name| product.contains(&name.to_ascii_lowercase()))?;
+    let fact = format!("a failover or a restored backup of {name} can go unnoticed");
+    Some((fact, format!("after a restore, run `DELETE FROM {prefix}_server`")))
+}

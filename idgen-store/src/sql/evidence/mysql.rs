@@ -1,0 +1,102 @@
+//! The evidence of MariaDB and MySQL. Every user may read these facts.
+//!
+//! | fact | changes with |
+//! |---|---|
+//! | `uuid` | another server, also one with the same `server_id` (MySQL) |
+//! | `started` | a restart, and so with any restore of the data folder |
+//! | `created` | a restored dump, which creates the token's table again |
+//! | `replays` | a replayed binary log, which keeps the time of creation (MySQL) |
+
+use core::time::Duration;
+
+use sqlx::MySql;
+
+use super::{Evidence, Probe, Purpose, Testimony};
+use crate::sql::Engine;
+
+impl Testimony for MySql {
+    const PRODUCT: &'static [&'static str] =
+        &["SELECT VERSION()", "SHOW VARIABLES LIKE 'aurora_version'"];
+
+    fn probes(prefix: &str, product: &str) -> Vec<Probe> {
+        use Purpose::{Both, Context, Guard, Record, Show};
+        let of_table = |column| {
+            format!(
+                "(SELECT {column} FROM information_schema.tables \
+                 WHERE table_schema = DATABASE() AND table_name = '{prefix}_server')"
+            )
+        };
+        let is_mariadb = product.contains("mariadb");
+        let schema = if is_mariadb { "information_schema" } else { "performance_schema" };
+        // The server computes `Uptime` from the statement's own time, so the difference is exact.
+        let started = format!(
+            "(SELECT UNIX_TIMESTAMP() - CAST(variable_value AS SIGNED) \
+             FROM {schema}.global_status WHERE variable_name = 'Uptime')"
+        );
+        let mut probes = vec![
+            Probe::new("started", Record, started),
+            // These bits hold the time of the start, and are cheaper to read than the status. They
+            // also grow by 1 after 2^24 calls, so a change proves nothing.
+            Probe::new("start", Guard, "UUID_SHORT() >> 24"),
+            Probe::new("created", Both, of_table("UNIX_TIMESTAMP(create_time)")),
+            Probe::new("engine", Record, of_table("engine")),
+            Probe::new("written", Context, of_table("UNIX_TIMESTAMP(update_time)")),
+            Probe::new("now", Context, Self::NOW),
+        ];
+        if !is_mariadb {
+            probes.push(Probe::new("uuid", Both, "@@server_uuid"));
+            probes.push(Probe::new("replays", Show, "SHOW GLOBAL STATUS LIKE 'Com_binlog'"));
+        }
+        probes
+    }
+
+    fn loss(recorded: &Evidence, live: &Evidence) -> Option<&'static str> {
+        let both = |fact| recorded.number(fact).zip(live.number(fact));
+        // The server shows `create_time` as a local time. In the hour that repeats when daylight
+        // saving time ends, sessions in different time zones convert it differently.
+        let is_new_table =
+            both("created").is_some_and(|(a, b)| ![0, 3_600].contains(&(a - b).abs()));
+        let was_loaded = match live.get("engine") {
+            // OPTIMIZE and ALTER also create the table again, but InnoDB counts neither as a write.
+            Some("InnoDB") => live.number("written") >= live.number("created"),
+            _ => !recorded.differs(live, "engine"),
+        };
+        if recorded.differs(live, "uuid") {
+            Some("another server has taken over")
+        } else if recorded.differs(live, "started") {
+            Some("the server was restarted or replaced")
+        } else if is_new_table && was_loaded {
+            Some("the tables were restored or copied")
+        } else if both("replays").is_some_and(|(recorded, live)| live > recorded) {
+            Some("a binary log was replayed")
+        } else {
+            None
+        }
+    }
+
+    fn blind_spot(prefix: &str, live: &Evidence) -> Option<(String, String)> {
+        let (fact, remedy) = match (live.get("started"), live.get("created")) {
+            (Some(_), Some(_)) => return None,
+            (None, _) if live.get("engine") != Some("MEMORY") => (
+                "a crash or a restored backup goes unnoticed, because the server hides its uptime",
+                format!("run `ALTER TABLE {prefix}_server ENGINE = MEMORY`"),
+            ),
+            _ => (
+                "a restored backup can go unnoticed, because the server hides its uptime or the \
+                 tables' age",
+                format!("after a restore, run `DELETE FROM {prefix}_server`"),
+            ),
+        };
+        Some((fact.into(), remedy))
+    }
+
+    fn ambiguous_for(live: &Evidence) -> Duration {
+        // The margin covers servers that take these times from a coarser clock.
+        const SECOND_AND_MARGIN: i64 = 1_020_000;
+        let now = live.number("now").unwrap_or(0);
+        let times = ["started", "created", "written"].into_iter().filter_map(|it| live.number(it));
+        let ages = times.map(|seconds| now - seconds * 1_000_000);
+        let youngest = ages.filter(|age| (0..SECOND_AND_MARGIN).contains(age)).min();
+        Duration::from_micros(youngest.map_or(0, |age| age.abs_diff(SECOND_AND_MARGIN)))
+    }
+}

@@ -1,0 +1,117 @@
+//! The evidence of PostgreSQL. Every role may read these facts.
+//!
+//! | fact | changes with | stays through |
+//! |---|---|---|
+//! | `system`, `database`, the tables' oids | a restored dump, a copied database | `VACUUM FULL`, `CLUSTER` |
+//! | `row` | rows that are loaded again | the same, `VACUUM FREEZE`, `SET LOGGED` |
+//! | `timeline` | a promotion, a point-in-time recovery | a restart, a new standby |
+//! | `recovery` | a crash, a restored base backup | a clean restart, reset statistics |
+
+use sqlx::Postgres;
+
+use super::{Evidence, NOTE, Probe, Purpose, Testimony};
+
+/// The time of the last crash recovery, or `none` if it is unknown.
+///
+/// A recovery resets all statistics and gives them one reset time. `pg_stat_reset_shared` gives
+/// each kind its own time. Before version 15, reading statistics waits for another process.
+const RECOVERY: &str = "CASE WHEN CAST(current_setting('server_version_num') AS int) >= 150000 \
+    THEN COALESCE((SELECT CAST(extract(epoch FROM stats_reset) AS text) FROM pg_stat_archiver \
+    WHERE stats_reset = pg_stat_get_bgwriter_stat_reset_time() \
+    AND stats_reset = (SELECT max(stats_reset) FROM pg_stat_slru)), 'none') END";
+
+/// `pg_control_checkpoint` would show the old timeline until the first checkpoint after a
+/// promotion. The name of the current WAL file begins with the new one at once.
+const TIMELINE: &str =
+    "CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END";
+
+impl Testimony for Postgres {
+    const PRODUCT: &'static [&'static str] =
+        &["SELECT concat(version(), (SELECT max(CAST(proname AS text)) FROM pg_proc \
+         WHERE proname = 'aurora_version'))"];
+
+    // `xmin` is the low 32 bits of the id of the transaction that wrote a row.
+    const WRITER: Option<(&'static str, &'static str)> =
+        Some(("row", "txid_current() % 4294967296"));
+
+    fn probes(prefix: &str, _product: &str) -> Vec<Probe> {
+        use Purpose::{Both, Record};
+        let oid = |table| format!("CAST(to_regclass('{prefix}_{table}') AS oid)");
+        let logged = format!("relpersistence = 'p' FROM pg_class WHERE oid = {}", oid("server"));
+        let row = format!("(SELECT xmin FROM {prefix}_namespaces WHERE namespace = '{NOTE}')");
+        let database = "(SELECT oid FROM pg_database WHERE datname = current_database())";
+        let major = "CAST(current_setting('server_version_num') AS int) / 10000";
+        vec![
+            Probe::new("system", Both, "(pg_control_system()).system_identifier"),
+            Probe::new("database", Both, database),
+            Probe::new("namespaces", Both, oid("namespaces")),
+            Probe::new("nodes", Both, oid("nodes")),
+            Probe::new("sequences", Both, oid("sequences")),
+            Probe::new("row", Both, row),
+            Probe::new("timeline", Both, TIMELINE),
+            Probe::new("recovery", Both, RECOVERY),
+            Probe::new("logged", Both, format!("(SELECT {logged})")),
+            Probe::new("major", Record, major),
+        ]
+    }
+
+    fn loss(recorded: &Evidence, live: &Evidence) -> Option<&'static str> {
+        let differs = |fact| recorded.differs(live, fact);
+        if ["namespaces", "nodes", "sequences", "row"].into_iter().any(differs) {
+            return Some("the tables were restored or copied");
+        }
+        // `pg_upgrade` moves the tables' files into a new cluster. Unlike a restored dump, it
+        // keeps the tables' oids and the rows' transaction ids.
+        let has_row = recorded.get("row").and(live.get("row")).is_some();
+        if has_row && differs("major") {
+            return None;
+        }
+        // A recovery empties an unlogged table. If its token is still there, no recovery has run.
+        let is_logged = [recorded, live].iter().any(|side| side.get("logged") != Some("f"));
+        if differs("system") || differs("database") {
+            Some("the database was restored or copied")
+        } else if differs("timeline") {
+            Some("a standby was promoted, or a backup was recovered")
+        } else if is_logged && differs("recovery") && live.get("recovery") != Some("none") {
+            Some("the server has recovered from a crash or from a backup")
+        } else {
+            None
+        }
+    }
+
+    fn blind_spot(prefix: &str, live: &Evidence) -> Option<(String, String)> {
+        let events = match (live.get("timeline"), live.get("recovery")) {
+            _ if live.get("logged") == Some("f") => return None,
+            (_, Some(_)) => return None, // a promoted standby has recovered too
+            (Some(_), None) => "a crash or a restored base backup",
+            (None, None) => "a crash, a failover or a restored base backup",
+        };
+        Some((
+            format!("{events} goes unnoticed, because {prefix}_server is a logged table"),
+            format!(
+                "run `ALTER TABLE {prefix}_server SET UNLOGGED`, or use PostgreSQL 15 or later \
+                 with a role that may read its statistics"
+            ),
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn is_loss(changes: &str) -> bool {
+        let recorded = "system=1 database=5 nodes=7 row=700 timeline=2 recovery=10 logged=t \
+            major=15";
+        let live = Evidence::parse(&format!("{recorded} {changes}"));
+        Postgres::loss(&Evidence::parse(recorded), &live).is_some()
+    }
+
+    #[test]
+    fn pg_upgrade_is_no_loss_but_a_dump_in_a_newer_version_is() {
+        let upgrade = "system=2 database=6 timeline=1 recovery=20 major=18";
+        assert!(!is_loss(upgrade));
+        assert!(is_loss(&format!("{upgrade} row=731")));
+        assert!(is_loss("system=2"));
+    }
+}

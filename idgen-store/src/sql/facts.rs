@@ -1,0 +1,108 @@
+//! Reads the facts of the evidence from a server, as far as the server allows.
+
+use super::evidence::{Evidence, NOTE, Probe, Purpose, TOKEN};
+use super::{Engine, Row, is_missing_table};
+
+/// The facts and the stored evidence, as one statement saw them.
+#[derive(Default)]
+pub(super) struct Facts {
+    pub(super) product: String,
+    /// The probes that the server allows.
+    pub(super) probes: Vec<Probe>,
+    pub(super) live: Evidence,
+    pub(super) note: Option<String>,
+    /// An SQL condition that holds until a fact changes.
+    pub(super) is_unchanged: String,
+}
+
+impl Facts {
+    pub(super) async fn take<DB: Engine>(
+        connection: &mut DB::Connection,
+        prefix: &str,
+    ) -> sqlx::Result<Self> {
+        let mut facts = Self { is_unchanged: "1 = 1".into(), ..Self::default() };
+        facts.product = product::<DB>(connection).await?;
+        let mut probes = DB::probes(prefix, &facts.product);
+        if probes.is_empty() {
+            return Ok(facts);
+        }
+        let token =
+            Probe::new(TOKEN, Purpose::Both, format!("(SELECT token FROM {prefix}_server)"));
+        facts.probes = probes.iter().cloned().chain([token.clone()]).collect();
+        match facts.read::<DB>(connection, prefix).await {
+            Err(error) if is_unavailable(&error) => {}
+            result => return result.map(|()| facts),
+        }
+        // Managed services lack or forbid some functions. Go on with the others.
+        facts.probes = vec![token];
+        while let Some(probe) = probes.pop() {
+            let select = if probe.purpose == Purpose::Show { "" } else { "SELECT CONCAT(" };
+            let end = if select.is_empty() { "" } else { ")" };
+            match DB::rows(connection, &format!("{select}{}{end}", probe.sql), &[]).await {
+                Err(error) if is_unavailable(&error) => {}
+                result => result.map(|_| facts.probes.push(probe))?,
+            }
+        }
+        facts.read::<DB>(connection, prefix).await?;
+        Ok(facts)
+    }
+
+    async fn read<DB: Engine>(
+        &mut self,
+        connection: &mut DB::Connection,
+        prefix: &str,
+    ) -> sqlx::Result<()> {
+        let (shown, selected): (Vec<_>, Vec<_>) =
+            self.probes.iter().partition(|probe| probe.purpose == Purpose::Show);
+        let columns: Vec<_> = selected.iter().map(|it| format!("CONCAT({})", it.sql)).collect();
+        let sql = format!(
+            "SELECT (SELECT realm FROM {prefix}_namespaces WHERE namespace = '{NOTE}'), {}",
+            columns.join(", ")
+        );
+        let row = DB::rows(connection, &sql, &[]).await?.pop().unwrap_or(Row(Vec::new()));
+        self.note = row.text(0).map(Into::into);
+        let mut conditions = Vec::new();
+        for (i, (probe, column)) in selected.iter().zip(&columns).enumerate() {
+            // The value becomes a literal in SQL and a word of the evidence.
+            let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
+            let value = row.text(i + 1).unwrap_or_default();
+            if !value.chars().all(is_plain) {
+                continue;
+            }
+            if !value.is_empty() {
+                self.live.set(probe.fact, value);
+            }
+            if probe.is_guard() {
+                conditions.push(format!("COALESCE({column}, '') = '{value}'"));
+            }
+        }
+        self.is_unchanged = conditions.join(" AND ");
+        for probe in shown {
+            let rows = DB::rows(connection, &probe.sql, &[]).await?;
+            rows.first().and_then(|row| row.text(1)).inspect(|it| self.live.set(probe.fact, it));
+        }
+        Ok(())
+    }
+}
+
+/// Returns the server's description of itself, in lower case.
+pub(super) async fn product<DB: Engine>(connection: &mut DB::Connection) -> sqlx::Result<String> {
+    let mut product = String::new();
+    for sql in DB::PRODUCT {
+        let rows = DB::rows(connection, sql, &[]).await?;
+        product += rows.first().and_then(|row| row.text(0)).unwrap_or_default();
+    }
+    Ok(product.to_ascii_lowercase())
+}
+
+/// Whether the server lacks or forbids something that a statement uses. Errors that pass, such as
+/// a shutdown or a cancelled query, must not count: the client would go on with less evidence.
+fn is_unavailable(error: &sqlx::Error) -> bool {
+    let is_missing = is_missing_table(error);
+    let Some(error) = error.as_database_error() else { return false };
+    let code = error.code().unwrap_or_default();
+    let is_lasting = ["42", "0A", "55000", "XX000", "HY000"].iter().any(|it| code.starts_with(it));
+    // MySQL reports a missing system table with the same code as one of ours.
+    let is_system_table = error.message().contains("global_status");
+    is_lasting && (is_system_table || !is_missing)
+}

@@ -1,0 +1,195 @@
+//! Decides whether the server's token is still valid, and replaces it if not.
+//!
+//! **Invariant:** a statement sees the server's identity only while the facts that the client last
+//! examined are unchanged. So a failover between a client's read and its write fails the write.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use super::evidence::{Evidence, NOTE, TOKEN, other_storage};
+use super::facts::Facts;
+use super::statements::{Statements, numbered};
+use super::{Engine, TRIES, Value};
+use crate::Fault;
+
+/// What an examination has found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    /// The server has no token: it is new, or it has lost the token in a crash or a failover.
+    NoToken,
+    /// The token has survived this event, which may have lost writes.
+    Lost(&'static str),
+    /// The token is valid, but its evidence is missing or has changed harmlessly.
+    Unrecorded,
+    Intact,
+}
+
+impl Verdict {
+    pub(super) const fn is_valid(self) -> bool {
+        matches!(self, Self::Unrecorded | Self::Intact)
+    }
+}
+
+/// The result of one examination.
+pub(crate) struct Examined {
+    pub(crate) verdict: Verdict,
+    /// Statements that see an identity only while no fact changes. Use them only if it is valid.
+    pub(super) statements: Statements,
+    /// The losses that this server cannot show, and a remedy.
+    pub(crate) blind_spot: Option<(String, String)>,
+    live: Evidence,
+    /// The stored evidence, and the evidence that should be stored.
+    notes: (Option<String>, Evidence),
+    /// An SQL condition that holds until a fact changes.
+    is_unchanged: String,
+    /// The fact that the write of the evidence must add, as in `Testimony::WRITER`.
+    writer: Option<(&'static str, &'static str)>,
+}
+
+/// What a process knows about its server's identity.
+pub(super) struct Identity {
+    prefix: String,
+    memory: Mutex<Memory>,
+}
+
+#[derive(Default)]
+struct Memory {
+    examined: Option<Arc<Examined>>,
+    /// The last token for which this process saw evidence.
+    token_with_evidence: Option<String>,
+}
+
+impl Identity {
+    pub(super) fn new(prefix: &str) -> Self {
+        Self { prefix: prefix.into(), memory: Mutex::default() }
+    }
+
+    fn memory(&self) -> MutexGuard<'_, Memory> {
+        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The last examination, if it found a valid token.
+    pub(super) fn known(&self) -> Option<Arc<Examined>> {
+        self.memory().examined.clone()
+    }
+
+    /// Makes the next request examine the server again.
+    pub(super) fn forget(&self) {
+        self.memory().examined = None;
+    }
+
+    /// Reads the token, the facts and the stored evidence, and compares them. Writes nothing.
+    pub(super) async fn examine<DB: Engine>(
+        &self,
+        connection: &mut DB::Connection,
+    ) -> sqlx::Result<Arc<Examined>> {
+        let examined =
+            Arc::new(self.judge::<DB>(&Facts::take::<DB>(connection, &self.prefix).await?));
+        self.memory().examined = examined.verdict.is_valid().then(|| Arc::clone(&examined));
+        Ok(examined)
+    }
+
+    fn judge<DB: Engine>(&self, facts: &Facts) -> Examined {
+        let Facts { product, probes, live, note, is_unchanged } = facts;
+        let token = live.get(TOKEN);
+        // Evidence of another token is void. A client that knows no evidence has replaced the
+        // token, and so has signalled the loss already.
+        let recorded = note.as_deref().map(Evidence::parse).filter(|it| it.get(TOKEN) == token);
+        let mut wanted = recorded.clone().unwrap_or_default();
+        for probe in probes.iter().filter(|probe| probe.is_recorded()) {
+            live.get(probe.fact).inspect(|value| wanted.set(probe.fact, value));
+        }
+        let seen = &mut self.memory().token_with_evidence;
+        let verdict = match &recorded {
+            _ if probes.is_empty() => Verdict::Intact,
+            _ if token.is_none() => Verdict::NoToken,
+            None if seen.as_deref() == token => {
+                Verdict::Lost("the tables were restored or emptied")
+            }
+            None => Verdict::Unrecorded,
+            Some(recorded) => {
+                *seen = token.map(Into::into);
+                let harmless =
+                    if *recorded == wanted { Verdict::Intact } else { Verdict::Unrecorded };
+                DB::loss(recorded, live).map_or(harmless, Verdict::Lost)
+            }
+        };
+        let server = format!("CASE WHEN {is_unchanged} THEN {} END", DB::server(&self.prefix));
+        Examined {
+            verdict,
+            statements: Statements::new::<DB>(&self.prefix, &server),
+            blind_spot: other_storage(product, &self.prefix)
+                .or_else(|| DB::blind_spot(&self.prefix, live)),
+            live: live.clone(),
+            notes: (note.clone(), wanted),
+            is_unchanged: is_unchanged.clone(),
+            writer: DB::WRITER.filter(|(fact, _)| probes.iter().any(|probe| probe.fact == *fact)),
+        }
+    }
+
+    /// Gives the server a valid token with recorded evidence. A client must do this before it
+    /// writes anything else, so that every backup of its writes contains the evidence.
+    ///
+    /// The steps need no transaction. Each is a compare-and-set, and any client can do the next.
+    pub(super) async fn settle<DB: Engine>(
+        &self,
+        connection: &mut DB::Connection,
+    ) -> Result<Arc<Examined>, Fault> {
+        let prefix = &self.prefix;
+        for _ in 0..TRIES {
+            let examined = self.examine::<DB>(connection).await?;
+            let token = Value::from(crate::random()?);
+            let (sql, values) = match examined.verdict {
+                Verdict::Intact => return Ok(examined),
+                Verdict::NoToken => {
+                    (format!("INSERT INTO {prefix}_server (one, token) VALUES (1, ?)"), vec![token])
+                }
+                Verdict::Lost(_) => {
+                    let old = examined.live.number(TOKEN).map_or(Value::Null, Value::Number);
+                    let sql = format!("UPDATE {prefix}_server SET token = ? WHERE token = ?");
+                    (sql, vec![token, old])
+                }
+                Verdict::Unrecorded => {
+                    tokio::time::sleep(DB::ambiguous_for(&examined.live)).await;
+                    DB::isolate(connection).await?;
+                    examined.record::<DB>(prefix)
+                }
+            };
+            match DB::rows(connection, &numbered::<DB>(&sql), &values).await {
+                Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {}
+                Err(error) if super::is_conflict(&error) => {}
+                result => _ = result?,
+            }
+        }
+        Err("the server does not keep the token that identifies it; the address must always lead \
+            to the same server"
+            .into())
+    }
+}
+
+impl Examined {
+    /// The statement that stores the evidence, unless the note or a fact has changed.
+    fn record<DB: Engine>(&self, prefix: &str) -> (String, Vec<Value>) {
+        let (old, mut new) = self.notes.clone();
+        let text = match self.writer {
+            Some((fact, sql)) => {
+                new.remove(fact);
+                format!("CONCAT(CAST(? AS text), ' {fact}=', {sql})")
+            }
+            None => "?".into(),
+        };
+        let condition = format!("{} AND {}", self.is_unchanged, DB::DURABLE);
+        let sql = match old {
+            Some(_) => format!(
+                "UPDATE {prefix}_namespaces SET realm = {text} \
+                 WHERE namespace = '{NOTE}' AND realm = ? AND {condition}"
+            ),
+            None => format!(
+                "INSERT INTO {prefix}_namespaces (namespace, format, realm, longest_window, \
+                 max_skew, server_skew, incarnation, server) \
+                 SELECT '{NOTE}', 0, {text}, 0, 0, 0, 0, '' FROM (SELECT 1 AS one) AS one \
+                 WHERE {condition}"
+            ),
+        };
+        (sql, [new.to_string()].into_iter().chain(old).map(Value::Text).collect())
+    }
+}

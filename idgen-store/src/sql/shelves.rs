@@ -1,0 +1,60 @@
+//! Sequences and notes in SQL databases.
+
+use idgen_range::Entry;
+
+use super::statements::Statements;
+use super::{Engine, Row, SqlClient, Value};
+use crate::client::{Pending, Shelf, Shelves};
+
+impl<DB: Engine> Shelves for SqlClient<DB> {
+    fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, Entry> {
+        Box::pin(async move {
+            if shelf == Shelf::Notes {
+                let rows = self.query(&self.statements.note, &[note_name(key).into()]).await?;
+                let text = rows.iter().flatten().find_map(|row| row.text(0)).map(Into::into);
+                return Ok(Entry::new(key, text, if rows.is_some() { "table" } else { "" }));
+            }
+            let rows = self.query_identified(|all| &all.sequence, &[key.to_owned().into()]).await?;
+            Ok(entry(key, rows.iter().flatten().next().unwrap_or(&Row(Vec::new()))))
+        })
+    }
+
+    fn replace<'a>(&'a self, shelf: Shelf, read: &'a Entry, text: &'a str) -> Pending<'a, bool> {
+        Box::pin(async move {
+            if read.incarnation.is_empty() {
+                let Statements { note, sequence, .. } = &self.statements;
+                let needed = if shelf == Shelf::Notes { note } else { sequence };
+                return self.prepare_for(needed).await.map(|()| false);
+            }
+            let (key, note, server) = (&*read.key, &*note_name(&read.key), &*read.incarnation);
+            let (sql, values): (fn(&Statements) -> &str, _) = match (shelf, read.text.as_deref()) {
+                (Shelf::Sequences, Some(old)) => {
+                    (|all| &all.replace_sequence, vec![text, key, old, server])
+                }
+                (Shelf::Sequences, None) => (|all| &all.add_sequence, vec![text, key, server]),
+                (Shelf::Notes, Some(old)) => (|all| &all.replace_note, vec![text, note, old]),
+                (Shelf::Notes, None) => (|all| &all.add_note, vec![text, note]),
+            };
+            let values: Vec<_> = values.into_iter().map(|text| Value::Text(text.into())).collect();
+            Ok(self.change(sql, &values).await?.is_some())
+        })
+    }
+
+    fn sequences(&self) -> Pending<'_, Vec<Entry>> {
+        Box::pin(async move {
+            let rows = self.query_identified(|all| &all.sequences, &[]).await?.unwrap_or_default();
+            Ok(rows.iter().filter_map(|row| Some(entry(row.text(1)?, row))).collect())
+        })
+    }
+}
+
+/// Parses a row of `Statements::sequence`. Without a valid identity, the incarnation is empty, and
+/// so differs from that of every record.
+fn entry(key: &str, row: &Row) -> Entry {
+    Entry::new(key, row.text(2).map(Into::into), row.text(0).unwrap_or_default())
+}
+
+/// The name of a note's row in the table of namespaces.
+fn note_name(key: &str) -> String {
+    format!("{}/{key}", Shelf::Notes.name())
+}

@@ -1,0 +1,116 @@
+//! Dumps, crashes and failovers of PostgreSQL.
+
+use super::{Shop, shell};
+use crate::faults::Postgres;
+use crate::proxy::Proxy;
+use crate::server::{new_database, sql};
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test stores"]
+fn every_kind_of_restored_dump_is_noticed() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("dump").display().to_string();
+    let shop = Shop::open(&new_database("dumps"));
+    let db = &shop.address;
+    let psql = format!("psql -q -v ON_ERROR_STOP=1 {db}");
+    let tables = "idgen_namespaces, idgen_nodes, idgen_sequences, idgen_server";
+    for (flags, restore) in [
+        ("--clean", format!("{psql} -f {file}")),
+        ("", format!("{psql} -c 'DROP TABLE {tables}' -f {file}")),
+        ("--data-only", format!("{psql} -c 'TRUNCATE {tables}' -f {file}")),
+        ("-Fc", format!("pg_restore --clean --single-transaction -d {db} {file}")),
+        ("--clean -t idgen_sequences", format!("{psql} -f {file}")),
+    ] {
+        shop.continues_after("pg_dump", || shell(&format!("pg_dump {flags} -f {file} {db}")));
+        shell(&restore);
+        shop.has_noticed(&restore);
+    }
+    let copy = Shop { address: new_database("dumps_copy") };
+    shell(&format!("pg_dump {db} | psql -q {}", copy.address));
+    copy.has_noticed("another database");
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test stores"]
+fn a_restore_between_a_read_and_a_write_fails_the_write() {
+    let shop = Shop::open(&new_database("between"));
+    let db = &shop.address;
+    shop.refuses_writes_across(|| shell(&format!("d=$(pg_dump -c {db}); psql {db} <<<\"$d\"")));
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test stores"]
+fn a_token_without_evidence_is_adopted() {
+    let shop = Shop::open(&new_database("adopted"));
+    let db = &shop.address;
+    shop.continues_after("tables of a released program", || {
+        sql(db, "DELETE FROM idgen_namespaces WHERE namespace = 'server.evidence'");
+    });
+    // After a crash, a released program has written a new token. That is one loss, not two.
+    sql(db, "UPDATE idgen_server SET token = 7");
+    shop.sequences().set_next("orders", 1_000).unwrap();
+    assert_eq!(shop.token().as_deref(), Some("7"));
+    shell(&format!("d=$(pg_dump -c {db}); psql {db} <<<\"$d\""));
+    shop.has_noticed("a restore after the adoption");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn maintenance_raises_no_alarm_but_a_crash_with_a_logged_token_does() {
+    let mut postgres = Postgres::start(None);
+    postgres.run("CREATE ROLE app LOGIN");
+    let admin = postgres.address();
+    Shop::open(&admin);
+    postgres.run("GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO app");
+    let shop = Shop { address: admin.replace("idgen@", "app@") };
+    for persistence in ["UNLOGGED", "LOGGED"] {
+        for statement in [
+            &format!("ALTER TABLE idgen_server SET {persistence}"),
+            "VACUUM (FULL, FREEZE) idgen_namespaces, idgen_nodes, idgen_sequences, idgen_server",
+            "VACUUM (FREEZE, ANALYZE) idgen_namespaces, idgen_server",
+            "CLUSTER idgen_namespaces USING idgen_namespaces_pkey",
+            "CLUSTER idgen_server USING idgen_server_pkey",
+            "SELECT pg_stat_reset(), pg_stat_reset_shared('archiver')",
+            "ALTER ROLE app SET timezone = 'Asia/Kolkata'",
+        ] {
+            shop.continues_after(statement, || postgres.run(statement));
+        }
+        shop.continues_after("a clean restart", || {
+            postgres.server.stop();
+            postgres.server.restart();
+            postgres.run("SELECT 1");
+        });
+    }
+    postgres.server.kill();
+    postgres.server.restart();
+    postgres.run("SELECT 1");
+    shop.has_noticed("a crash");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn a_lagging_standby_with_a_logged_token_is_noticed() {
+    let mut primary = Postgres::start(None);
+    // Without the statistics, the timeline alone must show the failover.
+    primary.run("CREATE ROLE app LOGIN");
+    primary.run("GRANT CREATE ON SCHEMA public TO app");
+    primary.run("REVOKE SELECT ON pg_stat_archiver FROM PUBLIC");
+    let proxy = Proxy::in_front_of(&primary.address());
+    let shop = Shop::open(&proxy.address().replace("idgen@", "app@"));
+    assert_eq!(shop.store().warnings(), [""; 0]);
+    primary.run("ALTER TABLE idgen_server SET LOGGED");
+    let warnings = shop.store().warnings().concat();
+    assert!(warnings.contains("a crash or a restored base backup goes unnoticed"), "{warnings}");
+    let replication = Proxy::in_front_of(&primary.address());
+    let mut standby = None;
+    shop.continues_after("a new standby", || {
+        standby = Some(Postgres::start(Some(replication.address())));
+    });
+    let standby = standby.unwrap();
+    replication.silence();
+    shop.next().unwrap();
+    primary.server.kill();
+    standby.run("SELECT pg_promote()");
+    proxy.redirect_to(&standby.address());
+    shop.has_noticed("a promotion");
+}

@@ -95,7 +95,7 @@ pub(crate) enum Command {
     /// List, show or release node ids
     #[command(after_help = nodes::EXAMPLES)]
     Node(Box<nodes::Arguments>),
-    /// Set up a server through which several machines share node ids
+    /// Set up, check or move the store that several machines share
     #[cfg(feature = "stores")]
     #[command(after_help = crate::store::EXAMPLES)]
     Store(Box<crate::store::Arguments>),

@@ -5,13 +5,14 @@ use std::io::Write as _;
 use clap::{Args, Subcommand};
 use idgen::catalog::Entry;
 use idgen::clock::{Clock, SystemClock};
+use idgen::lease::fleet::Door;
 use idgen::lease::{NodeState, Realm};
 use idgen::{Scheme, UnixTime};
 use serde::Serialize;
 
 use crate::arguments::{Custom, is_preset, names};
 use crate::choice::Choice;
-use crate::exit::Failure;
+use crate::exit::{Failure, note};
 use crate::state::{self, Place};
 use crate::table::aligned_within;
 use crate::width::columns;
@@ -234,13 +235,12 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 impl Selection {
     fn nodes(&self) -> Result<Vec<NodeRecord>, Failure> {
         let realm = self.ids.realm()?;
-        let states = self
-            .ids
-            .state
-            .place()?
-            .store()
-            .nodes(&realm)
-            .map_err(|error| state::failure(&error))?;
+        let (place, failed) = (self.ids.state.place()?, |error| state::failure(&error));
+        let states = place.store().nodes(&realm).map_err(failed)?;
+        if let Door::Sealed { to, .. } = place.records().fleet().map_err(failed)?.door {
+            note(&format!("{place} is sealed, because its fleet has moved to {to}"));
+        }
+        place.warn();
         Ok(states.iter().map(|state| NodeRecord::new(state, realm.scheme())).collect())
     }
 }
@@ -309,9 +309,10 @@ fn release(arguments: &Release) -> Result<(), Failure> {
             one.node
         )));
     }
-    let released = match one.selection.ids.state.place()? {
-        Place::Folder(store) if *forget => store.forget(&realm, block),
-        Place::Folder(store) => store.reset(&realm, block),
+    let (place, node) = (one.selection.ids.state.place()?, one.node);
+    let was_held = match &place {
+        Place::Folder(store) if *forget => store.forget(&realm, block).map(|()| true),
+        Place::Folder(store) => store.reset(&realm, block).map(|()| true),
         #[cfg(feature = "stores")]
         Place::Server(_) if *forget => {
             return Err(Failure::Usage(
@@ -319,10 +320,14 @@ fn release(arguments: &Release) -> Result<(), Failure> {
             ));
         }
         #[cfg(feature = "stores")]
-        Place::Server(store) => store.release(&realm, block).map(drop),
+        Place::Server(store) => store.release(&realm, block),
     };
-    released.map_err(|error| state::failure(&error))?;
-    print(&format!("node id {} of {} is released\n", one.node, realm.namespace()))
+    let namespace = realm.namespace();
+    if !was_held.map_err(|error| state::failure(&error))? {
+        return print(&format!("node id {node} of {namespace} has no holder on {place}\n"));
+    }
+    note(&format!("written to {place}"));
+    print(&format!("node id {node} of {namespace} is released\n"))
 }
 
 fn range(first: u64, last: u64) -> String {

@@ -7,9 +7,10 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use clap::Args;
 use idgen::generator::ErasedGenerator;
+use idgen::lease::fleet::Records;
 use idgen::lease::{Event, FileStore, Lease, LeaseError, Leased, Realm, Store, StoreError};
 #[cfg(feature = "stores")]
-use idgen::store::RemoteStore;
+use idgen::store::{Following, RemoteStore, Source};
 use idgen::{Name, Scheme};
 
 use crate::choice::Choice;
@@ -76,6 +77,41 @@ impl Place {
         }
     }
 
+    pub(crate) fn records(&self) -> &dyn Records {
+        match self {
+            Self::Folder(store) => store,
+            #[cfg(feature = "stores")]
+            Self::Server(store) => store.records(),
+        }
+    }
+
+    /// The store that follows this one to `$IDGEN_NEXT_STORE`, if that variable is set.
+    #[cfg(feature = "stores")]
+    pub(crate) fn following(&self) -> Result<Option<Following>, Failure> {
+        let from = match self.clone() {
+            Self::Folder(store) => Source::Folder(store),
+            Self::Server(store) => Source::Server(store),
+        };
+        Following::from_env(&from).map_err(|error| Failure::Usage(error.to_string()))
+    }
+
+    /// The store for a lease, which goes along if the fleet moves.
+    fn store_for_lease(&self) -> Result<Arc<dyn Store>, Failure> {
+        #[cfg(feature = "stores")]
+        if let Some(following) = self.following()? {
+            return Ok(Arc::new(following));
+        }
+        Ok(self.store())
+    }
+
+    /// Prints what the operator should know about the server and its address.
+    pub(crate) fn warn(&self) {
+        #[cfg(feature = "stores")]
+        if let Self::Server(store) = self {
+            store.warnings().iter().for_each(|warning| note(warning));
+        }
+    }
+
     pub(crate) fn is_folder(&self) -> bool {
         matches!(self, Self::Folder(_))
     }
@@ -89,11 +125,7 @@ pub(crate) fn default_server() -> Option<String> {
 /// The path of the folder, or the address of the server.
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Folder(store) => store.folder().display().fmt(f),
-            #[cfg(feature = "stores")]
-            Self::Server(store) => f.write_str(store.address()),
-        }
+        f.write_str(&self.records().place())
     }
 }
 
@@ -140,10 +172,22 @@ impl State {
 
     /// Whether `$IDGEN_STORE` applies, and is set but has no address. A deployment template leaves
     /// it so if a value is missing, and each machine would then use its own folder.
-    pub(crate) fn is_variable_blank(&self) -> bool {
+    fn is_variable_blank(&self) -> bool {
         (self.store.is_none() && self.state.is_none() && self.replica.is_none())
             && std::env::var_os(STORE_VARIABLE).is_some()
             && default_server().is_none()
+    }
+
+    /// Fails if `$IDGEN_STORE` is blank, for a command that must not fall back on the folder.
+    #[cfg(feature = "stores")]
+    pub(crate) fn refuse_blank_variable(&self) -> Result<(), Failure> {
+        if !self.is_variable_blank() {
+            return Ok(());
+        }
+        Err(Failure::Usage(format!(
+            "{STORE_VARIABLE} is empty; set it to the address of a server, or to use a folder, \
+             unset it or give --state DIR"
+        )))
     }
 
     /// Replaces the namespace of the node ids with `--namespace`, if that flag is given.
@@ -174,10 +218,10 @@ impl State {
         let realm = self.realm(choice.realm());
         let place = self.place_or(STATELESS)?;
         let notes = Notes::new(realm, &place, settings.node.is_some());
-        let lease = Lease::new(realm, place.store()).settings(settings);
+        let lease = Lease::new(realm, place.store_for_lease()?).settings(settings);
         let lease = lease.watch(move |event: &Event| notes.print(event));
         let started = lease.start(move |settings| choice.build(settings));
-        started.map_err(|error| match error {
+        started.inspect(|_| place.warn()).map_err(|error| match error {
             LeaseError::Build(error) => Choice::failure(&scheme, *error),
             LeaseError::Node(error) => Failure::Usage(error.to_string()),
             LeaseError::Block(error) => Failure::Usage(error.to_string()),

@@ -85,7 +85,7 @@ mod process;
 mod realm;
 pub mod remote;
 mod rest;
-mod shell;
+pub mod shell;
 mod store;
 
 #[cfg(feature = "conformance")]

@@ -1,13 +1,21 @@
-//! Quotes command-line arguments for a shell.
+//! Writes the arguments of the commands that errors advise.
 
 use std::path::Path;
 
-/// Formats a path as one shell argument, quoted if necessary.
-pub(crate) fn quoted(path: &Path) -> String {
-    let text = path.display().to_string();
+/// Returns the flag that selects a store in the `idgen` command: `--state` for the absolute path of
+/// a folder, and `--store` for an address.
+#[must_use]
+pub fn flag_for(place: &str) -> String {
+    let flag = if Path::new(place).is_absolute() { "--state" } else { "--store" };
+    format!("{flag} {}", quoted(place))
+}
+
+/// Formats a text as one shell argument, quoted if necessary.
+#[must_use]
+pub fn quoted(text: &str) -> String {
     let is_plain = |letter: char| letter.is_alphanumeric() || "/._-+=:,@%".contains(letter);
     if !text.is_empty() && text.chars().all(is_plain) {
-        return text;
+        return text.into();
     }
     format!("'{}'", text.replace('\'', r"'\''"))
 }
@@ -27,7 +35,7 @@ mod tests {
             ("~", "'~'"),
             ("", "''"),
         ] {
-            assert_eq!(quoted(Path::new(path)), word);
+            assert_eq!(quoted(path), word);
         }
     }
 
@@ -36,7 +44,7 @@ mod tests {
     #[test]
     fn a_shell_reads_the_path_back() {
         let every: String = (' '..='~').chain("äñ\n\t".chars()).collect();
-        let echo = format!("printf %s {}", quoted(Path::new(&every)));
+        let echo = format!("printf %s {}", quoted(&every));
         let shell = std::process::Command::new("sh").args(["-c", &echo]).output().unwrap();
         assert_eq!(String::from_utf8(shell.stdout).unwrap(), every);
     }

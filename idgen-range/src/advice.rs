@@ -1,5 +1,7 @@
 //! Completes the commands that error messages advise, so that an operator can paste them.
 
+use idgen_lease::shell::quoted;
+
 /// Adds the name and the store to each `idgen` command that `message` has in backticks.
 pub(crate) fn completed(message: &str, name: &str, flag: &str, place: &str) -> String {
     let (is_like_flag, name, place) = (name.starts_with('-'), quoted(name), quoted(place));
@@ -23,15 +25,6 @@ pub(crate) fn completed(message: &str, name: &str, flag: &str, place: &str) -> S
         text.extend(["`idgen ", &command, "`", rest]);
     }
     text
-}
-
-/// The word as a POSIX shell reads it.
-pub(crate) fn quoted(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "%+,-./:@_".contains(c);
-    match !word.is_empty() && word.chars().all(is_plain) {
-        true => word.into(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
-    }
 }
 
 #[cfg(test)]

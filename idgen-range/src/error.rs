@@ -82,7 +82,7 @@ pub enum Error {
          programs, and continue above {} with `idgen sequence set`; or, if the two sequences are \
          unrelated, run `idgen sequence create --unrelated`",
         folder.display(),
-        crate::advice::quoted(&folder.to_string_lossy()),
+        idgen_lease::shell::quoted(&folder.to_string_lossy()),
         next.map_or("all numbers that they issued".into(), |next| format!("their next number, {next},"))
     )]
     InFolder {

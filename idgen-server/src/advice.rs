@@ -1,8 +1,7 @@
 //! Names the store in the commands that an error of a sequence advises. Without the store, such a
 //! command would act on the operator's own folder.
 
-use std::path;
-
+use idgen::store::Source;
 use idgen_range::Error;
 
 use crate::place::Place;
@@ -19,18 +18,15 @@ pub(crate) struct Advice {
 impl Advice {
     /// For the log, and for callers with the admin right.
     pub(crate) fn full(place: &Place) -> Self {
-        let value = match place {
-            Place::Folder(store) => path::absolute(store.folder())
-                .unwrap_or(store.folder().into())
-                .display()
-                .to_string(),
-            Place::Remote(store) => store.address_with_options(),
+        let value = match place.present() {
+            Source::Server(store) => store.address_with_options(),
+            folder => folder.place(),
         };
         Self { place: Some(value), ..Self::anonymous(place) }
     }
 
     /// With placeholders instead of addresses and paths.
-    pub(crate) const fn anonymous(place: &Place) -> Self {
+    pub(crate) fn anonymous(place: &Place) -> Self {
         Self { flag: if place.is_folder() { "--state" } else { "--store" }, place: None }
     }
 

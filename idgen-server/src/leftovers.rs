@@ -31,13 +31,9 @@ pub(crate) struct Leftovers {
     missing: ArcSwapOption<Vec<Error>>,
 }
 
-/// The state folder that may have held the sequences before the store did. An address with a
-/// fleet's identity names its records beyond doubt, so no folder matters then.
+/// The state folder that may have held the sequences before the store did.
 pub(crate) fn earlier_folder(place: &Place) -> Option<PathBuf> {
-    match place {
-        Place::Remote(store) if store.fleet_id().is_none() => idgen::state_folder(),
-        _ => None,
-    }
+    idgen::state_folder().filter(|_| !place.is_folder())
 }
 
 impl Leftovers {

@@ -5,6 +5,7 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
 
+use idgen::store::Source;
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::{sleep, timeout};
@@ -16,7 +17,6 @@ use crate::health::MAX_SEQUENCES;
 use crate::http::Http;
 use crate::listener::{Connections, bind};
 use crate::log::log;
-use crate::place::Place;
 use crate::redis::Redis;
 use crate::service::Service;
 use crate::signals::Signals;
@@ -65,7 +65,7 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
     let mut signals =
         Signals::new().map_err(|error| Error::data(format!("cannot handle signals: {error}")))?;
     let connections = listen(arguments, service)?;
-    if let Place::Remote(store) = service.place.clone() {
+    if let Source::Server(store) = service.place.present() {
         // The call may wait for the store, which must not delay the start.
         tokio::task::spawn_blocking(move || store.warnings().iter().for_each(|line| log(line)));
     }

@@ -142,6 +142,10 @@ impl Address {
         &self.prefix
     }
 
+    pub(crate) const fn has_password(&self) -> bool {
+        self.password.is_some()
+    }
+
     /// Removes the password from an error of the client library.
     pub(crate) fn without_password(&self, fault: Fault) -> Fault {
         let text = fault.to_string();

@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use idgen_lease::fleet::Records;
+use idgen_lease::fleet::{Fleet, Records};
 use idgen_lease::{Event, FileStore, Hold, NodeState, Realm, Store, StoreError, Wanted, moving};
 use idgen_range::moving::{self as sequences, Copied};
 use idgen_range::{Entry, Error, FileSequences, SequenceStore};
@@ -24,6 +24,12 @@ pub enum Source {
 }
 
 impl Source {
+    /// The folder's path, or the server's address without its password.
+    #[must_use]
+    pub fn place(&self) -> String {
+        self.records().place()
+    }
+
     fn records(&self) -> Arc<dyn Records> {
         match self {
             Self::Folder(store) => Arc::new(store.clone()),
@@ -59,9 +65,18 @@ impl RemoteStore {
         };
         let (source, target) = (&*source, &self.stored_sequences());
         let failed = |error: Error| self.failed("move sequences", error.into());
+        let records = from.records();
+        // A mistyped source would otherwise be reported as moved, while the real one goes on.
+        if records.namespaces()?.is_empty()
+            && records.fleet()? == Fleet::default()
+            && sequences::survey(source).map_err(failed)?.is_blank
+        {
+            let why = "has no node ids and no sequences, so there is nothing to move".into();
+            return Err(StoreError::Fleet { place: records.place(), why });
+        }
         sequences::check(source, target).map_err(failed)?;
         let mut copied = None;
-        let node_ids = moving::run(&*from.records(), &self.client, || {
+        let node_ids = moving::run(&*records, &self.client, || {
             sequences::prepare(source, target).map_err(failed)?;
             sequences::seal(source).map_err(failed)?;
             copied = Some(sequences::copy(source, target).map_err(failed)?);
@@ -144,6 +159,15 @@ impl Following {
         self.node_ids.has_moved()
     }
 
+    /// Asks both stores whether the fleet has moved, and changes to the next store if it has. Waits
+    /// about ten seconds for a move that is under way. Leases and sequences need no such call.
+    ///
+    /// # Errors
+    /// If the first store is sealed, and the next does not show the end of that move.
+    pub fn follow(&self) -> Result<bool, StoreError> {
+        self.node_ids.follow_patiently()
+    }
+
     /// Reads from the store that has the sequences now. The `bool` says whether that is the next.
     fn read_with<T>(
         &self,
@@ -156,7 +180,7 @@ impl Following {
             let is_valid = found.as_ref().is_ok_and(|found| !is_missing(found))
                 && self.node_ids.is_sealed().is_ok_and(|is_sealed| !is_sealed)
                 && self.has_looked.load(Ordering::Relaxed);
-            if is_valid || !self.node_ids.follow_patiently().map_err(Error::unavailable)? {
+            if is_valid || !self.follow().map_err(Error::unavailable)? {
                 self.has_looked.store(true, Ordering::Relaxed);
                 return found.map(|found| (found, false));
             }

@@ -220,6 +220,12 @@ impl RemoteStore {
         with_options(self.connection.place(), options.iter().flatten().map(String::as_str))
     }
 
+    /// Whether the address has a password, which the other methods leave out.
+    #[must_use]
+    pub fn has_password(&self) -> bool {
+        self.connection.address.has_password()
+    }
+
     /// What an operator should know at the start of a process: options of the address that have no
     /// effect, and losses that cannot be noticed on this server.
     ///

@@ -4,7 +4,7 @@ use idgen_core::IdScheme;
 use idgen_core::catalog::Settings;
 use idgen_core::generator::{BuildError, Builder, Shared};
 use idgen_lease::{Lease, LeaseError, Leased};
-use idgen_store::RemoteStore;
+use idgen_store::{Following, RemoteStore, Source};
 
 /// Makes a generator with a node id that no other client of this server has.
 ///
@@ -20,6 +20,9 @@ use idgen_store::RemoteStore;
 /// If the server has no records yet, the call waits 12 s. The server might have lost its data while
 /// other generators are still using their node ids, and idgen cannot tell this from a new server.
 /// If the server really is new, run `idgen store init` to skip the wait.
+///
+/// If the environment has `IDGEN_NEXT_STORE`, the generator follows its fleet to that server when
+/// an operator runs `idgen store move`.
 ///
 /// [`idgen::store`](crate::store) describes the addresses, and [`Lease`] has more settings.
 ///
@@ -37,7 +40,7 @@ use idgen_store::RemoteStore;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub fn connect<S: IdScheme>(address: &str) -> Result<Leased<Shared<S>>, LeaseError> {
-    Lease::of::<S>(RemoteStore::connect(address)?).start(shared::<S>)
+    lease::<S>(Source::Server(RemoteStore::connect(address)?))?.start(shared::<S>)
 }
 
 /// [`connect`] for asynchronous programs, in any runtime.
@@ -45,7 +48,16 @@ pub fn connect<S: IdScheme>(address: &str) -> Result<Leased<Shared<S>>, LeaseErr
 /// # Errors
 /// The same errors as for [`connect`].
 pub async fn connect_async<S: IdScheme>(address: &str) -> Result<Leased<Shared<S>>, LeaseError> {
-    Lease::of::<S>(RemoteStore::connect(address)?).start_async(shared::<S>).await
+    lease::<S>(Source::Server(RemoteStore::connect(address)?))?.start_async(shared::<S>).await
+}
+
+/// A lease from this store, which follows its fleet to `IDGEN_NEXT_STORE` if that variable is set.
+pub(crate) fn lease<S: IdScheme>(from: Source) -> Result<Lease, LeaseError> {
+    Ok(match (Following::from_env(&from)?, from) {
+        (Some(following), _) => Lease::of::<S>(following),
+        (None, Source::Folder(store)) => Lease::of::<S>(store),
+        (None, Source::Server(store)) => Lease::of::<S>(store),
+    })
 }
 
 fn shared<S: IdScheme>(settings: &Settings) -> Result<Shared<S>, BuildError> {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use idgen_core::IdScheme;
 use idgen_core::generator::{Builder, Shared};
-use idgen_lease::{FileStore, Lease, LeaseError, Leased};
+use idgen_lease::{FileStore, LeaseError, Leased};
 
 /// The environment variable for the folder in which node ids and windows are recorded.
 pub const STATE_VARIABLE: &str = "IDGEN_STATE";
@@ -39,9 +39,12 @@ pub fn state_folder() -> Option<PathBuf> {
 ///
 /// A new folder hands out node ids from a random starting point. Two machines with separate folders
 /// therefore rarely get the same node id, but it can happen. To rule it out, give each machine its
-/// own node id ([`Lease::node`]), or let all machines share a folder.
+/// own node id ([`Lease::node`](idgen_lease::Lease::node)), or let all machines share a folder.
 ///
-/// [`Lease`] has more settings.
+/// With a `store-*` feature and `IDGEN_NEXT_STORE` in the environment, the generator follows its
+/// fleet to that server when an operator runs `idgen store move`.
+///
+/// [`Lease`](idgen_lease::Lease) has more settings.
 ///
 /// # Errors
 /// If the folder cannot be written to, or no node id is free.
@@ -73,6 +76,10 @@ pub fn state_folder() -> Option<PathBuf> {
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub fn leased_in<S: IdScheme>(folder: impl AsRef<Path>) -> Result<Leased<Shared<S>>, LeaseError> {
-    Lease::of::<S>(FileStore::new(folder.as_ref()).random_first_node())
-        .start(|settings| Builder::<S>::new().settings(settings).shared())
+    let store = FileStore::new(folder.as_ref()).random_first_node();
+    #[cfg(feature = "store")]
+    let lease = crate::connect::lease::<S>(idgen_store::Source::Folder(store))?;
+    #[cfg(not(feature = "store"))]
+    let lease = idgen_lease::Lease::of::<S>(store);
+    lease.start(|settings| Builder::<S>::new().settings(settings).shared())
 }

@@ -1,7 +1,7 @@
 # The step `api`: programs written for the release still compile. Sourced by scripts/test.
 
 # The commit of the release.
-released=d2ba41d
+released=c8a9c35
 
 # Changes that the check reports, but that break no program. A reported line is ignored if it begins
 # with one of these entries. Give the reason for each entry in a comment.
@@ -9,13 +9,18 @@ harmless=(
     "idgen_sim " # a tool of this workspace, which no other program uses
 )
 
+# need_release: fails unless this clone has the commit of the release.
+need_release() {
+    need_debian git git
+    git cat-file -e "$released^{commit}" 2>/dev/null ||
+        fail "this clone lacks the commit $released of the last release; for a shallow clone run:" \
+            "git fetch --unshallow"
+}
+
 step_api() {
     local old=$target_dir/api/released library line start count=0 lost=()
-    need_debian git git
     need_debian python3 python3
-    git cat-file -e "$released^{commit}" 2>/dev/null ||
-        fail "this clone lacks the commit $released, with which the libraries are compared; for a shallow clone run:" \
-            "git fetch --unshallow"
+    need_release
     need_cargo cargo-semver-checks semver-checks
     rm -rf "$old"
     mkdir -p "$old"

@@ -18,9 +18,32 @@ step_stores() {
     ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 \
         tests --test stores -- --include-ignored --test-threads 1 many_clients
     tests --test sequence -- --ignored
+    need_debian faketime faketime
+    ((!thorough)) || export IDGEN_TEST_EVERY_REQUEST=1
+    tests --test fleet_changes -- --ignored --test-threads 4 --skip released::
     build_with_tests
     three_replicas
     torture_over_servers
+}
+
+# step_released: builds the command of the last release, and runs it beside the present one on every
+# kind of store. IDGEN_TEST_RELEASED can name a binary that is built already.
+step_released() {
+    local old=$target_dir/released
+    if [[ -z ${IDGEN_TEST_RELEASED:-} ]]; then
+        need_release
+        mkdir -p "$old"
+        git archive "$released" | tar -xC "$old"
+        run cargo build --locked --manifest-path "$old/Cargo.toml" --target-dir "$old/target" --bin idgen
+        IDGEN_TEST_RELEASED=$(realpath "$old/target/debug/idgen")
+    fi
+    export IDGEN_TEST_RELEASED
+    start_postgres
+    start_mariadb
+    start_redis
+    start_etcd
+    start_zookeeper
+    tests --test fleet_changes -- --ignored --test-threads 1 released::
 }
 
 # start_redis [SETTING...]: starts a Redis with these settings on the loopback interface, and

@@ -6,7 +6,7 @@ use clap::Args;
 use idgen::sequence::{Error, MAX_NUMBER, Options, Sequences, Stride};
 
 use crate::exit::Failure;
-use crate::state::{Place, STORE_VARIABLE, State};
+use crate::state::{self, Place, State};
 
 #[derive(Args, Debug)]
 pub(super) struct Location {
@@ -27,13 +27,15 @@ impl Location {
         }
         let (store, state) = (self.store.clone(), self.state.clone());
         let state = State { store, state, replica: None, namespace: None };
-        if state.is_variable_blank() {
-            return Err(Failure::Usage(format!(
-                "{STORE_VARIABLE} is empty; set it to the address of a server, or to use a \
-                 folder, unset it or give --state DIR"
-            )));
+        state.refuse_blank_variable()?;
+        let place = state.place()?;
+        // A command lasts only a moment, so it need not follow a move while it runs.
+        match place.following()? {
+            Some(next) if next.follow().map_err(|error| state::failure(&error))? => {
+                Ok(Place::Server(next.next_store().clone()))
+            }
+            _ => Ok(place),
         }
-        state.place()
     }
 }
 

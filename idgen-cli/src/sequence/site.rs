@@ -29,7 +29,7 @@ impl Site {
                 store: Arc::new(store.clone()),
                 flag: "--store",
                 place: store.address_with_options(),
-                folder: idgen::state_folder().filter(|_| store.fleet_id().is_none()),
+                folder: idgen::state_folder(),
             },
         }
     }

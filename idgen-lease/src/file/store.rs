@@ -222,6 +222,7 @@ impl<D: Disk> FileStore<D> {
     /// command needs both folders: if it discarded a high-water mark in only one, the store would
     /// read the mark again from the other.
     pub(super) fn arguments(&self) -> String {
+        let quoted = |path: &Path| quoted(&path.display().to_string());
         let second = self.second.iter().map(|second| format!(" --replica {}", quoted(second)));
         format!("--state {}{}", quoted(&self.folder), second.collect::<String>())
     }

@@ -8,6 +8,7 @@ use idgen_core::layout::{Kind, Layout};
 use serde::{Deserialize, Serialize};
 
 use crate::choice::Order;
+use crate::shell::flag_for;
 use crate::{Block, Realm, StoreError};
 
 /// The node ids that a store grants. Stores with disjoint ranges never grant the same node id.
@@ -116,7 +117,8 @@ impl Granted {
     ) -> Result<Self, StoreError> {
         let nodes = nodes.unwrap_or(Nodes::All);
         let range = nodes.of(layout).map_err(|why| {
-            let way = "use another scheme or store, or change the range with `idgen store range`";
+            let change = format!("`idgen store range RANGE {}`", flag_for(place));
+            let way = format!("use another scheme or store, or change the range with {change}");
             StoreError::fleet(place, format!("grants only {}, but {why}; {way}", nodes.option()))
         })?;
         Ok(Self { nodes: range, place: place.into() })

@@ -18,6 +18,8 @@ pub struct Effect {
     pub namespace: Name,
     /// Why the namespace has no node id in the range, if it has none. All its ids then stop.
     pub refusal: Option<String>,
+    /// How many holders the namespace has.
+    pub holders: usize,
     /// The holders whose node ids lie outside the range.
     pub outside: Vec<Node>,
     /// How long the windows that were granted before the change can still last.
@@ -38,9 +40,11 @@ pub fn effects(store: &dyn Records, nodes: Nodes) -> Result<Vec<Effect>, StoreEr
             range.as_ref().is_ok_and(|it| it.contains(&node.first) && it.contains(&node.last()))
         };
         let mut outside = contents.nodes;
-        outside.retain(|node| node.record.stamp != 0 && !is_inside(node));
+        outside.retain(|node| node.record.stamp != 0);
+        let holders = outside.len();
+        outside.retain(|node| !is_inside(node));
         let settles_in = contents.reach;
-        effects.push(Effect { namespace, refusal: range.err(), outside, settles_in });
+        effects.push(Effect { namespace, refusal: range.err(), holders, outside, settles_in });
     }
     Ok(effects)
 }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::nodes::Nodes;
 use crate::StoreError;
+use crate::shell::flag_for;
 
 /// The format of a namespace that every released program can use.
 pub(crate) const PLAIN: u64 = 1;
@@ -15,7 +16,7 @@ pub(crate) const PLAIN: u64 = 1;
 pub(crate) const FENCED: u64 = 2;
 
 /// How many bytes of the target's address a seal records, for error messages.
-pub(crate) const LONGEST_ADDRESS: usize = 64;
+pub(crate) const LONGEST_ADDRESS: usize = 56;
 
 /// The identity of a fleet: a random number, written as 16 hexadecimal digits.
 ///
@@ -160,11 +161,12 @@ impl Fleet {
         if format == PLAIN || self.nodes.is_some() {
             return Ok(());
         }
-        Err(StoreError::fleet(
-            place,
+        let why = format!(
             "had a range of node ids or a seal, and has lost that record; if the fleet has moved, \
-             use its new store; otherwise set the range again with `idgen store range`",
-        ))
+             use its new store; otherwise set the range again with `idgen store range RANGE {}`",
+            flag_for(place)
+        );
+        Err(StoreError::fleet(place, why))
     }
 }
 

@@ -11,6 +11,7 @@ use super::server::{Namespace, Node, Reading, Rewrite, Server};
 use super::{Incarnation, Margins, before};
 use crate::charter::is_short_counter;
 use crate::fleet::{Door, Fleet, FleetId, Granted, Nodes, PLAIN, Records, amend};
+use crate::shell::flag_for;
 use crate::{Block, PerProcess, Realm, StoreError};
 
 /// The settings of a [`Client`].
@@ -178,9 +179,10 @@ impl Client {
         if recorded != wanted {
             let why = format!(
                 "has {}, but the address says {}; correct the address, or change the store's range \
-                 with `idgen store range {wanted}`",
+                 with `idgen store range {wanted} {}`",
                 recorded.option(),
                 wanted.option(),
+                flag_for(self.server().place()),
             );
             return Err(StoreError::fleet(self.server().place(), why));
         }

@@ -18,6 +18,8 @@ pub struct Initialised {
     pub fleet: Fleet,
     /// Whether the server had lost the identity that the address names.
     pub is_restored: bool,
+    /// Whether the call created the identity.
+    pub is_identity_new: bool,
     /// Whether the server had neither an identity nor a namespace, and the address names no fleet.
     pub was_empty: bool,
     /// Whether the call created the namespace.
@@ -53,7 +55,15 @@ impl Client {
         let begins = realm.dated(opened.incarnation.begins(realm, &opened.margins)).time;
         let waits_until = begins.filter(|&begins| begins > opened.now);
         let was_empty = found.id.is_none() && pinned.is_none() && !is_known && others.is_empty();
-        Ok(Initialised { fleet, is_restored, was_empty, is_new: !is_known, waits_until })
+        let is_identity_new = fleet.id == id;
+        Ok(Initialised {
+            fleet,
+            is_restored,
+            is_identity_new,
+            was_empty,
+            is_new: !is_known,
+            waits_until,
+        })
     }
 
     /// Changes a namespace's record, if it has one, and gives it a new token. `change` also gets

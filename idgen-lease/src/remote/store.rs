@@ -10,7 +10,9 @@ use super::namespaces::{CLOCKS_AGREE_WITHIN, TRIES};
 use super::server::Node;
 use super::{Acquisition, Holding, Margins, Record, Update};
 use crate::choice::{Order, take_any};
+use crate::error::arguments;
 use crate::holder::Holder;
+use crate::shell::flag_for;
 use crate::{Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
 
 /// How long to keep trying to take a node id. The limit is generous, because a thousand clients may
@@ -39,9 +41,9 @@ impl Client {
                     let (first, last) = (other.first, other.last());
                     let why = format!(
                         "{} holds the node ids {first}..={last} as one block; name exactly that \
-                         block: `idgen node release {}`",
+                         block: `idgen node release {} --yes`",
                         other.holder,
-                        other.block().arguments()
+                        arguments(realm, other.block(), &flag_for(self.server().place()))
                     );
                     Err(self.namespaces.failed("release a node id", why))
                 });

@@ -1,0 +1,177 @@
+//! `idgen store`: prepares, checks and moves the store that several machines share.
+
+mod check;
+mod moving;
+mod range;
+
+use std::io::Write as _;
+
+use clap::{Args, Subcommand};
+use idgen::clock::{Clock, SystemClock};
+use idgen::lease::fleet::Fleet;
+use idgen::lease::shell::{flag_for, quoted};
+use idgen::sequence::FileSequences;
+use idgen::sequence::moving::survey;
+use idgen::store::RemoteStore;
+
+use crate::exit::{Failure, note};
+use crate::nodes::NodeIds;
+use crate::state::{self, Place, STORE_VARIABLE};
+
+pub(crate) const EXAMPLES: &str = "\
+Examples:
+  idgen store init --store redis://cache
+  idgen store init twitter --store postgres://app@db/shop
+  idgen store check --store redis://cache
+  idgen store range 32-511 --store redis://cache
+  idgen store move redis://cache postgres://app@db/shop
+  idgen store sql --store mysql://app@db/shop
+
+Without `idgen store init` the first start on a new server waits for 12 s, in case the server had \
+granted node ids before and lost them.
+
+Exit codes:
+  0  success
+  1  data: the server cannot be reached or refuses, or a check has found a fault
+  2  usage: a bad flag or value";
+
+#[derive(Args, Debug)]
+pub(crate) struct Arguments {
+    #[command(subcommand)]
+    action: Action,
+}
+
+#[derive(Debug, Subcommand)]
+enum Action {
+    /// Give a server the identity of a fleet, and print the address to deploy
+    ///
+    /// Without fleet= in the address, this declares that the server has never granted node ids of
+    /// the scheme, so that ids begin at once. Run it in that form only once.
+    ///
+    /// With fleet=, it declares nothing. It restores the identity if the server has lost it, and
+    /// keeps the wait. A deployment may run it in that form every time.
+    Init(Init),
+    /// Report whether a store is fit for a fleet, and what to change
+    ///
+    /// The check changes nothing. It exits with code 1 if it finds a fault.
+    Check(check::Arguments),
+    /// Show or change the node ids that a store grants
+    ///
+    /// Stores with disjoint ranges never grant the same node id. The range applies to all
+    /// namespaces of the store.
+    Range(range::Arguments),
+    /// Move all node ids and sequences to another server, and seal their old store
+    ///
+    /// Processes may keep running. Those with IDGEN_NEXT_STORE follow, and the others stop. Ids
+    /// pause for about 12 s at most. If the command is interrupted, run it again.
+    Move(moving::Arguments),
+    /// Print the SQL that creates the tables, for an administrator to run
+    ///
+    /// Programs create the tables themselves if they have the privilege to do so.
+    Sql(NodeIds),
+}
+
+#[derive(Args, Debug)]
+struct Init {
+    #[command(flatten)]
+    ids: NodeIds,
+    /// Print a JSON object with the keys fleet, address, namespace, new and restored
+    #[arg(long)]
+    json: bool,
+}
+
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    match &arguments.action {
+        Action::Init(arguments) => init(arguments),
+        Action::Check(arguments) => check::run(arguments),
+        Action::Range(arguments) => range::run(arguments),
+        Action::Move(arguments) => moving::run(arguments),
+        Action::Sql(ids) => sql(ids),
+    }
+}
+
+fn server(ids: &NodeIds) -> Result<RemoteStore, Failure> {
+    match ids.state.place()? {
+        Place::Server(store) => Ok(store),
+        Place::Folder(_) => Err(Failure::Usage(
+            "a folder needs no preparation; name a server with --store URL or IDGEN_STORE".into(),
+        )),
+    }
+}
+
+fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
+    let (realm, store) = (ids.realm()?, server(ids)?);
+    let done = store.init(&realm).map_err(|error| state::failure(&error))?;
+    let (namespace, place) = (realm.namespace(), store.records().place());
+    store.warnings().iter().for_each(|warning| note(warning));
+    if let Some(begins) = done.waits_until {
+        let left = (begins.as_millis() - SystemClock.wall().as_millis()).max(0) / 1_000 + 1;
+        note(&format!("ids begin in {left} s, after all windows that the server may have lost"));
+    }
+    if survey(&store)?.loss.is_some() {
+        note(&format!(
+            "the server may have lost sequences; set those that are stopped or missing, and then \
+             run `idgen sequence confirm {}`",
+            flag_for(&store.address_with_options())
+        ));
+    }
+    if done.is_identity_new {
+        note_folder(&store);
+    }
+    if *json {
+        let object = serde_json::json!({
+            "fleet": done.fleet.id,
+            "address": deployed(&store, &done.fleet),
+            "namespace": namespace.as_str(),
+            "new": done.is_new,
+            "restored": done.is_restored,
+        });
+        return print(&format!("{object}\n"));
+    }
+    print(&match (done.is_restored, done.is_new, done.is_identity_new) {
+        (true, ..) => format!("{place} had lost the fleet's identity, and has it again\n"),
+        (_, true, _) => format!("{place} is ready for node ids of {namespace}\n"),
+        (.., true) => format!("{place} has node ids of {namespace} already, and now an identity\n"),
+        _ => format!("{place} has node ids of {namespace} already; nothing has changed\n"),
+    })?;
+    print(&deployment(&store, &done.fleet))
+}
+
+/// Warns if this machine's state folder has sequences. They may belong to the fleet, and a replica
+/// on another machine would begin them at 1.
+fn note_folder(store: &RemoteStore) {
+    let Some(folder) = idgen::state_folder() else { return };
+    if survey(&FileSequences::new(&folder)).is_ok_and(|found| !found.is_blank && !found.is_sealed) {
+        note(&format!(
+            "{0} has sequences; if they belong to this fleet, they would begin at 1 again; bring \
+             them along with `idgen store move {0} {1}`",
+            quoted(&folder.to_string_lossy()),
+            quoted(&store.address_with_options())
+        ));
+    }
+}
+
+/// The address with which a process accepts only this fleet, without its password.
+fn deployed(store: &RemoteStore, fleet: &Fleet) -> String {
+    let pinned = fleet.id.into_iter().fold(store.clone(), RemoteStore::in_fleet);
+    fleet.nodes.into_iter().fold(pinned, RemoteStore::granting).address_with_options()
+}
+
+/// Tells the operator which address to deploy.
+fn deployment(store: &RemoteStore, fleet: &Fleet) -> String {
+    let password = if store.has_password() { ", with the password added" } else { "" };
+    let address = quoted(&deployed(store, fleet));
+    format!("give every process this address{password}:\n  {STORE_VARIABLE}={address}\n")
+}
+
+fn sql(ids: &NodeIds) -> Result<(), Failure> {
+    let store = server(ids)?;
+    match store.schema().map_err(|error| state::failure(&error))? {
+        Some(sql) => print(&sql),
+        None => Err(Failure::Usage(format!("{} needs no tables", store.address()))),
+    }
+}
+
+fn print(text: &str) -> Result<(), Failure> {
+    Ok(anstream::stdout().lock().write_all(text.as_bytes())?)
+}

@@ -1,0 +1,111 @@
+//! `idgen store move`: moves a fleet's node ids and sequences to another server.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use idgen::clock::{Clock, SystemClock};
+use idgen::input::escaped;
+use idgen::lease::FileStore;
+use idgen::sequence::moving::Copied;
+use idgen::store::{Moved, RemoteStore, Source};
+
+use super::{deployment, print};
+use crate::count::counted;
+use crate::exit::{Failure, note};
+use crate::state;
+
+#[derive(Args, Debug)]
+pub(super) struct Arguments {
+    /// The state folder, or the address of the server, that has the records now
+    from: String,
+    /// The address of the server that gets them
+    to: String,
+    /// The second folder of FROM, if its processes use one
+    #[arg(long, value_name = "DIR")]
+    replica: Option<PathBuf>,
+}
+
+pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let from = source(arguments)?;
+    if !is_address(&arguments.to) {
+        let way = "for the processes of one machine, use sqlite:FILE?mode=rwc";
+        return Err(Failure::Usage(format!("TO must be the address of a server; {way}")));
+    }
+    let to = connect(&arguments.to)?;
+    let moved = to.move_from(&from).map_err(|error| state::failure(&error))?;
+    to.warnings().iter().for_each(|warning| note(warning));
+    print(&report(&from, &to, &moved))?;
+    if let Some(copied) = &moved.sequences {
+        explain(copied, &to);
+    }
+    print(&deployment(&to, &moved.node_ids.fleet))?;
+    let place = from.place();
+    print(&match from {
+        Source::Folder(_) => {
+            format!("last, keep {place} as it is: if you restore or remove it, it grants again\n")
+        }
+        Source::Server(_) => {
+            format!("last, cut {place} off from its clients: if it loses data, it grants again\n")
+        }
+    })
+}
+
+fn source(Arguments { from, replica, .. }: &Arguments) -> Result<Source, Failure> {
+    if is_address(from) {
+        return match replica {
+            Some(_) => Err(Failure::Usage("--replica needs a folder as FROM".into())),
+            None => connect(from).map(Source::Server),
+        };
+    }
+    if !Path::new(from).is_dir() {
+        // The text is not shown, because it may be a mistyped address with a password.
+        return Err(Failure::Usage("FROM is neither a folder nor the address of a server".into()));
+    }
+    let store = FileStore::new(from);
+    Ok(Source::Folder(replica.iter().fold(store, FileStore::second)))
+}
+
+fn is_address(text: &str) -> bool {
+    text.contains("://") || ["sqlite:", "kubernetes:"].iter().any(|kind| text.starts_with(kind))
+}
+
+fn connect(address: &str) -> Result<RemoteStore, Failure> {
+    RemoteStore::connect(address).map_err(|error| Failure::Usage(error.to_string()))
+}
+
+fn report(from: &Source, to: &RemoteStore, moved: &Moved) -> String {
+    let (from, to) = (from.place(), to.records().place());
+    if moved.node_ids.was_complete {
+        return format!("{from} has moved to {to} already; nothing has changed\n");
+    }
+    let mut text = format!("{from} is sealed, and {to} has its records:\n");
+    for copied in &moved.node_ids.namespaces {
+        let left = (copied.begins.as_millis() - SystemClock.wall().as_millis() + 999) / 1_000;
+        text += &format!(
+            "  {}: {}, {} held; ids go on {}\n",
+            copied.namespace,
+            counted(copied.records as u64, "record"),
+            copied.holders,
+            if left > 0 { format!("in {left} s") } else { "at once".into() }
+        );
+    }
+    let sequences = moved.sequences.as_ref().map_or(0, |copied| copied.sequences.len());
+    text + &format!("  {}\n", counted(sequences as u64, "sequence"))
+}
+
+/// Tells what the operator still has to do for the sequences.
+fn explain(copied: &Copied, to: &RemoteStore) {
+    let place = to.address_with_options();
+    for name in copied.merged.iter().map(|name| escaped(name)) {
+        note(&format!("both stores had the sequence '{name}', so its numbers may have repeated"));
+    }
+    for error in copied.sequences.iter().filter_map(|status| status.error.as_ref()) {
+        note(&error.message_for("--store", &place));
+    }
+    if copied.needs_confirmation {
+        note(&format!(
+            "whole sequences may be missing; set them, and then run `idgen sequence confirm {}`",
+            idgen::lease::shell::flag_for(&place)
+        ));
+    }
+}

@@ -1,0 +1,90 @@
+//! `idgen store range`: shows or changes the node ids that a store grants.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use idgen::clock::{Clock, SystemClock};
+use idgen::lease::fleet::{self, Effect, Nodes};
+
+use super::print;
+use crate::count::counted;
+use crate::exit::{Failure, note};
+use crate::state::{self, State};
+
+#[derive(Args, Debug)]
+pub(super) struct Arguments {
+    /// The new range: FIRST-LAST such as 32-511, datacenter=NUMBER, or all [default: only print the
+    /// present range]
+    nodes: Option<Nodes>,
+    /// Change the range although processes hold node ids
+    #[arg(long, requires = "nodes")]
+    yes: bool,
+    /// Server whose range to change [default: $IDGEN_STORE]
+    #[arg(long, value_name = "URL", conflicts_with_all = ["state", "replica"])]
+    store: Option<String>,
+    /// Folder whose range to change [default: $IDGEN_STATE, $XDG_STATE_HOME/idgen or
+    /// ~/.local/state/idgen]
+    #[arg(long, value_name = "DIR")]
+    state: Option<PathBuf>,
+    /// The folder's second folder, if its processes use one
+    #[arg(long, value_name = "DIR")]
+    replica: Option<PathBuf>,
+}
+
+pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let Arguments { nodes, yes, store, state, replica } = arguments;
+    let (store, state, replica) = (store.clone(), state.clone(), replica.clone());
+    let state = State { store, state, replica, namespace: None };
+    state.refuse_blank_variable()?;
+    let place = state.place()?;
+    let (records, failed) = (place.records(), |error| state::failure(&error));
+    let Some(nodes) = *nodes else {
+        let present = records.fleet().map_err(failed)?.nodes.unwrap_or(Nodes::All);
+        return print(&format!("{place} grants {}\n", present.option()));
+    };
+    let effects = fleet::effects(records, nodes).map_err(failed)?;
+    let consequences = consequences(&effects, nodes);
+    if !yes && !consequences.is_empty() {
+        let lines = consequences.join("\n");
+        return Err(Failure::Usage(format!(
+            "nothing has changed on {place}, because the range affects its processes:\n{lines}\n\
+             to go ahead, add --yes"
+        )));
+    }
+    consequences.iter().for_each(|line| note(line));
+    fleet::set_range(records, nodes).map_err(failed)?;
+    if let Some(wait) = effects.iter().map(|effect| effect.settles_in).max() {
+        note(&format!("waiting {} s, until all earlier windows have ended", wait.as_secs()));
+        SystemClock.wait(wait);
+    }
+    print(&format!("{place} grants {} from now on\n", nodes.option()))?;
+    if !place.is_folder() {
+        note(&format!("put {} into the address of every process", nodes.option()));
+    }
+    Ok(())
+}
+
+/// Names the namespaces and the holders that the range stops.
+fn consequences(effects: &[Effect], nodes: Nodes) -> Vec<String> {
+    let mut lines = Vec::new();
+    for Effect { namespace, refusal, holders, outside, .. } in effects {
+        lines.extend(refusal.iter().map(|why| format!("{namespace}: all ids stop, because {why}")));
+        lines.extend(outside.iter().map(|node| {
+            let held = match node.bits {
+                0 => format!("node id {}", node.first),
+                _ => format!("node ids {}..={}", node.first, node.last()),
+            };
+            format!(
+                "{namespace}: {} loses {held}, and stops if it cannot take another",
+                node.holder
+            )
+        }));
+        if nodes != Nodes::All && *holders > 0 {
+            let holders = counted(*holders as u64, "holder");
+            lines.push(format!(
+                "{namespace}: of its {holders}, all that run a release without ranges stop"
+            ));
+        }
+    }
+    lines
+}

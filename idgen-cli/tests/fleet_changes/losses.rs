@@ -1,0 +1,94 @@
+//! Stores that lose writes without a sign, and stores whose clock is wrong.
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::Value;
+
+use crate::machine::{Machine, assert_unique, millis_of, now, parsed, wait_until};
+use crate::servers::Redis;
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn a_fast_counter_repeats_nothing_after_a_restart() {
+    let (machine, mut redis) = (Machine::new(), Redis::start());
+    let line = |count| format!("generate lamport -n {count} --node 1 --store {}", redis.address());
+    let (first, second) = (line(5_000_000), line(1));
+    let last: u64 = machine.ok(&first).lines().next_back().unwrap().parse().unwrap();
+    redis.restart();
+    assert!(parsed(&machine.ok(&second))[0] > last);
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn only_a_durable_store_lets_a_counter_run_ahead() {
+    let (machine, redis) = (Machine::new(), Redis::start());
+    let line = format!("generate lamport --node 1 --store {}", redis.address());
+    machine.ok(&line);
+    // The record of a holder whose counter is an hour ahead of the microseconds.
+    let record = format!("0 {} 1 0 test", (now() + 3_600_000) * 1_000);
+    let mut set = Command::new("redis-cli");
+    set.args(["-u", &redis.address(), "HSET", "idgen:lamport", "node 1 0 1", &record]);
+    set.output().unwrap();
+    machine.refuses(&line, "add durable=true");
+    machine.ok(&format!("{line}?durable=true"));
+}
+
+#[test]
+#[ignore = "needs libfaketime: scripts/test stores"]
+fn a_store_whose_clock_disagrees_records_no_loss() {
+    let (machine, redis) = (Machine::new(), Redis::start());
+    let line = format!("generate --store {}", redis.address());
+    for (offset, way) in [("-1h", "ahead of"), ("+1h", "behind")] {
+        let inner = machine.command(&line);
+        let mut command = Command::new("faketime");
+        command.args(["-m", "--exclude-monotonic", "-f", offset]).arg(inner.get_program());
+        let output =
+            command.args(inner.get_args()).env_remove("IDGEN_NEXT_STORE").output().unwrap();
+        let error = String::from_utf8(output.stderr).unwrap();
+        assert!(output.stdout.is_empty() && error.contains(&format!("s {way} this")), "{error}");
+    }
+    assert_eq!(redis.send("DBSIZE"), "0");
+}
+
+/// Redis cannot notice that `COPY … REPLACE` has brought back an old hash.
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn a_holder_is_the_witness_of_a_restore() {
+    let (machine, redis) = (Machine::new(), Redis::start());
+    let store = machine.init(&redis.address());
+    machine.ok(&format!("sequence create orders --store {store}"));
+    redis.send("COPY idgen:snowflake backup");
+    let incarnation = || redis.send("HGET idgen:snowflake incarnation");
+    let before = incarnation();
+    let mut witness = machine.stream(&format!("--max-wait 60s --store {store}"));
+    assert_eq!(redis.send("COPY backup idgen:snowflake REPLACE"), "1");
+    let restored_at = now();
+    wait_until("the loss is recorded", || witness.next().is_some() && incarnation() != before);
+    machine.refuses(&format!("sequence next orders --store {store}"), "is stopped");
+    let id = parsed(&machine.ok(&format!("generate --store {store}")))[0];
+    assert!(millis_of(id) >= restored_at + 12_000);
+}
+
+#[test]
+fn a_holder_is_the_witness_of_a_restored_folder() {
+    let machine = Machine::new();
+    let generate = || parsed(&machine.ok("generate lamport -n 1000 --node 2"));
+    let mut ids = generate();
+    let copy =
+        Command::new("cp").arg("-a").arg(machine.folder()).arg(machine.path("backup")).status();
+    assert!(copy.unwrap().success());
+    ids.extend(generate());
+    let mut witness = machine.stream("lamport --node 1 --max-wait 60s");
+    let created = || {
+        let record = fs::read_to_string(machine.path("state/lamport/namespace.json")).unwrap();
+        record.lines().next().unwrap().parse::<Value>().unwrap()["founded_unix_ms"].clone()
+    };
+    let before = created();
+    fs::rename(machine.folder(), machine.path("newer")).unwrap();
+    fs::rename(machine.path("backup"), machine.folder()).unwrap();
+    fs::remove_dir_all(machine.path("newer")).unwrap();
+    wait_until("the loss is recorded", || witness.next().is_some() && created() != before);
+    ids.extend(generate());
+    assert_unique(&ids);
+}

@@ -1,0 +1,14 @@
+//! What an operator does to a fleet, with the real command on real servers: no id and no number may
+//! come twice, and each refusal names the way to go on.
+//!
+//! `scripts/test stores` starts the servers. `scripts/test released` also builds the last release.
+#![cfg(all(unix, feature = "stores", feature = "serve"))]
+#![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
+
+mod identity;
+mod losses;
+mod machine;
+mod moves;
+mod ranges;
+mod released;
+mod servers;

@@ -5,7 +5,6 @@ use std::time::Duration;
 use idgen::catalog::{Entry, Settings};
 use idgen::config::Validated;
 use idgen::generator::{BuildError, Builder, ErasedGenerator, Start};
-use idgen::lease::Realm;
 use idgen::{Name, Scheme, Timebase};
 
 use crate::arguments::Custom;
@@ -23,6 +22,8 @@ pub(crate) struct Choice {
     entry: Option<&'static Entry>,
     /// Whether flags have modified the scheme, so that its name alone does not identify it.
     pub(crate) altered: bool,
+    /// The scheme that was named or read from a file, before any flag modified it.
+    pub(crate) named: Option<Scheme>,
 }
 
 impl Choice {
@@ -32,7 +33,7 @@ impl Choice {
         let mut choice = match (&custom.config, &custom.layout) {
             (Some(file), _) => {
                 let valid @ Validated { scheme, settings, .. } = configuration(file)?;
-                Self { scheme, settings, entry: valid.entry(), altered: false }
+                Self { scheme, settings, entry: valid.entry(), altered: false, named: Some(scheme) }
             }
             (None, Some(layout)) => {
                 let scheme = Scheme {
@@ -41,7 +42,13 @@ impl Choice {
                     timebase: None,
                     text: idgen::text::Form::Decimal,
                 };
-                Self { scheme, settings: Settings::default(), entry: None, altered: true }
+                Self {
+                    scheme,
+                    settings: Settings::default(),
+                    entry: None,
+                    altered: true,
+                    named: None,
+                }
             }
             (None, None) => Self::named(name)?,
         };
@@ -52,7 +59,7 @@ impl Choice {
     fn named(name: &str) -> Result<Self, Failure> {
         let Some(entry) = idgen::find(name) else {
             let (scheme, settings) = (scheme(name)?, Settings::default());
-            return Ok(Self { scheme, settings, entry: None, altered: false });
+            return Ok(Self { scheme, settings, entry: None, altered: false, named: Some(scheme) });
         };
         if !entry.generates() {
             return Err(usage(format!("{name} ids are made from names; see idgen name --help")));
@@ -62,6 +69,7 @@ impl Choice {
             settings: Settings::default(),
             entry: Some(entry),
             altered: false,
+            named: Some(entry.scheme),
         })
     }
 
@@ -83,12 +91,6 @@ impl Choice {
         self.entry = None;
         self.altered = true;
         Ok(())
-    }
-
-    /// The scheme and the namespace under which node ids are leased. An altered scheme gets a
-    /// namespace named after its layout.
-    pub(crate) fn realm(&self) -> Realm {
-        if self.altered { Realm::by_layout(self.scheme) } else { Realm::of(self.scheme) }
     }
 
     /// Returns whether the ids depend on a node id for their uniqueness. If so, the command locks
@@ -135,6 +137,12 @@ impl Choice {
             _ => usage(error),
         }
     }
+}
+
+/// The schemes of the catalog, and the presets.
+pub(crate) fn built_in_schemes() -> impl Iterator<Item = Scheme> {
+    let presets = idgen_guess::PRESETS.iter().filter_map(|preset| preset.scheme);
+    idgen::catalog().iter().map(|entry| entry.scheme).chain(presets)
 }
 
 /// The catalog's entry for this name.

@@ -107,7 +107,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         arguments.state.refuse(&scheme)?;
         choice.generator()?
     } else {
-        Box::new(arguments.state.lease(choice)?)
+        Box::new(crate::namespace::lease(choice, &arguments.state)?)
     };
     let mut line = Line::new(&scheme, form(&arguments.form), arguments.json);
     line.prefix = prefix;

@@ -17,6 +17,7 @@ mod man;
 #[cfg(feature = "migrate")]
 mod migrate;
 mod name;
+mod namespace;
 mod nodes;
 mod notes;
 mod paint;

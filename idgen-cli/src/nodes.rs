@@ -73,7 +73,7 @@ impl NodeIds {
     pub(crate) fn realm(&self) -> Result<Realm, Failure> {
         let choice =
             Choice::from_arguments(self.scheme.as_deref().unwrap_or("snowflake"), &self.custom)?;
-        Ok(self.state.realm(choice.realm()))
+        crate::namespace::realm(&choice, &self.state)
     }
 }
 

@@ -146,11 +146,6 @@ impl State {
             && default_server().is_none()
     }
 
-    /// Replaces the namespace of the node ids with `--namespace`, if that flag is given.
-    pub(crate) fn realm(&self, realm: Realm) -> Realm {
-        self.namespace.map_or(realm, |namespace| realm.named(namespace))
-    }
-
     /// Returns an error if any flag for the store was given. Call this for a generator that records
     /// nothing, where those flags would have no effect.
     pub(crate) fn refuse(&self, scheme: &Scheme) -> Result<(), Failure> {
@@ -169,9 +164,9 @@ impl State {
     pub(crate) fn lease(
         &self,
         choice: Choice,
+        realm: Realm,
     ) -> Result<Leased<Box<dyn ErasedGenerator>>, Failure> {
         let (scheme, settings) = (choice.scheme, choice.settings);
-        let realm = self.realm(choice.realm());
         let place = self.place_or(STATELESS)?;
         let notes = Notes::new(realm, &place, settings.node.is_some());
         let lease = Lease::new(realm, place.store()).settings(settings);

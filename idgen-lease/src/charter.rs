@@ -1,7 +1,7 @@
 //! Describes a scheme, so that a namespace's records can save it. The store refuses a new lease if
-//! its scheme differs from the saved description.
+//! its layout, epoch or tick length differs from the saved description. Names do not count.
 
-use idgen_core::layout::Layout;
+use idgen_core::layout::{Layout, Parts};
 use idgen_core::{Name, Scheme, Timebase, UnixTime};
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +26,13 @@ impl Charter {
         }
     }
 
+    /// Whether a process with the charter `other` may use records that have this charter.
+    pub(crate) fn admits(&self, other: &Self) -> bool {
+        self == other
+            || (self.namespace == other.namespace
+                && is_same_space(&self.describe(), &other.describe()))
+    }
+
     /// Scheme, layout, epoch and tick length in one phrase.
     pub(crate) fn describe(&self) -> String {
         let Self { scheme, layout, epoch, tick, .. } = self;
@@ -43,9 +50,37 @@ pub(crate) fn layout_in(description: &str) -> Option<Layout> {
     description.split_once(" ids of ")?.1.split(' ').next()?.parse().ok()
 }
 
+/// The name of the scheme in such a text.
+pub(crate) fn scheme_in(description: &str) -> &str {
+    description.split(' ').next().unwrap_or_default()
+}
+
+/// The tick length and the epoch in such a text, if it has them.
+pub(crate) fn time_in(description: &str) -> Option<&str> {
+    Some(description.split_once(" in ticks of ")?.1)
+}
+
+/// Whether two such texts describe one id space: the same tick, node id and sequence number give
+/// the same id in both. The names of schemes and fields may differ, and so may the division of a
+/// node id into fields.
+pub(crate) fn is_same_space(one: &str, other: &str) -> bool {
+    let meaning = |description| {
+        let layout = layout_in(description)?;
+        let bits: Vec<_> = (0..layout.width()).map(|bit| layout.unpack(1 << bit)).collect();
+        Some((bits, layout.pack(Parts::default()).ok(), time_in(description)))
+    };
+    one == other || meaning(one).is_some_and(|one| Some(one) == meaning(other))
+}
+
+/// The name of the scheme in such a text, with a fingerprint of the whole text.
+pub(crate) fn namespace_by_layout(description: &str) -> Option<Name> {
+    let stem: String = scheme_in(description).chars().take(14).collect();
+    Name::try_new(&format!("{stem}-{:08x}", crc32fast::hash(description.as_bytes()))).ok()
+}
+
 /// Whether such a text describes ids that contain a time.
 pub(crate) fn has_time_in(description: &str) -> bool {
-    description.contains(" in ticks of ")
+    time_in(description).is_some()
 }
 
 /// Whether such a text describes a counter that has too few bits to continue at the microseconds of
@@ -59,4 +94,31 @@ pub(crate) fn is_short_counter(description: &str, now: UnixTime) -> bool {
 pub(crate) fn counter_at(layout: &Layout, time: UnixTime) -> u64 {
     let count = Timebase::UNIX_MICROS.nearest_tick(time);
     layout.tick_bits().checked_sub(1).filter(|half| count >> half == 0).map_or(0, |_| count)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_makes_ids_equal_counts() {
+        let text = |layout, time| format!("orders ids of {layout} in ticks of {time}");
+        let (time, plain) =
+            ("1ms since 2020", "snowflake ids of 41:5:5:12 in ticks of 1ms since 2020");
+        for same in ["41:10:12", "sign=1:time=41:shard=3:region(node)=7:counter=12"] {
+            assert!(is_same_space(plain, &text(same, time)), "{same}");
+        }
+        for other in [
+            "42:10:12",
+            "41:11:11",
+            "tick=41:sequence=12:node=10",
+            "v(=1)=1:tick=41:node=10:sequence=12",
+            "?",
+        ] {
+            assert!(!is_same_space(plain, &text(other, time)), "{other}");
+        }
+        for other in ["10ms since 2020", "1ms since 2021"] {
+            assert!(!is_same_space(plain, &text("41:5:5:12", other)), "{other}");
+        }
+    }
 }

@@ -6,7 +6,7 @@ use idgen_core::layout::{LayoutError, Parts};
 use idgen_core::{Name, Scheme, UnixTime};
 
 use crate::LeaseError;
-use crate::charter::Charter;
+use crate::charter::{Charter, is_same_space, namespace_by_layout};
 
 /// A namespace and its scheme. Ids are unique within the namespace.
 ///
@@ -46,10 +46,7 @@ impl Realm {
     /// different layouts do not end up in the same namespace.
     #[must_use]
     pub fn by_layout(scheme: Scheme) -> Self {
-        let fingerprint = crc32fast::hash(Self::of(scheme).describe().as_bytes());
-        let stem: String = scheme.name.as_str().chars().take(14).collect();
-        let name = Name::try_new(&format!("{stem}-{fingerprint:08x}"));
-        let name = name.unwrap_or(scheme.name);
+        let name = namespace_by_layout(&Self::of(scheme).describe()).unwrap_or(scheme.name);
         Self { namespace: name, scheme, own: name, by_layout: true }
     }
 
@@ -72,11 +69,18 @@ impl Realm {
         &self.scheme
     }
 
-    /// Describes the scheme, layout, epoch and tick length as text. A store compares this text to
-    /// check that all processes in a namespace use the same settings.
+    /// Describes the scheme, layout, epoch and tick length as text. A store records this text, to
+    /// check that all processes in a namespace [make the same ids](Self::has_same_ids).
     #[must_use]
     pub fn describe(&self) -> String {
         self.charter().describe()
+    }
+
+    /// Whether the two schemes have the same layout, epoch and tick length, so that they can share
+    /// a namespace. The names of schemes and fields do not count, and `41:5:5:12` equals `41:10:12`.
+    #[must_use]
+    pub fn has_same_ids(&self, other: &Self) -> bool {
+        is_same_space(&self.describe(), &other.describe())
     }
 
     /// The namespace, scheme, layout, epoch and tick, in the form that records contain.
@@ -94,7 +98,8 @@ impl Realm {
             }
             _ => name.to_string(),
         };
-        if self.namespace != self.own {
+        // `--layout` alone leads to the namespaces of the scheme `custom`.
+        if self.namespace != self.own || (self.by_layout && name.as_str() != "custom") {
             arguments.push_str(&format!(" --namespace {}", self.namespace));
         }
         arguments
@@ -275,7 +280,9 @@ mod tests {
         let own = Realm::by_layout(Scheme { name: Name::new("mine"), ..scheme });
         let layout =
             format!("--layout '{}' --epoch 2020-01-01T00:00:00Z --tick 1ms", scheme.layout);
-        assert_eq!(own.arguments(), layout);
+        assert_eq!(own.arguments(), format!("{layout} --namespace {}", own.namespace()));
+        let custom = Realm::by_layout(Scheme { name: Name::new("custom"), ..scheme });
+        assert_eq!(custom.arguments(), layout);
         assert_eq!(own.named(orders).arguments(), format!("{layout} --namespace orders"));
     }
 

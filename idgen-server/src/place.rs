@@ -4,6 +4,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use idgen::lease::fleet::Records;
 use idgen::lease::{FileStore, Store};
 use idgen::store::RemoteStore;
 use idgen_range::{FileSequences, SequenceStore};
@@ -39,6 +40,13 @@ impl Place {
             Error::usage("HOME is not set, so there is no default folder; give --state DIR")
         })?;
         Ok(Self::Folder(FileStore::new(folder).random_first_node()))
+    }
+
+    pub(crate) fn records(&self) -> &dyn Records {
+        match self {
+            Self::Folder(store) => store,
+            Self::Remote(store) => store.records(),
+        }
     }
 
     pub(crate) fn node_store(&self) -> Arc<dyn Store> {

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::ErasedGenerator;
+use idgen::lease::fleet::overlaps;
 use idgen::lease::{Event, Health, Idle, Lease, LeaseError, Leased, Realm, StoreError, Watch};
 use idgen::{Scheme, Stall};
 use idgen_metrics::{Meter, Metrics};
 use tokio::time::{Instant, sleep};
 
-use crate::log::log_event;
+use crate::log::{log, log_event};
 use crate::place::Place;
 use crate::recipe::Recipe;
 use crate::refusal::{Reason, Refusal};
@@ -69,6 +70,10 @@ impl Served {
             })
             .start(move |settings| recipe.build(settings))
             .map_err(|error| failed_start(name, &error))?;
+        let is_built_in = |name: &str| Recipe::built_in().any(|it| it.namespace() == name);
+        // The lease has started, so a store that cannot list its namespaces is no reason to fail.
+        let warnings = overlaps(place.records(), Some(recipe.scheme.name), &is_built_in);
+        warnings.unwrap_or_default().iter().for_each(|warning| log(warning));
         Ok(Self { generator: Box::new(lease.clone()), lease: Some(lease), meter })
     }
 

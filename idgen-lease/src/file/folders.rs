@@ -215,7 +215,7 @@ impl<D: Disk> Folders<D> {
         Holder::from_text(&String::from_utf8(text).ok()?)
     }
 
-    /// Checks that a record has the scheme, layout, epoch and tick length that this process uses.
+    /// Checks that a record has the layout, epoch and tick length that this process uses.
     pub(super) fn check_charter(
         &self,
         theirs: &Charter,
@@ -223,7 +223,7 @@ impl<D: Disk> Folders<D> {
         name: &str,
     ) -> Result<(), StoreError> {
         let ours = self.realm.charter();
-        if *theirs == ours {
+        if theirs.admits(&ours) {
             return Ok(());
         }
         Err(StoreError::Foreign {

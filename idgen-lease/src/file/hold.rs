@@ -12,6 +12,7 @@ use super::disk::Disk;
 use super::folders::Folders;
 use super::lock::Locks;
 use super::record::Record;
+use crate::charter::Charter;
 use crate::grant::{self, Limits, Reach, Refusal, Request};
 use crate::{Ask, Block, Hold, StoreError};
 
@@ -52,6 +53,8 @@ pub(super) struct FileHold<D> {
     /// The longest window length that is allowed. It must be stored in the namespace's record
     /// before the first window is granted. `None` once that is done.
     longest: Option<Duration>,
+    /// The charter in the namespace's record, once that has been read.
+    charter: Charter,
     /// Makes the names of this holder's drafts unique. A draft is a record's temporary file.
     draft: String,
     /// A tick that an earlier holder's clock is known to have reached.
@@ -101,6 +104,7 @@ impl<D: Disk> FileHold<D> {
         Self {
             draft: format!("{}-{nanos:x}", last_term + 1),
             clock: Arc::clone(clock),
+            charter: folders.realm().charter(),
             folders,
             block,
             locks,
@@ -239,10 +243,10 @@ impl<D: Disk> FileHold<D> {
             .restore(&mut self.folders, self.block)?
             .map_err(|blocked| blocked.into_error(&self.folders, self.block))?;
         if let Some(longest) = self.longest {
-            self.folders.allow_windows_of(&*self.clock, longest)?;
+            self.charter = self.folders.allow_windows_of(&*self.clock, longest)?;
             self.longest = None;
         }
-        let (charter, now) = (self.folders.realm().charter(), self.clock.wall());
+        let (charter, now) = (self.charter.clone(), self.clock.wall());
         // Each write carries a stamp, so that this process can tell its own writes from those of a
         // clone of this machine. The stamp is the current time, because two clones hardly ever
         // write in the same nanosecond. A random number would not work, because the random

@@ -10,6 +10,7 @@ use idgen_core::clock::Clock;
 use super::disk::{Disk, Lock};
 use super::folders::{Folders, OpenFolder, is_missing};
 use super::record::NamespaceRecord;
+use crate::charter::Charter;
 use crate::grant::first_after;
 use crate::{Block, Event, StoreError};
 
@@ -32,7 +33,7 @@ struct Copies(Vec<Option<NamespaceRecord>>);
 
 impl Copies {
     /// Reads the record in each folder. If one copy is damaged, the other copy suffices. Each copy
-    /// must have the scheme, layout, epoch and tick length that this process uses.
+    /// must have the layout, epoch and tick length that this process uses.
     fn read<D: Disk>(folders: &Folders<D>, events: &dyn Fn(Event)) -> Result<Self, StoreError> {
         let (mut copies, mut damaged) = (Vec::new(), None);
         for folder in folders.all() {
@@ -71,6 +72,13 @@ impl Copies {
         let latest = self.0.iter().flatten().max_by_key(|copy| copy.created())?;
         let merged = latest.clone().with_windows_up_to(self.longest_window());
         Some(merged.with_first_node(self.first_node()?).fenced(self.is_fenced()))
+    }
+
+    /// The charter for new records: the recorded one, if there is one. Its names may differ from
+    /// this process's, and earlier versions refuse a record with other names than their own.
+    fn charter<D: Disk>(&self, folders: &Folders<D>) -> Charter {
+        let recorded = self.0.iter().flatten().next();
+        recorded.map_or_else(|| folders.realm().charter(), |copy| copy.charter.clone())
     }
 
     fn is_fenced(&self) -> bool {
@@ -114,7 +122,7 @@ impl<D: Disk> Folders<D> {
         // would be left. So give the new folder the current time as its creation time, instead of
         // copying the other folder's. Its windows then begin after all the windows that it does not
         // know of.
-        let charter = self.realm().charter();
+        let charter = copies.charter(self);
         let created = NamespaceRecord::new(charter, clock.wall(), copies.longest_window())
             .with_first_node(first_node)
             .fenced(copies.is_fenced());
@@ -130,15 +138,16 @@ impl<D: Disk> Folders<D> {
     }
 
     /// Records in each folder that windows may be as long as `longest`, unless the folder's record
-    /// already allows that length.
+    /// already allows that length. Returns the charter for the records of these windows.
     pub(super) fn allow_windows_of(
         &self,
         clock: &dyn Clock,
         longest: Duration,
-    ) -> Result<(), StoreError> {
+    ) -> Result<Charter, StoreError> {
         let is_short = |copy: &NamespaceRecord| copy.longest_window() < longest;
-        if !Copies::read(self, &|_| ())?.0.iter().flatten().any(is_short) {
-            return Ok(());
+        let copies = Copies::read(self, &|_| ())?;
+        if !copies.0.iter().flatten().any(is_short) {
+            return Ok(copies.charter(self));
         }
         let _lock = self.lock_namespace(clock)?;
         for (folder, copy) in self.all().iter().zip(Copies::read(self, &|_| ())?.0) {
@@ -146,7 +155,7 @@ impl<D: Disk> Folders<D> {
                 folder.put_namespace(&short.with_windows_up_to(longest), clock)?;
             }
         }
-        Ok(())
+        Ok(copies.charter(self))
     }
 
     /// Replaces the namespace's record in each folder. The new record has the current time as the
@@ -158,10 +167,10 @@ impl<D: Disk> Folders<D> {
         first_node: u64,
     ) -> Result<(), StoreError> {
         let _lock = self.lock_namespace(clock)?;
-        let charter = self.realm().charter();
-        let record = NamespaceRecord::new(charter, clock.wall(), longest)
+        let copies = Copies::read(self, &|_| ())?;
+        let record = NamespaceRecord::new(copies.charter(self), clock.wall(), longest)
             .with_first_node(first_node)
-            .fenced(Copies::read(self, &|_| ())?.is_fenced());
+            .fenced(copies.is_fenced());
         self.all().iter().try_for_each(|folder| folder.put_namespace(&record, clock))
     }
 

@@ -18,12 +18,14 @@
 //! therefore either sees a change, or is stopped by the fence that follows the change.
 
 mod nodes;
+mod overlap;
 mod range;
 mod record;
 mod records;
 
 pub(crate) use nodes::Granted;
 pub use nodes::Nodes;
+pub use overlap::overlaps;
 pub use range::{Effect, effects, set_range};
 pub use record::{Door, Fleet, FleetId};
 pub(crate) use record::{FENCED, LONGEST_ADDRESS, PLAIN};

@@ -9,7 +9,7 @@ use idgen_core::{Name, UnixTime};
 use super::namespaces::{Namespaces, TRIES, Timed};
 use super::server::{Namespace, Node, Reading, Rewrite, Server};
 use super::{Incarnation, Margins, before};
-use crate::charter::is_short_counter;
+use crate::charter::{is_same_space, is_short_counter};
 use crate::fleet::{Door, Fleet, FleetId, Granted, Nodes, PLAIN, Records, amend};
 use crate::{Block, PerProcess, Realm, StoreError};
 
@@ -240,7 +240,7 @@ impl Client {
         ours: &str,
         known: &Namespace,
     ) -> Result<(), StoreError> {
-        if known.realm == ours {
+        if is_same_space(&known.realm, ours) {
             return Ok(());
         }
         let (theirs, path) = (known.realm.clone(), self.server().place().into());

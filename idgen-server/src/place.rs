@@ -4,6 +4,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use idgen::lease::fleet::Records;
 use idgen::lease::{FileStore, Store};
 use idgen::store::{Following, RemoteStore, Source};
 use idgen_range::{FileSequences, SequenceStore};
@@ -51,6 +52,14 @@ impl Place {
     pub(crate) fn present(&self) -> Source {
         let moved = self.following.as_ref().filter(|following| following.has_moved());
         moved.map_or_else(|| self.first.clone(), |it| Source::Server(it.next_store().clone()))
+    }
+
+    pub(crate) fn records(&self) -> &dyn Records {
+        match (self.following.as_ref().filter(|it| it.has_moved()), &self.first) {
+            (Some(following), _) => following.next_store().records(),
+            (None, Source::Folder(store)) => store,
+            (None, Source::Server(store)) => store.records(),
+        }
     }
 
     pub(crate) fn node_store(&self) -> Arc<dyn Store> {

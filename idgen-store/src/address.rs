@@ -143,7 +143,7 @@ impl Address {
     }
 
     pub(crate) const fn has_password(&self) -> bool {
-        self.password.is_some()
+        !self.passwords.is_empty()
     }
 
     /// Removes the password from an error of the client library.

@@ -5,10 +5,12 @@ use std::io::Write as _;
 use anstyle::{AnsiColor, Style};
 use clap::Args;
 use idgen::input::escaped;
+use idgen::lease::fleet::overlaps;
 use idgen::store::check::{self, Finding, Level};
 use serde_json::json;
 
 use crate::exit::Failure;
+use crate::namespace::is_built_in;
 use crate::state::{Place, State};
 use crate::width::{columns, hanging};
 
@@ -29,10 +31,20 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let (place, findings) = match arguments.state.place()? {
+    let store = arguments.state.place()?;
+    let (place, mut findings) = match &store {
         Place::Server(store) => (store.address().to_owned(), store.check()),
-        Place::Folder(store) => (store.folder().display().to_string(), check::folder(&store)),
+        Place::Folder(store) => (store.folder().display().to_string(), check::folder(store)),
     };
+    // If the namespaces could not be listed, the findings say so already.
+    if let Some(at) = findings.iter().rposition(|finding| finding.topic == "namespaces") {
+        let found = overlaps(store.records(), None, &is_built_in).unwrap_or_default();
+        let warnings = found.iter().map(|text| {
+            let (fact, remedy) = text.split_once("; ").unwrap_or((text, "use one of them"));
+            Finding::warning("namespaces", fact, remedy)
+        });
+        findings.splice(at + 1..at + 1, warnings);
+    }
     let level = findings.iter().map(|finding| finding.level).max().unwrap_or(Level::Ok);
     let has_passed = level < if arguments.strict { Level::Warning } else { Level::Fault };
     let report = if arguments.json {

@@ -2,7 +2,7 @@
 
 mod check;
 mod moving;
-mod range;
+mod node_range;
 
 use std::io::Write as _;
 
@@ -59,7 +59,7 @@ enum Action {
     ///
     /// Stores with disjoint ranges never grant the same node id. The range applies to all
     /// namespaces of the store.
-    Range(range::Arguments),
+    Range(node_range::Arguments),
     /// Move all node ids and sequences to another server, and seal their old store
     ///
     /// Processes may keep running. Those with IDGEN_NEXT_STORE follow, and the others stop. Ids
@@ -84,7 +84,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.action {
         Action::Init(arguments) => init(arguments),
         Action::Check(arguments) => check::run(arguments),
-        Action::Range(arguments) => range::run(arguments),
+        Action::Range(arguments) => node_range::run(arguments),
         Action::Move(arguments) => moving::run(arguments),
         Action::Sql(ids) => sql(ids),
     }

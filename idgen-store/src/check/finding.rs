@@ -62,7 +62,9 @@ impl Finding {
         Self { level: Level::Unknown, ..Self::ok(topic, fact).with_remedy(remedy) }
     }
 
-    pub(crate) fn warning(
+    /// Creates a finding of the level [`Level::Warning`].
+    #[must_use]
+    pub fn warning(
         topic: &'static str,
         fact: impl Into<String>,
         remedy: impl Into<String>,

@@ -186,11 +186,12 @@ impl Loss {
         match self {
             Self::PossiblyForgotten => {
                 "set its next number with `idgen sequence set`, or declare with `idgen sequence \
-                 confirm` that no sequence is missing"
+                 confirm` that no sequence is missing; a missing one would then begin at 1 again"
             }
             Self::NewIncarnation => {
                 "use `idgen sequence set` to continue above all numbers that were reserved, or \
-                 `idgen sequence resume` if you know that nothing was lost"
+                 `idgen sequence resume` if you know that nothing was lost; after a restored backup, \
+                 that would repeat numbers"
             }
             Self::Forgotten | Self::Damaged => {
                 "use `idgen sequence set` to continue above all numbers that were reserved"

@@ -62,6 +62,11 @@ impl Place {
         }
     }
 
+    /// The address of `IDGEN_NEXT_STORE` without its password, if that variable is set.
+    pub(crate) fn next(&self) -> Option<String> {
+        self.following.as_ref().map(|following| following.next_store().records().place())
+    }
+
     pub(crate) fn node_store(&self) -> Arc<dyn Store> {
         match (self.following.clone(), self.first.clone()) {
             (Some(following), _) => Arc::new(following),

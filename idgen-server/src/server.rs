@@ -114,6 +114,9 @@ fn listen(arguments: &Arguments, service: &Arc<Service>) -> Result<Connections, 
     log(&format!("dashboard: {url}/"));
     log(&format!("to get an id: curl {url}/v1/ids"));
     log(&format!("ids are unique among all users of {}", service.place));
+    if let Some(next) = service.place.next() {
+        log(&format!("if the fleet has moved, or when it does, its store is {next}"));
+    }
     let has_tokens = !config.access.tokens.is_empty();
     if arguments.public_address().is_some() && has_tokens && config.tls.is_none() {
         log("tokens cross the network unencrypted; add [tls] to the configuration");

@@ -6,6 +6,7 @@ use anstyle::{AnsiColor, Style};
 use clap::Args;
 use idgen::input::escaped;
 use idgen::lease::fleet::overlaps;
+use idgen::lease::shell::flag_for;
 use idgen::store::check::{self, Finding, Level};
 use serde_json::json;
 
@@ -45,6 +46,13 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         });
         findings.splice(at + 1..at + 1, warnings);
     }
+    let flag = flag_for(&match &store {
+        Place::Server(store) => store.address_with_options(),
+        Place::Folder(_) => place.clone(),
+    });
+    for remedy in findings.iter_mut().filter_map(|finding| finding.remedy.as_mut()) {
+        *remedy = with_store(remedy, &flag);
+    }
     let level = findings.iter().map(|finding| finding.level).max().unwrap_or(Level::Ok);
     let has_passed = level < if arguments.strict { Level::Warning } else { Level::Fault };
     let report = if arguments.json {
@@ -61,6 +69,19 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let printed = anstream::stdout().lock().write_all(report.as_bytes());
     // A closed pipe must not turn a failed check into a success.
     if has_passed { Ok(printed?) } else { Err(Failure::Reported) }
+}
+
+/// Adds `flag` to each command in a remedy that acts on a store. Without it, the pasted command would
+/// act on the operator's own folder.
+fn with_store(remedy: &str, flag: &str) -> String {
+    let complete = |part: &str| {
+        let acts = ["idgen store ", "idgen sequence ", "idgen node "]
+            .iter()
+            .any(|it| part.starts_with(it));
+        let has_store = ["store move", "--store", "--state"].iter().any(|it| part.contains(it));
+        if acts && !has_store { format!("{part} {flag}") } else { part.into() }
+    };
+    remedy.split('`').map(complete).collect::<Vec<_>>().join("`")
 }
 
 fn text(place: &str, findings: &[Finding]) -> String {

@@ -5,13 +5,14 @@ mod moving;
 mod node_range;
 
 use std::io::Write as _;
+use std::sync::Arc;
 
 use clap::{Args, Subcommand};
 use idgen::clock::{Clock, SystemClock};
 use idgen::lease::fleet::Fleet;
 use idgen::lease::shell::{flag_for, quoted};
-use idgen::sequence::FileSequences;
 use idgen::sequence::moving::survey;
+use idgen::sequence::{FileSequences, Options, Sequences};
 use idgen::store::RemoteStore;
 
 use crate::exit::{Failure, note};
@@ -141,7 +142,10 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
 /// on another machine would begin them at 1.
 fn note_folder(store: &RemoteStore) {
     let Some(folder) = idgen::state_folder() else { return };
-    if survey(&FileSequences::new(&folder)).is_ok_and(|found| !found.is_blank && !found.is_sealed) {
+    let local = Arc::new(FileSequences::new(&folder));
+    let is_unsealed = survey(&*local).is_ok_and(|found| !found.is_sealed);
+    if is_unsealed && Sequences::new(local, Options::new()).list().is_ok_and(|all| !all.is_empty())
+    {
         note(&format!(
             "{0} has sequences; if they belong to this fleet, they would begin at 1 again; bring \
              them along with `idgen store move {0} {1}`",

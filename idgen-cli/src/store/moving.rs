@@ -6,6 +6,7 @@ use clap::Args;
 use idgen::clock::{Clock, SystemClock};
 use idgen::input::escaped;
 use idgen::lease::FileStore;
+use idgen::lease::shell::flag_for;
 use idgen::sequence::moving::Copied;
 use idgen::store::{Moved, RemoteStore, Source};
 
@@ -39,6 +40,10 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         explain(copied, &to);
     }
     print(&deployment(&to, &moved.node_ids.fleet))?;
+    if moved.node_ids.fleet.id.is_none() {
+        let init = format!("`idgen store init {}`", flag_for(&to.address_with_options()));
+        print(&format!("or better, the address with an identity that {init} prints\n"))?;
+    }
     let place = from.place();
     print(&match from {
         Source::Folder(_) => {
@@ -105,7 +110,7 @@ fn explain(copied: &Copied, to: &RemoteStore) {
     if copied.needs_confirmation {
         note(&format!(
             "whole sequences may be missing; set them, and then run `idgen sequence confirm {}`",
-            idgen::lease::shell::flag_for(&place)
+            flag_for(&place)
         ));
     }
 }

@@ -82,7 +82,7 @@ fn consequences(effects: &[Effect], nodes: Nodes) -> Vec<String> {
         if nodes != Nodes::All && *holders > 0 {
             let holders = counted(*holders as u64, "holder");
             lines.push(format!(
-                "{namespace}: of its {holders}, all that run a release without ranges stop"
+                "{namespace}: has {holders}; an older idgen that knows no ranges would stop"
             ));
         }
     }

@@ -33,6 +33,10 @@ fn an_address_gives_no_range_to_a_store_in_use() {
         let advice = "`idgen store range 32-511 --store ";
         machine.refuses(&format!("{line} --store {store}&nodes=32-511"), advice);
     }
+    let check =
+        machine.command(&format!("store check --json --store {store}&nodes=32-511")).output();
+    let report = String::from_utf8(check.unwrap().stdout).unwrap();
+    assert!(report.contains("`idgen store range 32-511 --store "), "{report}");
 }
 
 /// Sets a range while one process has the fixed node id 7, and another has any.

@@ -7,7 +7,9 @@ use crate::servers::every_shared;
 
 fn released() -> Machine {
     let program = env::var_os("IDGEN_TEST_RELEASED");
-    Machine::with_program(program.expect("IDGEN_TEST_RELEASED: scripts/test released"))
+    Machine::with_program(
+        program.unwrap_or_else(|| panic!("IDGEN_TEST_RELEASED: scripts/test released")),
+    )
 }
 
 /// Runs a check on a folder and on each kind of server at once. It gets the store's flag and place.

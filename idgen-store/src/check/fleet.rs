@@ -95,7 +95,10 @@ fn range(fleet: &Fleet, wanted: Option<Nodes>, is_unused: bool) -> Finding {
                 recorded.option(),
                 wanted.option()
             ),
-            format!("correct the address, or run `idgen store range {wanted}`"),
+            format!(
+                "if the address is right, as after a restore, run `idgen store range {wanted}`; \
+                 otherwise correct it"
+            ),
         ),
     }
 }

@@ -95,10 +95,10 @@ fn text(place: &str, findings: &[Finding]) -> String {
             _ => AnsiColor::Red.on_default().bold(),
         };
         let label = format!("{color}{level:<LEVEL$}{color:#}{topic:<TOPIC$}");
-        text += &hanging(&label, indent, &escaped(fact).to_string(), width);
+        text += &hanging(&label, indent, &escaped(fact), width);
         if let Some(remedy) = remedy {
             let label = format!("{:indent$}{bold}->{bold:#} ", "");
-            text += &hanging(&label, indent + 3, &escaped(remedy).to_string(), width);
+            text += &hanging(&label, indent + 3, &escaped(remedy), width);
         }
     }
     let count = |level: Level, one: &str, many: &str| match findings

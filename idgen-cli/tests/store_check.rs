@@ -37,7 +37,9 @@ fn a_warning_fails_only_a_strict_check() {
     assert_eq!(topics(&report, "warning"), ["identity"]);
     let text = idgen(&format!("store check {store}"), 0);
     assert!(text.ends_with("\nno fault, 1 warning\n"), "{text}");
-    assert!(text.lines().skip(1).all(|line| line.chars().count() <= 80), "{text}");
+    // A path is never broken, and its length depends on the machine.
+    let mut prose = text.lines().filter(|line| !line.contains(folder.path().to_str().unwrap()));
+    assert!(prose.all(|line| line.chars().count() <= 80), "{text}");
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
 
     // Follow the remedies.

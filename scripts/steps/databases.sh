@@ -12,7 +12,7 @@ step_postgres() {
 }
 
 step_databases() {
-    local cargo=(--locked --manifest-path databases/Cargo.toml --target-dir "$target_dir"
+    local cargo=(--locked --manifest-path testing/databases/Cargo.toml --target-dir "$target_dir"
         --features client-libraries)
     need_debian pkg-config pkg-config
     need_debian libpq-dev /usr/bin/pg_config

@@ -5,7 +5,7 @@
 
 step_fmt() {
     local manifest
-    for manifest in Cargo.toml benches/Cargo.toml databases/Cargo.toml fuzz/Cargo.toml models/Cargo.toml; do
+    for manifest in Cargo.toml benches/Cargo.toml testing/{databases,fuzz,models}/Cargo.toml; do
         # Skip a missing workspace here. The step that builds it will report that it is missing.
         [[ ! -f $manifest ]] || run cargo fmt --all --manifest-path "$manifest" -- --check
     done
@@ -17,9 +17,9 @@ step_clippy() {
     # Pointing this variable at a prebuilt library keeps libfuzzer-sys from compiling its C++
     # sources. The file need not exist, because Clippy links nothing.
     CUSTOM_LIBFUZZER_PATH=/usr/lib/libfuzzer.a \
-        run cargo clippy --locked --manifest-path fuzz/Cargo.toml --target-dir "$target_dir" \
+        run cargo clippy --locked --manifest-path testing/fuzz/Cargo.toml --target-dir "$target_dir" \
         -- -D warnings
-    run cargo clippy --locked --manifest-path models/Cargo.toml --target-dir "$target_dir" \
+    run cargo clippy --locked --manifest-path testing/models/Cargo.toml --target-dir "$target_dir" \
         --all-targets -- -D warnings
 }
 

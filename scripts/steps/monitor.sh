@@ -3,8 +3,8 @@
 step_monitor() {
     need_debian python3 python3
     need_prometheus
-    run promtool check rules idgen-metrics/alerts.yml
-    run promtool test rules idgen-metrics/tests/alerts.yml
+    run promtool check rules fleet/metrics/alerts.yml
+    run promtool test rules fleet/metrics/tests/alerts.yml
     build_with_tests
     scrape_server
     ((!thorough)) || browse_dashboard
@@ -36,7 +36,7 @@ scrape_server() {
     wait_for scraped listens "$server_port"
     cat >"$scratch/prometheus.yml" <<TEXT
 global: { scrape_interval: 1s, evaluation_interval: 1s }
-rule_files: ["$PWD/idgen-metrics/alerts.yml"]
+rule_files: ["$PWD/fleet/metrics/alerts.yml"]
 scrape_configs:
   - job_name: idgen
     authorization: { credentials: $token }

@@ -135,10 +135,10 @@ def command_types():
     """The fields or variants of each type in the command's source: {name: {module: text}}."""
     found = {}
     for path, text in CODE.items():
-        if path.startswith("idgen-cli/src/") or path == "idgen-server/src/arguments.rs":
+        if path.startswith("programs/cli/src/") or path == "programs/server/src/arguments.rs":
             file = PurePosixPath(path)
             module = file.parent.name if file.stem == "mod" else file.stem
-            if path.startswith("idgen-server/"):
+            if path.startswith("programs/server/"):
                 module = "idgen_server"
             # The pattern ends at the first `}` in column 0, which is where rustfmt closes a type.
             for name, inside in re.findall(r"^(?:pub\S* )?(?:struct|enum) (\w+) \{\n(.*?)^\}", text, re.S | re.M):

@@ -18,7 +18,7 @@ step_loom() {
 
 # model_tests CARGO_ARGUMENT...
 model_tests() {
-    run cargo test --locked --manifest-path models/Cargo.toml --release \
+    run cargo test --locked --manifest-path testing/models/Cargo.toml --release \
         --target-dir "$target_dir/models" "$@"
 }
 
@@ -57,7 +57,7 @@ step_fuzz() {
         run scripts/fuzz "$target" "${IDGEN_FUZZ_SECONDS:-$(form 5 300)}" -- -seed=1
         count=$((count + 1))
     done
-    ((count > 0)) || fail "fuzz/fuzz_targets has no target"
+    ((count > 0)) || fail "testing/fuzz/fuzz_targets has no target"
 }
 
 # on_benches SUBCOMMAND ARGUMENT...: runs Cargo on the workspace of the benchmarks.

@@ -49,7 +49,7 @@ step_lease() {
     [[ -n $(find /usr/lib /usr/local/lib -name libfaketimeMT.so.1 -print -quit 2>/dev/null) ]] ||
         need_debian faketime faketime
     [[ $(tests --test disks -- --ignored --list) == *": test"* ]] ||
-        fail "idgen-lease/tests/disks.rs has no test for a disk"
+        fail "fleet/lease/tests/disks.rs has no test for a disk"
     # Mount a tiny file system that the tests can fill. It is in a private mount namespace, so only
     # this command sees it, and it disappears when the command ends.
     run unshare --map-root-user --mount bash -c 'mount -t tmpfs -o size=256k tmpfs "$0" && IDGEN_TEST_DISK=$0 "$@"' \

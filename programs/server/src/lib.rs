@@ -1,0 +1,57 @@
+//! Ids and number ranges for programs in any language: the server behind `idgen serve`.
+//!
+//! Every id comes from a generator in memory, and every number from a buffer. The server uses the
+//! store only to reserve windows of time and ranges of numbers, so any number of replicas can share
+//! a store. `docs/server.md` is the manual.
+//!
+//! A program can offer the server as one of its own subcommands:
+//!
+//! ```no_run
+//! #[derive(clap::Parser)]
+//! enum Command {
+//!     Serve(idgen_server::Arguments),
+//! }
+//!
+//! let Command::Serve(arguments) = clap::Parser::parse();
+//! idgen_server::run(&arguments)?;
+//! # Ok::<(), idgen_server::Error>(())
+//! ```
+//!
+//! Architecture invariant: the protocol modules (`http` and `redis`) only translate requests and
+//! answers. They get all ids and numbers from `service`, which checks rights and limits.
+
+#![cfg_attr(docsrs, feature(doc_cfg))]
+
+/// The examples of the client's manual, as tests. They need both `idgen-client` and `idgen`.
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/client.md")]
+pub struct ClientManual;
+
+mod access;
+mod advice;
+mod arguments;
+mod config;
+mod error;
+mod generators;
+mod health;
+mod http;
+mod leftovers;
+mod listener;
+mod log;
+mod memory;
+mod monitor;
+mod numbers;
+mod place;
+mod rate;
+mod recipe;
+mod redis;
+mod refusal;
+mod served;
+mod server;
+mod service;
+mod signals;
+mod timed;
+
+pub use arguments::{Arguments, EXAMPLES};
+pub use error::Error;
+pub use server::run;

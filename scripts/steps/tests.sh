@@ -57,7 +57,7 @@ step_lease() {
     IDGEN_TEST_LEASE_IDS=${IDGEN_TEST_LEASE_IDS:-$(form 100000 5000000)} \
         IDGEN_TEST_LEASE_KILLS=${IDGEN_TEST_LEASE_KILLS:-$(form 16 100)} \
         tests --test never_twice -- --ignored --nocapture --test-threads 1
-    # docs/guarantees.md uses a patch that adds a bug on purpose, to prove that `idgen torture`
+    # docs/testing.md uses a patch that adds a bug on purpose, to prove that `idgen torture`
     # finds duplicates. Check that this patch still applies.
     need_debian git git
     run git apply --check scripts/without-window-check.patch

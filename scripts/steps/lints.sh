@@ -76,10 +76,22 @@ step_nostd() {
     done
 }
 
+# lint_python FILE...: checks the format, the lints and the types of these files.
+lint_python() {
+    local venv=$scratch/linters
+    python3 -c 'import ensurepip' 2>/dev/null || need_debian python3-venv /usr/share/python-wheels
+    run python3 -m venv "$venv"
+    run "$venv/bin/pip" install --quiet --disable-pip-version-check --no-compile ruff==0.17.8 mypy==2.5.0
+    run "$venv/bin/ruff" format --no-cache --line-length 120 --diff "$@"
+    run "$venv/bin/ruff" check --no-cache --line-length 120 "$@"
+    run "$venv/bin/mypy" --strict --cache-dir /dev/null "$@"
+}
+
 step_docs() {
     need_debian git git
     need_debian python3 python3
     run python3 scripts/steps/pages.py
+    lint_python scripts/steps/structure.py
     # Leave out the command's binary, because it is also called `idgen` and its pages would
     # overwrite the library's. Include the examples, so that dependencies get the same features as
     # in the step `clippy`, and Cargo can reuse that step's results.

@@ -1,7 +1,8 @@
 """Checks that everything that a page names exists.
 
 A page is any Markdown file of the repository. The script checks paths, links, tests and other names
-in the code, messages, and commands with their flags. It reads sources and builds nothing.
+in the code, messages, and commands with their flags. It reads sources and builds nothing. It also
+runs the checks of structure.py.
 """
 
 import re
@@ -10,6 +11,8 @@ import sys
 from fnmatch import fnmatchcase
 from functools import cache
 from pathlib import Path, PurePosixPath
+
+import structure
 
 
 def git(*arguments):
@@ -229,6 +232,9 @@ def main():
             for problem in found:
                 print(f"{page}: {problem}", file=sys.stderr)
                 count += 1
+    for page, problem in structure.problems(pages):
+        print(f"{page}: {problem}", file=sys.stderr)
+        count += 1
     if count:
         sys.exit(f"error: {count} faults in the pages")
     print(f"everything that {len(pages)} pages name exists")

@@ -95,6 +95,16 @@ impl Held {
         self.end.store(0, Ordering::Release);
     }
 
+    /// Revokes the window, and returns a position from which on no thread issues any part of it.
+    ///
+    /// Revoking alone is not enough: a thread may have read the window, and claim a position later.
+    /// So the sequencer skips the rest of the window. Each claim comes either before that step and
+    /// lies below the result, or after it and lies outside the window.
+    pub(crate) fn seal(&self, sequencer: &Sequencer) -> u64 {
+        self.revoke();
+        sequencer.skip_to(self.granted.load(Ordering::Acquire))
+    }
+
     /// Undoes the effect of a fork, which sets `end` to 0 in the child. The child then has its
     /// parent's window again.
     #[cfg(feature = "random")]

@@ -177,6 +177,11 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         self.held.revoke();
     }
 
+    /// Revokes the window, and returns its first position that will never be issued.
+    pub(crate) fn seal(&self) -> u64 {
+        self.held.seal(&self.sequencer)
+    }
+
     /// Treats all ticks before `tick` as used up, for example by an earlier generator. The `Line`
     /// stalls until it is granted a window that starts at `tick` or later.
     ///

@@ -193,7 +193,12 @@ impl Sequencer {
 
     /// Skips all positions below `floor`.
     pub fn raise(&self, floor: u64) {
-        self.next.0.fetch_max(floor, Ordering::Relaxed);
+        self.skip_to(floor);
+    }
+
+    /// Skips all positions below `floor`, and returns the first position that no call had claimed.
+    pub(crate) fn skip_to(&self, floor: u64) -> u64 {
+        self.next.0.fetch_max(floor, Ordering::Relaxed)
     }
 
     /// The position after the last one claimed, as this thread sees it.

@@ -3,6 +3,7 @@
 use core::time::Duration;
 
 use crate::clock::Ticks;
+use crate::layout::Axis;
 use crate::observer::Observer;
 use crate::{Line, Window, WindowError};
 
@@ -26,6 +27,16 @@ pub trait Windowed: Send + Sync {
     /// Returns the first unused tick: no id with this tick or a later one has been issued. If other
     /// threads are using the generator, the result may already be out of date.
     fn reached(&self) -> u64;
+
+    /// Revokes the window, and returns the first unused tick. Unlike [`reached`](Self::reached),
+    /// the result holds even if other threads are using the generator: until the next grant, no id
+    /// with this tick or a later one is issued. A second call returns the window's end or later.
+    ///
+    /// The default only revokes the window, and returns `None`.
+    fn seal(&self) -> Option<u64> {
+        self.revoke();
+        None
+    }
 
     /// How many ticks ahead of the clock ids may run.
     fn max_drift(&self) -> u64;
@@ -65,10 +76,11 @@ impl<T: Ticks, O: Observer> Windowed for Line<T, O> {
     }
 
     fn reached(&self) -> u64 {
-        let axis = self.axis();
-        // A partly used tick counts as used, so round the next position (tick and sequence) up to a
-        // whole tick.
-        axis.tick_of(self.next().saturating_add(axis.first_of(1) - 1))
+        first_unused_tick(self.axis(), self.next())
+    }
+
+    fn seal(&self) -> Option<u64> {
+        Some(first_unused_tick(self.axis(), self.seal()))
     }
 
     fn max_drift(&self) -> u64 {
@@ -94,4 +106,10 @@ impl<T: Ticks, O: Observer> Windowed for Line<T, O> {
     fn watch_for_restore(&self) {
         self.watch_for_restore();
     }
+}
+
+/// Rounds the next position (tick and sequence) up to a whole tick, because a partly used tick
+/// counts as used.
+fn first_unused_tick(axis: Axis, next: u64) -> u64 {
+    axis.tick_of(next.saturating_add(axis.first_of(1) - 1))
 }

@@ -61,6 +61,11 @@ impl<W: Word, T: Ticks, O: Observer> ErasedGenerator for Custom<W, T, O> {
         Some(self.line())
     }
 
+    #[inline]
+    fn try_generate_word(&self) -> Result<u128, Stall> {
+        self.engine.try_word().map(Into::into)
+    }
+
     fn generate_word(&self) -> Result<u128, GenerateError> {
         self.engine.word().map(Into::into)
     }

@@ -61,6 +61,16 @@ pub trait ErasedGenerator: Send + Sync {
         None
     }
 
+    /// Returns the next id, as an integer. It waits no more than
+    /// [`try_fill_words`](Self::try_fill_words) does.
+    ///
+    /// # Errors
+    /// If there is no id at the moment. The error says why.
+    fn try_generate_word(&self) -> Result<u128, Stall> {
+        let mut word = [0];
+        self.try_fill_words(&mut word).map(|_| word[0])
+    }
+
     /// Returns the next id, as an integer. If none is available yet, waits for up to the
     /// generator's `max_wait`.
     ///
@@ -90,6 +100,11 @@ impl<S: IdScheme, T: Ticks, O: Observer> ErasedGenerator for Shared<S, T, O> {
         Some(self.line())
     }
 
+    #[inline]
+    fn try_generate_word(&self) -> Result<u128, Stall> {
+        self.try_generate().map(Into::into)
+    }
+
     fn generate_word(&self) -> Result<u128, GenerateError> {
         self.generate().map(Into::into)
     }
@@ -115,6 +130,11 @@ impl<S: IdScheme, T: Ticks, O: Observer> ErasedGenerator for Laned<S, T, O> {
         Some(self.line())
     }
 
+    #[inline]
+    fn try_generate_word(&self) -> Result<u128, Stall> {
+        self.try_generate().map(Into::into)
+    }
+
     fn generate_word(&self) -> Result<u128, GenerateError> {
         self.generate().map(Into::into)
     }
@@ -136,6 +156,11 @@ impl<G: ErasedGenerator + ?Sized> ErasedGenerator for Box<G> {
 
     fn windowed(&self) -> Option<&dyn Windowed> {
         (**self).windowed()
+    }
+
+    #[inline]
+    fn try_generate_word(&self) -> Result<u128, Stall> {
+        (**self).try_generate_word()
     }
 
     fn generate_word(&self) -> Result<u128, GenerateError> {

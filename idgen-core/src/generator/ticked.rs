@@ -136,6 +136,11 @@ impl<S: IdScheme, T: Ticks, O: Observer> ErasedGenerator for Ticked<S, T, O> {
         Some(self.line())
     }
 
+    #[inline]
+    fn try_generate_word(&self) -> Result<u128, Stall> {
+        self.try_generate().map(Into::into)
+    }
+
     fn generate_word(&self) -> Result<u128, GenerateError> {
         self.generate().map(Into::into)
     }

@@ -52,11 +52,13 @@
 pub struct Readme;
 
 mod cell;
+mod cursor;
 mod handler;
 mod page;
 mod restore;
 mod slot;
 
 pub use cell::ForkCell;
+pub use cursor::Cursor;
 pub use handler::{era, generation};
 pub use restore::{Restore, restored};

@@ -12,6 +12,7 @@ use idgen_fork::generation;
 use crate::link::{Link, Make};
 use crate::process::{PerProcess, Process};
 use crate::rest::{Phase, Rest};
+use crate::timer::Signal;
 use crate::{Event, Health, Lease, LeaseError, StoreError};
 
 /// The shortest and the longest time that the keeper sleeps between two checks of the window. A
@@ -33,7 +34,7 @@ pub(crate) struct Tenancy<G> {
     pub(crate) lease: Lease,
     make: Make<G>,
     pub(crate) first: Link<G>,
-    /// Set when the generator is dropped.
+    /// Set when the generator is dropped, closed or abandoned.
     ///
     /// The keeper may be adding a link at that very moment, and the new link must be released too.
     /// The two threads take their steps in opposite order:
@@ -44,18 +45,25 @@ pub(crate) struct Tenancy<G> {
     /// Each thread has a `SeqCst` fence between its two steps, so at least one of them sees the
     /// other's write and releases the new link.
     ended: AtomicBool,
-    /// Set if the lease is abandoned. In that case another thread might still be generating ids, so
-    /// unused ticks must not be given back to the store. This flag is written before `ended`.
+    /// Set if the lease is abandoned. In that case unused ticks are not given back to the store.
+    /// This flag is written before `ended`.
     given_up: AtomicBool,
     /// The end of the last dropped window that was reported, so that each is reported once. Only
     /// `keep` uses it, so relaxed ordering is enough.
     reported_drop: AtomicU64,
+    /// Wakes the waiting tasks when there is a new window, or the lease has ended.
+    pub(crate) changed: Signal,
     process: PerProcess<Process>,
 }
 
 impl<G: ErasedGenerator + 'static> Tenancy<G> {
-    pub(crate) fn begin(lease: Lease, make: Make<G>) -> Result<Arc<Self>, LeaseError> {
-        let first = Link::acquire(&lease, &make, 0, false, &AtomicBool::new(false))?;
+    /// Starts the lease. Another thread can cancel the start by setting `is_cancelled`.
+    pub(crate) fn begin(
+        lease: Lease,
+        make: Make<G>,
+        is_cancelled: &AtomicBool,
+    ) -> Result<Arc<Self>, LeaseError> {
+        let first = Link::acquire(&lease, &make, 0, false, is_cancelled)?;
         let tenancy = Arc::new(Self::new(lease, make, first));
         if tenancy.lease.kept {
             tenancy.start_keeper().map_err(LeaseError::Keeper)?;
@@ -65,8 +73,9 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
 
     fn new(lease: Lease, make: Make<G>, first: Link<G>) -> Self {
         let (ended, given_up) = (AtomicBool::new(false), AtomicBool::new(false));
-        let reported_drop = AtomicU64::new(0);
-        Self { lease, make, first, ended, given_up, reported_drop, process: PerProcess::new() }
+        let (reported_drop, changed) = (AtomicU64::new(0), Signal::default());
+        let process = PerProcess::new();
+        Self { lease, make, first, ended, given_up, reported_drop, changed, process }
     }
 
     /// Simulates a fork, and returns the child's copy of this state. The copy uses `store`. `None`
@@ -107,7 +116,11 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
             Some(limit) => rest.begin_round(link.activity(&self.lease), limit),
             None => rest.interrupt(),
         };
+        let end = link.end();
         self.keep_link(link, phase);
+        if link.end() != end || link.next.get().is_some() {
+            self.changed.raise();
+        }
         if self.health().is_good() {
             rest.end_round(phase);
         }
@@ -132,7 +145,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         }
         let kept = match phase {
             Phase::Resting => link.keep_resting().inspect_err(|_| _ = self.rest().interrupt()),
-            Phase::Awake | Phase::Waking => link.renew(&self.lease),
+            Phase::Awake | Phase::Waking => link.renew(&self.lease, &self.ended),
         };
         match kept {
             Ok(()) => self.report_healthy(),
@@ -207,7 +220,6 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     }
 
     /// Gives the unused ticks of this process's node ids back to the store, and waits for the disk.
-    /// No other thread may be using the generators.
     fn release(&self) {
         self.own().for_each(|link| link.release(&self.lease));
     }
@@ -218,7 +230,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         self.given_up.store(true, Ordering::Relaxed);
         self.end();
         // The cleanup below may fail or time out. So flag the node ids as abandoned here already,
-        // to stop a later `give_back` from returning their ticks to the store.
+        // to stop a `release` that is under way from returning their ticks to the store.
         self.own().for_each(Link::give_up);
         self.run_cleanup(Self::abandon_links);
     }
@@ -229,9 +241,10 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         self.own().for_each(|link| _ = link.abandon());
     }
 
-    /// Runs `release` as the final cleanup, unless all node ids are already abandoned.
-    pub(crate) fn give_back(self: &Arc<Self>) {
-        if !self.own().all(Link::is_abandoned) {
+    /// Ends the lease. The first call also runs `release` as the final cleanup, unless all node ids
+    /// are already abandoned.
+    pub(crate) fn close(self: &Arc<Self>) {
+        if self.end() && !self.own().all(Link::is_abandoned) {
             self.run_cleanup(Self::release);
         }
     }
@@ -309,11 +322,21 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         }
     }
 
-    pub(crate) fn end(&self) {
+    /// Stops the generators and the keeper thread, and wakes all calls that wait. Returns whether
+    /// the lease was still running.
+    fn end(&self) -> bool {
         // A thread that sees `ended` also sees `given_up`.
-        self.ended.store(true, Ordering::Release);
+        let had_ended = self.ended.swap(true, Ordering::Release);
         fence(Ordering::SeqCst);
+        self.own().for_each(|link| link.line().revoke());
         self.wake();
+        self.rest().stop();
+        self.changed.raise();
+        !had_ended
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.ended.load(Ordering::Relaxed)
     }
 }
 

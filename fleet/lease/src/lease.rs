@@ -3,6 +3,7 @@
 use core::time::Duration;
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use idgen_core::catalog::Settings;
 use idgen_core::generator::{BuildError, ErasedGenerator};
@@ -163,14 +164,15 @@ impl Lease {
         self,
         make: impl Fn(&Settings) -> Result<G, BuildError> + Send + Sync + 'static,
     ) -> Result<Leased<G>, LeaseError> {
-        Tenancy::begin(self, Arc::new(make)).map(Leased::new)
+        Tenancy::begin(self, Arc::new(make), &AtomicBool::new(false)).map(Leased::new)
     }
 
     /// [`start`](Self::start) as a future, for asynchronous programs. It runs on its own thread, so
     /// it works in any runtime without blocking it.
     ///
-    /// Dropping the future does not cancel that thread. The thread finishes starting the lease, and
-    /// then releases the node id at once.
+    /// Dropping the future cancels the start, without blocking. The thread stops waiting for its
+    /// first window within about 0.1 s, and gives back the node id. If it is waiting for the store,
+    /// it does so when the store has answered.
     ///
     /// # Errors
     /// Those of [`start`](Self::start).
@@ -193,7 +195,10 @@ impl Lease {
         self,
         make: impl Fn(&Settings) -> Result<G, BuildError> + Send + Sync + 'static,
     ) -> Result<Leased<G>, LeaseError> {
-        on_thread(move || self.start(make)).map_err(LeaseError::Keeper)?.await
+        let start = move |is_cancelled: &_| {
+            Tenancy::begin(self, Arc::new(make), is_cancelled).map(Leased::new)
+        };
+        on_thread(start).map_err(LeaseError::Keeper)?.await
     }
 
     pub(crate) fn wanted(&self) -> Result<Wanted, LeaseError> {

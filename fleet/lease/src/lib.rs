@@ -87,6 +87,7 @@ pub mod remote;
 mod rest;
 pub mod shell;
 mod store;
+mod timer;
 
 #[cfg(feature = "conformance")]
 pub mod conformance;
@@ -101,3 +102,4 @@ pub use process::PerProcess;
 pub use realm::{Block, DatedTick, Realm};
 pub use rest::Idle;
 pub use store::{Ask, Hold, NodeState, Store, Wanted};
+pub use timer::pause;

@@ -83,8 +83,8 @@ impl<G: ErasedGenerator> Link<G> {
     /// that window. The window begins at the tick `from` or later. `is_restored` says that the
     /// previous link has [dropped](Self::is_dropped) its window.
     ///
-    /// The flag `ended` is set when the application drops its `Leased` generator. This function
-    /// then fails without requesting a window.
+    /// The flag `ended` is set when the application ends the lease or cancels its start. This
+    /// function then fails without requesting a window.
     ///
     /// It would be wrong to request the window first and wait afterwards, for two reasons:
     ///
@@ -198,9 +198,9 @@ impl<G: ErasedGenerator> Link<G> {
     }
 
     /// Renews the window if half of it is used up.
-    pub(crate) fn renew(&self, lease: &Lease) -> Result<(), StoreError> {
+    pub(crate) fn renew(&self, lease: &Lease, ended: &AtomicBool) -> Result<(), StoreError> {
         // The event callback may call into the lease, so no lock is held while it runs.
-        if let Some(window) = self.next_window()? {
+        if let Some(window) = self.next_window(ended)? {
             lease.report(&Event::Granted { start: window.start(), end: window.end() });
         }
         Ok(())
@@ -237,7 +237,7 @@ impl<G: ErasedGenerator> Link<G> {
     }
 
     /// Gets the next window if half of the current window is used up.
-    fn next_window(&self) -> Result<Option<Window>, StoreError> {
+    fn next_window(&self, ended: &AtomicBool) -> Result<Option<Window>, StoreError> {
         let (line, mut hold) = (self.line(), self.hold());
         let Some(hold) = hold.as_mut() else { return Ok(None) };
         let (era, end, interval) = (restore::era(), self.end(), self.interval());
@@ -263,8 +263,8 @@ impl<G: ErasedGenerator> Link<G> {
             self.interval.store(self.longest.min(interval.saturating_mul(2)), Ordering::Relaxed);
         }
         // This call should not fail, because the window fits the layout and comes after the
-        // previous window.
-        let granted = grant_in_era(line, window, era).is_ok();
+        // previous window. If the lease has ended meanwhile, the generator must stay stopped.
+        let granted = ended.load(Ordering::Relaxed) || grant_in_era(line, window, era).is_ok();
         if granted {
             self.era.store(era, Ordering::Relaxed);
             if window.start() > end || is_dropped {
@@ -309,20 +309,19 @@ impl<G: ErasedGenerator> Link<G> {
         self.abandoned.load(Ordering::Relaxed)
     }
 
-    /// Gives the unused ticks back to the store, and waits for the disk. No other thread may be
+    /// Gives the unused ticks back to the store, and waits for the disk. Other threads may still be
     /// using the generator.
     pub(crate) fn release(&self, lease: &Lease) {
-        let line = self.line();
-        let hold = {
+        let (reached, hold) = {
             let mut held = self.hold();
-            line.revoke();
-            held.take().filter(|_| !self.abandoned.swap(true, Ordering::Relaxed))
+            let reached = self.line().seal().unwrap_or_else(|| self.end());
+            (reached, held.take().filter(|_| !self.abandoned.swap(true, Ordering::Relaxed)))
         };
         // Another copy of this process may be using a dropped window, so nothing is given back.
         let Some(hold) = hold.filter(|_| !self.is_dropped()) else { return };
         let block = hold.block();
         // If the release fails, the rest of the window is wasted, as after a crash.
-        if hold.release(line.reached()).is_ok() {
+        if hold.release(reached.max(self.moved_to.load(Ordering::Relaxed))).is_ok() {
             lease.report(&Event::Released { block });
         }
     }

@@ -2,34 +2,52 @@
 
 use std::any::Any;
 use std::future::Future;
+use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
-use std::{io, thread};
+use std::thread::{self, Thread};
 
 /// Runs a function on a thread of its own. The future is ready when the function has returned.
+///
+/// Dropping the future sets the flag that the function receives. A result that was never taken is
+/// dropped on the function's thread, because dropping it may block.
 pub(crate) fn on_thread<T: Send + 'static>(
-    function: impl FnOnce() -> T + Send + 'static,
+    function: impl FnOnce(&AtomicBool) -> T + Send + 'static,
 ) -> io::Result<OnThread<T>> {
-    let state = Arc::new(Mutex::new(State { result: None, waker: None }));
-    let ended = Arc::clone(&state);
-    thread::Builder::new().name("idgen-start".into()).spawn(move || {
-        let result = catch_unwind(AssertUnwindSafe(function));
-        let mut state = lock(&ended);
+    let state = Mutex::new(State { result: None, waker: None });
+    let shared = Arc::new(Shared { state, is_dropped: AtomicBool::new(false) });
+    let own = Arc::clone(&shared);
+    let handle = thread::Builder::new().name("idgen-start".into()).spawn(move || {
+        let result = catch_unwind(AssertUnwindSafe(|| function(&own.is_dropped)));
+        let mut state = lock(&own.state);
         state.result = Some(result);
         let waker = state.waker.take();
         drop(state);
         if let Some(waker) = waker {
             waker.wake();
         }
+        while !own.is_dropped.load(Ordering::Relaxed) {
+            thread::park();
+        }
+        let untaken = lock(&own.state).result.take();
+        drop(untaken);
     })?;
-    Ok(OnThread { state })
+    Ok(OnThread { shared, thread: handle.thread().clone() })
 }
 
 /// The future result of a function that runs on another thread.
 pub(crate) struct OnThread<T> {
-    state: Arc<Mutex<State<T>>>,
+    shared: Arc<Shared<T>>,
+    thread: Thread,
+}
+
+struct Shared<T> {
+    state: Mutex<State<T>>,
+    /// Set when the future is dropped. It guards no data, so relaxed ordering is enough.
+    is_dropped: AtomicBool,
 }
 
 struct State<T> {
@@ -46,7 +64,7 @@ impl<T> Future for OnThread<T> {
     type Output = T;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<T> {
-        let mut state = lock(&self.state);
+        let mut state = lock(&self.shared.state);
         match state.result.take() {
             Some(Ok(result)) => Poll::Ready(result),
             Some(Err(panic)) => resume_unwind(panic),
@@ -58,40 +76,43 @@ impl<T> Future for OnThread<T> {
     }
 }
 
+impl<T> Drop for OnThread<T> {
+    fn drop(&mut self) {
+        self.shared.is_dropped.store(true, Ordering::Relaxed);
+        self.thread.unpark();
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use std::pin::pin;
-    use std::task::Wake;
-    use std::thread::Thread;
+    use idgen_testkit::block_on;
 
     use super::*;
-
-    struct Unpark(Thread);
-
-    impl Wake for Unpark {
-        fn wake(self: Arc<Self>) {
-            self.0.unpark();
-        }
-    }
-
-    fn block_on<T>(future: impl Future<Output = T>) -> T {
-        let waker = Waker::from(Arc::new(Unpark(thread::current())));
-        let mut future = pin!(future);
-        loop {
-            match future.as_mut().poll(&mut Context::from_waker(&waker)) {
-                Poll::Ready(result) => return result,
-                Poll::Pending => thread::park(),
-            }
-        }
-    }
 
     #[test]
     fn a_result_and_a_panic_reach_the_caller() {
         let here = thread::current().id();
-        let other = block_on(on_thread(|| thread::current().id()).unwrap());
+        let other = block_on(on_thread(|_| thread::current().id()).unwrap());
         assert_ne!(other, here);
-        let panicked = on_thread(|| panic!("as it does there")).unwrap();
+        let panicked = on_thread(|_| panic!("as it does there")).unwrap();
         let panic = catch_unwind(AssertUnwindSafe(|| block_on::<()>(panicked))).unwrap_err();
         assert_eq!(panic.downcast_ref(), Some(&"as it does there"));
+    }
+
+    #[test]
+    fn a_result_that_is_not_taken_is_dropped_on_the_other_thread() {
+        struct Noted(std::sync::mpsc::Sender<thread::ThreadId>);
+        impl Drop for Noted {
+            fn drop(&mut self) {
+                self.0.send(thread::current().id()).unwrap();
+            }
+        }
+        let (sender, dropped_on) = std::sync::mpsc::channel();
+        let future = on_thread(|_| Noted(sender)).unwrap();
+        while lock(&future.shared.state).result.is_none() {
+            thread::yield_now();
+        }
+        drop(future);
+        assert_ne!(dropped_on.recv().unwrap(), thread::current().id());
     }
 }

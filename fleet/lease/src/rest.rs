@@ -125,6 +125,13 @@ impl Rest {
         state.end_rest();
     }
 
+    /// Ends all rests and all waits for good, because the lease has ended.
+    pub(crate) fn stop(&self) {
+        let mut state = self.state();
+        (state.is_forbidden, state.phase) = (true, Phase::Awake);
+        self.woken.notify_all();
+    }
+
     /// Blocks while the lease is `Waking`: until the keeper thread has a new window, or `at_most`
     /// has passed.
     pub(crate) fn wait_until_awake(&self, at_most: Duration) {

@@ -43,6 +43,7 @@ pub struct Readme;
 
 mod conformance;
 mod drawn;
+mod executor;
 mod expectation;
 #[cfg(all(unix, feature = "fork"))]
 mod fork;
@@ -64,6 +65,7 @@ mod worker;
 
 pub use conformance::{erased, generator, lane, positional, replay};
 pub use drawn::drawn;
+pub use executor::block_on;
 #[cfg(all(unix, feature = "fork"))]
 pub use fork::in_child;
 pub use oracle::Oracle;

@@ -13,7 +13,7 @@ use crate::{FileStore, SystemDisk};
 
 fn begun(lease: Lease) -> Arc<Tenancy<Shared<Snowflake>>> {
     let make = |settings: &_| Builder::<Snowflake>::new().settings(settings).shared();
-    Tenancy::begin(lease, Arc::new(make)).unwrap()
+    Tenancy::begin(lease, Arc::new(make), &AtomicBool::new(false)).unwrap()
 }
 
 /// A lease with short windows, so that a test uses many of them. Calls wait long enough for the
@@ -135,8 +135,7 @@ type EventLog = Arc<Mutex<Vec<String>>>;
 type Ended = fn(&Arc<Tenancy<Shared<Snowflake>>>);
 
 /// The keeper gets a window just after the generator was abandoned. It must not give that window
-/// back. Unlike a dropped generator, an abandoned one can still have clones in other threads, and a
-/// clone might be taking an id from the window.
+/// back.
 #[test]
 fn a_window_that_comes_after_abandoning_is_not_given_back() {
     let folder = tempfile::tempdir().unwrap();
@@ -157,7 +156,7 @@ fn dropped_at(
     folder: &tempfile::TempDir,
     is_due: fn(&Event) -> bool,
 ) -> (Arc<Tenancy<Shared<Snowflake>>>, EventLog) {
-    ended_at(folder, is_due, |tenancy| tenancy.end())
+    ended_at(folder, is_due, |tenancy| _ = tenancy.end())
 }
 
 /// Like `dropped_at`, but calls `end` instead of dropping the generator.

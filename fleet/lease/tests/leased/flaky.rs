@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, mpsc};
 use std::time::Duration;
 
+use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::generator::{Builder, Generator};
 use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
@@ -22,12 +23,12 @@ pub(super) struct Flaky {
     /// Whether syncing a folder fails.
     pub(super) unsynced: Arc<AtomicBool>,
     pub(super) writes: Arc<AtomicU64>,
-    hangs: Arc<Gate>,
+    pub(super) hangs: Arc<Gate>,
 }
 
 /// Blocks threads while it is closed.
 #[derive(Debug, Default)]
-struct Gate {
+pub(super) struct Gate {
     is_closed: Mutex<bool>,
     opened: Condvar,
     /// Whether any thread has been blocked by this gate.
@@ -35,7 +36,14 @@ struct Gate {
 }
 
 impl Gate {
-    fn set(&self, closed: bool) {
+    /// Returns when a thread has been blocked by this gate.
+    pub(super) fn wait_until_blocking(&self) {
+        while !self.has_blocked.load(Ordering::Relaxed) {
+            SystemClock.wait(Duration::from_millis(1));
+        }
+    }
+
+    pub(super) fn set(&self, closed: bool) {
         *self.is_closed.lock().unwrap() = closed;
         self.opened.notify_all();
     }
@@ -153,9 +161,7 @@ fn only_the_keeper_waits_for_a_disk_that_hangs() {
         ids.generate().unwrap();
         hangs.set(true);
         clock.advance(Duration::from_millis(600));
-        while !hangs.has_blocked.load(Ordering::Relaxed) {
-            std::thread::yield_now();
-        }
+        hangs.wait_until_blocking();
         std::thread::spawn(move || {
             let held = ids.held().map(|(block, term)| (block.first(), term));
             done.send(held).unwrap();
@@ -191,9 +197,7 @@ fn the_error_says_if_the_disk_hangs() {
     let ids = ids.unwrap();
     hangs.set(true);
     clock.advance(Duration::from_millis(600));
-    while !hangs.has_blocked.load(Ordering::Relaxed) {
-        std::thread::yield_now();
-    }
+    hangs.wait_until_blocking();
     clock.advance(LONGEST);
     let error = ids.generate().unwrap_err().to_string();
     hangs.set(false);

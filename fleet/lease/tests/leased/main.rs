@@ -20,7 +20,9 @@ use idgen_lease::{
 use idgen_snowflake::Snowflake;
 use once_cell::race::OnceBox;
 
+mod asynchronous;
 mod clones;
+mod close;
 mod flaky;
 #[cfg(unix)]
 mod forks;

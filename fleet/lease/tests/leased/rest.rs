@@ -14,17 +14,17 @@ use idgen_snowflake::Snowflake;
 use super::flaky::Flaky;
 use super::{Clocked, LONGEST, Number, clock, tick};
 
-const HOUR: Duration = Duration::from_secs(3_600);
+pub(super) const HOUR: Duration = Duration::from_secs(3_600);
 
-struct Scripted {
-    ids: Leased<Clocked>,
-    clock: Arc<ScriptedClock>,
-    disk: Flaky,
-    folder: tempfile::TempDir,
+pub(super) struct Scripted {
+    pub(super) ids: Leased<Clocked>,
+    pub(super) clock: Arc<ScriptedClock>,
+    pub(super) disk: Flaky,
+    pub(super) folder: tempfile::TempDir,
 }
 
 impl Scripted {
-    fn new(set: impl FnOnce(Lease) -> Lease) -> Self {
+    pub(super) fn new(set: impl FnOnce(Lease) -> Lease) -> Self {
         let (folder, clock, disk) = (tempfile::tempdir().unwrap(), clock(), Flaky::default());
         let store = FileStore::on(folder.path(), disk.clone(), Arc::clone(&clock));
         let lease = Lease::of::<Snowflake>(store.longest_window(LONGEST));
@@ -47,13 +47,23 @@ impl Scripted {
 
     /// Creates a lease with the default settings (a keeper thread and `Idle::Auto`). Lets time pass
     /// until the lease rests, and then for another hour.
-    fn resting_by_default() -> Self {
+    pub(super) fn resting_by_default() -> Self {
         let lease = Self::new(|lease| lease);
         while !lease.ids.is_resting() {
             lease.clock.advance(Duration::from_secs(1));
             SystemClock.wait(Duration::from_millis(1));
         }
         lease.clock.advance(HOUR);
+        lease
+    }
+
+    /// Creates a lease whose window has ended, while its keeper thread waits for a disk that hangs.
+    pub(super) fn hanging(max_wait: Duration) -> Self {
+        let lease = Self::new(|lease| lease.settings(waiting(max_wait)));
+        lease.disk.hangs.set(true);
+        lease.clock.advance(Duration::from_millis(600));
+        lease.disk.hangs.wait_until_blocking();
+        lease.clock.advance(LONGEST);
         lease
     }
 
@@ -67,7 +77,7 @@ impl Scripted {
     }
 }
 
-fn waiting(max_wait: Duration) -> Settings {
+pub(super) fn waiting(max_wait: Duration) -> Settings {
     let mut settings = Settings::default();
     settings.max_wait = Some(max_wait);
     settings
@@ -126,6 +136,20 @@ fn try_calls_get_ids_after_a_rest_and_prevent_further_rests() {
     });
     lease.idle(8);
     assert!(!ids.is_resting());
+}
+
+#[test]
+fn with_rest_try_calls_do_not_wait_for_a_store_that_hangs() {
+    let Scripted { ids, clock, disk, .. } = &Scripted::new(|lease| lease.when_idle(Idle::Rest));
+    while !ids.is_resting() {
+        clock.advance(Duration::from_secs(1));
+        SystemClock.wait(Duration::from_millis(1));
+    }
+    disk.hangs.set(true);
+    clock.advance(HOUR);
+    assert!(matches!(ids.try_generate(), Err(Stall::WindowEnded { .. })));
+    assert!(matches!(ids.try_generate_word(), Err(Stall::WindowEnded { .. })));
+    disk.hangs.set(false);
 }
 
 #[test]

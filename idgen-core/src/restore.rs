@@ -9,28 +9,11 @@
 //!
 //! `docs/snapshots.md` says how soon each kind of generator notices a jump, and what remains.
 
-use core::sync::atomic::{AtomicI64, AtomicU64, Ordering};
-
 use idgen_fork::Restore;
 
-use crate::clock::{Clock, ProcessClock, SystemClock, coarse_wall_millis, wall_nanos};
+use crate::clock::{Clock, ProcessClock, SystemClock};
 
-/// A jump of wall time by more than this many milliseconds counts as a restore.
-const JUMP_MILLIS: i64 = 500;
-
-/// The clocks are compared when wall time has moved by this many milliseconds. The period is
-/// shorter than a jump, so every jump causes a comparison at once.
-const PERIOD_MILLIS: u64 = 250;
-
-/// The wall time of the last comparison, in milliseconds.
-///
-/// A thread stores it with release ordering after it has handled a jump. So a thread that acquires
-/// a recent time, and skips the comparison, also sees the new era and the revoked windows.
-static COMPARED_AT: AtomicU64 = AtomicU64::new(0);
-
-/// Wall time minus monotonic time at the last comparison, in milliseconds. It is synchronised like
-/// `COMPARED_AT`. The initial value makes the first comparison find no jump.
-static OFFSET: AtomicI64 = AtomicI64::new(i64::MAX);
+pub use crate::clock::jump::era;
 
 /// Tells idgen that this process was restored from a snapshot. Call it from the platform's restore
 /// hook, before the program makes ids again.
@@ -59,44 +42,4 @@ pub fn after_restore() {
         clock.go_on_from(SystemClock.wall());
     }
     idgen_fork::restored(Restore::Reported);
-}
-
-/// Looks for a jump of wall time, and returns the *era*: a number that changes after each restore
-/// and in the child of a fork. On Linux a call takes a few nanoseconds.
-///
-/// Use it for your own buffer of ids or numbers. Read the era before you request them, and use them
-/// only while it is the same.
-#[inline]
-pub fn era() -> u64 {
-    let now = coarse_wall_millis();
-    if now.wrapping_sub(COMPARED_AT.load(Ordering::Acquire)) >= PERIOD_MILLIS {
-        compare_clocks(now);
-    }
-    idgen_fork::era()
-}
-
-/// Drops the state if wall time has jumped. Several threads may each handle the same jump. That
-/// wastes a little, but no thread continues before the state is dropped, and none needs a lock.
-#[cold]
-#[inline(never)]
-fn compare_clocks(now: u64) {
-    let offset = read_offset();
-    if offset.saturating_sub(OFFSET.load(Ordering::Acquire)) > JUMP_MILLIS {
-        idgen_fork::restored(Restore::Suspected);
-    }
-    OFFSET.store(offset, Ordering::Release);
-    COMPARED_AT.store(now, Ordering::Release);
-}
-
-/// Returns wall time minus monotonic time, in milliseconds. A pause between the two readings would
-/// look like a jump, so they are repeated after one.
-fn read_offset() -> i64 {
-    let monotonic = || i64::try_from(SystemClock.monotonic().as_millis()).unwrap_or(i64::MAX);
-    loop {
-        let before = monotonic();
-        let wall = i64::try_from(wall_nanos() / 1_000_000).unwrap_or(0);
-        if monotonic() - before < JUMP_MILLIS / 10 {
-            return wall.saturating_sub(before);
-        }
-    }
 }

@@ -19,7 +19,7 @@ use core::str::FromStr;
 
 use crate::layout::WordError;
 use crate::text::{Form, ParseError, ascii};
-use crate::{Id, IdScheme, Word};
+use crate::{Id, IdScheme, Scheme, Word};
 
 /// Longest prefix, in bytes.
 const MAX_PREFIX: usize = 63;
@@ -279,6 +279,15 @@ pub fn encode<W: Word>(prefix: Prefix<'_>, word: W) -> TypedText {
     // unchanged.
     text.bytes[digits_at..text.len].iter_mut().for_each(|digit| *digit |= 0x20);
     text
+}
+
+impl Scheme {
+    /// An id with a prefix, as [`typed::encode`](encode) writes it.
+    #[must_use]
+    #[expect(clippy::cast_possible_truncation, reason = "a 64-bit layout has words of 64 bits")]
+    pub fn typed(&self, prefix: Prefix<'_>, word: u128) -> TypedText {
+        if self.layout.width() == 64 { encode(prefix, word as u64) } else { encode(prefix, word) }
+    }
 }
 
 /// Parses a text into its prefix and the id's integer value.

@@ -14,6 +14,8 @@
 mod counter;
 mod discipline;
 mod disciplined;
+#[cfg(feature = "std")]
+pub(crate) mod jump;
 mod ntp;
 #[cfg(feature = "std")]
 mod process;

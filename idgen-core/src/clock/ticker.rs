@@ -14,8 +14,8 @@ use once_cell::race::OnceBox;
 
 use self::alarm::Alarm;
 use super::ticks::wait_for;
-use super::{Clock, ProcessClock, Ticks};
-use crate::{Timebase, restore};
+use super::{Clock, ProcessClock, Ticks, jump};
+use crate::Timebase;
 
 /// A ticker thread writes this many ticks, and then falls asleep until readers wake it.
 const TICKS_AWAKE: u32 = 200;
@@ -157,7 +157,7 @@ impl Cell {
     }
 
     fn refresh(&self) -> u64 {
-        restore::era(); // revokes leased windows if wall time has jumped
+        jump::era(); // revokes leased windows if wall time has jumped
         let tick = self.timebase.nearest_tick(self.clock.wall_or_estimate());
         word::publish(&self.tick, tick);
         tick
@@ -168,7 +168,7 @@ impl Cell {
     #[cold]
     #[inline(never)]
     fn read_asleep(&self) -> u64 {
-        restore::era();
+        jump::era();
         let now = self.clock.wall_or_estimate();
         let tick = self.timebase.nearest_tick(now);
         if self.alarm.count(now) && word::wake(&self.tick, tick) {

@@ -208,7 +208,7 @@ impl<C: Clock> Ticks for Timeless<C> {
     fn now(&self) -> u64 {
         // Only slow paths get here. They look for a restored snapshot in place of a ticker thread.
         #[cfg(all(feature = "std", not(loom)))]
-        crate::restore::era();
+        super::jump::era();
         0
     }
 

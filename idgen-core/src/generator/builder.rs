@@ -4,7 +4,7 @@ use core::marker::PhantomData;
 use core::time::Duration;
 
 use super::engine::{Engine, OfLine, OfTicks};
-use super::{BuildError, DefaultTicks, Shared, Ticked};
+use super::{BuildError, DefaultTicks, Shared, Start, Ticked};
 use crate::clock::{Clock, ClockTicks, Ticks};
 use crate::layout::{Dressing, DressingError, Layout};
 use crate::observer::{Observer, Silent};
@@ -15,7 +15,7 @@ use super::Laned;
 #[cfg(feature = "random")]
 use super::Tailed;
 #[cfg(feature = "alloc")]
-use super::{Custom, ErasedGenerator};
+use super::{Custom, ErasedGenerator, settings::Settings};
 #[cfg(feature = "random")]
 use crate::random::{RandomSource, Seeded};
 #[cfg(feature = "alloc")]
@@ -102,24 +102,17 @@ pub struct Builder<S, T = DefaultTicks, O = Silent> {
     marker: PhantomData<fn() -> S>,
 }
 
-/// The first window of a new generator: the range of ticks in which it may issue ids.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Start {
-    /// The window for a static node id. It has no end. It begins far enough ahead of the clock to
-    /// skip all ticks that an earlier process with this node id could have used. If the clock is
-    /// set back between the two processes, ids can repeat.
-    #[default]
-    Static,
-    /// A window that was granted for the node id, usually by a store.
-    Granted(Window),
-    /// No window. The generator issues no ids until you grant a window to its [`Line`], the counter
-    /// from which it draws ids.
-    Nothing,
-}
-
 /// Stands in for the scheme's type if the scheme is known only at run time. See [`Builder::of`].
 #[derive(Debug)]
 pub enum AtRunTime {}
+
+#[cfg(feature = "std")]
+impl<S: IdScheme> Shared<S> {
+    /// Settings of a generator that uses the operating system's clock.
+    pub fn builder() -> Builder<S> {
+        Builder::new()
+    }
+}
 
 #[cfg(feature = "std")]
 impl<S: IdScheme> Builder<S> {
@@ -232,7 +225,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
 
     /// Applies all of these settings at once.
     #[cfg(feature = "alloc")]
-    pub fn settings(mut self, settings: &crate::catalog::Settings) -> Self {
+    pub fn settings(mut self, settings: &Settings) -> Self {
         self.node = settings.node;
         self.block_bits = settings.block_bits;
         self.max_drift = settings.max_drift.or(self.max_drift);

@@ -81,6 +81,15 @@ struct Cursor<W> {
 /// A `PhantomData` marker for `S`, `T` and `O`, of which the lane stores no values itself.
 type Parameters<S, T, O> = fn() -> (S, T, O);
 
+impl<S: IdScheme, T: Ticks, O: Observer> Shared<S, T, O> {
+    /// Makes a lane: a handle for one owner that reserves short ranges of ids, and issues them
+    /// without atomic operations.
+    #[must_use]
+    pub fn lane(&self) -> Lane<&Self, S, T, O> {
+        Lane::over(self)
+    }
+}
+
 impl<P, S, T, O> Lane<P, S, T, O>
 where
     P: Deref<Target = Shared<S, T, O>>,

@@ -38,15 +38,18 @@ mod monotonic;
 mod patience;
 #[cfg(feature = "random")]
 mod ready;
+#[cfg(feature = "alloc")]
+pub(crate) mod settings;
 mod shared;
 #[cfg(feature = "random")]
 mod shared_monotonic;
+mod start;
 #[cfg(feature = "random")]
 mod tailed;
 mod ticked;
 
 pub use build_error::BuildError;
-pub use builder::{AtRunTime, Builder, Start};
+pub use builder::{AtRunTime, Builder};
 pub use custom::Custom;
 #[cfg(feature = "random")]
 pub use drawn::Drawn;
@@ -64,6 +67,7 @@ pub use ready::Ready;
 pub use shared::Shared;
 #[cfg(feature = "random")]
 pub use shared_monotonic::SharedMonotonic;
+pub use start::Start;
 #[cfg(feature = "random")]
 pub use tailed::Tailed;
 pub use ticked::Ticked;

@@ -4,7 +4,7 @@
 use core::fmt;
 use core::marker::PhantomData;
 
-use super::{BuildError, DefaultTicks, SharedMonotonic};
+use super::{BuildError, DefaultTicks};
 use crate::clock::{Clock, ClockTicks, Ticks};
 use crate::layout::Parts;
 use crate::line::IDS_PER_CLOCK_READ;
@@ -49,13 +49,13 @@ use crate::{Id, IdScheme, Scheme, Stall, Word};
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
 pub struct Monotonic<S, T = DefaultTicks, R = SystemRandom> {
-    ticks: T,
-    random: R,
-    last: Option<Last>,
+    pub(super) ticks: T,
+    pub(super) random: R,
+    pub(super) last: Option<Last>,
     /// Detects a fork: 1 if this process issued the last id, and 0 in a newly forked child. The
     /// child must not add 1 to the last id, because its parent will issue that same id. A restored
     /// snapshot resets the flag too. It guards no other data, so relaxed ordering is enough.
-    own: ForkCell,
+    pub(super) own: ForkCell,
     scheme: PhantomData<fn() -> S>,
 }
 
@@ -136,12 +136,6 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     #[must_use]
     pub fn successor(id: Id<S>) -> Option<Id<S>> {
         Source::<S, T, R>::successor(id.word().into()).map(id_of)
-    }
-
-    /// Converts this generator into one that threads can share. It continues after the last id, and
-    /// its ids are strictly increasing across all threads.
-    pub fn shared(self) -> SharedMonotonic<S, T, R> {
-        SharedMonotonic::new(self.ticks, self.random, self.last, self.own)
     }
 
     /// The next id, without waiting.

@@ -2,10 +2,8 @@
 
 use core::fmt;
 
-#[cfg(feature = "std")]
-use super::Builder;
 use super::engine::{Engine, OfLine};
-use super::{DefaultTicks, Generator, Lane};
+use super::{DefaultTicks, Generator};
 use crate::clock::Ticks;
 use crate::observer::{Observer, Silent};
 use crate::{FillError, GenerateError, Id, IdScheme, Line, Stall};
@@ -55,22 +53,7 @@ pub struct Shared<S: IdScheme, T = DefaultTicks, O = Silent> {
     pub(super) engine: Engine<S::Word, T, O>,
 }
 
-#[cfg(feature = "std")]
-impl<S: IdScheme> Shared<S> {
-    /// Settings of a generator that uses the operating system's clock.
-    pub fn builder() -> Builder<S> {
-        Builder::new()
-    }
-}
-
 impl<S: IdScheme, T: Ticks, O: Observer> Shared<S, T, O> {
-    /// Makes a lane: a handle for one owner that reserves short ranges of ids, and issues them
-    /// without atomic operations.
-    #[must_use]
-    pub fn lane(&self) -> Lane<&Self, S, T, O> {
-        Lane::over(self)
-    }
-
     /// The counter behind this generator. Use it to grant or revoke windows, the ranges of ticks
     /// that the generator may issue.
     #[must_use]

@@ -4,7 +4,7 @@ use core::fmt;
 use core::marker::PhantomData;
 use core::time::Duration;
 
-use super::monotonic::{Last, Source, id_of};
+use super::monotonic::{Last, Monotonic, Source, id_of};
 use super::patience::Patience;
 use super::{DefaultTicks, ErasedGenerator, Generator};
 use crate::clock::Ticks;
@@ -18,14 +18,14 @@ const MAX_WAIT: Duration = Duration::from_secs(1);
 /// How many times a thread checks the lock in a loop before it yields to other threads.
 const SPINS_BEFORE_YIELD: u32 = 100;
 
-/// A thread-safe version of [`Monotonic`](super::Monotonic). Its ids are strictly increasing across
+/// A thread-safe version of [`Monotonic`]. Its ids are strictly increasing across
 /// all threads.
 ///
 /// A lock protects the last id. A thread holds it only for the few instructions that make the next
 /// id, and never while it waits for a tick. If the process forks while the lock is held, the lock
 /// is free in the child.
 ///
-/// [`Monotonic::shared`](super::Monotonic::shared) makes this generator.
+/// [`Monotonic::shared`] makes this generator.
 ///
 /// # Example
 /// ```
@@ -73,8 +73,16 @@ pub struct SharedMonotonic<S, T = DefaultTicks, R = SystemRandom> {
     scheme: PhantomData<fn() -> S>,
 }
 
+impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
+    /// Converts this generator into one that threads can share. It continues after the last id, and
+    /// its ids are strictly increasing across all threads.
+    pub fn shared(self) -> SharedMonotonic<S, T, R> {
+        SharedMonotonic::new(self.ticks, self.random, self.last, self.own)
+    }
+}
+
 impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
-    pub(super) fn new(ticks: T, random: R, last: Option<Last>, own: ForkCell) -> Self {
+    fn new(ticks: T, random: R, last: Option<Last>, own: ForkCell) -> Self {
         let ids = Self {
             ticks,
             random,

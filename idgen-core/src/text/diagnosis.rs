@@ -3,8 +3,8 @@
 //! The decoders only detect that a text is wrong. This module reads the text again, character by
 //! character, to find the reason. Speed does not matter here.
 
-use super::error::Fault;
-use super::{Form, ParseError, TextBuf};
+use super::error::{Fault, greatest_text};
+use super::{Form, ParseError};
 use crate::Word;
 
 /// Explains why `text` is not an integer of type `W` in this form. The caller already knows that
@@ -67,11 +67,6 @@ fn first_error_in_decimal<W: Word>(text: &str) -> Option<(usize, Fault)> {
         };
     }
     text.is_empty().then_some((0, Fault::Length(0)))
-}
-
-/// The text of the greatest integer, of 128 bits if `wide` and of 64 otherwise.
-pub(super) fn greatest_text(form: Form, wide: bool) -> TextBuf {
-    if wide { form.encode(u128::MAX) } else { form.encode(u64::MAX) }
 }
 
 const fn is_wide<W: Word>() -> bool {

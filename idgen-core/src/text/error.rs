@@ -2,8 +2,7 @@
 
 use core::fmt::{self, Write};
 
-use super::Form;
-use super::diagnosis::greatest_text;
+use super::{Form, TextBuf};
 
 /// A text that is not an integer in the expected form.
 ///
@@ -186,38 +185,10 @@ impl fmt::Display for ParseError {
 
 impl core::error::Error for ParseError {}
 
-/// A name that is not the name of a text form.
-///
-/// # Example
-/// ```
-/// use idgen_core::text::Form;
-///
-/// assert_eq!(
-///     "base64".parse::<Form>().unwrap_err().to_string(),
-///     "unknown text form; write one of decimal, hex, base32, base58, base62, uuid",
-/// );
-/// ```
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct UnknownForm(());
-
-impl UnknownForm {
-    pub(super) const fn new() -> Self {
-        Self(())
-    }
+/// The text of the greatest integer, of 128 bits if `wide` and of 64 otherwise.
+pub(super) fn greatest_text(form: Form, wide: bool) -> TextBuf {
+    if wide { form.encode(u128::MAX) } else { form.encode(u64::MAX) }
 }
-
-impl fmt::Display for UnknownForm {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("unknown text form; write one of ")?;
-        for (index, form) in Form::ALL.into_iter().enumerate() {
-            let comma = if index == 0 { "" } else { ", " };
-            write!(f, "{comma}{form}")?;
-        }
-        Ok(())
-    }
-}
-
-impl core::error::Error for UnknownForm {}
 
 #[cfg(test)]
 mod tests {

@@ -1,13 +1,11 @@
 //! The text forms of an integer.
 //!
-//! To add a form, extend the matches on [`Form`] in this file.
+//! To add a form, extend the matches on [`Form`] in this file and in `decode.rs`.
 
 use core::fmt;
 use core::str::FromStr;
 
-use super::{
-    ParseError, TextBuf, UnknownForm, base32, base58, base62, decimal, diagnosis, hex, uuid,
-};
+use super::{TextBuf, base32, base58, base62, decimal, hex, uuid};
 use crate::Word;
 
 /// A text form of an integer: an alphabet and a rule for the width.
@@ -185,40 +183,6 @@ impl Form {
         }
     }
 
-    /// Reads `text` as an integer in this form.
-    ///
-    /// # Errors
-    /// Fails if the text has the wrong width, a character outside the alphabet, or a leading zero
-    /// (decimal only), or if the number is too large for the integer type. The [`ParseError`] names
-    /// the first wrong character.
-    ///
-    /// # Example
-    /// ```
-    /// use idgen_core::text::Form;
-    ///
-    /// assert_eq!(Form::Hex.decode::<u64>("000000000000002A"), Ok(42));
-    ///
-    /// let error = Form::Base32.decode::<u64>("1ASDU3XH1F800").unwrap_err();
-    /// assert_eq!((error.at(), error.found()), (4, Some('U')));
-    /// assert!(error.is_character());
-    /// ```
-    #[inline(always)]
-    pub fn decode<W: Word>(self, text: &str) -> Result<W, ParseError> {
-        let bytes = text.as_bytes();
-        let word = match self {
-            Self::Decimal => decimal::decode(bytes),
-            Self::Hex => hex::decode(bytes),
-            Self::Base32 => base32::decode(bytes),
-            Self::Base58 => base58::RADIX.decode(bytes),
-            Self::Base62 => base62::RADIX.decode(bytes),
-            Self::Uuid => uuid::decode(bytes),
-        };
-        match word {
-            Some(word) => Ok(word),
-            None => Err(diagnosis::diagnose::<W>(self, text)),
-        }
-    }
-
     /// The value of a character as a digit of this form. Accepts every spelling that `decode`
     /// accepts, such as `o` for 0 in base 32.
     pub(super) fn digit(self, character: char) -> Option<u32> {
@@ -267,9 +231,36 @@ impl FromStr for Form {
     /// # Errors
     /// [`UnknownForm`] for any other text. Its message lists the names.
     fn from_str(name: &str) -> Result<Self, UnknownForm> {
-        Self::ALL.into_iter().find(|form| form.name() == name).ok_or(UnknownForm::new())
+        Self::ALL.into_iter().find(|form| form.name() == name).ok_or(UnknownForm(()))
     }
 }
+
+/// A name that is not the name of a text form.
+///
+/// # Example
+/// ```
+/// use idgen_core::text::Form;
+///
+/// assert_eq!(
+///     "base64".parse::<Form>().unwrap_err().to_string(),
+///     "unknown text form; write one of decimal, hex, base32, base58, base62, uuid",
+/// );
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct UnknownForm(());
+
+impl fmt::Display for UnknownForm {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("unknown text form; write one of ")?;
+        for (index, form) in Form::ALL.into_iter().enumerate() {
+            let comma = if index == 0 { "" } else { ", " };
+            write!(f, "{comma}{form}")?;
+        }
+        Ok(())
+    }
+}
+
+impl core::error::Error for UnknownForm {}
 
 #[cfg(test)]
 mod tests {

@@ -58,6 +58,7 @@ mod base58;
 mod base62;
 mod buffer;
 mod decimal;
+mod decode;
 mod diagnosis;
 mod error;
 mod form;
@@ -68,8 +69,8 @@ mod vectors;
 
 pub use buffer::TextBuf;
 pub(crate) use buffer::ascii;
-pub use error::{ParseError, UnknownForm};
-pub use form::Form;
+pub use error::ParseError;
+pub use form::{Form, UnknownForm};
 
 #[cfg(test)]
 mod agreement;

@@ -2,18 +2,20 @@
 
 use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
-use idgen_core::{Id, IdScheme, Timebase};
+use idgen_core::{IdScheme, Timebase};
 
-use crate::{UuidV6, gregorian};
+use crate::gregorian;
 
+#[cfg(feature = "std")]
+use idgen_core::Id;
 #[cfg(feature = "std")]
 use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 
 /// A version 1 UUID. It has three fields: a 60-bit time, a 14-bit clock sequence and a 48-bit node.
 /// The time counts steps of 100 ns since 1582, and its low bits are stored first.
 ///
-/// Ids last until the year 5236. Their texts do not sort by time. [`UuidV6`] has the same fields in
-/// an order that sorts by time, and the two convert into each other.
+/// Ids last until the year 5236. Their texts do not sort by time. [`UuidV6`](crate::UuidV6) has the
+/// same fields in an order that sorts by time, and the two convert into each other.
 ///
 /// A generator [without a node](Self::generator) draws 47 random bits of node for each id. It sets
 /// the remaining bit, the multicast bit, so that the node is never the address of a real machine.
@@ -67,26 +69,6 @@ impl UuidV1 {
     /// and 10 bits that are drawn once. Those 10 bits are as constant as the node, so the layout
     /// counts them as the node's highest bits.
     pub const COUNTED_OF_NODE: Layout = gregorian::layout(&TIME, gregorian::COUNTED_OF_NODE);
-
-    /// Converts a version 6 UUID to the version 1 UUID with the same time, clock sequence and node.
-    ///
-    /// # Example
-    /// ```
-    /// use idgen_uuid::{UuidV1, UuidV6};
-    ///
-    /// let v6 = "1ec9414c-232a-6b00-b3c8-9f6bdeced846".parse()?;
-    /// let v1 = UuidV1::from_v6(v6);
-    /// assert_eq!(v1.to_string(), "c232ab00-9414-11ec-b3c8-9f6bdeced846");
-    /// assert_eq!(UuidV6::from_v1(v1), v6);
-    /// # Ok::<(), idgen_core::ParseIdError>(())
-    /// ```
-    #[must_use]
-    pub fn from_v6(id: Id<UuidV6>) -> Id<Self> {
-        match Id::from_parts(id.parts()) {
-            Ok(id) => id,
-            Err(error) => unreachable!("versions 1 and 6 have fields of the same widths: {error}"),
-        }
-    }
 }
 
 #[cfg(feature = "std")]

@@ -88,6 +88,28 @@ impl UuidV6 {
     }
 }
 
+impl UuidV1 {
+    /// Converts a version 6 UUID to the version 1 UUID with the same time, clock sequence and node.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_uuid::{UuidV1, UuidV6};
+    ///
+    /// let v6 = "1ec9414c-232a-6b00-b3c8-9f6bdeced846".parse()?;
+    /// let v1 = UuidV1::from_v6(v6);
+    /// assert_eq!(v1.to_string(), "c232ab00-9414-11ec-b3c8-9f6bdeced846");
+    /// assert_eq!(UuidV6::from_v1(v1), v6);
+    /// # Ok::<(), idgen_core::ParseIdError>(())
+    /// ```
+    #[must_use]
+    pub fn from_v6(id: Id<UuidV6>) -> Id<Self> {
+        match Id::from_parts(id.parts()) {
+            Ok(id) => id,
+            Err(error) => unreachable!("versions 1 and 6 have fields of the same widths: {error}"),
+        }
+    }
+}
+
 #[cfg(feature = "std")]
 impl UuidV6 {
     /// Returns a new id with a random node, without any set-up.

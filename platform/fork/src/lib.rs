@@ -61,4 +61,5 @@ mod slot;
 pub use cell::ForkCell;
 pub use cursor::Cursor;
 pub use handler::{era, generation};
-pub use restore::{Restore, restored};
+pub use restore::restored;
+pub use slot::Restore;

@@ -2,16 +2,7 @@
 
 use std::sync::atomic::{Ordering, fence};
 
-use crate::{handler, slot};
-
-/// How sure the process is that it was restored from a snapshot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Restore {
-    /// The clocks suggest a restore, but a corrected clock looks the same.
-    Suspected,
-    /// The platform has reported a restore.
-    Reported,
-}
+use crate::{Restore, handler, slot};
 
 /// Begins a new [`era`](crate::era), and sets to 0 the cells that
 /// [asked for it](crate::ForkCell::reset_on). Other threads may be using those cells.

@@ -3,7 +3,6 @@
 use std::ptr;
 use std::sync::atomic::{AtomicPtr, AtomicU64, Ordering};
 
-use crate::Restore;
 use crate::page::{self, Word};
 
 /// Flags in `Slot::state`: a cell uses the slot, and which restores reset the cell.
@@ -13,6 +12,15 @@ const RESET_IF_SUSPECTED: u64 = 4;
 
 /// What a thread adds to `Slot::state` while it resets the slot after a restore.
 const PIN: u64 = 8;
+
+/// How sure the process is that it was restored from a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Restore {
+    /// The clocks suggest a restore, but a corrected clock looks the same.
+    Suspected,
+    /// The platform has reported a restore.
+    Reported,
+}
 
 /// An entry of the list, which refers to one integer. Only the integer is zeroed in a forked child.
 /// The entry is in ordinary memory, so the child inherits it unchanged.

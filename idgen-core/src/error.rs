@@ -4,35 +4,42 @@ use core::fmt;
 use core::time::Duration;
 
 use crate::stall::TickCount;
+use crate::wraps::wraps;
 use crate::{Name, Stall, Timebase};
 
 /// The reason why a generator could not issue an id within the allowed wait.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum GenerateError {
     /// The clock shows an earlier time than before.
-    #[error(transparent)]
-    ClockSkew(#[from] ClockSkewError),
+    ClockSkew(ClockSkewError),
     /// The caller asked for more ids than the layout can provide within the allowed wait.
-    #[error(transparent)]
-    SequenceOverflow(#[from] SequenceOverflowError),
+    SequenceOverflow(SequenceOverflowError),
     /// The window (the range of ticks granted to the generator) is used up, and no new window was
     /// granted.
-    #[error(transparent)]
-    WindowEnded(#[from] WindowEndedError),
+    WindowEnded(WindowEndedError),
     /// The last tick that the layout can represent is over or used up.
-    #[error(transparent)]
-    LayoutEnded(#[from] LayoutEndedError),
+    LayoutEnded(LayoutEndedError),
 }
 
+impl fmt::Display for GenerateError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::ClockSkew(error) => error.fmt(f),
+            Self::SequenceOverflow(error) => error.fmt(f),
+            Self::WindowEnded(error) => error.fmt(f),
+            Self::LayoutEnded(error) => error.fmt(f),
+        }
+    }
+}
+
+impl core::error::Error for GenerateError {}
+
+wraps!(GenerateError: ClockSkew(ClockSkewError), SequenceOverflow(SequenceOverflowError));
+wraps!(GenerateError: WindowEnded(WindowEndedError), LayoutEnded(LayoutEndedError));
+
 /// The clock regressed by more than the allowed drift, and did not catch up in the allowed wait.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "{scheme}: clock regressed {} (now {now}, last {last}) and did not catch up in \
-     {waited:?}; check the time service (chronyc tracking, timedatectl timesync-status): it should \
-     slew, not step; or allow a longer wait or drift",
-    TickCount(.last - .now)
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ClockSkewError {
     /// The scheme of the generator.
@@ -45,13 +52,23 @@ pub struct ClockSkewError {
     pub waited: Duration,
 }
 
+impl fmt::Display for ClockSkewError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { scheme, now, last, waited } = self;
+        write!(
+            f,
+            "{scheme}: clock regressed {} (now {now}, last {last}) and did not catch up in \
+             {waited:?}; check the time service (chronyc tracking, timedatectl timesync-status): \
+             it should slew, not step; or allow a longer wait or drift",
+            TickCount(last - now)
+        )
+    }
+}
+
+impl core::error::Error for ClockSkewError {}
+
 /// The sequence was exhausted for longer than the allowed wait.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "{scheme}: sequence exhausted up to tick {last} (now {now}), and waiting {waited:?} was not \
-     enough; spread the load over more node ids, take a block of them, choose a layout with more \
-     sequence bits, or allow a longer wait"
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SequenceOverflowError {
     /// The scheme of the generator.
@@ -64,13 +81,23 @@ pub struct SequenceOverflowError {
     pub waited: Duration,
 }
 
+impl fmt::Display for SequenceOverflowError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { scheme, now, last, waited } = self;
+        write!(
+            f,
+            "{scheme}: sequence exhausted up to tick {last} (now {now}), and waiting {waited:?} \
+             was not enough; spread the load over more node ids, take a block of them, choose a \
+             layout with more sequence bits, or allow a longer wait"
+        )
+    }
+}
+
+impl core::error::Error for SequenceOverflowError {}
+
 /// The generator's window (the range of ticks granted to it) ended, and no new window was granted
 /// within the allowed wait.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "{scheme}: the window of this node ended at tick {end} (now {now}), and no new window was \
-     granted in {waited:?}: {}", why.unwrap_or("check the store that grants windows")
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct WindowEndedError {
     /// The scheme of the generator.
@@ -85,6 +112,20 @@ pub struct WindowEndedError {
     pub why: Option<&'static str>,
 }
 
+impl fmt::Display for WindowEndedError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { scheme, now, end, waited, why } = self;
+        write!(
+            f,
+            "{scheme}: the window of this node ended at tick {end} (now {now}), and no new window \
+             was granted in {waited:?}: {}",
+            why.unwrap_or("check the store that grants windows")
+        )
+    }
+}
+
+impl core::error::Error for WindowEndedError {}
+
 impl WindowEndedError {
     /// The same error with the reason from the store.
     #[must_use]
@@ -95,11 +136,7 @@ impl WindowEndedError {
 }
 
 /// The layout's last tick is over.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "{scheme}: tick {last} was the layout's last (now {now}); check that the clock is right, or \
-     migrate to a layout with more tick bits or a later epoch"
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LayoutEndedError {
     /// The scheme of the generator.
@@ -109,6 +146,19 @@ pub struct LayoutEndedError {
     /// The layout's last tick.
     pub last: u64,
 }
+
+impl fmt::Display for LayoutEndedError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { scheme, now, last } = self;
+        write!(
+            f,
+            "{scheme}: tick {last} was the layout's last (now {now}); check that the clock is \
+             right, or migrate to a layout with more tick bits or a later epoch"
+        )
+    }
+}
+
+impl core::error::Error for LayoutEndedError {}
 
 impl GenerateError {
     /// Creates the error for a generator that has given up after waiting for `waited`. `stall` is
@@ -186,11 +236,16 @@ impl GenerateError {
 }
 
 /// Wraps a `GenerateError`, and adds the UTC times of its ticks to the message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DatedError {
-    #[source]
     error: GenerateError,
     timebase: Option<Timebase>,
+}
+
+impl core::error::Error for DatedError {
+    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
+        Some(&self.error)
+    }
 }
 
 impl fmt::Display for DatedError {
@@ -207,8 +262,7 @@ impl fmt::Display for DatedError {
 }
 
 /// A batch that could not be completed. Its first `filled` ids are issued and unique.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{filled} of {asked} ids were issued, then: {error}")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FillError {
     /// Number of ids that were issued, at the front of the batch.
@@ -216,8 +270,20 @@ pub struct FillError {
     /// Number of ids that the caller asked for.
     pub asked: usize,
     /// The reason why there were no more ids.
-    #[source]
     pub error: GenerateError,
+}
+
+impl fmt::Display for FillError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { filled, asked, error } = self;
+        write!(f, "{filled} of {asked} ids were issued, then: {error}")
+    }
+}
+
+impl core::error::Error for FillError {
+    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
+        Some(&self.error)
+    }
 }
 
 impl FillError {

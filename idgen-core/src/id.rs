@@ -7,6 +7,7 @@ use core::str::FromStr;
 
 use crate::layout::{Apart, Parts, RangeError, WordError};
 use crate::text::{Form, TextBuf};
+use crate::wraps::wraps;
 use crate::{IdScheme, Name, ParseIdError, Scheme, UnixTime, Word};
 
 /// An id of the scheme `S`. It wraps an integer (its *word*) that is known to be valid for the
@@ -342,26 +343,22 @@ impl<S: IdScheme<Word = u64>> TryFrom<Id<S>> for i64 {
 }
 
 /// An error from converting between an id and an integer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum IntegerError {
     /// The integer is negative.
-    #[error("{number} is negative; an id is at least 0")]
     Negative {
         /// The integer.
         number: i64,
     },
     /// The id has its highest bit set.
-    #[error("id {word} does not fit a signed 64-bit integer; store it as text or as 8 bytes")]
     TooLarge {
         /// The id.
         word: u64,
     },
     /// The number is not an id of the scheme.
-    #[error(transparent)]
-    Word(#[from] WordError),
+    Word(WordError),
     /// The number, of up to 128 bits, is not an id of the scheme.
-    #[error("{} is not a {scheme} id: {fault}", Legible(*.number))]
     NoId {
         /// The number.
         number: u128,
@@ -371,6 +368,26 @@ pub enum IntegerError {
         fault: WordError,
     },
 }
+
+impl fmt::Display for IntegerError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Negative { number } => write!(f, "{number} is negative; an id is at least 0"),
+            Self::TooLarge { word } => write!(
+                f,
+                "id {word} does not fit a signed 64-bit integer; store it as text or as 8 bytes"
+            ),
+            Self::Word(error) => error.fmt(f),
+            Self::NoId { number, scheme, fault } => {
+                write!(f, "{} is not a {scheme} id: {fault}", Legible(*number))
+            }
+        }
+    }
+}
+
+impl core::error::Error for IntegerError {}
+
+wraps!(IntegerError: Word(WordError));
 
 /// Prints a number the way ids are usually written: in decimal if it fits in 64 bits, and otherwise
 /// in hexadecimal.

@@ -103,6 +103,7 @@ mod uuid;
 mod window;
 mod windowed;
 mod word;
+mod wraps;
 
 pub use error::{
     ClockSkewError, DatedError, FillError, GenerateError, LayoutEndedError, SequenceOverflowError,

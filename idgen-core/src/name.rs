@@ -23,9 +23,16 @@ pub struct Name {
 }
 
 /// A name that breaks the rules of [`Name`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a name has 1 to 23 bytes of a-z, 0-9, '-' and '_', and starts with a letter")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NameError;
+
+impl fmt::Display for NameError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a name has 1 to 23 bytes of a-z, 0-9, '-' and '_', and starts with a letter")
+    }
+}
+
+impl core::error::Error for NameError {}
 
 impl Name {
     /// Creates a name. Use this for constants, where an invalid name is a compile error.

@@ -5,6 +5,7 @@
 //! To achieve this, the fields below the tick are all zeros in the lower bound, and all ones in the
 //! upper bound. Constant fields hold their required values, so both bounds are valid ids.
 
+use core::fmt;
 use core::ops::RangeInclusive;
 
 use crate::layout::Parts;
@@ -184,27 +185,21 @@ impl<S: IdScheme> Id<S> {
 }
 
 /// The reason why there is no range of ids for a time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TimeRangeError {
     /// The scheme has no timebase.
-    #[error("{scheme} ids keep no time, so they cannot be selected by time")]
     Timeless {
         /// Name of the scheme.
         scheme: Name,
     },
     /// The scheme's ids do not sort by time, for example because a variable field lies above the
     /// tick.
-    #[error(
-        "{scheme} ids are not in the order of their time, so a period does not map to a range of \
-         ids; store the time in a separate column"
-    )]
     Unordered {
         /// Name of the scheme.
         scheme: Name,
     },
     /// The range ends before it begins.
-    #[error("the range ends at {to}, before it begins at {from}; swap the two times")]
     Reversed {
         /// Requested start.
         from: UnixTime,
@@ -212,7 +207,6 @@ pub enum TimeRangeError {
         to: UnixTime,
     },
     /// The layout has no tick for the instant.
-    #[error("there are no {scheme} ids for {time}: their time runs from {first} to {last}")]
     Outside {
         /// Name of the scheme.
         scheme: Name,
@@ -224,3 +218,27 @@ pub enum TimeRangeError {
         last: UnixTime,
     },
 }
+
+impl fmt::Display for TimeRangeError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Timeless { scheme } => {
+                write!(f, "{scheme} ids keep no time, so they cannot be selected by time")
+            }
+            Self::Unordered { scheme } => write!(
+                f,
+                "{scheme} ids are not in the order of their time, so a period does not map to a \
+                 range of ids; store the time in a separate column"
+            ),
+            Self::Reversed { from, to } => {
+                write!(f, "the range ends at {to}, before it begins at {from}; swap the two times")
+            }
+            Self::Outside { scheme, time, first, last } => write!(
+                f,
+                "there are no {scheme} ids for {time}: their time runs from {first} to {last}"
+            ),
+        }
+    }
+}
+
+impl core::error::Error for TimeRangeError {}

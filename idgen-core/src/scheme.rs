@@ -1,8 +1,11 @@
 //! Defines id schemes. The trait `IdScheme` describes a scheme at compile time, and the struct
 //! `Scheme` describes one at run time.
 
+use core::fmt;
+
 use crate::layout::{Capacity, Field, Layout, Parts, RangeError, WordError};
 use crate::text::{Form, ParseError, TextBuf};
+use crate::wraps::wraps;
 use crate::{Name, Timebase, UnixTime, Word};
 
 /// Defines a scheme. The trait has no methods, only a type and constants.
@@ -197,13 +200,24 @@ impl Scheme {
 }
 
 /// A text that is not an id of a scheme.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ParseIdError {
     /// The text is not in the expected form.
-    #[error(transparent)]
-    Text(#[from] ParseError),
+    Text(ParseError),
     /// The number is not an id of the scheme.
-    #[error(transparent)]
-    Word(#[from] WordError),
+    Word(WordError),
 }
+
+impl fmt::Display for ParseIdError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Text(error) => error.fmt(f),
+            Self::Word(error) => error.fmt(f),
+        }
+    }
+}
+
+impl core::error::Error for ParseIdError {}
+
+wraps!(ParseIdError: Text(ParseError), Word(WordError));

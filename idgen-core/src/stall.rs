@@ -16,15 +16,11 @@ use core::fmt;
 ///      and check that the time service slews rather than steps",
 /// );
 /// ```
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Stall {
     /// The generator has issued all ids of the current tick, and of the later ticks that the
     /// allowed drift lets it use.
-    #[error(
-        "sequence exhausted up to tick {last} (now {now}); retry at tick {retry}, or spread the \
-         load over more node ids, a block of them, or a layout with more sequence bits"
-    )]
     SequenceExhausted {
         /// The clock's tick.
         now: u64,
@@ -34,11 +30,6 @@ pub enum Stall {
         retry: u64,
     },
     /// The clock shows an earlier tick than before, and the difference exceeds the allowed drift.
-    #[error(
-        "clock regressed {} (now {now}, last {last}); retry at tick {retry}, and check that \
-         the time service slews rather than steps",
-        TickCount(.last - .now)
-    )]
     ClockRegressed {
         /// The clock's tick.
         now: u64,
@@ -48,7 +39,6 @@ pub enum Stall {
         retry: u64,
     },
     /// The window (the range of ticks granted to the generator) is used up, or none was granted.
-    #[error("{}", NoWindow { now: *.now, end: *.end })]
     WindowEnded {
         /// The clock's tick.
         now: u64,
@@ -56,10 +46,6 @@ pub enum Stall {
         end: u64,
     },
     /// The last tick that the layout can represent is over or used up.
-    #[error(
-        "tick {last} was the layout's last (now {now}); migrate to a layout with more tick bits or \
-         a later epoch"
-    )]
     LayoutEnded {
         /// The clock's tick.
         now: u64,
@@ -67,6 +53,33 @@ pub enum Stall {
         last: u64,
     },
 }
+
+impl fmt::Display for Stall {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::SequenceExhausted { now, last, retry } => write!(
+                f,
+                "sequence exhausted up to tick {last} (now {now}); retry at tick {retry}, or \
+                 spread the load over more node ids, a block of them, or a layout with more \
+                 sequence bits"
+            ),
+            Self::ClockRegressed { now, last, retry } => write!(
+                f,
+                "clock regressed {} (now {now}, last {last}); retry at tick {retry}, and check \
+                 that the time service slews rather than steps",
+                TickCount(last - now)
+            ),
+            Self::WindowEnded { now, end } => NoWindow { now: *now, end: *end }.fmt(f),
+            Self::LayoutEnded { now, last } => write!(
+                f,
+                "tick {last} was the layout's last (now {now}); migrate to a layout with more tick \
+                 bits or a later epoch"
+            ),
+        }
+    }
+}
+
+impl core::error::Error for Stall {}
 
 /// Formats a number of ticks as "1 tick" or "3 ticks".
 pub(crate) struct TickCount(pub(crate) u64);

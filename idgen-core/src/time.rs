@@ -100,12 +100,20 @@ fn civil_from_days(days: i128) -> (i128, i128, i128) {
 }
 
 /// A time outside the range of the target type.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{time} is outside the range of {target}")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimeConversionError {
     time: UnixTime,
     target: &'static str,
 }
+
+impl fmt::Display for TimeConversionError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { time, target } = self;
+        write!(f, "{time} is outside the range of {target}")
+    }
+}
+
+impl core::error::Error for TimeConversionError {}
 
 #[cfg(feature = "std")]
 mod system {

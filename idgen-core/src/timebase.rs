@@ -1,5 +1,6 @@
 //! Converts instants to ticks and back, given an epoch and a tick length.
 
+use core::fmt;
 use core::time::Duration;
 
 use crate::UnixTime;
@@ -138,33 +139,53 @@ impl Timebase {
 }
 
 /// An invalid epoch or tick length.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TimebaseError {
     /// The tick length is zero or more than a day.
-    #[error("tick length {tick:?} is not in 1ns..=1day")]
     Tick {
         /// The requested length.
         tick: Duration,
     },
     /// The epoch is too far from 1970.
-    #[error("epoch {epoch} is more than 2^63 seconds away from 1970")]
     Epoch {
         /// The requested epoch.
         epoch: UnixTime,
     },
 }
 
+impl fmt::Display for TimebaseError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Tick { tick } => write!(f, "tick length {tick:?} is not in 1ns..=1day"),
+            Self::Epoch { epoch } => {
+                write!(f, "epoch {epoch} is more than 2^63 seconds away from 1970")
+            }
+        }
+    }
+}
+
+impl core::error::Error for TimebaseError {}
+
 /// An instant is before the epoch of a timebase, or so late that its tick does not fit in 64 bits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "{time} has no tick: the epoch is {epoch} and a tick has 64 bits; check the clock or choose \
-     another epoch"
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TickError {
     time: UnixTime,
     epoch: UnixTime,
 }
+
+impl fmt::Display for TickError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { time, epoch } = self;
+        write!(
+            f,
+            "{time} has no tick: the epoch is {epoch} and a tick has 64 bits; check the clock or \
+             choose another epoch"
+        )
+    }
+}
+
+impl core::error::Error for TickError {}
 
 #[cfg(test)]
 mod tests {

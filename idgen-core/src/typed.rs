@@ -19,6 +19,7 @@ use core::str::FromStr;
 
 use crate::layout::WordError;
 use crate::text::{Form, ParseError, ascii};
+use crate::wraps::wraps;
 use crate::{Id, IdScheme, Scheme, Word};
 
 /// Longest prefix, in bytes.
@@ -378,29 +379,32 @@ impl fmt::Display for TypedText {
 }
 
 /// A prefix that breaks the rules of [`Prefix`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a prefix has 0 to 63 characters of a-z and '_', with a letter at both ends")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PrefixError;
 
+impl fmt::Display for PrefixError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a prefix has 0 to 63 characters of a-z and '_', with a letter at both ends")
+    }
+}
+
+impl core::error::Error for PrefixError {}
+
 /// A text that is not a typed id.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TypedIdError {
     /// The prefix breaks the rules.
-    #[error(transparent)]
-    Prefix(#[from] PrefixError),
+    Prefix(PrefixError),
     /// The prefix belongs to another entity.
-    #[error("the text belongs to another entity: its prefix is not '{expected}'")]
     OtherPrefix {
         /// The prefix of the expected entity.
         expected: &'static str,
     },
     /// The text starts with an underscore, so its prefix is empty.
-    #[error("the text begins with '_'; without a prefix there is no underscore")]
     LoneSeparator,
     /// The part after the prefix has an upper-case letter, or one of i, l, o and u. Typed ids do
     /// not allow these.
-    #[error("character '{found}' at {at} is not one of 0-9 and a-z without i, l, o, u")]
     Alphabet {
         /// The character's offset, in bytes from the start of the text.
         at: usize,
@@ -409,9 +413,38 @@ pub enum TypedIdError {
     },
     /// The part after the underscore is not a base 32 number of the right width. The offset in the
     /// inner error counts from the start of the whole text.
-    #[error("after the prefix: {0}")]
-    Suffix(#[source] ParseError),
+    Suffix(ParseError),
     /// The number is not an id of the scheme.
-    #[error(transparent)]
-    Word(#[from] WordError),
+    Word(WordError),
 }
+
+impl fmt::Display for TypedIdError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Prefix(error) => error.fmt(f),
+            Self::OtherPrefix { expected } => {
+                write!(f, "the text belongs to another entity: its prefix is not '{expected}'")
+            }
+            Self::LoneSeparator => {
+                f.write_str("the text begins with '_'; without a prefix there is no underscore")
+            }
+            Self::Alphabet { at, found } => write!(
+                f,
+                "character '{found}' at {at} is not one of 0-9 and a-z without i, l, o, u"
+            ),
+            Self::Suffix(error) => write!(f, "after the prefix: {error}"),
+            Self::Word(error) => error.fmt(f),
+        }
+    }
+}
+
+impl core::error::Error for TypedIdError {
+    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
+        match self {
+            Self::Suffix(error) => Some(error),
+            _ => None,
+        }
+    }
+}
+
+wraps!(TypedIdError: Prefix(PrefixError), Word(WordError));

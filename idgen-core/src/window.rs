@@ -1,5 +1,7 @@
 //! Windows: ranges of ticks that are granted to one holder of a node id.
 
+use core::fmt;
+
 /// A granted range of ticks, from `start` to `end - 1`.
 ///
 /// Uniqueness depends on windows never overlapping: each window of a node id starts at or after the
@@ -53,11 +55,10 @@ impl Window {
 }
 
 /// A window that a generator cannot accept.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WindowError {
     /// The window has no ticks.
-    #[error("window {start}..{end} is empty; its end must be after its start")]
     Empty {
         /// First tick.
         start: u64,
@@ -65,10 +66,6 @@ pub enum WindowError {
         end: u64,
     },
     /// The window starts before the end of an earlier window.
-    #[error(
-        "window {start}..{end} starts before tick {granted}, where the previous window ends; \
-         windows of a node must be disjoint"
-    )]
     Overlap {
         /// First tick.
         start: u64,
@@ -78,10 +75,6 @@ pub enum WindowError {
         granted: u64,
     },
     /// The window starts past the layout's last tick.
-    #[error(
-        "window {start}..{end} starts past tick {last}, the layout's last; migrate to a layout \
-         with more tick bits or a later epoch"
-    )]
     PastEnd {
         /// First tick.
         start: u64,
@@ -91,3 +84,25 @@ pub enum WindowError {
         last: u64,
     },
 }
+
+impl fmt::Display for WindowError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Empty { start, end } => {
+                write!(f, "window {start}..{end} is empty; its end must be after its start")
+            }
+            Self::Overlap { start, end, granted } => write!(
+                f,
+                "window {start}..{end} starts before tick {granted}, where the previous window \
+                 ends; windows of a node must be disjoint"
+            ),
+            Self::PastEnd { start, end, last } => write!(
+                f,
+                "window {start}..{end} starts past tick {last}, the layout's last; migrate to a \
+                 layout with more tick bits or a later epoch"
+            ),
+        }
+    }
+}
+
+impl core::error::Error for WindowError {}

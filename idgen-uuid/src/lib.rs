@@ -41,6 +41,8 @@
 //!
 //! - `std` (default): generators, and the catalog entries.
 //! - `names` (default): name-based UUIDs, and [`Carrier`], which embeds a 64-bit id in a UUID.
+//! - `light`: only `UuidV4::generate` and `UuidV7::generate`, for programs that must compile
+//!   quickly. Without `std`, each id costs a request to the operating system for random bits.
 //!
 //! # Source
 //! RFC 9562, *Universally Unique IDentifiers (UUIDs)*, May 2024.
@@ -59,6 +61,8 @@ mod carrier;
 #[cfg(feature = "std")]
 mod catalog;
 mod gregorian;
+#[cfg(all(feature = "light", any(test, not(feature = "std"))))]
+mod light;
 #[cfg(feature = "names")]
 mod namespace;
 mod v1;
@@ -74,6 +78,8 @@ pub use any::AnyUuid;
 pub use carrier::{Carrier, CarrierError};
 #[cfg(feature = "std")]
 pub use catalog::CATALOG;
+#[doc(no_inline)]
+pub use idgen_core::Id;
 #[cfg(feature = "names")]
 pub use namespace::{Namespace, UnknownNamespace};
 pub use v1::UuidV1;

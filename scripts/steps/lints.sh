@@ -14,6 +14,7 @@ step_fmt() {
 step_clippy() {
     run cargo clippy --locked --workspace --all-targets --all-features -- -D warnings
     run cargo clippy --locked -p idgen-core --all-targets --no-default-features -- -D warnings
+    run cargo clippy --locked -p idgen-uuid --no-default-features --features light -- -D warnings
     # Pointing this variable at a prebuilt library keeps libfuzzer-sys from compiling its C++
     # sources. The file need not exist, because Clippy links nothing.
     CUSTOM_LIBFUZZER_PATH=/usr/lib/libfuzzer.a \
@@ -45,6 +46,11 @@ FEATURES
     with_std=$(cargo tree --locked -p idgen-core --no-default-features -e normal,no-proc-macro \
         --prefix none -f '{p}: {f}' | grep -E ': (.*,)?std(,|$)') || true
     [[ -z $with_std ]] || fail "idgen-core without std has dependencies with std:" "$with_std"
+    # The feature `light` exists to compile quickly, so every further crate needs a decision.
+    local light expected='cfg-if getrandom idgen-core idgen-uuid itoa libc'
+    light=$(cargo tree --locked -p idgen-uuid --no-default-features --features light -e normal,build \
+        --prefix none -f '{p}' | cut -d ' ' -f 1 | LC_ALL=C sort -u | xargs)
+    [[ $light == "$expected" ]] || fail "the feature light compiles $light; it should compile $expected"
 }
 
 # only_crates "ALLOWED..." CARGO_ARGUMENT...: runs `cargo tree` with the arguments, and fails if the

@@ -3,18 +3,16 @@
 //! **Invariant:** each value that is written reads back as the same id. If a value does not fit,
 //! writing or reading it fails. It never wraps around and is never truncated.
 
+use core::fmt;
+
 use crate::layout::WordError;
 use crate::{Id, IdScheme, IntegerError, Name, Word};
 
 /// The reason why a column's value is not an id of the scheme.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ColumnError {
     /// The integer is negative.
-    #[error(
-        "the column holds {number}, but a {scheme} id is never negative; perhaps another program \
-         wrapped a number of 2^63 or more"
-    )]
     Negative {
         /// What the column holds.
         number: i64,
@@ -22,11 +20,6 @@ pub enum ColumnError {
         scheme: Name,
     },
     /// The value has too few bytes, or too many.
-    #[error(
-        "the column holds {bytes} byte{}, but a {scheme} id has 16; make it BINARY(16), or a BLOB \
-         that nothing else writes to",
-        plural_suffix(*.bytes)
-    )]
     Length {
         /// How many bytes the column holds.
         bytes: usize,
@@ -34,7 +27,6 @@ pub enum ColumnError {
         scheme: Name,
     },
     /// The value is neither an integer nor bytes.
-    #[error("the column holds {found}, but a {scheme} id is {expected}; declare the table STRICT")]
     Kind {
         /// What the column holds.
         found: &'static str,
@@ -44,16 +36,50 @@ pub enum ColumnError {
         scheme: Name,
     },
     /// The number is not an id of the scheme.
-    #[error("the column holds {word} ({word:#x}), which is not a {scheme} id: {reason}")]
     Word {
         /// What the column holds, as a number.
         word: u128,
         /// Name of the scheme.
         scheme: Name,
         /// What is wrong with the number.
-        #[source]
         reason: WordError,
     },
+}
+
+impl fmt::Display for ColumnError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Negative { number, scheme } => write!(
+                f,
+                "the column holds {number}, but a {scheme} id is never negative; perhaps another \
+                 program wrapped a number of 2^63 or more"
+            ),
+            Self::Length { bytes, scheme } => write!(
+                f,
+                "the column holds {bytes} byte{}, but a {scheme} id has 16; make it BINARY(16), or \
+                 a BLOB that nothing else writes to",
+                plural_suffix(*bytes)
+            ),
+            Self::Kind { found, expected, scheme } => write!(
+                f,
+                "the column holds {found}, but a {scheme} id is {expected}; declare the table \
+                 STRICT"
+            ),
+            Self::Word { word, scheme, reason } => write!(
+                f,
+                "the column holds {word} ({word:#x}), which is not a {scheme} id: {reason}"
+            ),
+        }
+    }
+}
+
+impl core::error::Error for ColumnError {
+    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
+        match self {
+            Self::Word { reason, .. } => Some(reason),
+            _ => None,
+        }
+    }
 }
 
 /// Returns the "s" that a noun needs after this count.

@@ -3,29 +3,22 @@
 use core::fmt;
 
 use crate::layout::{LayoutError, RangeError};
+use crate::wraps::wraps;
 use crate::{Name, TickError, UnixTime, WindowError};
 
 /// An error in the settings of a generator.
-#[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum BuildError {
     /// A number is out of range.
-    #[error(transparent)]
-    Range(#[from] RangeError),
+    Range(RangeError),
     /// The layout is unusable, or the requested block of node ids does not fit in it.
-    #[error(transparent)]
-    Layout(#[from] LayoutError),
+    Layout(LayoutError),
     /// The window is not valid for the layout.
-    #[error(transparent)]
-    Window(#[from] WindowError),
+    Window(WindowError),
     /// The clock shows a time outside the range of the scheme's ticks.
-    #[error(transparent)]
-    Time(#[from] TickError),
+    Time(TickError),
     /// The clock shows a time after the layout's last tick.
-    #[error(
-        "{scheme} ids have come to an end: the layout's last tick began at {last}; migrate to a \
-         layout with more tick bits or a later epoch"
-    )]
     Ended {
         /// The scheme.
         scheme: Name,
@@ -33,7 +26,6 @@ pub enum BuildError {
         last: UnixTime,
     },
     /// A setting was given that generators of this scheme do not have.
-    #[error("{scheme} generators have no {setting}; leave it out")]
     NoSetting {
         /// The scheme.
         scheme: Name,
@@ -41,7 +33,6 @@ pub enum BuildError {
         setting: &'static str,
     },
     /// No node id was given.
-    #[error("the {scheme} layout has a node field; give a node id in 0..={max}")]
     NodeMissing {
         /// The scheme.
         scheme: Name,
@@ -49,52 +40,85 @@ pub enum BuildError {
         max: u64,
     },
     /// A clock was given, but the scheme's ids contain no time.
-    #[error(
-        "the {scheme} scheme keeps no time, so it cannot use a clock; give the builder a source of \
-         ticks instead"
-    )]
     NoTimebase {
         /// The scheme.
         scheme: Name,
     },
     /// No window was given for a scheme whose ids contain no time. Without a clock, only a window
     /// can tell the generator where to start.
-    #[error(
-        "the {scheme} scheme keeps no time, so its generator needs a window to know where to \
-         continue; give it one"
-    )]
     WindowMissing {
         /// The scheme.
         scheme: Name,
     },
     /// The layout passed to `Builder::refined` would make ids that are not valid for the scheme, or
     /// from which the scheme would read a different tick.
-    #[error(
-        "the given layout does not refine the {scheme} layout: constants and ticks must be the same"
-    )]
     NotFiner {
         /// The scheme.
         scheme: Name,
     },
     /// The layout has fields that this generator cannot fill, such as random bits or data.
-    #[error(
-        "the {scheme} layout has random or data fields, which this generator cannot fill; use the \
-         scheme's own generator"
-    )]
     NotPositional {
         /// The scheme.
         scheme: Name,
     },
     /// The ticker thread did not start.
-    #[error(
-        "could not start the ticker thread for {scheme}; raise the limit on threads (ulimit -u, or \
-         pids.max of a container), or give the builder a clock to read instead"
-    )]
     Ticker {
         /// The scheme.
         scheme: Name,
     },
 }
+
+impl fmt::Display for BuildError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Range(error) => error.fmt(f),
+            Self::Layout(error) => error.fmt(f),
+            Self::Window(error) => error.fmt(f),
+            Self::Time(error) => error.fmt(f),
+            Self::Ended { scheme, last } => write!(
+                f,
+                "{scheme} ids have come to an end: the layout's last tick began at {last}; migrate \
+                 to a layout with more tick bits or a later epoch"
+            ),
+            Self::NoSetting { scheme, setting } => {
+                write!(f, "{scheme} generators have no {setting}; leave it out")
+            }
+            Self::NodeMissing { scheme, max } => {
+                write!(f, "the {scheme} layout has a node field; give a node id in 0..={max}")
+            }
+            Self::NoTimebase { scheme } => write!(
+                f,
+                "the {scheme} scheme keeps no time, so it cannot use a clock; give the builder a \
+                 source of ticks instead"
+            ),
+            Self::WindowMissing { scheme } => write!(
+                f,
+                "the {scheme} scheme keeps no time, so its generator needs a window to know where \
+                 to continue; give it one"
+            ),
+            Self::NotFiner { scheme } => write!(
+                f,
+                "the given layout does not refine the {scheme} layout: constants and ticks must be \
+                 the same"
+            ),
+            Self::NotPositional { scheme } => write!(
+                f,
+                "the {scheme} layout has random or data fields, which this generator cannot fill; \
+                 use the scheme's own generator"
+            ),
+            Self::Ticker { scheme } => write!(
+                f,
+                "could not start the ticker thread for {scheme}; raise the limit on threads \
+                 (ulimit -u, or pids.max of a container), or give the builder a clock to read \
+                 instead"
+            ),
+        }
+    }
+}
+
+impl core::error::Error for BuildError {}
+
+wraps!(BuildError: Range(RangeError), Layout(LayoutError), Window(WindowError), Time(TickError));
 
 impl fmt::Debug for BuildError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

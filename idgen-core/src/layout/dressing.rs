@@ -1,12 +1,15 @@
 //! Turns positions (tick and sequence as one number) into ids, as `u64` or `u128`. All generators
 //! make their ids here.
 
+use core::fmt;
+
 use super::axis::Axis;
 use super::cut::Cut;
 use super::{Kind, Layout, LayoutError, Parts, RangeError};
 use crate::Word;
 #[cfg(feature = "std")]
 use crate::word::Plain;
+use crate::wraps::wraps;
 
 /// Turns one node's positions (tick and sequence as one number) into ids. It shifts the tick and
 /// the sequence into their fields, and adds the node id and the constant bits.
@@ -218,16 +221,27 @@ fn fill_counting<W: Word, T>(out: &mut [T], mut word: W, step: W, wrap: &impl Fn
 }
 
 /// An invalid node id, block or layout for a `Dressing`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum DressingError {
     /// The node id is out of range.
-    #[error(transparent)]
-    Range(#[from] RangeError),
+    Range(RangeError),
     /// The layout is unusable, or the requested block of node ids does not fit in it.
-    #[error(transparent)]
-    Layout(#[from] LayoutError),
+    Layout(LayoutError),
 }
+
+impl fmt::Display for DressingError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Range(error) => error.fmt(f),
+            Self::Layout(error) => error.fmt(f),
+        }
+    }
+}
+
+impl core::error::Error for DressingError {}
+
+wraps!(DressingError: Range(RangeError), Layout(LayoutError));
 
 /// Checks whether a [`Dressing`] alone can produce complete ids of a layout.
 impl Layout {

@@ -6,23 +6,20 @@ use core::fmt;
 use crate::Name;
 
 /// Why a list of fields, or a text, does not describe a valid layout.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum LayoutError {
     /// The id is neither 64 nor 128 bits wide.
-    #[error("an id is 64 or 128 bits wide, not {width}")]
     Width {
         /// Width that was asked for.
         width: u8,
     },
     /// There are no fields, or too many.
-    #[error("a layout has 1 to 12 fields, not {count}")]
     FieldCount {
         /// Number of fields.
         count: usize,
     },
     /// A field has no bits, or too many.
-    #[error("field '{name}' has {bits} bits; a field has 1 to 64")]
     FieldBits {
         /// Name of the field.
         name: Name,
@@ -30,10 +27,6 @@ pub enum LayoutError {
         bits: u8,
     },
     /// The fields do not fill the id exactly.
-    #[error(
-        "the fields have {sum} bits, but the id has {width}; add or remove bits, or put the \
-         remaining bits in an unused field"
-    )]
     Sum {
         /// Bits of all fields.
         sum: u32,
@@ -41,13 +34,11 @@ pub enum LayoutError {
         width: u8,
     },
     /// Two fields have the same name.
-    #[error("two fields are named '{name}'; give each its own name")]
     DuplicateName {
         /// The name.
         name: Name,
     },
     /// A constant does not fit its field.
-    #[error("version {value} does not fit in the {bits}-bit field '{name}'")]
     Version {
         /// Name of the field.
         name: Name,
@@ -58,16 +49,11 @@ pub enum LayoutError {
     },
     /// A number is split across several fields, and those fields hold some of its bits twice or not
     /// at all.
-    #[error(
-        "the fields of the {what} overlap or leave gaps; together they must hold each of its bits \
-         once"
-    )]
     Tiling {
         /// Which number is affected: the tick, node id, sequence or payload.
         what: &'static str,
     },
     /// The tick, node id or sequence has more than 64 bits, summed over its fields.
-    #[error("the {what} has {bits} bits in all its fields; the limit is 64")]
     TooWide {
         /// Which number is too wide: the tick, node id or sequence.
         what: &'static str,
@@ -76,31 +62,21 @@ pub enum LayoutError {
     },
     /// A generator's 64-bit counter is too small for this layout. The counter holds the tick and
     /// the sequence. If the generator owns a block of 2^k node ids, the counter holds k more bits.
-    #[error("tick, sequence and block have {bits} bits together; the limit is 64")]
     PositionBits {
         /// Number of bits that tick, sequence and block have together.
         bits: u32,
     },
     /// The sequence has more than 63 bits, so it would fill a generator's whole 64-bit counter. If
     /// the generator owns a block of 2^k node ids, those k bits count towards the limit too.
-    #[error("sequence and block have {bits} bits together; even without a tick, the limit is 63")]
     SequenceBits {
         /// Number of bits that sequence and block have together.
         bits: u32,
     },
     /// Tick and sequence lie in more than four separate groups of bits.
-    #[error(
-        "tick and sequence are split into more than four groups of bits; put fields of the same \
-         kind next to each other"
-    )]
     Scattered,
     /// A generator was given an invalid block (a range of neighbouring node ids). The block must
     /// fit in the node field, and must start at a multiple of its size. For example, a block of 4
     /// node ids can start at node id 8, but not at 6.
-    #[error(
-        "a block of 2^{bits} node ids starts at a multiple of its size and has at most the \
-         layout's {node_bits} node bits; node id {node} does not start one"
-    )]
     Block {
         /// First node id of the block.
         node: u64,
@@ -110,10 +86,6 @@ pub enum LayoutError {
         node_bits: u32,
     },
     /// The text does not describe a layout.
-    #[error(
-        "layout text at {at}: {expected}; write bits as '41:5:5:12' (tick, datacenter, worker, \
-         sequence) or '41:10:12', or fields as 'tick=41:worker(node)=10:sequence=12'"
-    )]
     Text {
         /// Offset of the wrong item, in bytes.
         at: usize,
@@ -121,6 +93,62 @@ pub enum LayoutError {
         expected: &'static str,
     },
 }
+
+impl fmt::Display for LayoutError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Width { width } => write!(f, "an id is 64 or 128 bits wide, not {width}"),
+            Self::FieldCount { count } => write!(f, "a layout has 1 to 12 fields, not {count}"),
+            Self::FieldBits { name, bits } => {
+                write!(f, "field '{name}' has {bits} bits; a field has 1 to 64")
+            }
+            Self::Sum { sum, width } => write!(
+                f,
+                "the fields have {sum} bits, but the id has {width}; add or remove bits, or put \
+                 the remaining bits in an unused field"
+            ),
+            Self::DuplicateName { name } => {
+                write!(f, "two fields are named '{name}'; give each its own name")
+            }
+            Self::Version { name, value, bits } => {
+                write!(f, "version {value} does not fit in the {bits}-bit field '{name}'")
+            }
+            Self::Tiling { what } => write!(
+                f,
+                "the fields of the {what} overlap or leave gaps; together they must hold each of \
+                 its bits once"
+            ),
+            Self::TooWide { what, bits } => {
+                write!(f, "the {what} has {bits} bits in all its fields; the limit is 64")
+            }
+            Self::PositionBits { bits } => {
+                write!(f, "tick, sequence and block have {bits} bits together; the limit is 64")
+            }
+            Self::SequenceBits { bits } => write!(
+                f,
+                "sequence and block have {bits} bits together; even without a tick, the limit is \
+                 63"
+            ),
+            Self::Scattered => f.write_str(
+                "tick and sequence are split into more than four groups of bits; put fields of the \
+                 same kind next to each other",
+            ),
+            Self::Block { node, bits, node_bits } => write!(
+                f,
+                "a block of 2^{bits} node ids starts at a multiple of its size and has at most the \
+                 layout's {node_bits} node bits; node id {node} does not start one"
+            ),
+            Self::Text { at, expected } => write!(
+                f,
+                "layout text at {at}: {expected}; write bits as '41:5:5:12' (tick, datacenter, \
+                 worker, sequence) or '41:10:12', or fields as \
+                 'tick=41:worker(node)=10:sequence=12'"
+            ),
+        }
+    }
+}
+
+impl core::error::Error for LayoutError {}
 
 impl LayoutError {
     /// Returns a fixed message without the values. A panic in a `const fn` cannot format values.
@@ -220,20 +248,15 @@ impl fmt::Display for RangeError {
 impl core::error::Error for RangeError {}
 
 /// An integer that is not an id of the layout.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WordError {
     /// The integer has more bits than the layout.
-    #[error("the id has more than {width} bits")]
     Width {
         /// Bits of the layout.
         width: u8,
     },
     /// A constant field holds the wrong value.
-    #[error(
-        "field '{field}' holds {found}, but must hold {expected}; the id is of another scheme, or \
-         damaged"
-    )]
     Constant {
         /// Name of the field.
         field: Name,
@@ -243,3 +266,18 @@ pub enum WordError {
         expected: u64,
     },
 }
+
+impl fmt::Display for WordError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Width { width } => write!(f, "the id has more than {width} bits"),
+            Self::Constant { field, found, expected } => write!(
+                f,
+                "field '{field}' holds {found}, but must hold {expected}; the id is of another \
+                 scheme, or damaged"
+            ),
+        }
+    }
+}
+
+impl core::error::Error for WordError {}

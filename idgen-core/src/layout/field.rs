@@ -80,9 +80,16 @@ impl FromStr for Kind {
 }
 
 /// A name that is not a kind.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a kind is one of unused, tick, node, shard, sequence, random, data")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnknownKind;
+
+impl fmt::Display for UnknownKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a kind is one of unused, tick, node, shard, sequence, random, data")
+    }
+}
+
+impl core::error::Error for UnknownKind {}
 
 /// Which member of [`Parts`](super::Parts) a field belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -92,12 +92,11 @@ impl fmt::Display for Gap {
 
 /// An event of a disciplined clock. Its text says what the clock does now, and what the operator
 /// can do.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ClockEvent {
     /// Wall time fell behind a time that the clock has already shown, or behind the time of issued
     /// ids.
-    #[error("wall time fell {by:?} behind; {}", RegressionAdvice(*.large))]
     Regressed {
         /// How far wall time fell behind.
         by: Duration,
@@ -107,13 +106,11 @@ pub enum ClockEvent {
     },
     /// Wall time is far ahead or behind, so the clock catches up gradually (slews) instead of
     /// jumping.
-    #[error("wall time is {gap}; slewing towards it: check the time service (chronyc tracking)")]
     Skewed {
         /// How far wall time is from the clock.
         gap: Gap,
     },
     /// Wall time is so far ahead or behind that the operator's policy decides what the clock does.
-    #[error("wall time is {gap}; {}: check which clock is right", AlertAction(*.policy))]
     Alerted {
         /// How far wall time is from the clock.
         gap: Gap,
@@ -121,7 +118,6 @@ pub enum ClockEvent {
         policy: OnAlert,
     },
     /// The clock follows wall time again.
-    #[error("following wall time again, {after:?} after {from}")]
     Recovered {
         /// The state that ended.
         from: ClockState,
@@ -129,20 +125,46 @@ pub enum ClockEvent {
         after: Duration,
     },
     /// The time service reports that the system's clock is off, or there is no time service.
-    #[error(
-        "the system's clock is {state}; check the time service (timedatectl, chronyc tracking)"
-    )]
     Drifting {
         /// What the operating system reports about the accuracy of its clock.
         state: NtpState,
     },
     /// The time service reports that the system's clock is right again.
-    #[error("the system's clock is {state} again")]
     Settled {
         /// What the operating system reports about the accuracy of its clock.
         state: NtpState,
     },
 }
+
+impl fmt::Display for ClockEvent {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Regressed { by, large } => {
+                write!(f, "wall time fell {by:?} behind; {}", RegressionAdvice(*large))
+            }
+            Self::Skewed { gap } => write!(
+                f,
+                "wall time is {gap}; slewing towards it: check the time service (chronyc tracking)"
+            ),
+            Self::Alerted { gap, policy } => write!(
+                f,
+                "wall time is {gap}; {}: check which clock is right",
+                AlertAction(*policy)
+            ),
+            Self::Recovered { from, after } => {
+                write!(f, "following wall time again, {after:?} after {from}")
+            }
+            Self::Drifting { state } => write!(
+                f,
+                "the system's clock is {state}; check the time service (timedatectl, chronyc \
+                 tracking)"
+            ),
+            Self::Settled { state } => write!(f, "the system's clock is {state} again"),
+        }
+    }
+}
+
+impl core::error::Error for ClockEvent {}
 
 struct RegressionAdvice(bool);
 

@@ -1,5 +1,6 @@
 //! The thresholds that decide how a disciplined clock reacts to a jump of wall time.
 
+use core::fmt;
 use core::time::Duration;
 
 /// What the disciplined clock does when wall time is too far away to slew towards it.
@@ -94,20 +95,15 @@ impl DisciplineSettings {
 }
 
 /// Invalid thresholds.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum DisciplineError {
     /// The slewing speed is out of range.
-    #[error("slewing at {percent} % is not in 1..=50 %")]
     Slew {
         /// Percent of real time.
         percent: u32,
     },
     /// The thresholds do not satisfy `regression <= skew <= alert`.
-    #[error(
-        "the thresholds must be in the order regression <= skew <= alert, but they are \
-         {regression:?}, {skew:?} and {alert:?}"
-    )]
     Order {
         /// Threshold of a large regression.
         regression: Duration,
@@ -117,9 +113,24 @@ pub enum DisciplineError {
         alert: Duration,
     },
     /// The clock of the process already runs with other thresholds.
-    #[error(
-        "the clock of the process is already in use; configure it before the first generator is \
-         made"
-    )]
     InUse,
 }
+
+impl fmt::Display for DisciplineError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Slew { percent } => write!(f, "slewing at {percent} % is not in 1..=50 %"),
+            Self::Order { regression, skew, alert } => write!(
+                f,
+                "the thresholds must be in the order regression <= skew <= alert, but they are \
+                 {regression:?}, {skew:?} and {alert:?}"
+            ),
+            Self::InUse => f.write_str(
+                "the clock of the process is already in use; configure it before the first \
+                 generator is made",
+            ),
+        }
+    }
+}
+
+impl core::error::Error for DisciplineError {}

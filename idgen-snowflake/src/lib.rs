@@ -36,6 +36,7 @@
 #[doc = include_str!("../README.md")]
 pub struct Readme;
 
+pub mod others;
 mod presets;
 mod snowflake;
 

@@ -1,10 +1,63 @@
-//! Makes generators that lease their node id from a server that all machines share.
+//! Makes a leased `Shared` generator in one call, from a folder or from a server.
+
+use std::path::Path;
 
 use idgen_core::IdScheme;
 use idgen_core::catalog::Settings;
 use idgen_core::generator::{BuildError, Builder, Shared};
 use idgen_lease::{Lease, LeaseError, Leased};
-use idgen_store::{Following, RemoteStore, Source};
+#[cfg(feature = "store")]
+use idgen_store::RemoteStore;
+
+use crate::Place;
+
+/// Makes a generator whose node id is unique among all processes that use this folder.
+///
+/// Each range of time (window) is recorded in the folder before the generator issues ids in it. Two
+/// generators therefore never repeat each other's ids, and no restart repeats an id, whatever the
+/// clock does.
+///
+/// A new folder hands out node ids from a random starting point. Two machines with separate folders
+/// therefore rarely get the same node id, but it can happen. To rule it out, give each machine its
+/// own node id ([`Lease::node`]), or let all machines share a folder.
+///
+/// With a `store-*` feature and `IDGEN_NEXT_STORE` in the environment, the generator follows its
+/// fleet to that server when an operator runs `idgen store move`.
+///
+/// [`Lease`] has more settings.
+///
+/// # Errors
+/// If the folder cannot be written to, or no node id is free.
+///
+/// # Example
+/// ```
+/// # use core::time::Duration;
+/// # use idgen::{IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
+/// # struct Order;
+/// # impl IdScheme for Order {
+/// #     type Word = u64;
+/// #     const NAME: &'static str = "order";
+/// #     const LAYOUT: Layout = Layout::new(64, &[
+/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
+/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
+/// #     const TIMEBASE: Option<Timebase> =
+/// #         Some(Timebase::new(UnixTime::EPOCH, Duration::from_millis(1)));
+/// #     const TEXT: Form = Form::Decimal;
+/// # }
+/// use idgen::generator::Generator;
+///
+/// # let folder = std::env::temp_dir().join(format!("idgen-doc-{}", std::process::id()));
+/// // The first ids of a new folder wait two seconds: see `FileStore`.
+/// let ids = idgen::leased_in::<Order>(&folder)?;
+/// let other = idgen::leased_in::<Order>(&folder)?;
+/// assert_ne!(ids.generate()?.node(), other.generate()?.node());
+/// # drop((ids, other));
+/// # std::fs::remove_dir_all(folder)?;
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+pub fn leased_in<S: IdScheme>(folder: impl AsRef<Path>) -> Result<Leased<Shared<S>>, LeaseError> {
+    lease::<S>(Place::in_folder(folder.as_ref()))?.start(shared::<S>)
+}
 
 /// Makes a generator with a node id that no other client of this server has.
 ///
@@ -39,25 +92,22 @@ use idgen_store::{Following, RemoteStore, Source};
 /// # }
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
+#[cfg(feature = "store")]
 pub fn connect<S: IdScheme>(address: &str) -> Result<Leased<Shared<S>>, LeaseError> {
-    lease::<S>(Source::Server(RemoteStore::connect(address)?))?.start(shared::<S>)
+    lease::<S>(RemoteStore::connect(address)?.into())?.start(shared::<S>)
 }
 
 /// [`connect`] for asynchronous programs, in any runtime.
 ///
 /// # Errors
 /// The same errors as for [`connect`].
+#[cfg(feature = "store")]
 pub async fn connect_async<S: IdScheme>(address: &str) -> Result<Leased<Shared<S>>, LeaseError> {
-    lease::<S>(Source::Server(RemoteStore::connect(address)?))?.start_async(shared::<S>).await
+    lease::<S>(RemoteStore::connect(address)?.into())?.start_async(shared::<S>).await
 }
 
-/// A lease from this store, which follows its fleet to `IDGEN_NEXT_STORE` if that variable is set.
-pub(crate) fn lease<S: IdScheme>(from: Source) -> Result<Lease, LeaseError> {
-    Ok(match (Following::from_env(&from)?, from) {
-        (Some(following), _) => Lease::of::<S>(following),
-        (None, Source::Folder(store)) => Lease::of::<S>(store),
-        (None, Source::Server(store)) => Lease::of::<S>(store),
-    })
+fn lease<S: IdScheme>(place: Place) -> Result<Lease, LeaseError> {
+    Ok(Lease::of::<S>(place.following()?.node_store()))
 }
 
 fn shared<S: IdScheme>(settings: &Settings) -> Result<Shared<S>, BuildError> {

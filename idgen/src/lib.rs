@@ -1,7 +1,23 @@
 //! Distributed unique ids. Each family of id schemes is behind a Cargo feature, and a catalog lists
 //! all schemes.
 //!
-//! Ids with random bits take one call, without any set-up:
+//! [`Ids`] makes the ids of any scheme. If the scheme needs a node id, as 64-bit ids do, it takes
+//! one from where the environment says:
+//!
+//! ```
+//! # #[cfg(all(feature = "snowflake", feature = "lease"))] {
+//! use idgen::prelude::*;
+//!
+//! let ids = Ids::<Snowflake>::from_env()?;
+//! assert!(ids.generate()? < ids.generate()?);
+//! # }
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! [`AnyIds`] does the same for a scheme that is chosen at run time. [`Ids::install`] keeps a
+//! handle for the whole process, and [`Ids::for_test`] makes the same ids in every run.
+//!
+//! Ids with random bits also take one call, without any set-up:
 //!
 //! ```
 //! # #[cfg(all(feature = "uuid", feature = "wide"))] {
@@ -11,42 +27,8 @@
 //! # }
 //! ```
 //!
-//! A 64-bit id is too short to rely on random bits. Such ids are unique because each generator has
-//! its own node id:
-//!
-//! ```
-//! # #[cfg(feature = "snowflake")] {
-//! use idgen::prelude::*;
-//!
-//! let ids = Shared::<Snowflake>::builder().node(7).shared()?;
-//! assert!(ids.generate()? < ids.generate()?);
-//! # }
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! # One generator for the whole program
-//!
-//! A `static` holds the generator. It is built on first use:
-//!
-//! ```
-//! # #[cfg(feature = "snowflake")] {
-//! use idgen::prelude::*;
-//!
-//! static IDS: Lazy<Shared<Snowflake>> =
-//!     Lazy::new(|| Shared::builder().node(7).shared().expect("a node id in 0..=1023"));
-//!
-//! fn new_order() -> Result<Id<Snowflake>, idgen::GenerateError> {
-//!     IDS.generate() // from any thread, in strict order
-//! }
-//! # assert!(new_order()? < new_order()?);
-//! # }
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! After a fork, the node id still belongs to the parent process, so this generator returns an
-//! error in the child. If your program forks, make the generator with `leased_in` and keep it in a
-//! `Lazy<Leased<Shared<Snowflake>>>`. Such a generator gets a new node id in the child and
-//! continues.
+//! The module [`generator`] has the generators behind these calls. Use them for the last
+//! nanosecond, or without a store.
 //!
 //! If your platform restores snapshots of the process, call [`after_restore`] from its restore
 //! hook.
@@ -118,8 +100,8 @@
 //!
 //! All of these are on by default, and so are four more:
 //!
-//! - `lease`: records node ids and reserved ranges of time (windows), so that they survive
-//!   restarts. `leased_in` makes a generator that uses these records.
+//! - `lease`: `Ids` and `AnyIds`. Records node ids and reserved ranges of time (windows), so that
+//!   they survive restarts.
 //! - `config`: schemes and settings from TOML.
 //! - `input`: reads ids from lines, CSV, JSON and logs, as the `idgen` command does.
 //! - `sql`: SQL functions that generate ids inside a database.
@@ -170,7 +152,7 @@
 //! # #[cfg(all(feature = "store-postgres", feature = "snowflake"))] {
 //! use idgen::prelude::*;
 //!
-//! let ids = idgen::connect::<Snowflake>("postgres://app@db.example.org/shop")?;
+//! let ids = Ids::<Snowflake>::open("postgres://app@db.example.org/shop")?;
 //! println!("{}", ids.generate()?); // made in memory, without a call to the server
 //! # }
 //! # Ok::<(), Box<dyn std::error::Error>>(())
@@ -256,9 +238,16 @@
 
 #[cfg(feature = "config")]
 pub mod config;
-#[cfg(feature = "store")]
+#[cfg(feature = "lease")]
 mod connect;
+#[cfg(feature = "lease")]
+mod ids;
+#[cfg(feature = "lease")]
+mod open_error;
+#[cfg(feature = "lease")]
+mod place;
 pub mod prelude;
+mod recipe;
 mod schemes;
 #[cfg(feature = "sql")]
 pub mod sql;
@@ -269,12 +258,21 @@ pub mod ulid;
 
 #[doc(inline)]
 pub use idgen_core::*;
-pub use schemes::{catalog, find};
+pub use recipe::Recipe;
+pub use schemes::{catalog, find, presets};
 
+#[cfg(feature = "lease")]
+pub use connect::leased_in;
 #[cfg(feature = "store")]
 pub use connect::{connect, connect_async};
 #[cfg(feature = "lease")]
-pub use state::{STATE_VARIABLE, leased_in, state_folder};
+pub use ids::{AnyId, AnyIds, Ids, NODE_VARIABLE};
+#[cfg(feature = "lease")]
+pub use open_error::OpenError;
+#[cfg(feature = "lease")]
+pub use place::{Place, STORE_VARIABLE};
+#[cfg(feature = "lease")]
+pub use state::{STATE_VARIABLE, state_folder};
 
 #[cfg(feature = "wide")]
 #[doc(inline)]
@@ -324,6 +322,11 @@ pub struct LamportPage;
 pub struct MonitoringPage;
 
 /// Runs the examples in the README as doctests.
-#[cfg(all(doctest, feature = "snowflake"))]
+#[cfg(all(doctest, feature = "snowflake", feature = "uuid", feature = "wide", feature = "lease"))]
 #[doc = include_str!("../../README.md")]
 pub struct Readme;
+
+/// Runs the examples in the page on the handles as doctests.
+#[cfg(all(doctest, feature = "default"))]
+#[doc = include_str!("../../docs/ids.md")]
+pub struct IdsPage;

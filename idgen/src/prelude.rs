@@ -25,7 +25,7 @@ pub use idgen_core::{Id, IdScheme};
 
 #[cfg(feature = "lease")]
 #[doc(no_inline)]
-pub use crate::leased_in;
+pub use crate::{AnyIds, Ids, leased_in};
 #[cfg(feature = "wide")]
 #[doc(no_inline)]
 pub use idgen_128::Ulid;

@@ -16,7 +16,7 @@ pub fn catalog() -> &'static [Entry] {
     ENTRIES.get_or_init(|| Box::new(FAMILIES.concat()))
 }
 
-/// The scheme with this name, if its feature is enabled.
+/// The scheme of the catalog or the [preset](presets) with this name, if its feature is enabled.
 ///
 /// # Example
 /// ```
@@ -26,7 +26,22 @@ pub fn catalog() -> &'static [Entry] {
 /// ```
 #[must_use]
 pub fn find(name: &str) -> Option<&'static Entry> {
-    catalog().iter().find(|entry| entry.scheme.name.as_str() == name)
+    built_in().find(|entry| entry.scheme.name.as_str() == name)
+}
+
+/// Layouts of further systems, such as `yitter` and `pgedge`. They work wherever a scheme is named,
+/// but are not in the [`catalog`].
+#[must_use]
+pub fn presets() -> &'static [Entry] {
+    #[cfg(feature = "snowflake")]
+    return idgen_snowflake::others::ENTRIES;
+    #[cfg(not(feature = "snowflake"))]
+    &[]
+}
+
+/// The catalog, and then the presets.
+pub(crate) fn built_in() -> impl Iterator<Item = &'static Entry> + Clone {
+    catalog().iter().chain(presets())
 }
 
 /// The catalog of each family of schemes whose feature is enabled.

@@ -26,43 +26,18 @@ mod value;
 pub use error::{ConfigError, Fault};
 pub use value::{parse_duration, parse_epoch, parse_instant};
 
-use idgen_core::catalog::{Entry, Settings};
+use idgen_core::Timebase;
+use idgen_core::catalog::Settings;
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Start};
+use idgen_core::generator::BuildError;
 use idgen_core::layout::{Dressing, DressingError, Layout};
-use idgen_core::{Scheme, Timebase};
 use read::Draft;
 
 /// Greatest size of a configuration file in bytes: 1 MiB.
 pub const MAX_CONFIG_BYTES: usize = 1 << 20;
 
 /// A valid configuration.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Validated {
-    /// The scheme that the configuration describes.
-    pub scheme: Scheme,
-    /// The settings of its generator. The node id may still be missing.
-    pub settings: Settings,
-}
-
-impl Validated {
-    /// Builds a generator for the configured scheme. The generator uses the system clock.
-    ///
-    /// # Errors
-    /// If the node id is missing, or the current time is before the epoch or after the last tick.
-    pub fn generator(&self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
-        let own = self.entry().and_then(|entry| entry.generator(&self.settings));
-        own.unwrap_or_else(|| Builder::of(self.scheme).settings(&self.settings).erased())
-    }
-
-    /// Returns the scheme's catalog entry if the scheme needs a special kind of generator, which
-    /// only that entry can build. Returns `None` if [`Builder::of`] can build the generator.
-    #[must_use]
-    pub fn entry(&self) -> Option<&'static Entry> {
-        entry_with_own_generator(self.scheme)
-    }
-}
+pub use crate::Recipe as Validated;
 
 /// Reads a configuration. It finds all errors, not just the first one.
 ///
@@ -93,38 +68,22 @@ pub fn validate_config(text: &str) -> Result<Validated, ConfigError> {
     let Some(document) = read::document(text, &mut faults) else {
         return Err(ConfigError::new(faults));
     };
-    let entry = read::unchanged_scheme(&document).and_then(entry_with_own_generator);
+    let entry = read::unchanged_scheme(&document).and_then(|scheme| Validated::of(scheme).entry());
     let draft = if entry.is_none() { read::scheme(&document, &mut faults) } else { None };
     let settings = read::settings(&document, &mut faults);
     read::unknown_keys(&document, &mut faults);
     if let Some(draft) = &draft {
         check_together(draft, &settings, &mut faults);
     }
-    if let Some(entry) = entry {
-        check_settings(entry, settings, &mut faults);
+    // Only the catalog's entry knows which settings it accepts.
+    if let Some(Err(error)) =
+        entry.map(|entry| Validated { scheme: entry.scheme, settings }.check())
+    {
+        faults.push(Fault::new("generator", error, "[generator]"));
     }
     match draft.and_then(|draft| draft.finished()).or(entry.map(|entry| entry.scheme)) {
         Some(scheme) if faults.is_empty() => Ok(Validated { scheme, settings }),
         _ => Err(ConfigError::new(faults)),
-    }
-}
-
-fn entry_with_own_generator(scheme: Scheme) -> Option<&'static Entry> {
-    let is_plain = scheme.timebase.is_some()
-        && scheme.layout.is_positional()
-        && scheme.layout.tick_bits() + scheme.layout.sequence_bits() <= u64::BITS;
-    crate::catalog().iter().find(|entry| !is_plain && entry.generates() && entry.scheme == scheme)
-}
-
-/// Checks the settings by building a generator and dropping it. Only the catalog entry knows which
-/// settings it accepts.
-fn check_settings(entry: &Entry, mut settings: Settings, faults: &mut Vec<Fault>) {
-    if entry.needs_node() || settings.node.is_some() {
-        settings.node.get_or_insert(0);
-        settings.start = Start::Nothing;
-    }
-    if let Some(Err(error)) = entry.generator(&settings) {
-        faults.push(Fault::new("generator", error, "[generator]"));
     }
 }
 

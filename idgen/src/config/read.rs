@@ -127,7 +127,7 @@ fn timebase(epoch: UnixTime, tick: Duration, faults: &mut Faults) -> Option<Time
 
 fn known_scheme(name: &str) -> Result<Scheme, String> {
     crate::find(name).map(|entry| entry.scheme).ok_or_else(|| {
-        let known = crate::catalog().iter().map(|entry| entry.scheme.name.as_str());
+        let known = crate::schemes::built_in().map(|entry| entry.scheme.name.as_str());
         format!("'{name}' is not a known scheme; {}", suggestion(name, known))
     })
 }

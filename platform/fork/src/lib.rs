@@ -53,6 +53,7 @@ pub struct Readme;
 
 mod cell;
 mod cursor;
+mod exit;
 mod handler;
 mod page;
 mod restore;
@@ -60,6 +61,7 @@ mod slot;
 
 pub use cell::ForkCell;
 pub use cursor::Cursor;
+pub use exit::at_exit;
 pub use handler::{era, generation};
 pub use restore::restored;
 pub use slot::Restore;

@@ -68,9 +68,15 @@ pub(crate) fn layout_names() -> PossibleValuesParser {
     PossibleValuesParser::new(names(|_| true, |format| format.scheme.is_some()))
 }
 
-/// Accepts every scheme of the catalog, but lists in the help only those for which `fits` is true.
+/// Accepts every scheme of the catalog and every preset, but lists in the help only those for which
+/// `fits` is true.
 pub(crate) fn names_that(fits: fn(&Entry) -> bool) -> PossibleValuesParser {
-    PossibleValuesParser::new(names(fits, |_| false))
+    let entries = idgen::catalog().iter().chain(idgen::presets());
+    PossibleValuesParser::new(entries.map(|entry| value(entry, fits)))
+}
+
+fn value(entry: &'static Entry, fits: fn(&Entry) -> bool) -> PossibleValue {
+    PossibleValue::new(entry.scheme.name.as_str()).help(entry.about).hide(!fits(entry))
 }
 
 /// Returns the names of all schemes in the catalog, and of the other formats for which `other` is
@@ -79,17 +85,15 @@ pub(crate) fn names_that(fits: fn(&Entry) -> bool) -> PossibleValuesParser {
 /// A scheme for which `fits` is false is hidden from the help and from completions. The parser
 /// still accepts it, so that the command can explain why it cannot use that scheme.
 pub(crate) fn names(fits: fn(&Entry) -> bool, other: fn(&Format) -> bool) -> Vec<PossibleValue> {
-    let schemes = idgen::catalog().iter().map(|entry| {
-        let name: &'static str = entry.scheme.name.as_str();
-        PossibleValue::new(name).help(entry.about).hide(!fits(entry))
-    });
+    let schemes = idgen::catalog().iter().map(|entry| value(entry, fits));
     let others = other_formats().filter(|format| other(format));
     schemes.chain(others.map(|it| PossibleValue::new(it.name()).help(it.about))).collect()
 }
 
 /// The formats that are not in the catalog.
 pub(crate) fn other_formats() -> impl Iterator<Item = &'static Format> {
-    idgen_guess::formats().filter(|format| idgen::find(format.name()).is_none())
+    idgen_guess::formats()
+        .filter(|format| is_preset(format) || idgen::find(format.name()).is_none())
 }
 
 pub(crate) fn is_preset(format: &Format) -> bool {

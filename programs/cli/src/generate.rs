@@ -4,17 +4,16 @@ use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 
 use clap::Args;
-use idgen::Scheme;
 use idgen::generator::ErasedGenerator;
 use idgen::lease::Realm;
 use idgen::text::Form;
 use idgen::typed::Prefix;
+use idgen::{AnyIds, Recipe, Scheme};
 use indicatif::ProgressBar;
 
 use crate::arguments::{Custom, form, form_names, generates, is_preset, names};
-use crate::choice::Choice;
 use crate::exit::Failure;
-use crate::{state, stdout};
+use crate::{choice, state, stdout};
 
 /// Ids generated at once.
 const BATCH: usize = 8_192;
@@ -93,52 +92,57 @@ pub(crate) struct Arguments {
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let prefix = arguments.prefix.as_deref().map(Prefix::try_new).transpose();
     let prefix = prefix.map_err(|error| Failure::Usage(format!("--prefix: {error}")))?;
-    let mut choice = choice(arguments)?;
-    let scheme = choice.scheme;
+    let (mut recipe, original) = recipe(arguments)?;
+    let scheme = recipe.scheme;
     if arguments.stateless {
-        choice.settings.node = stateless_node(&choice)?;
+        recipe.settings.node = stateless_node(&recipe)?;
     }
-    choice.check()?;
+    // Report mistakes before the command waits for a node id or records anything.
+    recipe.check().map_err(|error| choice::failure(&scheme, error))?;
     if arguments.count == 0 {
         return Ok(());
     }
     stdout::check()?;
-    let ids: Box<dyn ErasedGenerator> = if arguments.stateless || !choice.needs_node() {
-        arguments.state.refuse(&scheme)?;
-        choice.generator()?
+    let ids = if arguments.stateless || !recipe.needs_node() {
+        // Released versions leased a node id for a file with `like = "hlc"`, and took these flags.
+        if arguments.custom.config.is_none() || recipe.entry().is_some() {
+            arguments.state.refuse(&scheme)?;
+        }
+        AnyIds::without_lease(recipe).map_err(|error| state::failed_start(&scheme, error))?
     } else {
-        Box::new(crate::namespace::lease(choice, &arguments.state)?)
+        crate::namespace::lease(recipe, original, &arguments.state)?
     };
     let mut line = Line::new(&scheme, form(&arguments.form), arguments.json);
     line.prefix = prefix;
     let progress = progress(arguments.count);
-    let done = write_ids(&*ids, arguments.count, &line, &mut io::stdout().lock(), &progress);
+    let done = write_ids(&ids, arguments.count, &line, &mut io::stdout().lock(), &progress);
     progress.finish_and_clear();
     done
 }
 
-/// The requested scheme and settings.
-fn choice(arguments: &Arguments) -> Result<Choice, Failure> {
-    let mut choice = Choice::from_arguments(
-        arguments.scheme.as_deref().unwrap_or("snowflake"),
-        &arguments.custom,
-    )?;
+/// The requested scheme and settings, as [`choice::recipe`] returns them.
+fn recipe(arguments: &Arguments) -> Result<(Recipe, Option<Scheme>), Failure> {
+    let name = arguments.scheme.as_deref().unwrap_or("snowflake");
+    let (mut recipe, mut original) = choice::recipe(name, &arguments.custom)?;
     if let Some(bits) = arguments.node_bits {
-        choice.set_node_bits(bits)?;
+        original.get_or_insert(recipe.scheme);
+        let layout = format!("41:{bits}:{}", 22 - bits).parse();
+        recipe.scheme.layout = layout.map_err(|error| Failure::Usage(format!("{error}")))?;
+        recipe.scheme.name = choice::CUSTOM;
     }
-    let settings = &mut choice.settings;
+    let settings = &mut recipe.settings;
     settings.node = arguments.node.or(settings.node);
     settings.block_bits = arguments.block.unwrap_or(settings.block_bits);
     settings.max_drift = arguments.max_drift.or(settings.max_drift);
     settings.max_wait = arguments.max_wait.or(settings.max_wait);
-    Ok(choice)
+    Ok((recipe, original))
 }
 
 /// Returns the node id to use with `--stateless`. The user must supply it, unless the layout has
 /// only one node id.
-fn stateless_node(choice: &Choice) -> Result<Option<u64>, Failure> {
-    let (scheme, node) = (&choice.scheme, choice.settings.node);
-    if node.is_some() || !choice.needs_node() {
+fn stateless_node(recipe: &Recipe) -> Result<Option<u64>, Failure> {
+    let (scheme, node) = (&recipe.scheme, recipe.settings.node);
+    if node.is_some() || !recipe.needs_node() {
         return Ok(node);
     }
     match Realm::of(*scheme).last_node() {

@@ -78,7 +78,7 @@ fn main() -> ExitCode {
         Command::Missing(_) => Err(exit::Failure::Usage(
             "this build of idgen has no clients for servers, which `migrate`, `sequence` and \
              `store` need; install the whole command: \
-             `cargo install --locked --path idgen-cli`"
+             `cargo install --locked --path programs/cli`"
                 .into(),
         )),
         Command::Sql(arguments) => sql::run(arguments),

@@ -1,24 +1,27 @@
 //! Chooses the namespace of a scheme, so that all spellings of one scheme share their records.
 
-use idgen::Scheme;
-use idgen::generator::ErasedGenerator;
+use idgen::lease::Realm;
 use idgen::lease::fleet::overlaps;
-use idgen::lease::{Leased, Realm};
+use idgen::{AnyIds, Recipe, Scheme};
 
-use crate::choice::{Choice, built_in_schemes};
 use crate::exit::{Failure, note};
 use crate::state::{State, failure};
 
 /// Returns the scheme and the namespace under which node ids are leased.
 ///
-/// If flags have changed the scheme, its namespace is named after its layout. But flags that spell
-/// out a scheme with a name mean that scheme's namespace.
-pub(crate) fn realm(choice: &Choice, state: &State) -> Result<Realm, Failure> {
-    let own = if choice.altered { Realm::by_layout } else { Realm::of }(choice.scheme);
+/// If flags have made the scheme from an `original`, its namespace is named after its layout. But
+/// flags that spell out a scheme with a name mean that scheme's namespace.
+pub(crate) fn realm(
+    scheme: Scheme,
+    original: Option<Scheme>,
+    state: &State,
+) -> Result<Realm, Failure> {
+    let own = if original.is_some() { Realm::by_layout } else { Realm::of }(scheme);
     if let Some(namespace) = state.namespace {
         return Ok(own.named(namespace));
     }
-    let Some(known) = spelled_out(choice).map(Realm::of) else { return Ok(own) };
+    let known = original.and_then(|original| spelled_out(scheme, original));
+    let Some(known) = known.map(Realm::of) else { return Ok(own) };
     // Earlier versions named the namespace after the layout here too. Their processes may still
     // run, and may have reserved ticks that only these records show.
     let earlier = state.place()?.records().contents(own.namespace());
@@ -36,11 +39,12 @@ pub(crate) fn realm(choice: &Choice, state: &State) -> Result<Realm, Failure> {
 
 /// Leases a node id in the scheme's namespace, and warns of other namespaces with equal ids.
 pub(crate) fn lease(
-    choice: Choice,
+    recipe: Recipe,
+    original: Option<Scheme>,
     state: &State,
-) -> Result<Leased<Box<dyn ErasedGenerator>>, Failure> {
-    let realm = realm(&choice, state)?;
-    let ids = state.lease(choice, realm)?;
+) -> Result<AnyIds, Failure> {
+    let realm = realm(recipe.scheme, original, state)?;
+    let ids = state.lease(recipe, realm)?;
     if state.namespace.is_none() {
         // The lease has started, so a store that cannot list its namespaces is no reason to fail.
         let found = overlaps(state.place()?.records(), Some(realm.namespace()), &is_built_in);
@@ -51,20 +55,17 @@ pub(crate) fn lease(
 
 /// Whether a scheme of the catalog or a preset has this name.
 pub(crate) fn is_built_in(name: &str) -> bool {
-    built_in_schemes().any(|scheme| scheme.name.as_str() == name)
+    idgen::find(name).is_some()
 }
 
 /// The scheme with a name whose layout, epoch and tick length the flags have given.
-fn spelled_out(choice: &Choice) -> Option<Scheme> {
-    if !choice.altered {
-        return None;
+fn spelled_out(scheme: Scheme, original: Scheme) -> Option<Scheme> {
+    let is_same = |other: &Scheme| Realm::of(*other).has_same_ids(&Realm::of(scheme));
+    if is_same(&original) {
+        return Some(original);
     }
-    let is_same = |scheme: &Scheme| Realm::of(*scheme).has_same_ids(&Realm::of(choice.scheme));
-    match choice.named {
-        Some(named) if is_same(&named) => Some(named),
-        // A scheme from a file has its own namespaces.
-        Some(named) if !is_built_in(named.name.as_str()) => None,
-        // twitter and leaf differ only in the names of their fields. Let those decide.
-        _ => built_in_schemes().filter(is_same).min_by_key(|it| it.layout != choice.scheme.layout),
-    }
+    // A scheme from a file has its own namespaces.
+    let built_in = Recipe::built_in().filter(|_| is_built_in(original.name.as_str()));
+    // twitter and leaf differ only in the names of their fields. Let those decide.
+    built_in.map(|it| it.scheme).filter(is_same).min_by_key(|it| it.layout != scheme.layout)
 }

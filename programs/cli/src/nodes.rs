@@ -11,11 +11,10 @@ use idgen::{Scheme, UnixTime};
 use serde::Serialize;
 
 use crate::arguments::{Custom, is_preset, names};
-use crate::choice::Choice;
 use crate::exit::{Failure, note};
-use crate::state::{self, Place};
 use crate::table::aligned_within;
 use crate::width::columns;
+use crate::{choice, state};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -72,9 +71,9 @@ pub(crate) struct NodeIds {
 
 impl NodeIds {
     pub(crate) fn realm(&self) -> Result<Realm, Failure> {
-        let choice =
-            Choice::from_arguments(self.scheme.as_deref().unwrap_or("snowflake"), &self.custom)?;
-        crate::namespace::realm(&choice, &self.state)
+        let name = self.scheme.as_deref().unwrap_or("snowflake");
+        let (recipe, original) = choice::recipe(name, &self.custom)?;
+        crate::namespace::realm(recipe.scheme, original, &self.state)
     }
 }
 
@@ -236,11 +235,11 @@ impl Selection {
     fn nodes(&self) -> Result<Vec<NodeRecord>, Failure> {
         let realm = self.ids.realm()?;
         let (place, failed) = (self.ids.state.place()?, |error| state::failure(&error));
-        let states = place.store().nodes(&realm).map_err(failed)?;
+        let states = place.node_store().nodes(&realm).map_err(failed)?;
         if let Door::Sealed { to, .. } = place.records().fleet().map_err(failed)?.door {
             note(&format!("{place} is sealed, because its fleet has moved to {to}"));
         }
-        place.warn();
+        place.warnings().iter().for_each(|warning| note(warning));
         Ok(states.iter().map(|state| NodeRecord::new(state, realm.scheme())).collect())
     }
 }
@@ -252,7 +251,7 @@ fn list(selection: &Selection) -> Result<(), Failure> {
     }
     if nodes.is_empty() {
         let (place, namespace) = (selection.ids.state.place()?, selection.ids.realm()?.namespace());
-        let place_of = if place.is_folder() { "in" } else { "on" };
+        let place_of = if place.folder().is_some() { "in" } else { "on" };
         return print(&format!(
             "no process has taken a node id of {namespace} {place_of} {place} yet\n"
         ));
@@ -310,17 +309,16 @@ fn release(arguments: &Release) -> Result<(), Failure> {
         )));
     }
     let (place, node) = (one.selection.ids.state.place()?, one.node);
-    let was_held = match &place {
-        Place::Folder(store) if *forget => store.forget(&realm, block).map(|()| true),
-        Place::Folder(store) => store.reset(&realm, block).map(|()| true),
+    let was_held = match (place.folder(), *forget) {
+        (Some(store), true) => store.forget(&realm, block).map(|()| true),
+        (Some(store), false) => store.reset(&realm, block).map(|()| true),
         #[cfg(feature = "stores")]
-        Place::Server(_) if *forget => {
+        (None, false) => place.remote().map_or(Ok(false), |store| store.release(&realm, block)),
+        (None, _) => {
             return Err(Failure::Usage(
                 "--forget works only with a state folder; on a server, use another node id".into(),
             ));
         }
-        #[cfg(feature = "stores")]
-        Place::Server(store) => store.release(&realm, block),
     };
     let namespace = realm.namespace();
     if !was_held.map_err(|error| state::failure(&error))? {

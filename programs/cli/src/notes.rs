@@ -3,10 +3,10 @@
 use std::iter;
 use std::sync::{Mutex, PoisonError};
 
+use idgen::Place;
 use idgen::lease::{Block, Event, Realm};
 
 use crate::exit::note;
-use crate::state::Place;
 
 /// Waits that are shorter than this many seconds are not reported.
 const MIN_WAIT: f64 = 0.2;
@@ -25,7 +25,7 @@ pub(crate) struct Notes {
 
 impl Notes {
     pub(crate) fn new(realm: Realm, place: &Place, is_chosen: bool) -> Self {
-        let (is_folder, place) = (place.is_folder(), place.to_string());
+        let (is_folder, place) = (place.folder().is_some(), place.to_string());
         Self { realm, place, is_folder, is_chosen, is_new: Mutex::new(false) }
     }
 
@@ -118,7 +118,6 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a test ends where it fails")]
 
     use idgen::UnixTime;
-    use idgen::lease::FileStore;
 
     use super::*;
 
@@ -126,7 +125,7 @@ mod tests {
     /// for the state folder.
     fn notes(scheme: &str, is_chosen: bool, events: &[Event]) -> Vec<String> {
         let realm = Realm::of(idgen::find(scheme).unwrap().scheme);
-        let folder = Place::Folder(FileStore::new("/home/alice/.local/state/idgen"));
+        let folder = Place::in_folder("/home/alice/.local/state/idgen");
         let printer = Notes::new(realm, &folder, is_chosen);
         let lines: Vec<_> = events.iter().flat_map(|event| printer.lines(event)).collect();
         for line in &lines {

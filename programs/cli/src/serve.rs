@@ -29,7 +29,7 @@ pub(crate) fn run_installed(arguments: &[std::ffi::OsString]) -> Result<(), Fail
     Err(match error.kind() {
         std::io::ErrorKind::NotFound => Failure::Usage(
             "this build of idgen has no server; run `cargo serve` in the checkout, or install the \
-             whole command: `cargo install --locked --path idgen-cli`"
+             whole command: `cargo install --locked --path programs/cli`"
                 .into(),
         ),
         _ => Failure::Data(format!("cannot start idgen-server: {error}")),

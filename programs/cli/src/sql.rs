@@ -11,7 +11,7 @@ use idgen::sql::Postgres;
 use idgen::{Scheme, UnixTime};
 
 use crate::arguments::{Custom, is_preset, names};
-use crate::choice::Choice;
+use crate::choice;
 use crate::exit::Failure;
 
 pub(crate) const EXAMPLES: &str = "\
@@ -88,9 +88,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 }
 
 fn postgres(arguments: &Arguments) -> Result<String, Failure> {
-    let Choice { mut scheme, settings, altered, .. } =
-        Choice::from_arguments(arguments.scheme.as_deref().unwrap_or_default(), &arguments.custom)?;
-    if altered {
+    let (idgen::Recipe { mut scheme, settings, .. }, original) =
+        choice::recipe(arguments.scheme.as_deref().unwrap_or_default(), &arguments.custom)?;
+    if original.is_some() {
         // The SQL function is named after the scheme. If the user changed the scheme, say with
         // `--epoch`, its function must not get the same name as the original's. So add a
         // fingerprint of the layout, epoch and tick to the name, as is done for namespaces.

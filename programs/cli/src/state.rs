@@ -1,28 +1,18 @@
 //! Chooses where the records of node ids are kept: in a folder, or on a shared server.
 
-use std::fmt;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use clap::Args;
-use idgen::generator::ErasedGenerator;
-use idgen::lease::fleet::Records;
-use idgen::lease::{Event, FileStore, Lease, LeaseError, Leased, Realm, Store, StoreError};
-#[cfg(feature = "stores")]
-use idgen::store::{Following, RemoteStore, Source};
-use idgen::{Name, Scheme};
+use idgen::lease::{Event, FileStore, Lease, LeaseError, Realm, StoreError};
+use idgen::{AnyIds, Name, Place, Recipe, STORE_VARIABLE, Scheme};
 
-use crate::choice::Choice;
+use crate::choice;
 use crate::exit::{Failure, note};
 use crate::notes::Notes;
 
 /// The end of an error message about the state folder, for commands that have `--stateless`.
 const STATELESS: &str = ", or use --node N --stateless to work without one";
-
-/// The environment variable with the server's address. It applies if no flag names a server or a
-/// folder.
-pub(crate) const STORE_VARIABLE: &str = "IDGEN_STORE";
 
 /// Whether the note about an empty variable was printed. It guards no other memory.
 static HAS_NOTED_BLANK: AtomicBool = AtomicBool::new(false);
@@ -45,88 +35,25 @@ pub(crate) struct State {
     pub(crate) namespace: Option<Name>,
 }
 
-/// A store that the command can use.
-#[derive(Clone, Debug)]
-pub(crate) enum Place {
-    Folder(FileStore),
-    #[cfg(feature = "stores")]
-    Server(RemoteStore),
+/// The server at this address.
+pub(crate) fn server(address: &str) -> Result<Place, Failure> {
+    if !cfg!(feature = "stores") {
+        return Err(Failure::Usage(format!(
+            "this build of idgen cannot use servers; install the whole command with \
+             cargo install --locked --path programs/cli, or unset {STORE_VARIABLE} to use a folder"
+        )));
+    }
+    Place::server(address).map_err(|error| Failure::Usage(error.to_string()))
 }
 
-impl Place {
-    /// The server at this address.
-    #[cfg(feature = "stores")]
-    pub(crate) fn server(address: &str) -> Result<Self, Failure> {
-        let store = RemoteStore::connect(address);
-        store.map(Self::Server).map_err(|error| Failure::Usage(error.to_string()))
-    }
-
-    #[cfg(not(feature = "stores"))]
-    pub(crate) fn server(_address: &str) -> Result<Self, Failure> {
-        Err(Failure::Usage(format!(
-            "this build of idgen cannot use servers; install the whole command with \
-             cargo install --locked --path idgen-cli, or unset {STORE_VARIABLE} to use a folder"
-        )))
-    }
-
-    pub(crate) fn store(&self) -> Arc<dyn Store> {
-        match self {
-            Self::Folder(store) => Arc::new(store.clone()),
-            #[cfg(feature = "stores")]
-            Self::Server(store) => Arc::new(store.clone()),
-        }
-    }
-
-    pub(crate) fn records(&self) -> &dyn Records {
-        match self {
-            Self::Folder(store) => store,
-            #[cfg(feature = "stores")]
-            Self::Server(store) => store.records(),
-        }
-    }
-
-    /// The store that follows this one to `$IDGEN_NEXT_STORE`, if that variable is set.
-    #[cfg(feature = "stores")]
-    pub(crate) fn following(&self) -> Result<Option<Following>, Failure> {
-        let from = match self.clone() {
-            Self::Folder(store) => Source::Folder(store),
-            Self::Server(store) => Source::Server(store),
-        };
-        Following::from_env(&from).map_err(|error| Failure::Usage(error.to_string()))
-    }
-
-    /// The store for a lease, which goes along if the fleet moves.
-    fn store_for_lease(&self) -> Result<Arc<dyn Store>, Failure> {
-        #[cfg(feature = "stores")]
-        if let Some(following) = self.following()? {
-            return Ok(Arc::new(following));
-        }
-        Ok(self.store())
-    }
-
-    /// Prints what the operator should know about the server and its address.
-    pub(crate) fn warn(&self) {
-        #[cfg(feature = "stores")]
-        if let Self::Server(store) = self {
-            store.warnings().iter().for_each(|warning| note(warning));
-        }
-    }
-
-    pub(crate) fn is_folder(&self) -> bool {
-        matches!(self, Self::Folder(_))
-    }
+/// Makes the place follow its fleet to `$IDGEN_NEXT_STORE`, if that variable is set.
+pub(crate) fn following(place: Place) -> Result<Place, Failure> {
+    place.following().map_err(|error| Failure::Usage(error.to_string()))
 }
 
 /// The address in `$IDGEN_STORE`.
 pub(crate) fn default_server() -> Option<String> {
     std::env::var(STORE_VARIABLE).ok().filter(|address| !address.trim().is_empty())
-}
-
-/// The path of the folder, or the address of the server.
-impl fmt::Display for Place {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.records().place())
-    }
 }
 
 impl State {
@@ -142,11 +69,12 @@ impl State {
             return Err(Failure::Usage(message.into()));
         }
         if let Some(address) = self.address() {
-            return Place::server(&address);
+            return server(&address);
         }
         let folder = self.state.clone().or_else(idgen::state_folder).ok_or_else(|| {
+            let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
             Failure::Usage(format!(
-                "HOME is not set, so there is no default folder; give --state DIR{alternative}"
+                "{home} is not set, so there is no default folder; give --state DIR{alternative}"
             ))
         })?;
         if self.is_variable_blank() && !HAS_NOTED_BLANK.swap(true, Relaxed) {
@@ -157,10 +85,7 @@ impl State {
             ));
         }
         let store = FileStore::new(folder).random_first_node();
-        Ok(Place::Folder(match &self.replica {
-            Some(replica) => store.second(replica),
-            None => store,
-        }))
+        Ok(self.replica.iter().fold(store, FileStore::second).into())
     }
 
     /// The address of the server, if the records are on one.
@@ -205,25 +130,26 @@ impl State {
     }
 
     /// Leases a node id from the store, and returns a generator that uses it.
-    pub(crate) fn lease(
-        &self,
-        choice: Choice,
-        realm: Realm,
-    ) -> Result<Leased<Box<dyn ErasedGenerator>>, Failure> {
-        let (scheme, settings) = (choice.scheme, choice.settings);
-        let place = self.place_or(STATELESS)?;
-        let notes = Notes::new(realm, &place, settings.node.is_some());
-        let lease = Lease::new(realm, place.store_for_lease()?).settings(settings);
-        let lease = lease.watch(move |event: &Event| notes.print(event));
-        let started = lease.start(move |settings| choice.build(settings));
-        started.inspect(|_| place.warn()).map_err(|error| match error {
-            LeaseError::Build(error) => Choice::failure(&scheme, *error),
-            LeaseError::Node(error) => Failure::Usage(error.to_string()),
-            LeaseError::Block(error) => Failure::Usage(error.to_string()),
-            error @ LeaseError::Drift { .. } => Failure::Usage(error.to_string()),
-            LeaseError::Store(error) => failure_or(&error, STATELESS),
-            error => Failure::Data(error.to_string()),
-        })
+    pub(crate) fn lease(&self, recipe: Recipe, realm: Realm) -> Result<AnyIds, Failure> {
+        let place = following(self.place_or(STATELESS)?)?;
+        let notes = Notes::new(realm, &place, recipe.settings.node.is_some());
+        let lease = Lease::new(realm, place.node_store()).settings(recipe.settings);
+        let ids = AnyIds::start(recipe, lease.watch(move |event: &Event| notes.print(event)));
+        let ids = ids.map_err(|error| failed_start(&recipe.scheme, error))?;
+        place.warnings().iter().for_each(|warning| note(warning));
+        Ok(ids)
+    }
+}
+
+/// Classifies the error of a generator's start for the exit code.
+pub(crate) fn failed_start(scheme: &Scheme, error: LeaseError) -> Failure {
+    match error {
+        LeaseError::Build(error) => choice::failure(scheme, *error),
+        LeaseError::Node(_) | LeaseError::Block(_) | LeaseError::Drift { .. } => {
+            Failure::Usage(error.to_string())
+        }
+        LeaseError::Store(error) => failure_or(&error, STATELESS),
+        error => Failure::Data(error.to_string()),
     }
 }
 

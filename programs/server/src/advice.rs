@@ -1,10 +1,10 @@
 //! Names the store in the commands that an error of a sequence advises. Without the store, such a
 //! command would act on the operator's own folder.
 
+use idgen::Place;
 use idgen::store::Source;
 use idgen_range::Error;
 
-use crate::place::Place;
 use crate::refusal::{Reason, Refusal};
 
 /// The flag that selects the server's store in the command `idgen`.
@@ -27,7 +27,7 @@ impl Advice {
 
     /// With placeholders instead of addresses and paths.
     pub(crate) fn anonymous(place: &Place) -> Self {
-        Self { flag: if place.is_folder() { "--state" } else { "--store" }, place: None }
+        Self { flag: if place.folder().is_some() { "--state" } else { "--store" }, place: None }
     }
 
     pub(crate) fn message(&self, error: &Error) -> String {

@@ -1,18 +1,20 @@
 //! Keeps the generators of all namespaces, and starts each when it is first needed.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use idgen::config::validate_config;
 use idgen::input::excerpt;
+use idgen::{Place, Recipe};
 use idgen_metrics::Metrics;
 use tokio::sync::{OnceCell, watch};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::arguments::Arguments;
+use crate::config::text;
 use crate::error::Error;
 use crate::log::log;
-use crate::place::Place;
-use crate::recipe::Recipe;
 use crate::refusal::{Reason, Refusal};
 use crate::served::Served;
 
@@ -59,9 +61,9 @@ impl Generators {
             always_renew: arguments.always_renew,
         };
         for value in arguments.generators.iter().map(String::as_str).chain(default) {
-            let recipe = Recipe::from_flag(value)?;
+            let recipe = recipe(value)?;
             if !generators.add(recipe) {
-                let name = recipe.namespace();
+                let name = recipe.scheme.name;
                 let message =
                     format!("two generators are named {name}; set scheme.name in {value}");
                 return Err(Error::usage(message));
@@ -74,7 +76,7 @@ impl Generators {
     }
 
     pub(crate) fn default_namespace(&self) -> &str {
-        self.slots[0].recipe.namespace()
+        self.slots[0].recipe.scheme.name.as_str()
     }
 
     pub(crate) fn recipes(&self) -> impl Iterator<Item = &Recipe> {
@@ -127,7 +129,7 @@ impl Generators {
             match self.required().find_map(Result::err) {
                 None => break,
                 Some(refusal)
-                    if self.place.is_folder() || refusal.reason != Reason::Unavailable =>
+                    if self.place.folder().is_some() || refusal.reason != Reason::Unavailable =>
                 {
                     return Err(Error::data(refusal.message));
                 }
@@ -141,7 +143,7 @@ impl Generators {
     /// Adds a generator that has not started yet. Returns `false` and adds nothing if its namespace
     /// is already taken.
     fn add(&mut self, recipe: Recipe) -> bool {
-        let is_new = self.recipes().all(|other| other.namespace() != recipe.namespace());
+        let is_new = self.recipes().all(|other| other.scheme.name != recipe.scheme.name);
         if is_new {
             let (served, attempt) = Default::default();
             self.slots.push(Arc::new(Slot { recipe, served, attempt }));
@@ -150,11 +152,14 @@ impl Generators {
     }
 
     fn slot(&self, namespace: &str) -> Result<&Arc<Slot>, Refusal> {
-        self.slots.iter().find(|slot| slot.recipe.namespace() == namespace).ok_or_else(|| {
-            let name = excerpt(namespace);
-            let message = format!("there is no generator '{name}'; /v1/generators lists them all");
-            Reason::NotFound.because(message)
-        })
+        self.slots.iter().find(|slot| slot.recipe.scheme.name.as_str() == namespace).ok_or_else(
+            || {
+                let name = excerpt(namespace);
+                let message =
+                    format!("there is no generator '{name}'; /v1/generators lists them all");
+                Reason::NotFound.because(message)
+            },
+        )
     }
 
     /// Tries to start the generator on another thread. The attempt continues even if the request
@@ -178,6 +183,21 @@ impl Generators {
                 slot.settle(Served::start(slot.recipe, &place, &metrics, always_renew));
             });
         }
+    }
+}
+
+/// Reads a value of `--generator`: the name of a scheme, or else the path of a file.
+fn recipe(value: &str) -> Result<Recipe, Error> {
+    let path = Path::new(value);
+    match Recipe::named(value) {
+        Some(recipe) => Ok(recipe),
+        None if path.exists() => {
+            validate_config(&text::read(path)?).map_err(|error| text::fault(path, error))
+        }
+        None => Err(Error::usage(format!(
+            "--generator: '{value}' is neither a file nor a scheme with a generator; see \
+             `idgen schemes`"
+        ))),
     }
 }
 
@@ -207,7 +227,7 @@ impl Slot {
             Some((_, refusal)) => refusal.clone(),
             None => Reason::Unavailable.because(format!(
                 "{} is starting; on a new store that takes 12 s, so that no id can repeat",
-                self.recipe.namespace()
+                self.recipe.scheme.name
             )),
         })
     }

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use idgen::Place;
 use idgen_range::{Error, FileSequences, Options, Sequences, Status};
 use tokio::time::{Instant, sleep};
 
 use crate::advice::Advice;
 use crate::log::log;
 use crate::numbers::Numbers;
-use crate::place::Place;
 
 /// The shortest pause between two comparisons of the folder with the store.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -33,7 +33,7 @@ pub(crate) struct Leftovers {
 
 /// The state folder that may have held the sequences before the store did.
 pub(crate) fn earlier_folder(place: &Place) -> Option<PathBuf> {
-    idgen::state_folder().filter(|_| !place.is_folder())
+    idgen::state_folder().filter(|_| place.folder().is_none())
 }
 
 impl Leftovers {

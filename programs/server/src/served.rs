@@ -5,14 +5,12 @@ use std::time::Duration;
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::ErasedGenerator;
 use idgen::lease::fleet::overlaps;
-use idgen::lease::{Event, Health, Idle, Lease, LeaseError, Leased, Realm, StoreError, Watch};
-use idgen::{Scheme, Stall};
+use idgen::lease::{Event, Health, Idle, Lease, LeaseError, Realm, StoreError, Watch};
+use idgen::{AnyIds, Place, Recipe, Scheme, Stall};
 use idgen_metrics::{Meter, Metrics};
 use tokio::time::{Instant, sleep};
 
 use crate::log::{log, log_event};
-use crate::place::Place;
-use crate::recipe::Recipe;
 use crate::refusal::{Reason, Refusal};
 
 /// Ids are generated and written in chunks of this many, so that a chunk fits in the processor's L1
@@ -27,10 +25,7 @@ const PIECE: usize = 1_024;
 const MAX_PAUSE: Duration = Duration::from_millis(5);
 
 pub(crate) struct Served {
-    generator: Box<dyn ErasedGenerator>,
-    /// The same generator as `generator`, kept to ask for the health of its lease. `None` if the
-    /// scheme needs no node id.
-    lease: Option<Leased<Box<dyn ErasedGenerator>>>,
+    ids: AnyIds,
     meter: Meter,
 }
 
@@ -49,40 +44,37 @@ impl Served {
         metrics: &Metrics,
         always_renew: bool,
     ) -> Result<Self, Refusal> {
-        let name = recipe.namespace();
+        let name = recipe.scheme.name.as_str();
         if recipe.scheme.has_ended(SystemClock.wall()) {
             let message = format!("the layout of {name} has ended; see `idgen schemes`");
             return Err(Reason::Exhausted.because(message));
         }
         let meter = metrics.meter(name, &recipe.scheme);
-        if !recipe.needs_node() {
-            let built = recipe.build(&recipe.settings);
-            let generator = built.map_err(|error| failed_start(name, &error.into()))?;
-            return Ok(Self { generator, lease: None, meter });
-        }
         let watching = meter.clone();
         let lease = Lease::new(Realm::of(recipe.scheme), place.node_store())
             .settings(recipe.settings)
             .when_idle(if always_renew { Idle::Renew } else { Idle::Rest })
             .watch(move |event: &Event| {
                 watching.event(event);
-                log_event(recipe.namespace(), event);
-            })
-            .start(move |settings| recipe.build(settings))
-            .map_err(|error| failed_start(name, &error))?;
-        let is_built_in = |name: &str| Recipe::built_in().any(|it| it.namespace() == name);
-        // The lease has started, so a store that cannot list its namespaces is no reason to fail.
-        let warnings = overlaps(place.records(), Some(recipe.scheme.name), &is_built_in);
-        warnings.unwrap_or_default().iter().for_each(|warning| log(warning));
-        Ok(Self { generator: Box::new(lease.clone()), lease: Some(lease), meter })
+                log_event(recipe.scheme.name.as_str(), event);
+            });
+        let ids = AnyIds::start(recipe, lease).map_err(|error| failed_start(name, &error))?;
+        if recipe.needs_node() {
+            // The lease has started, so a store that cannot list its namespaces is no reason to
+            // fail.
+            let is_built_in = |name: &str| Recipe::named(name).is_some();
+            let warnings = overlaps(place.records(), Some(recipe.scheme.name), &is_built_in);
+            warnings.unwrap_or_default().iter().for_each(|warning| log(warning));
+        }
+        Ok(Self { ids, meter })
     }
 
     pub(crate) fn scheme(&self) -> &Scheme {
-        self.generator.scheme()
+        self.ids.scheme()
     }
 
     pub(crate) fn health(&self) -> Health {
-        self.lease.as_ref().map(Leased::health).unwrap_or_default()
+        self.ids.health()
     }
 
     /// Whether a request would get ids. This check makes no id, so health probes do not cause an
@@ -126,7 +118,7 @@ impl Order<'_> {
 
     /// Makes the ids, and passes them to `write` piece by piece. No piece is empty.
     pub(crate) async fn fill(&self, mut write: impl FnMut(&[u128])) -> Result<(), Refusal> {
-        let Served { generator, meter, .. } = self.served;
+        let Served { ids, meter } = self.served;
         let (mut single, mut piece) = ([0], Vec::new());
         let words: &mut [u128] = if self.count == 1 {
             &mut single
@@ -138,7 +130,7 @@ impl Order<'_> {
         while left > 0 {
             let began = Instant::now();
             let made = loop {
-                match generator.try_fill_words(&mut words[..left.min(PIECE)]) {
+                match ids.try_fill_words(&mut words[..left.min(PIECE)]) {
                     Ok(made) => break made,
                     Err(stall) => self.pause(stall, *first_stall.get_or_insert(began)).await?,
                 }

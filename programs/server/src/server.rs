@@ -5,7 +5,6 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 use std::time::Duration;
 
-use idgen::store::Source;
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::{sleep, timeout};
@@ -65,10 +64,9 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
     let mut signals =
         Signals::new().map_err(|error| Error::data(format!("cannot handle signals: {error}")))?;
     let connections = listen(arguments, service)?;
-    if let Source::Server(store) = service.place.present() {
-        // The call may wait for the store, which must not delay the start.
-        tokio::task::spawn_blocking(move || store.warnings().iter().for_each(|line| log(line)));
-    }
+    // The call may wait for the store, which must not delay the start.
+    let place = service.place.clone();
+    tokio::task::spawn_blocking(move || place.warnings().iter().for_each(|line| log(line)));
     let watched = Arc::clone(service);
     tokio::spawn(async move {
         watched.leftovers.watch(&watched.numbers, &Advice::full(&watched.place)).await;
@@ -115,6 +113,7 @@ fn listen(arguments: &Arguments, service: &Arc<Service>) -> Result<Connections, 
     log(&format!("to get an id: curl {url}/v1/ids"));
     log(&format!("ids are unique among all users of {}", service.place));
     if let Some(next) = service.place.next() {
+        let next = next.next_store().records().place();
         log(&format!("if the fleet has moved, or when it does, its store is {next}"));
     }
     let has_tokens = !config.access.tokens.is_empty();

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use arc_swap::{ArcSwap, Guard};
+use idgen::{Place, STORE_VARIABLE};
 use idgen_metrics::Metrics;
 use idgen_range::{Run, Sequence, Sequences};
 
@@ -21,7 +22,6 @@ use crate::leftovers::{Leftovers, earlier_folder};
 use crate::log::log;
 use crate::memory::{Buffer, Memory, Reservation};
 use crate::numbers::Numbers;
-use crate::place::Place;
 use crate::refusal::{Reason, Refusal};
 use crate::served::Order;
 
@@ -43,7 +43,7 @@ pub(crate) struct Service {
 impl Service {
     pub(crate) fn new(arguments: &Arguments) -> Result<Self, Error> {
         let config = Config::read(arguments)?;
-        let (place, metrics) = (Place::new(arguments)?, Metrics::new());
+        let (place, metrics) = (place(arguments)?, Metrics::new());
         let (store, options) = (place.sequence_store(), config.sequences.options()?);
         let sequences = match earlier_folder(&place) {
             Some(folder) => Sequences::after_folder(folder, store, options),
@@ -206,4 +206,25 @@ fn open_or_explain(sequences: &Sequences, name: &str) -> Result<Sequence, idgen_
         idgen_range::Error::Unknown { .. } => sequences.check_new(name).and(Err(error)),
         _ => Err(error),
     })
+}
+
+/// The folder or the store that the flags name, or else the environment.
+fn place(arguments: &Arguments) -> Result<Place, Error> {
+    let place = match (&arguments.store, &arguments.state) {
+        // A deployment template leaves an empty value if one is missing. On a folder each, the
+        // replicas would issue the same numbers.
+        (Some(address), _) if address.trim().is_empty() => Err(Error::usage(
+            "--store is empty; set it to the address of the store that all replicas share, or to \
+             use a folder, remove it or give --state DIR",
+        )),
+        (Some(address), _) => Place::server(address).map_err(Error::usage),
+        (None, Some(folder)) => Ok(Place::in_folder(folder)),
+        (None, None) if std::env::var(STORE_VARIABLE).is_ok_and(|it| !it.trim().is_empty()) => {
+            Place::from_env().map_err(Error::usage)
+        }
+        (None, None) => {
+            Place::from_env().map_err(|error| Error::usage(format!("{error} or give --state DIR")))
+        }
+    };
+    place?.following().map_err(Error::usage)
 }

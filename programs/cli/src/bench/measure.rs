@@ -11,7 +11,7 @@ use idgen::clock::{Clock, SystemClock};
 use idgen::generator::{ErasedGenerator, Start};
 use idgen::random::{RandomSource, ScriptedRandom};
 use idgen::text::Form;
-use idgen::{Scheme, Window, Word};
+use idgen::{AnyIds, Recipe, Scheme, Window, Word};
 use idgen_bench::{Contender, Figures, Plan, compare, look, median, on_threads, timed, verify};
 use indicatif::ProgressBar;
 
@@ -92,7 +92,7 @@ pub(super) struct Limits {
 /// A scheme with its generator.
 struct Candidate {
     entry: &'static Entry,
-    ids: Box<dyn ErasedGenerator>,
+    ids: AnyIds,
     checked: usize,
 }
 
@@ -112,7 +112,7 @@ pub(super) fn schemes(
         progress.inc(1);
         match generator(entry) {
             Ok(ids) => {
-                let checked = check(&entry.scheme, &*ids)?;
+                let checked = check(&entry.scheme, &ids)?;
                 candidates.push(Candidate { entry, ids, checked });
             }
             Err(Failure::Data(why)) if !named => left_out.push(why),
@@ -142,7 +142,7 @@ pub(super) fn schemes(
         let sustained = THREADS.map(|threads| {
             progress.set_message(format!("{} on {}", candidate.name(), counted(threads, "thread")));
             progress.inc(1);
-            sustained(&*candidate.ids, &errors, threads, sustained_time(quick))
+            sustained(&candidate.ids, &errors, threads, sustained_time(quick))
         });
         let Candidate { entry, checked, .. } = *candidate;
         schemes.push(SchemeResult {
@@ -240,7 +240,7 @@ fn memset() -> Contender<'static> {
     })
 }
 
-fn generator(entry: &Entry) -> Result<Box<dyn ErasedGenerator>, Failure> {
+fn generator(entry: &Entry) -> Result<AnyIds, Failure> {
     let name = entry.scheme.name;
     let numbered = entry.needs_node() && entry.scheme.layout.node_bits() > 0;
     let mut settings = if numbered { Settings::with_node(0) } else { Settings::default() };
@@ -250,12 +250,13 @@ fn generator(entry: &Entry) -> Result<Box<dyn ErasedGenerator>, Failure> {
         // that limit.
         settings.start = Start::Granted(Window::from_start(0));
     }
-    let made = entry.generator(&settings).ok_or_else(|| {
+    let mut recipe = Recipe::named(name.as_str()).ok_or_else(|| {
         Failure::Usage(format!(
             "{name} ids are made from names, which idgen bench does not measure"
         ))
     })?;
-    made.map_err(|error| Failure::Data(error.to_string()))
+    recipe.settings = settings;
+    AnyIds::without_lease(recipe).map_err(|error| Failure::Data(error.to_string()))
 }
 
 /// Returns the maximum number of ids in one timed burst. This is half the capacity of a tick, so
@@ -289,7 +290,7 @@ fn check(scheme: &Scheme, ids: &dyn ErasedGenerator) -> Result<usize, Failure> {
 }
 
 /// Ids per second on this many threads: the median of three runs, each of which lasts about `time`.
-fn sustained(ids: &dyn ErasedGenerator, errors: &FirstError, threads: u32, time: Duration) -> f64 {
+fn sustained(ids: &AnyIds, errors: &FirstError, threads: u32, time: Duration) -> f64 {
     let rate = |calls| {
         let took = on_threads(threads, calls, &|| errors.look(&ids.generate_word()));
         (took, Figures::rate_of(calls, took))

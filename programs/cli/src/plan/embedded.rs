@@ -3,15 +3,14 @@
 use std::hint::black_box;
 use std::time::Duration;
 
-use idgen::Window;
-use idgen::catalog::Entry;
 use idgen::clock::{Clock, SystemClock};
-use idgen::generator::{Builder, ErasedGenerator, Start};
+use idgen::generator::{ErasedGenerator, Start};
 use idgen::plan::{Architecture, Plan};
+use idgen::{AnyIds, Recipe, Window};
 
 use super::timing::{SPAN, median};
-use crate::choice::Choice;
 use crate::exit::{Failure, note};
+use crate::state::failed_start;
 
 const MAX_BATCH: u16 = 1_024;
 
@@ -28,24 +27,22 @@ pub(super) fn measure(plan: &mut Plan) -> Result<(), Failure> {
         note("generators with ticks of more than a second are not measured");
         return Ok(());
     }
-    let entry = idgen::catalog().iter().find(|entry| entry.scheme == scheme);
-    let mut settings = plan.answer.settings;
-    settings.node = entry.is_none_or(Entry::needs_node).then_some(0);
+    let mut recipe = Recipe::of(scheme);
+    let node = recipe.needs_node().then_some(0);
+    recipe.settings = plan.answer.settings;
+    recipe.settings.node = node;
     // A scheme with node ids but without a timebase is a logical clock. Grant it a window (a range
     // of counter values), as a lease would. Without a window, the counter would follow the system's
     // clock, and limit the measured rate to one id per microsecond.
-    if scheme.timebase.is_none() && settings.node.is_some() {
-        settings.start = Start::Granted(Window::from_start(0));
+    if scheme.timebase.is_none() && node.is_some() {
+        recipe.settings.start = Start::Granted(Window::from_start(0));
     }
-    let ids = entry
-        .and_then(|entry| entry.generator(&settings))
-        .unwrap_or_else(|| Builder::of(scheme).settings(&settings).erased())
-        .map_err(|error| Choice::failure(&scheme, error))?;
+    let ids = AnyIds::without_lease(recipe).map_err(|error| failed_start(&scheme, error))?;
 
     // Keep a batch small enough for one tick, so that waiting for the next tick is not counted as
     // latency.
     let batch = plan.capacity.sequence.map_or(MAX_BATCH, |it| 1 << it.bits.min(MAX_BATCH.ilog2()));
-    plan.measured_rate = Some(rate(&*ids, batch, SPAN.max(2 * tick))?);
+    plan.measured_rate = Some(rate(&ids, batch, SPAN.max(2 * tick))?);
     let mut single_calls =
         || (0..batch).try_for_each(|_| black_box(ids.generate_word()).map(drop)).map_err(stalled);
     let time = median(tick, &mut single_calls)? / batch.into();

@@ -120,7 +120,7 @@ fn plan(arguments: &PlanArguments) -> Result<Plan, Failure> {
         planner = planner.file(path);
     }
     let planned = if config.is_some() {
-        let chosen = choice::Choice::from_arguments("", &arguments.custom)?;
+        let (chosen, _) = choice::recipe("", &arguments.custom)?;
         planner.check(&load, chosen.scheme, chosen.settings)
     } else if let Some(scheme) = choice::described(arguments.scheme.as_deref(), &arguments.custom)?
     {
@@ -137,7 +137,7 @@ fn measure(plan: &mut Plan, arguments: &PlanArguments) -> Result<(), Failure> {
     #[cfg(not(feature = "migrate"))]
     {
         let lack = "this build of idgen cannot measure databases; install the whole command: \
-                    `cargo install --locked --path idgen-cli`";
+                    `cargo install --locked --path programs/cli`";
         if arguments.database_url.is_some() {
             return Err(Failure::Usage(lack.into()));
         }

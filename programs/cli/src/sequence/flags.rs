@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use idgen::Place;
 use idgen::sequence::{Error, MAX_NUMBER, Options, Sequences, Stride};
 
 use crate::exit::Failure;
-use crate::state::{self, Place, State};
+use crate::state::{self, State};
 
 #[derive(Args, Debug)]
 pub(super) struct Location {
@@ -30,9 +31,9 @@ impl Location {
         state.refuse_blank_variable()?;
         let place = state.place()?;
         // A command lasts only a moment, so it need not follow a move while it runs.
-        match place.following()? {
+        match state::following(place.clone())?.next() {
             Some(next) if next.follow().map_err(|error| state::failure(&error))? => {
-                Ok(Place::Server(next.next_store().clone()))
+                Ok(next.next_store().clone().into())
             }
             _ => Ok(place),
         }

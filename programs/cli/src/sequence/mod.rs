@@ -11,7 +11,6 @@ use clap::{Args, Subcommand};
 use idgen::sequence::{Error, Loss, Options, Sequences, State, Status, moving};
 
 use crate::exit::{Failure, note};
-use crate::state::Place;
 use flags::{Location, Shape};
 use show::print;
 use site::Site;
@@ -96,9 +95,7 @@ enum Action {
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let place = arguments.location.place()?;
-    if let Place::Server(store) = &place {
-        store.warnings().iter().for_each(|warning| note(warning));
-    }
+    place.warnings().iter().for_each(|warning| note(warning));
     let site = &Site::new(&place);
     let sequences = &match &arguments.action {
         Action::Create { shape, .. } | Action::Set { shape, .. } => {

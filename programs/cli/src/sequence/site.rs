@@ -3,10 +3,11 @@
 use std::path::{self, PathBuf};
 use std::sync::Arc;
 
+use idgen::Place;
 use idgen::sequence::{Error, FileSequences, Options, SequenceStore, Sequences};
+use idgen::store::Source;
 
 use crate::exit::{Failure, note};
-use crate::state::Place;
 
 pub(super) struct Site {
     pub(super) store: Arc<dyn SequenceStore>,
@@ -19,13 +20,13 @@ pub(super) struct Site {
 
 impl Site {
     pub(super) fn new(place: &Place) -> Self {
-        match place {
-            Place::Folder(store) => {
+        match place.present() {
+            Source::Folder(store) => {
                 let folder = path::absolute(store.folder()).unwrap_or(store.folder().into());
                 let (store, place) = (Arc::new(FileSequences::new(&folder)), folder.display());
                 Self { store, flag: "--state", place: place.to_string(), folder: None }
             }
-            Place::Server(store) => Self {
+            Source::Server(store) => Self {
                 store: Arc::new(store.clone()),
                 flag: "--store",
                 place: store.address_with_options(),

@@ -7,12 +7,13 @@ use clap::Args;
 use idgen::input::escaped;
 use idgen::lease::fleet::overlaps;
 use idgen::lease::shell::flag_for;
+use idgen::store::Source;
 use idgen::store::check::{self, Finding, Level};
 use serde_json::json;
 
 use crate::exit::Failure;
 use crate::namespace::is_built_in;
-use crate::state::{Place, State};
+use crate::state::State;
 use crate::width::{columns, hanging};
 
 /// The widths of the columns for the level and the topic.
@@ -33,9 +34,9 @@ pub(super) struct Arguments {
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let store = arguments.state.place()?;
-    let (place, mut findings) = match &store {
-        Place::Server(store) => (store.address().to_owned(), store.check()),
-        Place::Folder(store) => (store.folder().display().to_string(), check::folder(store)),
+    let (place, mut findings) = match &store.present() {
+        Source::Server(store) => (store.address().to_owned(), store.check()),
+        Source::Folder(store) => (store.folder().display().to_string(), check::folder(store)),
     };
     // If the namespaces could not be listed, the findings say so already.
     if let Some(at) = findings.iter().rposition(|finding| finding.topic == "namespaces") {
@@ -46,10 +47,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         });
         findings.splice(at + 1..at + 1, warnings);
     }
-    let flag = flag_for(&match &store {
-        Place::Server(store) => store.address_with_options(),
-        Place::Folder(_) => place.clone(),
-    });
+    let flag =
+        flag_for(&store.remote().map_or(place.clone(), |store| store.address_with_options()));
     for remedy in findings.iter_mut().filter_map(|finding| finding.remedy.as_mut()) {
         *remedy = with_store(remedy, &flag);
     }

@@ -8,6 +8,7 @@ use std::io::Write as _;
 use std::sync::Arc;
 
 use clap::{Args, Subcommand};
+use idgen::STORE_VARIABLE;
 use idgen::clock::{Clock, SystemClock};
 use idgen::lease::fleet::Fleet;
 use idgen::lease::shell::{flag_for, quoted};
@@ -17,7 +18,7 @@ use idgen::store::RemoteStore;
 
 use crate::exit::{Failure, note};
 use crate::nodes::NodeIds;
-use crate::state::{self, Place, STORE_VARIABLE};
+use crate::state;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -92,12 +93,10 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 }
 
 fn server(ids: &NodeIds) -> Result<RemoteStore, Failure> {
-    match ids.state.place()? {
-        Place::Server(store) => Ok(store),
-        Place::Folder(_) => Err(Failure::Usage(
-            "a folder needs no preparation; name a server with --store URL or IDGEN_STORE".into(),
-        )),
-    }
+    ids.state.place()?.remote().cloned().ok_or_else(|| {
+        let way = "name a server with --store URL or IDGEN_STORE";
+        Failure::Usage(format!("a folder needs no preparation; {way}"))
+    })
 }
 
 fn init(Init { ids, json }: &Init) -> Result<(), Failure> {

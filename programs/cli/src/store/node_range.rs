@@ -58,7 +58,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         SystemClock.wait(wait);
     }
     print(&format!("{place} grants {} from now on\n", nodes.option()))?;
-    if !place.is_folder() {
+    if place.folder().is_none() {
         note(&format!("put {} into the address of every process", nodes.option()));
     }
     Ok(())

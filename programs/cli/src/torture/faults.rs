@@ -219,7 +219,7 @@ impl Herd {
         if let Some((address, namespace)) = &self.store {
             // Pass the address in the environment: it may contain a password, and other users can
             // read a process's arguments.
-            command.env(crate::state::STORE_VARIABLE, address).args(["--namespace", namespace]);
+            command.env(idgen::STORE_VARIABLE, address).args(["--namespace", namespace]);
         }
         Ok(command)
     }

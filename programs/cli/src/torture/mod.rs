@@ -97,7 +97,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         )));
     }
     if let Some(address) = &arguments.server() {
-        crate::state::Place::server(address)?;
+        crate::state::server(address)?;
     }
     let temporary;
     let folder = match &arguments.keep {

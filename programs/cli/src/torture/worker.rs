@@ -9,18 +9,19 @@ use std::time::Duration;
 
 use clap::Args;
 use fork::{Fork, fork};
-use idgen::Name;
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::ErasedGenerator;
 #[cfg(feature = "stores")]
 use idgen::lease::remote::Margins;
-use idgen::lease::{FileStore, Lease, Leased, Realm, Store};
+use idgen::lease::{FileStore, Lease, Realm, Store};
+use idgen::{AnyIds, Name, Recipe};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
 use crate::choice::entry;
 use crate::exit::Failure;
-use crate::state::{self, Place};
+#[cfg(feature = "stores")]
+use crate::state;
 
 /// Maximum number of ids in a burst. A burst is a group of ids that are written to the file
 /// together.
@@ -57,8 +58,6 @@ pub(crate) struct Arguments {
     no_forks: bool,
 }
 
-type Ids = Leased<Box<dyn ErasedGenerator>>;
-
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut random = SmallRng::seed_from_u64(arguments.seed);
     let parent = rustix::process::getppid();
@@ -85,19 +84,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     Ok(())
 }
 
-fn lease(arguments: &Arguments) -> Result<Box<Ids>, Failure> {
-    let entry = entry(&arguments.scheme)?;
-    let realm = Realm::of(entry.scheme);
+fn lease(arguments: &Arguments) -> Result<Box<AnyIds>, Failure> {
+    let scheme = entry(&arguments.scheme)?.scheme;
+    let realm = Realm::of(scheme);
     let realm = arguments.namespace.map_or(realm, |namespace| realm.named(namespace));
-    let mut lease = Lease::new(realm, store(arguments, &realm)?);
-    if let Some(node) = arguments.node {
-        lease = lease.node(node);
-    }
-    let made = lease.start(|settings| match entry.generator(settings) {
-        Some(made) => made,
-        None => unreachable!("the parent process selects only schemes that generate"),
-    });
-    made.map(Box::new).map_err(|error| Failure::Data(error.to_string()))
+    let mut recipe = Recipe::of(scheme);
+    recipe.settings.node = arguments.node;
+    let lease = Lease::new(realm, store(arguments, &realm)?).settings(recipe.settings);
+    AnyIds::start(recipe, lease).map(Box::new).map_err(|error| Failure::Data(error.to_string()))
 }
 
 /// Opens the store of node ids. `--window` limits how much time a process can reserve at once.
@@ -107,25 +101,21 @@ fn lease(arguments: &Arguments) -> Result<Box<Ids>, Failure> {
 )]
 fn store(arguments: &Arguments, realm: &Realm) -> Result<Arc<dyn Store>, Failure> {
     let window = arguments.window;
-    let place = match &state::default_server() {
-        Some(address) => Place::server(address)?,
-        None => Place::Folder(FileStore::new(arguments.folder.join("state"))),
-    };
-    Ok(match place {
-        Place::Folder(store) => Arc::new(store.longest_window(window)),
-        #[cfg(feature = "stores")]
-        Place::Server(store) => {
-            let margins = Margins { longest_window: window, ..Margins::default() };
-            let store = store.named("idgen_torture").map_err(|error| state::failure(&error))?;
-            // Use a short time to live, so that paused processes lose their node ids, and the node
-            // ids of killed processes are soon free.
-            let store = store.margins(margins).time_to_live(window * 3);
-            if arguments.once {
-                store.declare_unused(realm).map_err(|error| state::failure(&error))?;
-            }
-            Arc::new(store)
+    #[cfg(feature = "stores")]
+    if let Some(address) = state::default_server()
+        && let Some(store) = state::server(&address)?.remote()
+    {
+        let margins = Margins { longest_window: window, ..Margins::default() };
+        let store = store.clone().named("idgen_torture").map_err(|error| state::failure(&error))?;
+        // Use a short time to live, so that paused processes lose their node ids, and the node ids
+        // of killed processes are soon free.
+        let store = store.margins(margins).time_to_live(window * 3);
+        if arguments.once {
+            store.declare_unused(realm).map_err(|error| state::failure(&error))?;
         }
-    })
+        return Ok(Arc::new(store));
+    }
+    Ok(Arc::new(FileStore::new(arguments.folder.join("state")).longest_window(window)))
 }
 
 /// Creates the output file for one generator. Generators never share a file, so ids that are out of
@@ -140,7 +130,7 @@ fn open(arguments: &Arguments, life: u32) -> Result<File, Failure> {
 }
 
 /// Generates some ids, one by one or in a batch, and writes them as binary integers.
-fn burst(ids: &Ids, file: &mut File, random: &mut SmallRng) -> Result<(), Failure> {
+fn burst(ids: &AnyIds, file: &mut File, random: &mut SmallRng) -> Result<(), Failure> {
     let mut words = vec![0; random.random_range(1..=MAX_BURST)];
     let mut made = 0;
     if random.random_ratio(1, 4) {
@@ -168,7 +158,7 @@ fn burst(ids: &Ids, file: &mut File, random: &mut SmallRng) -> Result<(), Failur
 ///
 /// Half of the children, chosen at random, drop the generator before they exit, so that both cases
 /// are tested. On any error, the child exits at once.
-fn child(arguments: &Arguments, ids: Box<Ids>, seed: u64) -> ! {
+fn child(arguments: &Arguments, ids: Box<AnyIds>, seed: u64) -> ! {
     let mut random = SmallRng::seed_from_u64(seed);
     let Ok(mut file) = open(arguments, u32::MAX) else { exit(1) };
     for _ in 0..random.random_range(1..=MAX_CHILD_BURSTS) {

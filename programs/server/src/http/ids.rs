@@ -1,15 +1,14 @@
 //! The routes `/v1/ids` and `/v1/generators`.
 
 use axum::http::HeaderValue;
-use idgen::Scheme;
 use idgen::text::Form;
+use idgen::{Recipe, Scheme};
 use serde_json::{Value, json};
 
 use super::answer::{self, Answer};
 use super::call::{self, Call, Format, Name};
 use crate::config::MAX_ID_BYTES;
 use crate::memory::Buffer;
-use crate::recipe::Recipe;
 use crate::refusal::{Reason, Refusal};
 
 pub(super) async fn by_default(call: Call) -> Answer {
@@ -23,7 +22,7 @@ pub(super) async fn by_name(Name(namespace): Name, call: Call) -> Answer {
 pub(super) async fn list(call: Call) -> Answer {
     let caller = call.caller()?;
     let recipes = call.service.generators.recipes();
-    let allowed = recipes.filter(|recipe| caller.may_use(recipe.namespace()));
+    let allowed = recipes.filter(|recipe| caller.may_use(recipe.scheme.name.as_str()));
     Ok(answer::json(&json!({ "generators": allowed.map(description).collect::<Vec<_>>() })))
 }
 
@@ -114,7 +113,7 @@ impl Writer<'_> {
 fn description(recipe: &Recipe) -> Value {
     let Scheme { name, layout, timebase, text } = recipe.scheme;
     json!({
-        "namespace": recipe.namespace(),
+        "namespace": recipe.scheme.name.as_str(),
         "scheme": name.as_str(),
         "bits": layout.width(),
         "layout": layout.to_string(),

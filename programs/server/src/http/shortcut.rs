@@ -96,7 +96,7 @@ impl<'a> Plain<'a> {
         let request = request.body(Body::empty()).ok()?;
         let namespace = match request.uri().path().strip_prefix("/v1/ids")? {
             "" => service.generators.default_namespace(),
-            rest => service.generators.recipe(rest.strip_prefix('/')?).ok()?.namespace(),
+            rest => service.generators.recipe(rest.strip_prefix('/')?).ok()?.scheme.name.as_str(),
         };
         Some(Self { bytes: bytes.into(), namespace, call: Call::new(service, request) })
     }

@@ -1,6 +1,7 @@
 //! The alerts that the dashboard shows. They include all alerts of `idgen_metrics`. This module
 //! adds alerts about this replica, its store, and the other processes that use the store.
 
+use idgen::Place;
 use idgen_metrics::{Severity, Snapshot};
 use serde::Serialize;
 
@@ -8,7 +9,6 @@ use super::fleet::{self, State};
 use super::survey::Survey;
 use crate::advice::Advice;
 use crate::health::{self, Report};
-use crate::place::Place;
 
 #[derive(Serialize)]
 pub(super) struct Alert {

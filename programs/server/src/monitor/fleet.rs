@@ -3,13 +3,12 @@
 
 use std::cmp::Reverse;
 
-use idgen::UnixTime;
 use idgen::lease::{Block, NodeState};
+use idgen::{Place, UnixTime};
 use idgen_metrics::Snapshot;
 use serde_json::{Value, json};
 
 use super::survey::{Records, Survey};
-use crate::place::Place;
 
 /// The status lists at most this many records for each namespace.
 const MAX_NODES: usize = 256;
@@ -108,7 +107,7 @@ impl Records {
             _ if node.holder != Some(node.block) => State::Free,
             (None, _) => State::Starting,
             // A holder in a state folder is never silent: its file lock proves that it is alive.
-            _ if self.lag(node) > Some(SILENT_SECONDS) && !place.is_folder() => State::Silent,
+            _ if self.lag(node) > Some(SILENT_SECONDS) && place.folder().is_none() => State::Silent,
             (_, None) => State::Held,
             (_, Some(left)) if left > 0.0 => State::Active,
             _ => State::Idle,

@@ -116,5 +116,5 @@ fn schemes(service: &Service) -> (Vec<Scheme>, Vec<Scheme>) {
     let names: Vec<_> = required.chain(started).map(|scheme| scheme.name).collect();
     let is_served = |scheme: &Scheme| names.contains(&scheme.name);
     let (served, others) = leased.map(|recipe| recipe.scheme).partition(is_served);
-    (served, if service.place.is_folder() { others } else { Vec::new() })
+    (served, if service.place.folder().is_some() { others } else { Vec::new() })
 }

@@ -1,0 +1,315 @@
+//! `AnyIds`: the handle for a scheme that is chosen at run time.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use idgen_core::generator::ErasedGenerator;
+use idgen_core::{FillError, GenerateError, ParseIdError, Scheme, Stall};
+use idgen_lease::{Health, Lease, LeaseError, Leased};
+
+use super::any_id::{AnyId, interned};
+use super::repeatable::Repeatable;
+use super::{installed, setup};
+use crate::{OpenError, Place, Recipe};
+
+/// How long a generator without a lease waits for an id by default.
+const MAX_WAIT: Duration = Duration::from_secs(1);
+
+/// The pause between two attempts of an asynchronous call without a lease.
+const POLL: Duration = Duration::from_millis(1);
+
+/// Makes ids of a scheme that is chosen at run time. In all else it works as [`Ids`](crate::Ids)
+/// does.
+///
+/// A scheme is given by its name, such as `snowflake`, `uuid-v7` or `yitter`. With the feature
+/// `config`, it can also be the path of a configuration file.
+///
+/// For plain integers instead of [`AnyId`]s, use the methods of [`ErasedGenerator`].
+///
+/// # Example
+/// ```
+/// # #[cfg(feature = "sonyflake")] {
+/// # let folder = tempfile::tempdir()?;
+/// # let store = folder.path().to_str().unwrap();
+/// let ids = idgen::AnyIds::open("sonyflake", store)?; // a folder, or such as "redis://cache"
+/// let id = ids.generate()?;
+/// assert_eq!(ids.parse(&id.to_string())?, id);
+/// assert_eq!(Some(id.parts().node), ids.node());
+/// # }
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+#[derive(Clone)]
+pub struct AnyIds {
+    engine: Engine,
+    scheme: &'static Scheme,
+}
+
+#[derive(Clone)]
+enum Engine {
+    Leased(Leased<Box<dyn ErasedGenerator>>),
+    Unleased { generator: Arc<dyn ErasedGenerator>, max_wait: Duration },
+}
+
+impl AnyIds {
+    /// Takes the node id from where the environment says, as [`Ids::from_env`](crate::Ids::from_env)
+    /// does.
+    ///
+    /// # Errors
+    /// If the scheme is unknown, a variable is wrong, or the store grants no node id.
+    pub fn from_env(scheme: &str) -> Result<Self, OpenError> {
+        Self::opened(setup::recipe(scheme)?, setup::lease_from_env)
+    }
+
+    /// [`from_env`](Self::from_env) without blocking, on any runtime. Dropping the future cancels
+    /// the start.
+    ///
+    /// # Errors
+    /// As for [`from_env`](Self::from_env).
+    pub async fn from_env_async(scheme: &str) -> Result<Self, OpenError> {
+        Self::opened_async(setup::recipe(scheme)?, setup::lease_from_env).await
+    }
+
+    /// Takes the node id from this store: the address of a server, or [a folder](Place::at).
+    ///
+    /// # Errors
+    /// If the scheme is unknown, the address is wrong, or the store grants no node id.
+    pub fn open(scheme: &str, store: &str) -> Result<Self, OpenError> {
+        Self::opened(setup::recipe(scheme)?, |recipe| setup::lease(recipe, Place::at(store)?))
+    }
+
+    /// [`open`](Self::open) without blocking, on any runtime. Dropping the future cancels the start.
+    ///
+    /// # Errors
+    /// As for [`open`](Self::open).
+    pub async fn open_async(scheme: &str, store: &str) -> Result<Self, OpenError> {
+        let lease = |recipe| setup::lease(recipe, Place::at(store)?);
+        Self::opened_async(setup::recipe(scheme)?, lease).await
+    }
+
+    /// Makes the same ids in every run, as [`Ids::for_test`](crate::Ids::for_test) does.
+    ///
+    /// # Errors
+    /// If the scheme is unknown.
+    pub fn for_test(scheme: &str, seed: u64) -> Result<Self, OpenError> {
+        Ok(Self::repeatable(setup::recipe(scheme)?.scheme, seed))
+    }
+
+    /// Starts with a lease that the caller has set up, for example with a namespace or a watch. The
+    /// generator gets the lease's settings. If the recipe [needs no node id](Recipe::needs_node), the
+    /// lease is not used.
+    ///
+    /// # Errors
+    /// As for [`Lease::start`].
+    pub fn start(recipe: Recipe, lease: Lease) -> Result<Self, LeaseError> {
+        if !recipe.needs_node() {
+            return Self::without_lease(recipe);
+        }
+        lease.start(move |settings| recipe.build(settings)).map(Self::leased)
+    }
+
+    /// Starts without a store. If the scheme needs a node id, its ids are unique only if no other
+    /// process has the recipe's node id, and the clock is never set back between two runs.
+    ///
+    /// # Errors
+    /// [`LeaseError::Build`], as for [`Recipe::generator`].
+    pub fn without_lease(recipe: Recipe) -> Result<Self, LeaseError> {
+        Ok(Self::unleased(recipe.generator()?, recipe.settings.max_wait))
+    }
+
+    /// Returns the next id. If none is available yet, waits for up to `max_wait`, by default 1 s.
+    ///
+    /// # Errors
+    /// If there was no id within that time. The error says why.
+    #[inline]
+    pub fn generate(&self) -> Result<AnyId, GenerateError> {
+        self.generate_word().map(|word| AnyId::new(word, self.scheme))
+    }
+
+    /// [`generate`](Self::generate) without blocking, on any runtime.
+    ///
+    /// # Errors
+    /// As for [`generate`](Self::generate).
+    pub async fn generate_async(&self) -> Result<AnyId, GenerateError> {
+        let mut word = [0];
+        self.fill_words_async(&mut word).await.map_err(|failed| failed.error)?;
+        Ok(AnyId::new(word[0], self.scheme))
+    }
+
+    /// Returns `count` ids.
+    ///
+    /// # Errors
+    /// If the generator had no id for `max_wait`.
+    pub fn generate_batch(&self, count: usize) -> Result<Vec<AnyId>, FillError> {
+        let mut words = vec![0; count];
+        self.fill_words(&mut words).map(|()| self.ids(&words))
+    }
+
+    /// [`generate_batch`](Self::generate_batch) without blocking, on any runtime.
+    ///
+    /// # Errors
+    /// As for [`generate_batch`](Self::generate_batch).
+    pub async fn generate_batch_async(&self, count: usize) -> Result<Vec<AnyId>, FillError> {
+        let mut words = vec![0; count];
+        self.fill_words_async(&mut words).await.map(|()| self.ids(&words))
+    }
+
+    /// [`fill_words`](ErasedGenerator::fill_words) without blocking, on any runtime.
+    ///
+    /// # Errors
+    /// As for [`generate_batch`](Self::generate_batch).
+    pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
+        let (generator, max_wait) = match &self.engine {
+            Engine::Leased(leased) => return leased.fill_words_async(out).await,
+            Engine::Unleased { generator, max_wait } => (generator, *max_wait),
+        };
+        let (mut filled, mut waited) = (0, Duration::ZERO);
+        while filled < out.len() {
+            match generator.try_fill_words(&mut out[filled..]) {
+                Ok(made) => (filled, waited) = (filled + made, Duration::ZERO),
+                Err(stall) if waited >= max_wait || matches!(stall, Stall::LayoutEnded { .. }) => {
+                    let error = GenerateError::from_stall(self.scheme.name, stall, waited);
+                    return Err(FillError::new(filled, out.len(), error));
+                }
+                Err(_) => {
+                    idgen_lease::pause(POLL).await;
+                    waited += POLL;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads an id from the scheme's text form.
+    ///
+    /// # Errors
+    /// If the text is not an id of the scheme.
+    pub fn parse(&self, text: &str) -> Result<AnyId, ParseIdError> {
+        self.scheme.parse(text).map(|word| AnyId::new(word, self.scheme))
+    }
+
+    /// The scheme of the ids.
+    #[must_use]
+    pub const fn scheme(&self) -> &'static Scheme {
+        self.scheme
+    }
+
+    /// The node id that this process has leased; `None` if it holds none at the moment, or needs
+    /// none.
+    #[must_use]
+    pub fn node(&self) -> Option<u64> {
+        Some(self.lease()?.held()?.0.first())
+    }
+
+    /// Whether the store renews the lease. Without a lease, health is always good.
+    #[must_use]
+    pub fn health(&self) -> Health {
+        self.lease().map(Leased::health).unwrap_or_default()
+    }
+
+    /// Gives back the node id, as [`Ids::close`](crate::Ids::close) does.
+    pub fn close(&self) {
+        self.lease().inspect(|leased| leased.close());
+    }
+
+    /// Makes this the process's `AnyIds`, as [`Ids::install`](crate::Ids::install) does.
+    pub fn install(self) -> &'static Self {
+        installed::install(&self)
+    }
+
+    /// The handle that was [installed](Self::install), if any.
+    #[must_use]
+    pub fn installed() -> Option<&'static Self> {
+        installed::get()
+    }
+
+    pub(super) fn leased(leased: Leased<Box<dyn ErasedGenerator>>) -> Self {
+        Self { scheme: interned(leased.scheme()), engine: Engine::Leased(leased) }
+    }
+
+    pub(super) fn unleased(generator: Box<dyn ErasedGenerator>, wait: Option<Duration>) -> Self {
+        let (scheme, max_wait) = (interned(generator.scheme()), wait.unwrap_or(MAX_WAIT));
+        Self { engine: Engine::Unleased { generator: generator.into(), max_wait }, scheme }
+    }
+
+    pub(super) fn repeatable(scheme: Scheme, seed: u64) -> Self {
+        Self::unleased(Box::new(Repeatable::new(scheme, seed)), None)
+    }
+
+    fn opened(
+        recipe: Recipe,
+        lease: impl FnOnce(Recipe) -> Result<Lease, OpenError>,
+    ) -> Result<Self, OpenError> {
+        if !recipe.needs_node() {
+            return Ok(Self::without_lease(recipe)?);
+        }
+        recipe.check()?;
+        Ok(Self::start(recipe, lease(recipe)?)?)
+    }
+
+    async fn opened_async(
+        recipe: Recipe,
+        lease: impl FnOnce(Recipe) -> Result<Lease, OpenError>,
+    ) -> Result<Self, OpenError> {
+        if !recipe.needs_node() {
+            return Ok(Self::without_lease(recipe)?);
+        }
+        recipe.check()?;
+        let started = lease(recipe)?.start_async(move |settings| recipe.build(settings));
+        Ok(Self::leased(started.await?))
+    }
+
+    fn lease(&self) -> Option<&Leased<Box<dyn ErasedGenerator>>> {
+        match &self.engine {
+            Engine::Leased(leased) => Some(leased),
+            Engine::Unleased { .. } => None,
+        }
+    }
+
+    fn ids(&self, words: &[u128]) -> Vec<AnyId> {
+        words.iter().map(|&word| AnyId::new(word, self.scheme)).collect()
+    }
+}
+
+impl ErasedGenerator for AnyIds {
+    fn scheme(&self) -> &Scheme {
+        self.scheme
+    }
+
+    #[inline]
+    fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
+        match &self.engine {
+            Engine::Leased(leased) => leased.try_fill_words(out),
+            Engine::Unleased { generator, .. } => generator.try_fill_words(out),
+        }
+    }
+
+    #[inline]
+    fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
+        match &self.engine {
+            Engine::Leased(leased) => leased.fill_words(out),
+            Engine::Unleased { generator, .. } => generator.fill_words(out),
+        }
+    }
+
+    #[inline]
+    fn generate_word(&self) -> Result<u128, GenerateError> {
+        match &self.engine {
+            Engine::Leased(leased) => leased.generate_word(),
+            Engine::Unleased { generator, .. } => generator.generate_word(),
+        }
+    }
+}
+
+impl installed::Handle for AnyIds {
+    fn close(&self) {
+        self.close();
+    }
+}
+
+impl fmt::Debug for AnyIds {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut shown = f.debug_struct("AnyIds");
+        shown.field("scheme", &self.scheme.name).field("node", &self.node()).finish_non_exhaustive()
+    }
+}

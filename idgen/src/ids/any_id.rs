@@ -1,0 +1,95 @@
+//! `AnyId`: an id whose scheme is chosen at run time.
+
+use std::cmp::Ordering;
+use std::fmt;
+use std::hash::{Hash, Hasher};
+use std::sync::{Mutex, PoisonError};
+
+use idgen_core::layout::Parts;
+use idgen_core::{Scheme, UnixTime};
+use idgen_lease::PerProcess;
+
+/// An id from [`AnyIds`](crate::AnyIds). It prints, and serializes, as its scheme's text.
+///
+/// Ids are ordered by their numbers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct AnyId {
+    word: u128,
+    scheme: &'static Scheme,
+}
+
+impl AnyId {
+    #[inline]
+    pub(super) const fn new(word: u128, scheme: &'static Scheme) -> Self {
+        Self { word, scheme }
+    }
+
+    /// The id as a number. If the scheme has 64 bits, the upper half is 0.
+    #[must_use]
+    #[inline]
+    pub const fn word(self) -> u128 {
+        self.word
+    }
+
+    /// The scheme of the id.
+    #[must_use]
+    pub const fn scheme(self) -> &'static Scheme {
+        self.scheme
+    }
+
+    /// The id's tick, node id, sequence and other bits.
+    #[must_use]
+    pub const fn parts(self) -> Parts {
+        self.scheme.layout.unpack(self.word)
+    }
+
+    /// When the id's tick began; `None` if the scheme keeps no time.
+    #[must_use]
+    pub fn time(self) -> Option<UnixTime> {
+        self.scheme.time(self.word)
+    }
+}
+
+impl fmt::Display for AnyId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&self.scheme.format(self.word))
+    }
+}
+
+impl fmt::Debug for AnyId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{self}", self.scheme.name)
+    }
+}
+
+impl Hash for AnyId {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.word.hash(state);
+    }
+}
+
+/// Ids of different schemes have no order.
+impl PartialOrd for AnyId {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        (self.scheme == other.scheme).then(|| self.word.cmp(&other.word))
+    }
+}
+
+#[cfg(feature = "serde")]
+impl serde::Serialize for AnyId {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&self.scheme.format(self.word))
+    }
+}
+
+/// Returns a copy of the scheme that is never freed, so that ids can refer to it and be `Copy`. A
+/// process keeps one copy of each scheme that it opens.
+pub(super) fn interned(scheme: &Scheme) -> &'static Scheme {
+    static SCHEMES: PerProcess<Mutex<Vec<&'static Scheme>>> = PerProcess::new();
+    let mut schemes = SCHEMES.here().lock().unwrap_or_else(PoisonError::into_inner);
+    schemes.iter().copied().find(|known| *known == scheme).unwrap_or_else(|| {
+        let copy: &'static Scheme = Box::leak(Box::new(*scheme));
+        schemes.push(copy);
+        copy
+    })
+}

@@ -1,0 +1,53 @@
+//! The handles that a process has installed, one of each type.
+
+use std::any::Any;
+
+use once_cell::race::OnceBox;
+
+/// A handle that can be installed.
+pub(super) trait Handle: Any + Send + Sync {
+    /// Gives back the node id.
+    fn close(&self);
+}
+
+/// A list that only grows. It has no lock, so a forked child can use it at once.
+struct Link {
+    handle: Box<dyn Handle>,
+    next: OnceBox<Self>,
+}
+
+static FIRST: OnceBox<Link> = OnceBox::new();
+
+fn handles() -> impl Iterator<Item = &'static dyn Handle> {
+    std::iter::successors(FIRST.get(), |link| link.next.get()).map(|link| &*link.handle)
+}
+
+#[inline]
+pub(super) fn get<H: Handle>() -> Option<&'static H> {
+    handles().find_map(|handle| (handle as &dyn Any).downcast_ref())
+}
+
+/// Installs the handle, and returns it. If one of its type is installed already, returns that one.
+pub(super) fn install<H: Handle + Clone>(handle: &H) -> &'static H {
+    let mut slot = &FIRST;
+    loop {
+        let link = match slot.get() {
+            Some(link) => link,
+            None => append(slot, handle),
+        };
+        match (&*link.handle as &dyn Any).downcast_ref() {
+            Some(installed) => return installed,
+            None => slot = &link.next,
+        }
+    }
+}
+
+fn append<H: Handle + Clone>(slot: &'static OnceBox<Link>, handle: &H) -> &'static Link {
+    // Without the registration, the node id stays taken until it expires, as after a crash.
+    idgen_fork::at_exit(close_all);
+    slot.get_or_init(|| Box::new(Link { handle: Box::new(handle.clone()), next: OnceBox::new() }))
+}
+
+extern "C" fn close_all() {
+    handles().for_each(Handle::close);
+}

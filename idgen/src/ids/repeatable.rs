@@ -1,0 +1,71 @@
+//! The generator behind `for_test`. Its ids depend only on the scheme, a seed and their number.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use idgen_core::generator::ErasedGenerator;
+use idgen_core::layout::Parts;
+use idgen_core::random::{RandomSource, ScriptedRandom};
+use idgen_core::{FillError, GenerateError, Scheme, Stall, UnixTime};
+
+/// The time of the first id, 2026-01-01. Users' tests contain these ids, so it must not change.
+const BEGIN: UnixTime = UnixTime::from_seconds(1_767_225_600);
+
+pub(super) struct Repeatable {
+    scheme: Scheme,
+    seed: u64,
+    /// The greatest value of each part.
+    last: Parts,
+    first_tick: u64,
+    /// How many ids were asked for. No other memory depends on it.
+    count: AtomicU64,
+}
+
+impl Repeatable {
+    pub(super) fn new(scheme: Scheme, seed: u64) -> Self {
+        let last = scheme.layout.unpack(u128::MAX);
+        let begin = scheme.timebase.and_then(|base| base.tick_at(BEGIN).ok());
+        let first_tick = begin.filter(|&tick| tick < last.tick).unwrap_or(last.tick.min(1));
+        Self { scheme, seed, last, first_tick, count: AtomicU64::new(0) }
+    }
+
+    fn next(&self) -> Result<u128, Stall> {
+        let (layout, number) = (&self.scheme.layout, self.count.fetch_add(1, Ordering::Relaxed));
+        let ticks = number.checked_shr(layout.sequence_bits()).unwrap_or(0);
+        let is_all_random = layout.tick_bits() == 0 && layout.payload_bits() > 0;
+        let tick = if is_all_random { 0 } else { self.first_tick.saturating_add(ticks) };
+        let (node, sequence) = (self.seed & self.last.node, number & self.last.sequence);
+        // Each id has a source of its own, so that its bits do not depend on other threads.
+        let [key, _] = idgen_core::Word::halves(ScriptedRandom::new(self.seed).word());
+        let random = ScriptedRandom::new(key ^ number).word() & layout.payload_mask();
+        match layout.pack(Parts { tick, node, sequence, payload: 0 }) {
+            Ok(word) => Ok(word | random),
+            Err(_) => Err(Stall::LayoutEnded { now: tick, last: self.last.tick }),
+        }
+    }
+}
+
+impl ErasedGenerator for Repeatable {
+    fn scheme(&self) -> &Scheme {
+        &self.scheme
+    }
+
+    fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
+        match self.fill_words(out) {
+            Ok(()) => Ok(out.len()),
+            Err(failed) if failed.filled > 0 => Ok(failed.filled),
+            Err(_) => Err(Stall::LayoutEnded { now: self.last.tick, last: self.last.tick }),
+        }
+    }
+
+    fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
+        let asked = out.len();
+        for (filled, word) in out.iter_mut().enumerate() {
+            *word = self.next().map_err(|stall| {
+                let error = GenerateError::from_stall(self.scheme.name, stall, Duration::ZERO);
+                FillError::new(filled, asked, error)
+            })?;
+        }
+        Ok(())
+    }
+}

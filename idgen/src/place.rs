@@ -1,0 +1,252 @@
+//! `Place`: the folder or the server that has the records of node ids and sequences.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{env, fmt};
+
+use idgen_lease::fleet::Records;
+use idgen_lease::{FileStore, Store, StoreError};
+#[cfg(feature = "store")]
+use idgen_store::{Following, RemoteStore, Source};
+
+use crate::OpenError;
+use crate::state::{STATE_VARIABLE, state_folder};
+
+/// The environment variable for the address of the server that all machines share.
+pub const STORE_VARIABLE: &str = "IDGEN_STORE";
+
+/// Where node ids and sequences are recorded: in a folder, or on a server.
+///
+/// Making a `Place` opens no folder and contacts no server. Its clones share their connections.
+///
+/// # Example
+/// ```
+/// use idgen::Place;
+///
+/// assert!(Place::at("./state")?.folder().is_some());
+/// assert!(Place::at("cache").is_err()); // a host, or a folder?
+/// # Ok::<(), idgen::OpenError>(())
+/// ```
+#[derive(Clone, Debug)]
+pub struct Place {
+    first: First,
+    /// `first` with the store of `IDGEN_NEXT_STORE`.
+    #[cfg(feature = "store")]
+    following: Option<Following>,
+}
+
+/// The store that the process starts with.
+#[derive(Clone, Debug)]
+enum First {
+    Folder(FileStore),
+    #[cfg(feature = "store")]
+    Server(RemoteStore),
+}
+
+impl Place {
+    /// The server in `IDGEN_STORE`, or else the [state folder](state_folder).
+    ///
+    /// # Errors
+    /// If `IDGEN_STORE` is empty or no address, or if there is no default folder.
+    pub fn from_env() -> Result<Self, OpenError> {
+        match env::var_os(STORE_VARIABLE).map(|it| it.to_string_lossy().into_owned()) {
+            // A deployment template leaves an empty value if one is missing. Each replica would
+            // then use its own folder.
+            Some(address) if address.trim().is_empty() => Err(OpenError::Setting(format!(
+                "{STORE_VARIABLE} is empty; set it to the address of the store that all replicas \
+                 share, or to use a folder, remove it"
+            ))),
+            Some(address) => Self::server(&address),
+            None => state_folder().map(Self::in_folder).ok_or_else(|| {
+                let home = if cfg!(windows) { "LOCALAPPDATA" } else { "HOME" };
+                OpenError::Setting(format!(
+                    "{home} is not set, so there is no default folder; set {STATE_VARIABLE} to a \
+                     folder that survives restarts"
+                ))
+            }),
+        }
+    }
+
+    /// A folder if the text is an absolute path or begins with a dot, and otherwise a server. So a
+    /// mistyped address never becomes a folder.
+    ///
+    /// # Errors
+    /// As for [`server`](Self::server).
+    pub fn at(text: &str) -> Result<Self, OpenError> {
+        if Path::new(text).is_absolute() || text.starts_with('.') {
+            Ok(Self::in_folder(text))
+        } else if text.contains(':') {
+            Self::server(text)
+        } else {
+            Err(OpenError::Setting(
+                "the store must be an address such as redis://cache, or a folder whose path begins \
+                 with / or ./"
+                    .into(),
+            ))
+        }
+    }
+
+    /// This folder. If it is new, it hands out node ids from a random starting point.
+    #[must_use]
+    pub fn in_folder(path: impl Into<PathBuf>) -> Self {
+        FileStore::new(path.into()).random_first_node().into()
+    }
+
+    /// The server at this address.
+    ///
+    /// # Errors
+    /// If the address cannot be read, or the Cargo feature for that kind of server is off.
+    pub fn server(address: &str) -> Result<Self, OpenError> {
+        #[cfg(feature = "store")]
+        return match RemoteStore::connect(address) {
+            Ok(store) => Ok(store.into()),
+            Err(error) => Err(OpenError::Setting(error.to_string())),
+        };
+        #[cfg(not(feature = "store"))]
+        {
+            let _ = address; // It may contain a password.
+            Err(OpenError::Setting(
+                "this program cannot use servers; build it with the feature of idgen for yours, \
+                 such as store-postgres or store-redis"
+                    .into(),
+            ))
+        }
+    }
+
+    /// Makes the place follow its fleet to the server in `IDGEN_NEXT_STORE` when an operator runs
+    /// `idgen store move`. Does nothing without that variable, or without a `store-*` feature.
+    ///
+    /// # Errors
+    /// If the variable's address cannot be read.
+    pub fn following(self) -> Result<Self, StoreError> {
+        #[cfg(feature = "store")]
+        return Ok(Self { following: Following::from_env(&self.present())?, ..self });
+        #[cfg(not(feature = "store"))]
+        Ok(self)
+    }
+
+    /// The store in the folder, if the records are in a folder now.
+    #[must_use]
+    pub fn folder(&self) -> Option<&FileStore> {
+        match &self.first {
+            #[cfg(feature = "store")]
+            _ if self.moved_to().is_some() => None,
+            First::Folder(store) => Some(store),
+            #[cfg(feature = "store")]
+            First::Server(_) => None,
+        }
+    }
+
+    /// The store for a [`Lease`](idgen_lease::Lease).
+    #[must_use]
+    pub fn node_store(&self) -> Arc<dyn Store> {
+        #[cfg(feature = "store")]
+        if let Some(following) = &self.following {
+            return Arc::new(following.clone());
+        }
+        match self.first.clone() {
+            First::Folder(store) => Arc::new(store),
+            #[cfg(feature = "store")]
+            First::Server(store) => Arc::new(store),
+        }
+    }
+
+    /// The store for [`Sequences`](idgen_range::Sequences).
+    #[cfg(feature = "sequence")]
+    #[must_use]
+    pub fn sequence_store(&self) -> Arc<dyn idgen_range::SequenceStore> {
+        #[cfg(feature = "store")]
+        if let Some(following) = &self.following {
+            return Arc::new(following.clone());
+        }
+        match &self.first {
+            First::Folder(store) => Arc::new(idgen_range::FileSequences::new(store.folder())),
+            #[cfg(feature = "store")]
+            First::Server(store) => Arc::new(store.clone()),
+        }
+    }
+
+    /// The records of the fleet and of its namespaces.
+    #[must_use]
+    pub fn records(&self) -> &dyn Records {
+        #[cfg(feature = "store")]
+        if let Some(next) = self.moved_to() {
+            return next.records();
+        }
+        match &self.first {
+            First::Folder(store) => store,
+            #[cfg(feature = "store")]
+            First::Server(store) => store.records(),
+        }
+    }
+
+    /// What an operator should know about the server and its address. The call may wait a few
+    /// seconds for the server.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        #[cfg(feature = "store")]
+        if let Some(store) = self.remote() {
+            return store.warnings();
+        }
+        Vec::new()
+    }
+
+    fn of(first: First) -> Self {
+        Self {
+            first,
+            #[cfg(feature = "store")]
+            following: None,
+        }
+    }
+}
+
+#[cfg(feature = "store")]
+impl Place {
+    /// The store that has the records now, as far as this process knows.
+    #[must_use]
+    pub fn present(&self) -> Source {
+        match (self.moved_to(), &self.first) {
+            (Some(store), _) | (None, First::Server(store)) => Source::Server(store.clone()),
+            (None, First::Folder(store)) => Source::Folder(store.clone()),
+        }
+    }
+
+    /// The client of the server, if the records are on a server now.
+    #[must_use]
+    pub fn remote(&self) -> Option<&RemoteStore> {
+        self.moved_to().or(match &self.first {
+            First::Server(store) => Some(store),
+            First::Folder(_) => None,
+        })
+    }
+
+    /// The pair of stores, if the place is [following](Self::following) to another one.
+    #[must_use]
+    pub const fn next(&self) -> Option<&Following> {
+        self.following.as_ref()
+    }
+
+    fn moved_to(&self) -> Option<&RemoteStore> {
+        self.next().filter(|it| it.has_moved()).map(Following::next_store)
+    }
+}
+
+impl From<FileStore> for Place {
+    fn from(store: FileStore) -> Self {
+        Self::of(First::Folder(store))
+    }
+}
+
+#[cfg(feature = "store")]
+impl From<RemoteStore> for Place {
+    fn from(store: RemoteStore) -> Self {
+        Self::of(First::Server(store))
+    }
+}
+
+/// The path of the folder, or the address of the server without its password.
+impl fmt::Display for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.records().place())
+    }
+}

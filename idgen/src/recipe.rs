@@ -1,0 +1,101 @@
+//! `Recipe`: a scheme with its settings. It decides which kind of generator the scheme needs.
+
+use idgen_core::Scheme;
+use idgen_core::catalog::{Entry, Settings};
+use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Start};
+
+use crate::schemes::built_in;
+
+/// A scheme that is chosen at run time, with the settings of its generator.
+///
+/// # Example
+/// ```
+/// # #[cfg(feature = "snowflake")] {
+/// let mut recipe = idgen::Recipe::named("twitter").expect("a scheme of the catalog");
+/// assert!(recipe.needs_node());
+/// recipe.settings.node = Some(1_024);
+/// assert!(recipe.check().is_err()); // the layout has ten bits for the node id
+/// # }
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Recipe {
+    /// The scheme.
+    pub scheme: Scheme,
+    /// The settings of its generator. The node id may still be missing.
+    pub settings: Settings,
+}
+
+impl Recipe {
+    /// This scheme, with default settings.
+    #[must_use]
+    pub fn of(scheme: Scheme) -> Self {
+        Self { scheme, settings: Settings::default() }
+    }
+
+    /// The built-in scheme with this name, if it has a generator.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        crate::schemes::find(name).filter(|it| it.generates()).map(|it| Self::of(it.scheme))
+    }
+
+    /// The schemes of the catalog and the presets that have a generator.
+    pub fn built_in() -> impl Iterator<Item = Self> {
+        built_in().filter(|entry| entry.generates()).map(|entry| Self::of(entry.scheme))
+    }
+
+    /// Whether generators that run at the same time need different node ids. The other generators
+    /// rely on random bits, and need no store.
+    #[must_use]
+    pub fn needs_node(&self) -> bool {
+        self.settings.node.is_some() || self.own_entry().is_none_or(Entry::needs_node)
+    }
+
+    /// Checks the settings by building a generator and dropping it unused. The check waits for
+    /// nothing and records nothing.
+    ///
+    /// # Errors
+    /// If a setting does not fit the scheme, or the current time is outside the scheme's.
+    pub fn check(&self) -> Result<(), BuildError> {
+        let mut settings = self.settings;
+        if self.needs_node() {
+            settings.node.get_or_insert(0);
+            settings.start = Start::Nothing;
+        }
+        self.build(&settings).map(drop)
+    }
+
+    /// Builds a generator on the system clock, without a lease on its node id.
+    ///
+    /// # Errors
+    /// If the node id is missing, or the current time is before the epoch or after the last tick.
+    pub fn generator(&self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
+        self.build(&self.settings)
+    }
+
+    /// Returns the scheme's catalog entry if the scheme needs a special kind of generator, which
+    /// only that entry can build. Returns `None` if [`Builder::of`] can build the generator.
+    #[must_use]
+    pub fn entry(&self) -> Option<&'static Entry> {
+        self.own_entry().filter(|_| !is_plain(&self.scheme))
+    }
+
+    pub(crate) fn build(
+        &self,
+        settings: &Settings,
+    ) -> Result<Box<dyn ErasedGenerator>, BuildError> {
+        let own = self.own_entry().and_then(|entry| entry.generator(settings));
+        own.unwrap_or_else(|| Builder::of(self.scheme).settings(settings).erased())
+    }
+
+    pub(crate) fn own_entry(&self) -> Option<&'static Entry> {
+        built_in().find(|entry| entry.generates() && entry.scheme == self.scheme)
+    }
+}
+
+/// Whether the scheme's ids consist of a time, a node id and a sequence that one counter can hold.
+pub(crate) fn is_plain(scheme: &Scheme) -> bool {
+    scheme.timebase.is_some()
+        && scheme.layout.is_positional()
+        && scheme.layout.tick_bits() + scheme.layout.sequence_bits() <= u64::BITS
+}

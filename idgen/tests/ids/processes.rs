@@ -1,0 +1,91 @@
+//! What depends on the process: its environment, its exit, and forks.
+
+use std::env;
+use std::process::Command;
+
+use idgen::lease::{Event, FileStore, Lease};
+use idgen::prelude::*;
+use tempfile::{TempDir, tempdir};
+
+/// Set in the copy of a test that acts as the program under test.
+const IS_PROGRAM: &str = "IDGEN_TEST_IS_PROGRAM";
+
+/// Runs the calling test again, in a process with only these variables. Returns all its output.
+fn run(folder: Option<&TempDir>, variables: &[(&str, &str)]) -> String {
+    let mut command = Command::new(env::current_exe().unwrap());
+    command.args(["--exact", std::thread::current().name().unwrap(), "--nocapture"]);
+    command.env_clear().env(IS_PROGRAM, "1").envs(variables.iter().copied());
+    let output = command.envs(folder.map(|it| ("IDGEN_STATE", it.path()))).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+}
+
+#[test]
+fn the_environment_chooses_the_node_id() {
+    if env::var_os(IS_PROGRAM).is_some() {
+        // UUIDs need no node id, so no variable can keep them from starting.
+        Ids::<UuidV7>::from_env().unwrap().generate().unwrap();
+        let both = Ids::<Snowflake>::from_env().map(|ids| ids.node()).and_then(|typed| {
+            AnyIds::from_env("snowflake").map(|any| [typed, any.node()].map(Option::unwrap))
+        });
+        return println!("{both:?}");
+    }
+    let folder = tempdir().unwrap();
+    let in_container =
+        |variables: &[_]| run(Some(&folder), &[variables, &[("container", "oci")]].concat());
+    let free = in_container(&[]);
+    assert!(free.contains("Ok([") && free.matches("runs in a container").count() == 1, "{free}");
+    let fixed = in_container(&[("IDGEN_NODE", "7")]);
+    assert!(fixed.contains("Ok([7, 7])") && !fixed.contains("runs in a container"), "{fixed}");
+    for (variable, value, error) in [
+        ("IDGEN_NODE", "", "the numbers 0..=1023"),
+        ("IDGEN_NODE", "1024", "the numbers 0..=1023"),
+        ("IDGEN_NODE", "web-3", "the numbers 0..=1023"),
+        ("IDGEN_STORE", " ", "IDGEN_STORE is empty"),
+        ("IDGEN_STORE", "cache", "Err("),
+    ] {
+        let output = in_container(&[(variable, value)]);
+        assert!(output.contains(error), "{variable}={value}: {output}");
+    }
+    assert!(run(None, &[]).contains("set IDGEN_STATE to a folder"));
+}
+
+#[test]
+#[cfg(unix)]
+fn an_installed_handle_gives_its_node_id_back_at_exit() {
+    if env::var_os(IS_PROGRAM).is_none() {
+        let output = run(Some(&tempdir().unwrap()), &[]);
+        let (before, after) = output.split_once("exiting").unwrap();
+        assert_eq!([before, after].map(|it| it.matches("released").count()), [1, 1], "{output}");
+        return;
+    }
+    let start = || {
+        let lease = Lease::of::<Snowflake>(FileStore::new(idgen::state_folder().unwrap()));
+        Ids::<Snowflake>::start(lease.watch(|event: &Event| {
+            if matches!(event, Event::Released { .. }) {
+                eprintln!("released");
+            }
+        }))
+    };
+    assert!(Ids::<Snowflake>::installed().is_none());
+    Ids::<UuidV7>::for_test(1).install();
+    let first = start().unwrap().install();
+    // The second handle loses, and gives its node id back at once.
+    assert_eq!(start().unwrap().install().node(), first.node());
+    assert_eq!(
+        Ids::<Snowflake>::installed().unwrap().generate().unwrap().node(),
+        first.node().unwrap()
+    );
+    assert!(Ids::<UuidV7>::installed().is_some() && AnyIds::installed().is_none());
+    eprintln!("exiting");
+    std::process::exit(0);
+}
+
+#[test]
+#[cfg(unix)]
+fn a_forked_child_takes_a_node_id_of_its_own() {
+    let folder = tempdir().unwrap();
+    let ids = Ids::<Snowflake>::open(folder.path().to_str().unwrap()).unwrap();
+    let of_child = idgen_testkit::in_child(|| vec![ids.generate().unwrap().node().into()]);
+    assert_ne!(of_child, [u128::from(ids.generate().unwrap().node())]);
+}

@@ -4,7 +4,7 @@ use core::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use crate::options::Stride;
+use crate::stride::Stride;
 
 /// Why a call failed. Only [`Unavailable`](Self::Unavailable) is worth retrying.
 #[derive(Clone, Debug, thiserror::Error)]

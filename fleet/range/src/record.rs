@@ -6,8 +6,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, Loss};
-use crate::options::Stride;
 use crate::store::{Entry, SequenceStore};
+use crate::stride::Stride;
 
 /// The version of the record format. Raise it if an older program would misread new records.
 const FORMAT: u32 = 1;

@@ -4,8 +4,8 @@ use core::fmt;
 use core::time::Duration;
 
 use crate::error::Error;
-use crate::options::Stride;
 use crate::record::Record;
+use crate::stride::Stride;
 
 /// A sequence's record as it was last read, and this process's use of the sequence.
 #[derive(Clone, Debug)]

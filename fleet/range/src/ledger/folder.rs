@@ -4,9 +4,9 @@ use super::Ledger;
 use crate::error::Error;
 use crate::file::FileSequences;
 use crate::name::key;
-use crate::options::Stride;
 use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode};
 use crate::store::SequenceStore;
+use crate::stride::Stride;
 
 impl Ledger {
     /// Fails if a new sequence could repeat numbers of the folder's sequence of the same name.

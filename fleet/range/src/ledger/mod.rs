@@ -17,10 +17,11 @@ use std::sync::atomic::AtomicU64;
 use crate::error::{Error, Loss};
 use crate::moving::stop_all;
 use crate::name::key;
-use crate::options::{Options, Stride};
+use crate::options::Options;
 use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode, encode};
 use crate::run::{MAX_NUMBER, Run};
 use crate::store::{Entry, SequenceStore};
+use crate::stride::Stride;
 use crate::update::{Decision, update};
 
 pub(crate) struct Ledger {

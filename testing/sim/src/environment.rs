@@ -1,7 +1,7 @@
 //! What all processes of one simulation share: the time, the stores, the scheme and the oracle.
 
 use core::time::Duration;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
@@ -10,14 +10,15 @@ use idgen_lease::fleet::Records;
 use idgen_lease::moving::Following;
 use idgen_lease::remote::{Client, Margins, Terms};
 use idgen_lease::{FileStore, Realm, Store, Wanted};
-use idgen_testkit::Oracle;
+use idgen_testkit::{Oracle, SplitMix64};
 
 use crate::disk::{Platter, SimDisk};
+use crate::lock::lock;
 use crate::place::PlacedStore;
-use crate::process::Time;
 use crate::server::{Cluster, Connection};
+use crate::settings::Address;
 use crate::story::Story;
-use crate::time::{HostClock, TrueTime};
+use crate::time::{HostClock, Time, TrueTime};
 use crate::{Mutation, Place};
 
 /// The paths of the state folders. Only some simulations use the second folder.
@@ -62,15 +63,6 @@ impl IdScheme for Counter {
         Layout::new(64, &[Field::new(Kind::Tick, 60), Field::new(Kind::Node, 4)]);
     const TIMEBASE: Option<Timebase> = None;
     const TEXT: Form = Form::Decimal;
-}
-
-/// The store that a process is configured to use.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Address {
-    /// An index into [`Environment::sites`].
-    pub(crate) site: usize,
-    /// Whether the process also knows the next site, and follows the fleet there.
-    pub(crate) follows: bool,
 }
 
 /// The time, store, settings and results that all processes of one simulation share.
@@ -122,6 +114,24 @@ impl Environment {
     /// Where processes keep their node ids.
     pub(crate) const fn place(&self) -> Place {
         self.story.place()
+    }
+
+    /// Makes the stores: see [`sites`](Self::sites).
+    pub(crate) fn make_sites(&self, random: &mut SplitMix64) -> Vec<Option<Arc<Mutex<Cluster>>>> {
+        let are_servers: &[bool] = match self.story {
+            Story::Folder => &[false],
+            Story::Server | Story::Counter => &[true],
+            Story::Moves => &[true; 3],
+            Story::MovesFromFolder => &[false, true, true],
+            Story::Regions | Story::ShiftingRegions => &[true; 2],
+        };
+        let mut cluster = || {
+            let (true_time, seed) = (Arc::clone(&self.true_time), random.below(u64::MAX));
+            let mut cluster = Cluster::new(true_time, seed, self.margins(), self.mutation);
+            cluster.keeps_ranges = self.story == Story::ShiftingRegions;
+            Arc::new(Mutex::new(cluster))
+        };
+        are_servers.iter().map(|is_server| is_server.then(&mut cluster)).collect()
     }
 
     /// The servers of a site, unless it is a folder.
@@ -257,8 +267,4 @@ impl Environment {
         seen.makers += 1;
         seen.makers
     }
-}
-
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -5,7 +5,6 @@ use std::fmt;
 use idgen_testkit::SplitMix64;
 
 use crate::Place;
-use crate::story::Story;
 
 /// A fault that can happen in a simulated world.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -177,44 +176,6 @@ impl Fault {
         match place {
             Place::Folder => !of_servers,
             Place::Server => !of_folders,
-        }
-    }
-
-    /// Draws a random fault that can happen in this kind of world. `clocks_can_fail` says whether
-    /// the world's clocks may be wrong, and `has_second_folder` whether it has two folders.
-    pub(crate) fn any(
-        random: &mut SplitMix64,
-        story: Story,
-        clocks_can_fail: bool,
-        has_second_folder: bool,
-    ) -> Self {
-        let is_in = |fault: &Self| fault.is_in(story.place());
-        let mut faults: Vec<_> = Self::ALL.into_iter().filter(is_in).collect();
-        faults.retain(|fault| !Story::OWN_FAULTS.contains(fault));
-        faults.extend(story.faults());
-        loop {
-            let fault = faults[pick(random, faults.len())];
-            let clocks = matches!(fault, Self::ClockJump | Self::ClockDrift | Self::ClockFreeze);
-            let needs_second = matches!(fault, Self::RestoredBackup | Self::DamagedRecord);
-            let rare = matches!(
-                fault,
-                Self::RemovedFolder
-                    | Self::PowerLoss
-                    | Self::FullDisk
-                    | Self::ClockFreeze
-                    | Self::DamagedNamespace
-                    | Self::LostStore
-                    | Self::FarOffServer
-            );
-            let possible = (clocks_can_fail || !clocks)
-                && (has_second_folder || !needs_second)
-                && (has_second_folder || !clocks_can_fail || fault != Self::RemovedFolder)
-                && (!has_second_folder || fault != Self::DamagedNamespace)
-                && (!clocks_can_fail || fault != Self::FarOffServer)
-                && fault != Self::FoundedAhead;
-            if possible && (!rare || random.below(3) == 0) {
-                return fault;
-            }
         }
     }
 }

@@ -4,39 +4,23 @@ use core::time::Duration;
 use std::sync::{Arc, Mutex};
 
 use idgen_core::catalog::Settings;
-use idgen_core::clock::{Clock, ClockTicks, Disciplined, OnAlert, Ticks, Timeless};
+use idgen_core::clock::{ClockTicks, Disciplined, OnAlert, Ticks, Timeless};
 use idgen_core::generator::{Builder, ErasedGenerator};
 use idgen_core::{IdScheme, Window};
 use idgen_lease::{Event, Idle, Interval, Lease, LeaseError, Leased, StoreError};
 
 use crate::Mutation;
 use crate::disk::SimDisk;
-use crate::environment::{Address, Counter, Environment, Flake, lock};
+use crate::environment::{Counter, Environment, Flake};
 use crate::errand::{Errand, at_once};
+use crate::lock::lock;
+use crate::settings::{Address, LeaseSettings};
 use crate::story::Story;
-use crate::time::{HostClock, TrueTime};
+use crate::time::{HostClock, Time, TrueTime};
 
 /// How long a starting process waits for its first window to begin, as a multiple of the longest
 /// window.
 const MAX_START_WAIT: u32 = 2;
-
-/// The lease settings that a process asks for.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct LeaseSettings {
-    pub(crate) address: Address,
-    /// The node id, if it is a fixed one.
-    pub(crate) node: Option<u64>,
-    /// The process asks for a block of `2^bits` node ids.
-    pub(crate) bits: u32,
-    /// How far ids may run ahead of the clock, if not the default.
-    pub(crate) drift: Option<Duration>,
-    pub(crate) laned: bool,
-    /// Whether the lease stops renewing its window (rests) as soon as the process is idle.
-    pub(crate) rests: bool,
-}
-
-/// The clock of a process.
-pub(crate) type Time = Arc<dyn Clock>;
 
 /// A simulated machine. Its processes read its clock either directly, or through `Disciplined`, a
 /// wrapper that smooths out clock jumps.

@@ -1,15 +1,12 @@
 //! What happens to a fleet in one world, beside the faults that every world has.
 
 use core::time::Duration;
-use std::sync::{Arc, Mutex};
 
 use idgen_lease::fleet::Nodes;
 use idgen_testkit::SplitMix64;
 
-use crate::environment::{Address, Environment};
 use crate::fault::pick;
-use crate::process::LeaseSettings;
-use crate::server::Cluster;
+use crate::settings::{Address, LeaseSettings};
 use crate::{Fault, Place};
 
 /// The node ids that the processes of two regions may ask for. The processes alternate between the
@@ -91,28 +88,6 @@ impl Story {
         (self == Self::Regions).then(|| range(site, 8))
     }
 
-    /// Makes the stores: see [`Environment::sites`].
-    pub(crate) fn sites(
-        self,
-        random: &mut SplitMix64,
-        env: &Environment,
-    ) -> Vec<Option<Arc<Mutex<Cluster>>>> {
-        let are_servers: &[bool] = match self {
-            Self::Folder => &[false],
-            Self::Server | Self::Counter => &[true],
-            Self::Moves => &[true; 3],
-            Self::MovesFromFolder => &[false, true, true],
-            Self::Regions | Self::ShiftingRegions => &[true; 2],
-        };
-        let mut cluster = || {
-            let (true_time, seed) = (Arc::clone(&env.true_time), random.below(u64::MAX));
-            let mut cluster = Cluster::new(true_time, seed, env.margins(), env.mutation);
-            cluster.keeps_ranges = self == Self::ShiftingRegions;
-            Arc::new(Mutex::new(cluster))
-        };
-        are_servers.iter().map(|is_server| is_server.then(&mut cluster)).collect()
-    }
-
     /// Draws the settings of the process `number`, from 0 to 5.
     pub(crate) fn lease_settings(
         self,
@@ -134,6 +109,46 @@ impl Story {
         let drift = (random.below(2) == 0 && has_time).then_some(longest / 64);
         let (laned, rests) = (random.below(3) == 0, number % 3 == 1 && has_time);
         LeaseSettings { address, node, bits, drift, laned, rests }
+    }
+}
+
+impl Fault {
+    /// Draws a random fault that can happen in this kind of world. `clocks_can_fail` says whether
+    /// the world's clocks may be wrong, and `has_second_folder` whether it has two folders.
+    pub(crate) fn any(
+        random: &mut SplitMix64,
+        story: Story,
+        clocks_can_fail: bool,
+        has_second_folder: bool,
+    ) -> Self {
+        let is_in = |fault: &Self| fault.is_in(story.place());
+        let mut faults: Vec<_> = Self::ALL.into_iter().filter(is_in).collect();
+        faults.retain(|fault| !Story::OWN_FAULTS.contains(fault));
+        faults.extend(story.faults());
+        loop {
+            let fault = faults[pick(random, faults.len())];
+            let clocks = matches!(fault, Self::ClockJump | Self::ClockDrift | Self::ClockFreeze);
+            let needs_second = matches!(fault, Self::RestoredBackup | Self::DamagedRecord);
+            let rare = matches!(
+                fault,
+                Self::RemovedFolder
+                    | Self::PowerLoss
+                    | Self::FullDisk
+                    | Self::ClockFreeze
+                    | Self::DamagedNamespace
+                    | Self::LostStore
+                    | Self::FarOffServer
+            );
+            let possible = (clocks_can_fail || !clocks)
+                && (has_second_folder || !needs_second)
+                && (has_second_folder || !clocks_can_fail || fault != Self::RemovedFolder)
+                && (!has_second_folder || fault != Self::DamagedNamespace)
+                && (!clocks_can_fail || fault != Self::FarOffServer)
+                && fault != Self::FoundedAhead;
+            if possible && (!rare || random.below(3) == 0) {
+                return fault;
+            }
+        }
     }
 }
 

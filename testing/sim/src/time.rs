@@ -10,6 +10,9 @@ use idgen_core::clock::Clock;
 /// The Unix time at which every simulation begins, in nanoseconds.
 const BEGIN: i128 = 1_700_000_000_000_000_000;
 
+/// The clock of a process.
+pub(crate) type Time = Arc<dyn Clock>;
+
 /// The true time of the simulation, which no simulated process can read directly. It is advanced by
 /// the simulator's main loop, and by some waits (see [`errand`](crate::errand)).
 #[derive(Debug, Default)]

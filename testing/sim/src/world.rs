@@ -13,7 +13,8 @@ use crate::disk::SimDisk;
 use crate::environment::{Environment, FOLDERS};
 use crate::errand::Errand;
 use crate::fault::pick;
-use crate::process::{Host, LeaseSettings, LiveProcess};
+use crate::process::{Host, LiveProcess};
+use crate::settings::LeaseSettings;
 use crate::story::Story;
 use crate::time::TrueTime;
 use crate::{Failure, Fault, Mutation, Place, Report};
@@ -154,7 +155,7 @@ impl World {
             story,
             sites: Vec::new(),
         };
-        env.sites = story.sites(&mut random, &env);
+        env.sites = env.make_sites(&mut random);
         let hosts: Vec<_> =
             (0..=random.below(3)).map(|_| Host::new(&true_time, random.below(2) == 0)).collect();
         let processes = (0..2 + pick(&mut random, 5)).map(|number| Process {

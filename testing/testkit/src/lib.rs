@@ -41,6 +41,7 @@
 #[doc = include_str!("../README.md")]
 pub struct Readme;
 
+mod checks;
 mod conformance;
 mod drawn;
 mod executor;

@@ -16,8 +16,8 @@ use super::Cluster;
 use super::cluster::{FLEET, Write};
 use crate::Mutation;
 use crate::disk::{Fate, SimDisk};
-use crate::environment::lock;
-use crate::process::Time;
+use crate::lock::lock;
+use crate::time::Time;
 
 /// A server as one process sees it.
 pub(crate) struct Connection {

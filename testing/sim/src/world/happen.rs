@@ -9,7 +9,8 @@ use idgen_testkit::SplitMix64;
 use super::{Process, World};
 use crate::errand::at_once;
 use crate::fault::pick;
-use crate::process::{Host, LeaseSettings, LiveProcess};
+use crate::process::{Host, LiveProcess};
+use crate::settings::LeaseSettings;
 use crate::{Fault, Place};
 
 /// File name of the namespace's record.

@@ -12,9 +12,8 @@ use super::World;
 use crate::disk::SimDisk;
 use crate::environment::Environment;
 use crate::fault::pick;
-use crate::process::Time;
 use crate::story::{Story, range};
-use crate::time::HostClock;
+use crate::time::{HostClock, Time};
 
 /// The node ids at which the second region can begin. Each leaves room for three processes with two
 /// node ids each on both sides.

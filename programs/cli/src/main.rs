@@ -86,7 +86,7 @@ fn main() -> ExitCode {
         Command::Verify(arguments) => verify::run(arguments),
         Command::Bench(arguments) => bench::run(arguments),
         #[cfg(feature = "man")]
-        Command::Man(arguments) => man::run(arguments),
+        Command::Man(arguments) => man::run(arguments, Cli::command()),
         Command::Completions { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(*shell, &mut Cli::command(), "idgen", &mut script);

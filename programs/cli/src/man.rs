@@ -3,13 +3,12 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use clap::{Args, Command, CommandFactory};
+use clap::{Args, Command};
 use clap_mangen::Man;
 use clap_mangen::roff::{Roff, roman};
 use idgen::UnixTime;
 use idgen::clock::{Clock, SystemClock};
 
-use crate::cli::Cli;
 use crate::exit::Failure;
 
 #[derive(Args, Debug)]
@@ -18,9 +17,9 @@ pub(crate) struct Arguments {
     folder: PathBuf,
 }
 
-pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments, command: Command) -> Result<(), Failure> {
     fs::create_dir_all(&arguments.folder)?;
-    let mut command = Cli::command().disable_help_subcommand(true);
+    let mut command = command.disable_help_subcommand(true);
     command.build();
     write_pages(&command, &arguments.folder)
 }
@@ -90,12 +89,15 @@ fn after_help(text: &str) -> Roff {
 
 #[cfg(test)]
 mod tests {
+    use clap::CommandFactory;
+
     use super::*;
+    use crate::cli::Cli;
 
     #[test]
     fn every_subcommand_has_a_page() {
         let folder = tempfile::tempdir().unwrap();
-        run(&Arguments { folder: folder.path().join("man1") }).unwrap();
+        run(&Arguments { folder: folder.path().join("man1") }, Cli::command()).unwrap();
         let read = |name: &str| fs::read_to_string(folder.path().join("man1").join(name)).unwrap();
         for subcommand in Cli::command().get_subcommands().filter(|one| !one.is_hide_set()) {
             let page = read(&format!("idgen-{}.1", subcommand.get_name()));

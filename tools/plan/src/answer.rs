@@ -6,10 +6,11 @@ use idgen_core::catalog::Settings;
 use serde::Serialize;
 
 use crate::architecture::architecture_for;
+use crate::bits::values_of;
 use crate::candidate::Basis;
 use crate::choice::Judged;
 use crate::cost::price_of_width;
-use crate::fleet::{Fleet, values_of};
+use crate::fleet::Fleet;
 use crate::load::{Architecture, Load};
 use crate::properties::column;
 use crate::spelling::{amount, chance, counted, dollars, rate, span};

@@ -2,8 +2,9 @@
 
 use serde::Serialize;
 
+use crate::bits::round_up;
 use crate::candidate::{Basis, Candidate};
-use crate::fleet::{Fleet, round_up};
+use crate::fleet::Fleet;
 use crate::load::{Architecture, Database, Load};
 use crate::spelling::{amount, span};
 

@@ -4,7 +4,7 @@ use idgen_core::catalog::{Entry, Settings};
 use idgen_core::layout::{Kind, Layout};
 use idgen_core::{Scheme, Timebase, UnixTime};
 
-use crate::fleet::values_of;
+use crate::bits::values_of;
 use crate::load::{Database, Load};
 
 /// UUIDv7 and ULID have 48 bits for the time, but our generators count ticks in only 44 of them.

@@ -5,8 +5,9 @@ use std::time::Duration;
 use idgen_core::UnixTime;
 use serde::Serialize;
 
+use crate::bits::{bits_for, round_up, values_of};
 use crate::candidate::{Basis, Candidate, seconds_between};
-use crate::fleet::{Fleet, bits_for, round_up, values_of};
+use crate::fleet::Fleet;
 use crate::load::{Load, YEAR_SECONDS};
 use crate::spelling::day;
 

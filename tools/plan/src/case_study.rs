@@ -3,7 +3,7 @@
 
 use serde::Serialize;
 
-use crate::fleet::values_of;
+use crate::bits::values_of;
 use crate::load::{Architecture, Load, YEAR_SECONDS};
 use crate::spelling::amount;
 

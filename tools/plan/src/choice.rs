@@ -7,12 +7,13 @@ use idgen_core::UnixTime;
 use idgen_core::catalog::Entry;
 
 use crate::architecture::architecture_for;
+use crate::bits::bits_for;
 use crate::candidate::{Basis, Candidate};
 use crate::capacity::{Capacity, Room};
 use crate::collisions::Collisions;
 use crate::cost::{price_of_store, price_of_width};
 use crate::design::design;
-use crate::fleet::{Fleet, bits_for};
+use crate::fleet::Fleet;
 use crate::load::{JAVASCRIPT_BITS, Load};
 use crate::wish::Wish;
 

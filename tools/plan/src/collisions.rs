@@ -2,8 +2,9 @@
 
 use serde::Serialize;
 
+use crate::bits::{round_up, values_of};
 use crate::candidate::{Basis, Candidate};
-use crate::fleet::{Fleet, round_up, values_of};
+use crate::fleet::Fleet;
 use crate::load::Load;
 
 /// Up to this many draws, `birthday` evaluates the exact product. Above it, `birthday` uses a

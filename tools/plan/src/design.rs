@@ -5,8 +5,9 @@ use std::time::Duration;
 use idgen_core::text::Form;
 use idgen_core::{Name, Scheme, Timebase, UnixTime};
 
+use crate::bits::bits_for;
 use crate::candidate::seconds_between;
-use crate::fleet::{Fleet, bits_for};
+use crate::fleet::Fleet;
 use crate::load::{Load, YEAR_SECONDS};
 use crate::spelling::day;
 

@@ -22,6 +22,7 @@
 
 mod answer;
 mod architecture;
+mod bits;
 mod candidate;
 mod capacity;
 pub mod case_study;

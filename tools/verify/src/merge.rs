@@ -7,12 +7,12 @@
 //! case, a step copies the next ids of all pieces into a buffer that fits the cache, and sorts them
 //! there.
 
+use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
 use crate::error::Error;
 use crate::order::{Key, Order, Record};
-use crate::sorter::Spill;
 
 /// If a step would emit fewer ids than this, it is faster to take ids from all pieces and sort
 /// them.
@@ -20,6 +20,13 @@ const MIN_STEP: usize = 8;
 
 /// The most ids that one piece contributes when ids from all pieces are sorted together.
 const MAX_SHARE: usize = 1_024;
+
+/// A sorted piece on the disk.
+#[derive(Debug)]
+pub(crate) struct Spill {
+    pub(crate) file: File,
+    pub(crate) words: u64,
+}
 
 /// A cursor over one sorted list of ids, in memory or on disk.
 #[derive(Debug)]

@@ -1,14 +1,13 @@
 //! Sorts more ids than fit in memory, by splitting them into pieces. Other threads sort the pieces
 //! while the caller reads. Pieces that do not fit the memory are written to disk.
 
-use std::fs::File;
 use std::io::{BufWriter, Seek, SeekFrom, Write};
 use std::mem;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, Sender, channel};
 
 use crate::error::Error;
-use crate::merge::{Merge, Run};
+use crate::merge::{Merge, Run, Spill};
 use crate::order::{Order, Record};
 
 /// Smallest memory to work with, in bytes.
@@ -44,13 +43,6 @@ pub(crate) struct Sorter<W> {
     levels: Vec<Vec<Spill>>,
     pub(crate) words: u64,
     pub(crate) spilled: u64,
-}
-
-/// A sorted piece on the disk.
-#[derive(Debug)]
-pub(crate) struct Spill {
-    pub(crate) file: File,
-    pub(crate) words: u64,
 }
 
 impl<W: Record> Sorter<W> {

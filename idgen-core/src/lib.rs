@@ -90,6 +90,9 @@ mod scheme;
 pub mod sequencer;
 #[cfg(feature = "serde")]
 pub mod serde;
+#[cfg(feature = "alloc")]
+#[doc(hidden)]
+pub mod shell;
 mod stall;
 mod sync;
 pub mod text;

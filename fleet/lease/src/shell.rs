@@ -2,50 +2,13 @@
 
 use std::path::Path;
 
+#[doc(inline)]
+pub use idgen_core::shell::quoted;
+
 /// Returns the flag that selects a store in the `idgen` command: `--state` for the absolute path of
 /// a folder, and `--store` for an address.
 #[must_use]
 pub fn flag_for(place: &str) -> String {
     let flag = if Path::new(place).is_absolute() { "--state" } else { "--store" };
     format!("{flag} {}", quoted(place))
-}
-
-/// Formats a text as one shell argument, quoted if necessary.
-#[must_use]
-pub fn quoted(text: &str) -> String {
-    let is_plain = |letter: char| letter.is_alphanumeric() || "/._-+=:,@%".contains(letter);
-    if !text.is_empty() && text.chars().all(is_plain) {
-        return text.into();
-    }
-    format!("'{}'", text.replace('\'', r"'\''"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn paths_with_special_characters_are_quoted() {
-        for (path, word) in [
-            ("/var/lib/idgen-1.2", "/var/lib/idgen-1.2"),
-            ("/home/zoë/ids", "/home/zoë/ids"),
-            ("/two words", "'/two words'"),
-            ("/$HOME", "'/$HOME'"),
-            ("/its'", r"'/its'\'''"),
-            ("~", "'~'"),
-            ("", "''"),
-        ] {
-            assert_eq!(quoted(path), word);
-        }
-    }
-
-    /// Checks the quoting with a real shell.
-    #[cfg(unix)]
-    #[test]
-    fn a_shell_reads_the_path_back() {
-        let every: String = (' '..='~').chain("äñ\n\t".chars()).collect();
-        let echo = format!("printf %s {}", quoted(&every));
-        let shell = std::process::Command::new("sh").args(["-c", &echo]).output().unwrap();
-        assert_eq!(String::from_utf8(shell.stdout).unwrap(), every);
-    }
 }

@@ -8,13 +8,14 @@ use idgen::Scheme;
 use idgen::catalog::Entry;
 use idgen::layout::Capacity;
 use idgen_guess::Format;
+use idgen_input::prose::wrapped;
 use serde_json::{Value, json};
 
 use crate::arguments::{format_names, generates, has_ended, is_preset, other_formats};
 use crate::choice::entry;
 use crate::count::grouped;
 use crate::exit::Failure;
-use crate::width::{columns, hanging, wrapped};
+use crate::width::{columns, hanging};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:

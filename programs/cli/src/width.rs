@@ -2,6 +2,7 @@
 
 use std::io;
 
+use idgen_input::prose::wrapped;
 use terminal_size::{Height, Width};
 
 /// The width to use if there is no terminal and `$COLUMNS` is not set.
@@ -25,25 +26,6 @@ pub(crate) fn error_columns() -> Option<usize> {
 
 fn width_of(terminal: Option<(Width, Height)>) -> Option<usize> {
     terminal.map(|(width, _)| usize::from(width.0)).filter(|&width| width > 0)
-}
-
-/// Breaks the text between words, into lines of at most `width` characters. A longer word gets a
-/// line of its own.
-pub(crate) fn wrapped(text: &str, width: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in text.split(' ') {
-        let last = lines.len() - 1;
-        let line = &mut lines[last];
-        if line.is_empty() {
-            line.push_str(word);
-        } else if line.chars().count() + 1 + word.chars().count() <= width {
-            *line += " ";
-            *line += word;
-        } else {
-            lines.push(word.into());
-        }
-    }
-    lines
 }
 
 /// Wraps each line of a message. Commands in backquotes stay on one line, so that they can be
@@ -140,10 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_break_between_words() {
-        assert_eq!(wrapped("a µs of so-and-so many", 5), ["a µs", "of", "so-and-so", "many"]);
-        assert_eq!(wrapped("a µs", 4), ["a µs"]);
-        assert_eq!(wrapped("", 4), [""]);
+    fn text_hangs_beside_its_label() {
         let text = "eighteen and twenty letters";
         assert_eq!(hanging("why  ", 5, text, 25), "why  eighteen and twenty\n     letters\n");
         assert_eq!(hanging("why  ", 5, text, 7), hanging("why  ", 5, text, 25));

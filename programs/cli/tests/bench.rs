@@ -35,6 +35,7 @@ fn results_are_printed_and_written() {
     // The page loads nothing and runs no script.
     let page = fs::read_to_string(html).unwrap();
     assert!(page.contains("<svg") && page.contains("prefers-color-scheme: dark"));
+    assert!(page.contains("content=\"default-src 'none';") && page.contains("style-src-attr"));
     for foreign in ["<script", "http:", "https:", "url(", "@import"] {
         assert!(!page.contains(foreign), "{foreign} in the page");
     }

@@ -146,5 +146,6 @@ fn the_page_lists_events_and_escapes_html() {
     for part in [&gap, "Ids over time", "Ids by node", "Sequence use"] {
         assert!(page.contains(part), "{part}");
     }
+    assert!(page.contains("content=\"default-src 'none';") && page.contains("style-src-attr"));
     expect("verify --html in", ID, 2, "--html would replace in");
 }

@@ -35,11 +35,15 @@ mod encoding;
 mod error;
 mod escape;
 mod header;
+#[doc(hidden)]
+pub mod html;
 mod json;
 mod lines;
 mod log;
 mod number;
 mod options;
+#[doc(hidden)]
+pub mod prose;
 mod reader;
 mod record;
 mod table;

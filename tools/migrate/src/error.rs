@@ -5,7 +5,7 @@ use std::time::Duration;
 use idgen_input::escaped;
 
 use crate::Phase;
-use crate::plural::counted;
+use crate::plural::counted_as;
 use crate::target::TargetError;
 
 /// Why a migration could not do what it was asked to do.
@@ -125,7 +125,7 @@ pub enum Error {
     #[error(
         "the step '{}' did not get its lock in {} (up to {longest:?} each, {in_all:?} in total): \
          {}; end the transactions that hold the lock, or try again under less load",
-        escaped(.step), counted(.attempts, "attempt", "attempts"), escaped(.holders)
+        escaped(.step), counted_as(.attempts, "attempt", "attempts"), escaped(.holders)
     )]
     Locked {
         /// The title of the step.
@@ -143,7 +143,7 @@ pub enum Error {
     #[error(
         "timed out waiting for {} that began before the end of the backfill ({}); end each such \
          transaction, or wait longer",
-        counted(.count, "transaction", "transactions"), escaped(.who)
+        counted_as(.count, "transaction", "transactions"), escaped(.who)
     )]
     OldSnapshots {
         /// The number of old transactions that are still open.

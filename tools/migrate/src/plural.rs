@@ -1,16 +1,10 @@
 //! Chooses the singular or the plural for counts in messages.
 
-use std::fmt::Display;
+pub(crate) use idgen_input::prose::counted_as;
 
 /// Formats a number of rows: "1 row", "2 rows".
 pub(crate) fn rows(count: i64) -> String {
-    counted(count, "row", "rows")
-}
-
-/// Formats a count with its singular or plural text: "1 row has", "2 rows have".
-pub(crate) fn counted(count: impl Display, one: &str, many: &str) -> String {
-    let count = count.to_string();
-    format!("{count} {}", if count == "1" { one } else { many })
+    counted_as(count, "row", "rows")
 }
 
 /// Returns `one` if `count` is 1, and `many` otherwise.

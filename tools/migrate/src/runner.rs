@@ -81,7 +81,7 @@ async fn check_no_conflicts(session: &mut Session, step: &Step) -> Result<(), Er
         0 => Ok(()),
         count => Err(Error::Schema(format!(
             "{} the step '{}'; correct the data, and continue",
-            plural::counted(count, "row prevents", "rows prevent"),
+            plural::counted_as(count, "row prevents", "rows prevent"),
             step.title
         ))),
     }

@@ -97,7 +97,7 @@ impl Report {
         let mut faults = Vec::new();
         let mut fault = |name, count: i64, (one, many): (&str, &str), what: &str| {
             if count > 0 {
-                faults.push((name, format!("{} {what}", plural::counted(count, one, many))));
+                faults.push((name, format!("{} {what}", plural::counted_as(count, one, many))));
             }
         };
         let (have, are) = (("row has", "rows have"), ("row is", "rows are"));

@@ -2,6 +2,7 @@
 //! shell commands, Rust code and SQL.
 
 use idgen_core::Scheme;
+use idgen_core::shell::quoted;
 use serde::Serialize;
 
 use crate::answer::Answer;
@@ -135,14 +136,5 @@ fn counting_column(column: &str, database: Database) -> String {
         Database::Postgres => format!("id {column} GENERATED ALWAYS AS IDENTITY PRIMARY KEY"),
         Database::MariaDb => format!("id {column} AUTO_INCREMENT PRIMARY KEY"),
         Database::Sqlite => format!("id {column} PRIMARY KEY AUTOINCREMENT"),
-    }
-}
-
-/// Quotes the path for a shell, if necessary.
-fn quoted(path: &str) -> String {
-    if path.chars().all(|it| it.is_alphanumeric() || "/._-".contains(it)) {
-        path.into()
-    } else {
-        format!("'{}'", path.replace('\'', r"'\''"))
     }
 }

@@ -1,6 +1,7 @@
 //! Writes figures for people.
 
 use idgen_core::UnixTime;
+use idgen_input::prose;
 
 /// Formats a number with three significant digits, such as `1.23` or `45.6 million`. Numbers from
 /// 100 up to 10 million are instead rounded to an integer and shown in full, such as `123,457`.
@@ -15,8 +16,7 @@ pub(crate) fn amount(number: f64) -> String {
 
 /// A number with its noun, which gets an `s` unless the number is 1.
 pub(crate) fn counted(number: f64, noun: &str) -> String {
-    let number = amount(number);
-    format!("{number} {noun}{}", if number == "1" { "" } else { "s" })
+    prose::counted(amount(number), noun)
 }
 
 /// A rate per second, or per day if it is below one a second.
@@ -72,11 +72,7 @@ pub(crate) fn year(time: UnixTime) -> String {
 
 /// The rounded number with commas between groups of three digits.
 pub(crate) fn grouped(number: f64) -> String {
-    let mut text = format!("{number:.0}");
-    for place in (1..text.len().saturating_sub(2)).rev().step_by(3) {
-        text.insert(place, ',');
-    }
-    text
+    prose::grouped(format_args!("{number:.0}"))
 }
 
 fn digits(number: f64) -> String {

@@ -1,5 +1,7 @@
 //! Bar charts as HTML tables: a row per bar, drawn as inline SVG. The style sheet sets the colours.
 
+use idgen_input::html::escaped;
+
 use std::fmt::Write as _;
 
 /// What a bar stands for, which selects its colour.
@@ -68,11 +70,6 @@ pub(super) fn bars(title: &str, bars: &[Bar], scale: Scale) -> String {
         );
     }
     table + "</table>\n"
-}
-
-/// Escapes text for HTML.
-pub(super) fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('"', "&quot;")
 }
 
 #[cfg(test)]

@@ -1,6 +1,8 @@
 //! Renders the benchmark results as an HTML page, which needs no script and loads nothing.
 
-use super::chart::{Bar, Kind, Scale, bars, escaped};
+use idgen_input::html::{Page, escaped};
+
+use super::chart::{Bar, Kind, Scale, bars};
 use super::measure::{SchemeResult, THREADS};
 use super::table::{capacity, capacity_text, order};
 use super::{Report, digits, rate};
@@ -22,17 +24,14 @@ pub(super) fn html(report: &Report) -> String {
         method(report),
     ]
     .concat();
-    format!(
-        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-         <meta name=\"color-scheme\" content=\"light dark\">\n\
-         <title>idgen bench, {day}</title>\n<style>\n{style}</style>\n</head>\n<body>\n<main>\n\
-         <header>\n<h1>How fast ids are generated</h1>\n<p>{machine}<br>idgen {version}, \
-         <time datetime=\"{time}\">{day}</time>{quick}</p>\n</header>\n{sections}</main>\n\
-         </body>\n</html>\n",
+    let main = format!(
+        "<header>\n<h1>How fast ids are generated</h1>\n<p>{machine}<br>idgen {version}, \
+         <time datetime=\"{time}\">{day}</time>{quick}</p>\n</header>\n{sections}",
         version = env!("CARGO_PKG_VERSION"),
         quick = if report.quick { ", measured with <code>--quick</code>: less exact" } else { "" },
-    )
+    );
+    let title = format!("idgen bench, {day}");
+    Page { title: &title, style, main: &main, has_style_attributes: true }.html()
 }
 
 /// The colour of a scheme, which shows whether node ids or random bits make its ids unique.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use idgen::input::escaped;
+use idgen_input::prose::counted;
 use idgen_migrate::Phase;
 use idgen_migrate::plan::{Estimate, Finding, Leg, Order, Plan, Risk, Timeline, room, span};
 
@@ -79,7 +80,7 @@ fn tables(plan: &Plan) -> String {
 }
 
 fn rows(count: i64) -> String {
-    super::show::counted(usize::try_from(count).unwrap_or(0), "row")
+    counted(usize::try_from(count).unwrap_or(0), "row")
 }
 
 /// Returns a sentence that explains how existing rows get their order and their time.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use idgen::input::escaped;
+use idgen_input::prose::counted;
 use idgen_migrate::segment::{Change, Counter, Found, Source, Stage, find};
 use idgen_migrate::session::Session;
 use idgen_migrate::{Check, Options, Step};
@@ -156,8 +157,8 @@ fn print_state(found: &Found, json: bool) -> Result<(), Failure> {
     let mut text = format!(
         "{bold}{}{bold:#}: apps took {} of {}\n",
         found.stage,
-        show::counted(found.claims, "segment"),
-        show::counted(found.size, "number")
+        counted(found.claims, "segment"),
+        counted(found.size, "number")
     );
     show::checks(&mut text, &found.checks);
     for step in &found.steps {

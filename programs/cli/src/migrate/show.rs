@@ -1,9 +1,11 @@
 //! Prints the state of a migration, and what its steps did.
 
-use std::fmt::{Display, Write as _};
+use std::fmt::Write as _;
 use std::io::Write as _;
 
 use idgen::input::escaped;
+use idgen::lease::shell::quoted;
+use idgen_input::prose::counted;
 use idgen_migrate::plan::span;
 use idgen_migrate::{Check, Evidence, Filling, Lag, Lock, Phase, Report, Status, Step};
 use serde::Serialize;
@@ -231,18 +233,10 @@ fn progress(filling: &Filling) -> String {
     format!("  {rate}; {rows} left{}{lag}\n", left.unwrap_or_default())
 }
 
-/// A number with its noun, in the plural unless the number is 1.
-pub(super) fn counted(number: impl Display, noun: &str) -> String {
-    let number = number.to_string();
-    format!("{number} {noun}{}", if number == "1" { "" } else { "s" })
-}
-
 /// Prints a note with the name of the new migration and the command to run next.
 pub(super) fn started(name: &str, next: &str) {
     let name = escaped(name);
-    let is_plain = name.chars().all(|c| c.is_alphanumeric() || "_-.".contains(c));
-    let word =
-        if is_plain { name.to_string() } else { format!("'{}'", name.replace('\'', "'\\''")) };
+    let word = quoted(&name);
     let end_of_flags = if name.starts_with('-') { "-- " } else { "" };
     exit::note(&format!(
         "the migration {name} is planned, and your tables are unchanged. Next, with the same \

@@ -2,6 +2,8 @@
 
 use std::cmp::Reverse;
 
+use idgen_input::escaped;
+use idgen_input::html::{self, Page};
 use idgen_verify::{Moment, Profile};
 
 use super::charts::{bars, strips, timeline};
@@ -15,7 +17,7 @@ const MAX_BARS: usize = 16;
 pub(super) fn html(outcome: &Outcome) -> String {
     let report = &outcome.report;
     let style = concat!(include_str!("../bench/page.css"), include_str!("page.css"));
-    let title = text(&outcome.title());
+    let title = escaped(&outcome.title()).into_owned();
     let files = match &*report.files {
         [only] => text(&only.name),
         files => counted(files.len() as u64, "file"),
@@ -32,16 +34,12 @@ pub(super) fn html(outcome: &Outcome) -> String {
         Some(details(outcome)),
     ];
     let sections: String = sections.into_iter().flatten().collect();
-    format!(
-        "<!doctype html>\n<html lang=en>\n<meta charset=utf-8>\n\
-         <meta name=viewport content='width=device-width, initial-scale=1'>\n\
-         <meta name=color-scheme content='light dark'>\n\
-         <meta http-equiv=Content-Security-Policy \
-         content=\"default-src 'none'; style-src 'unsafe-inline'\">\n\
-         <title>{title}</title>\n<style>\n{style}</style>\n<main>\n<h1>{title}</h1>\n\
-         <p>Read from {files} by <code>idgen verify</code>. Times are in UTC.</p>\n\
-         {sections}</main>\n</html>\n"
-    )
+    let main = format!(
+        "<h1>{}</h1>\n<p>Read from {files} by <code>idgen verify</code>. Times are in UTC.</p>\n\
+         {sections}",
+        html::escaped(&title)
+    );
+    Page { title: &title, style, main: &main, has_style_attributes: true }.html()
 }
 
 fn cards(outcome: &Outcome) -> String {
@@ -177,5 +175,5 @@ fn sentence(words: &str) -> String {
 
 /// Escapes a text for use as the content of an HTML element.
 fn text(text: &str) -> String {
-    idgen::input::escaped(text).replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+    html::escaped(&escaped(text))
 }

@@ -67,6 +67,8 @@ fn file_names_are_escaped_for_the_shell_and_for_html() {
     assert!(stdout(folder.path(), arguments).contains(r"--config '<b>'\'';?'"));
     let page = fs::read_to_string(folder.path().join("p.html")).unwrap();
     assert!(page.contains("&lt;b&gt;") && !page.contains("<b>"));
+    assert!(page.contains("content=\"default-src 'none';") && !page.contains("'unsafe-"));
+    assert!(!page.contains(" style="), "the policy would block the attribute");
 }
 
 #[test]

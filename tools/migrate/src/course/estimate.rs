@@ -141,14 +141,14 @@ impl fmt::Display for Estimate {
         writeln!(
             f,
             "{} filled at {}/s per worker ({from}), by {workers}{duty_note}",
-            plural::counted(self.cells, "value is", "values are"),
-            plural::counted(basis.rows_per_second, "row", "rows")
+            plural::counted_as(self.cells, "value is", "values are"),
+            plural::counted_as(basis.rows_per_second, "row", "rows")
         )?;
         writeln!(
             f,
             "reading, indexing and copying run at {}/s (assumed); a brief lock lasts {} s \
              (assumed)",
-            plural::counted(basis.checked_per_second, "row", "rows"),
+            plural::counted_as(basis.checked_per_second, "row", "rows"),
             basis.moment_seconds
         )?;
         let Ladder { first, longest, attempts, .. } = Ladder::default();

@@ -108,7 +108,7 @@ fn text(svg: &mut String, (x, y): (usize, usize), style: &str, text: &str) {
 fn escaped(text: &str) -> String {
     // XML forbids most control characters, even as entities. So first replace them with visible
     // escapes such as `\u{1b}`.
-    idgen_input::escaped(text).replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+    idgen_input::html::escaped(&idgen_input::escaped(text))
 }
 
 #[cfg(test)]

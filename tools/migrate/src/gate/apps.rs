@@ -32,7 +32,7 @@ pub(super) async fn instances(
         .collect();
     Ok(match names.is_empty() {
         true => {
-            let count = plural::counted(here.len(), "instance is", "instances are");
+            let count = plural::counted_as(here.len(), "instance is", "instances are");
             Check::new(INSTANCES, true, format!("{count} at {}", state.phase))
         }
         false => Check::new(

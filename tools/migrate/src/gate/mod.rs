@@ -99,7 +99,7 @@ pub(crate) async fn rows(
             let mismatched = found.mismatched();
             let found = format!(
                 "{} of {} {} ids of two different rows",
-                plural::counted(mismatched, "reference", "references"),
+                plural::counted_as(mismatched, "reference", "references"),
                 found.column,
                 plural::form(mismatched, "has", "have")
             );
@@ -271,7 +271,7 @@ async fn shadow(session: &mut Session, state: &State) -> Result<Check, Error> {
             mismatches == 0,
             format!(
                 "{mismatches} of {} {}",
-                plural::counted(compared, "shadow read", "shadow reads"),
+                plural::counted_as(compared, "shadow read", "shadow reads"),
                 plural::form(mismatches, "differs", "differ")
             ),
         ),

@@ -261,7 +261,8 @@ impl Change {
             let single = to - from - own_reads - (after - before);
             let watched = begun.elapsed();
             if single > 0 || watched >= quiet {
-                let numbers = plural::counted(single, "single number was", "single numbers were");
+                let numbers =
+                    plural::counted_as(single, "single number was", "single numbers were");
                 let found = format!("{numbers} taken in {watched:.1?}");
                 return Ok(Check::new(OLD_WRITERS, single <= 0, found));
             }

@@ -1,23 +1,21 @@
 //! Renders a report as a page.
 
+use idgen_input::html::{Page, escaped};
+
 use super::document::{Block, Role, Section, Span};
 
 const STYLE: &str = include_str!("page.css");
 
 pub(super) fn render(sections: &[Section]) -> String {
-    let title = escaped(&sections[0].heading);
-    let mut page = format!(
-        "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-         <title>idgen plan: {title}</title>\n<style>\n{STYLE}</style>\n<main>\n"
-    );
+    let mut main = String::new();
     for (i, section) in sections.iter().enumerate() {
         let (part, level) = if i == 0 { ("header", "h1") } else { ("section", "h2") };
         let blocks: Vec<_> = section.blocks.iter().map(block).collect();
         let heading = element(level, &section.heading);
-        page += &format!("<{part}>\n{heading}\n{}\n</{part}>\n", blocks.join("\n"));
+        main += &format!("<{part}>\n{heading}\n{}\n</{part}>\n", blocks.join("\n"));
     }
-    page + "</main>\n</html>\n"
+    let title = format!("idgen plan: {}", sections[0].heading);
+    Page { title: &title, style: STYLE, main: &main, has_style_attributes: false }.html()
 }
 
 fn block(block: &Block) -> String {
@@ -72,8 +70,4 @@ fn bits(spans: &[Span]) -> String {
 
 fn element(tag: &str, text: &str) -> String {
     format!("<{tag}>{}</{tag}>", escaped(text))
-}
-
-fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }

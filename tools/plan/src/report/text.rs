@@ -1,5 +1,7 @@
 //! Renders a report for a terminal.
 
+use idgen_input::prose::wrapped;
+
 use super::document::{Block, Role, Section, Span};
 
 const INDENT: &str = "  ";
@@ -109,15 +111,4 @@ impl Pen {
 
 fn length(text: &str) -> usize {
     text.chars().count()
-}
-
-fn wrapped(text: &str, width: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split(' ') {
-        match lines.last_mut() {
-            Some(line) if length(line) + 1 + length(word) <= width => *line += &format!(" {word}"),
-            _ => lines.push(word.into()),
-        }
-    }
-    lines
 }

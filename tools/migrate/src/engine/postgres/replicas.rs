@@ -11,7 +11,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
     let query = "SELECT count(*) FROM pg_stat_replication WHERE state IS NULL";
     let hidden = session.number(query, &[]).await?;
     if hidden > 0 {
-        let replicas = plural::counted(hidden, "replica", "replicas");
+        let replicas = plural::counted_as(hidden, "replica", "replicas");
         plan.findings.push(Finding::care(format!(
             "this role cannot see the lag of {replicas}, so the backfill would ignore that lag: \
              GRANT pg_read_all_stats to the role"

@@ -78,6 +78,7 @@ mod connect;
 mod connection;
 #[cfg(feature = "etcd")]
 mod etcd;
+mod examination;
 #[cfg(any(feature = "etcd", feature = "kubernetes"))]
 mod http;
 #[cfg(feature = "kubernetes")]

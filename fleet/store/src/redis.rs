@@ -4,6 +4,8 @@
 //! sequence had its own key, one could vanish while the others remain, and the loss would go
 //! unnoticed.
 
+mod check;
+
 use core::time::Duration;
 use std::sync::Arc;
 
@@ -17,7 +19,7 @@ use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Client as Server, Script, ScriptInvocation};
 use tokio::sync::Mutex;
 
-use crate::check::{self, Finding};
+use crate::check::Finding;
 use crate::client::{Answer, Client, Fault, Pending, Search, Shelf, Shelves};
 
 const CONNECT_WITHIN: Duration = Duration::from_secs(2);
@@ -142,7 +144,7 @@ impl Client for RedisClient {
 
     fn check(self: Arc<Self>, is_durable: bool) -> Answer<Vec<Finding>> {
         Box::pin(async move {
-            check::redis::findings(self.connection().await?, &self.prefix, is_durable).await
+            check::findings(self.connection().await?, &self.prefix, is_durable).await
         })
     }
 

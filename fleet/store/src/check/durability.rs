@@ -6,7 +6,7 @@ const TOPIC: &str = "durability";
 
 /// Whether a server keeps every acknowledged write, as far as its settings tell.
 #[derive(Default)]
-pub(super) struct Durability {
+pub(crate) struct Durability {
     /// The settings that are as a durable server needs them.
     safe: Vec<String>,
     /// The settings that can lose writes, each with the change that it needs.
@@ -19,7 +19,7 @@ pub(super) struct Durability {
 
 impl Durability {
     /// Notes a setting that must have one of the `wanted` values.
-    pub(super) fn needs(&mut self, name: &str, value: Option<&str>, wanted: &[&str]) {
+    pub(crate) fn needs(&mut self, name: &str, value: Option<&str>, wanted: &[&str]) {
         let change = format!("set {name} to {}", wanted.join(" or "));
         match value {
             Some(value) if wanted.contains(&value) => self.safe.push(format!("{name} is {value}")),
@@ -28,17 +28,17 @@ impl Durability {
         }
     }
 
-    pub(super) fn loses(&mut self, fact: &str, change: &str) {
+    pub(crate) fn loses(&mut self, fact: &str, change: &str) {
         self.unsafe_settings.push((fact.into(), change.into()));
     }
 
     /// Notes a replica that can lag. That loses writes only if the replica takes over.
-    pub(super) const fn lags(&mut self, change: &'static str) {
+    pub(crate) const fn lags(&mut self, change: &'static str) {
         self.lag = Some(change);
     }
 
     /// `is_declared` tells whether the address has `durable=true`.
-    pub(super) fn finding(self, is_declared: bool) -> Finding {
+    pub(crate) fn finding(self, is_declared: bool) -> Finding {
         let (facts, changes): (Vec<_>, Vec<_>) = self.unsafe_settings.into_iter().unzip();
         let (facts, changes) = (facts.join(", "), changes.join(", "));
         let (safe, hidden) = (self.safe.join(", "), self.hidden.join(", "));

@@ -16,7 +16,7 @@ use super::Finding;
 const MOST_NAMES: usize = 5;
 
 /// `terms` are the settings from a server's address, or `None` for a folder.
-pub(super) fn findings(store: &dyn Records, terms: Option<&Terms>) -> Vec<Finding> {
+pub(crate) fn findings(store: &dyn Records, terms: Option<&Terms>) -> Vec<Finding> {
     let fleet = match store.fleet() {
         Ok(fleet) => fleet,
         Err(error) => return vec![failure("identity", &error)],
@@ -31,7 +31,7 @@ pub(super) fn findings(store: &dyn Records, terms: Option<&Terms>) -> Vec<Findin
 }
 
 /// The findings about the fleet's record. `is_unused` tells whether the store has no namespace.
-pub(super) fn record(fleet: &Fleet, terms: Option<&Terms>, is_unused: bool) -> Vec<Finding> {
+pub(crate) fn record(fleet: &Fleet, terms: Option<&Terms>, is_unused: bool) -> Vec<Finding> {
     let range = range(fleet, terms.and_then(|terms| terms.nodes), is_unused);
     terms
         .map(|terms| identity(fleet, terms))
@@ -41,7 +41,7 @@ pub(super) fn record(fleet: &Fleet, terms: Option<&Terms>, is_unused: bool) -> V
 }
 
 /// The finding for a request that has failed. An error's last clause is its remedy.
-pub(super) fn failure(topic: &'static str, error: &StoreError) -> Finding {
+pub(crate) fn failure(topic: &'static str, error: &StoreError) -> Finding {
     let text = match error {
         StoreError::Server { source, .. } => source.to_string(),
         error => error.to_string(),
@@ -165,7 +165,7 @@ fn namespaces(
     Ok(findings)
 }
 
-pub(super) fn sequences(store: Arc<dyn SequenceStore>) -> Vec<Finding> {
+pub(crate) fn sequences(store: Arc<dyn SequenceStore>) -> Vec<Finding> {
     const TOPIC: &str = "sequences";
     let read =
         || Ok((survey(&*store)?, Sequences::new(Arc::clone(&store), Options::new()).list()?));
@@ -199,7 +199,7 @@ pub(super) fn sequences(store: Arc<dyn SequenceStore>) -> Vec<Finding> {
 }
 
 /// Compares the server's time with this machine's time before and after the request.
-pub(super) fn clock(
+pub(crate) fn clock(
     server: UnixTime,
     asked: UnixTime,
     answered: UnixTime,

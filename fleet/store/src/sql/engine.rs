@@ -4,7 +4,6 @@ use futures_util::future::BoxFuture;
 use sqlx::Database;
 
 use super::evidence::Testimony;
-use super::statements::schema;
 use crate::client::Pending;
 
 /// A kind of database, with the parts of the SQL that differ.
@@ -98,6 +97,35 @@ pub(crate) trait Engine: Database + Testimony {
             Ok(rows.first().and_then(|row| row.number(0)))
         })
     }
+}
+
+/// The SQL that makes all tables.
+pub(super) fn schema<DB: Engine>(prefix: &str) -> String {
+    let text = DB::TEXT;
+    let schema = [
+        format!(
+            "CREATE TABLE IF NOT EXISTS {prefix}_namespaces (namespace {text} PRIMARY KEY, \
+             format bigint NOT NULL, realm {text} NOT NULL, \
+             longest_window bigint NOT NULL, max_skew bigint NOT NULL, \
+             server_skew bigint NOT NULL, incarnation bigint NOT NULL, server {text} NOT NULL, \
+             first_seen bigint)"
+        ),
+        format!(
+            "CREATE TABLE IF NOT EXISTS {prefix}_nodes (namespace {text} NOT NULL, \
+             first_node bigint NOT NULL, bits bigint NOT NULL, last_node bigint NOT NULL, \
+             stamp bigint NOT NULL, mark bigint NOT NULL, term bigint NOT NULL, \
+             written bigint NOT NULL, holder {text} NOT NULL, \
+             PRIMARY KEY (namespace, first_node, bits))"
+        ),
+        format!(
+            "CREATE TABLE IF NOT EXISTS {prefix}_sequences (name {text} PRIMARY KEY, \
+             record {} NOT NULL)",
+            DB::LONG_TEXT
+        ),
+        DB::server_table(prefix),
+    ];
+    let schema = schema.iter().filter(|sql| !sql.is_empty()).map(|sql| format!("{sql};\n"));
+    schema.collect()
 }
 
 /// A set of idgen's tables that a connection does not use.

@@ -5,6 +5,7 @@
 //! `MEMORY` on MySQL, so a crash empties it. A missing token therefore warns that the other three
 //! tables may have lost writes. If the token survives a loss, the evidence beside it shows that.
 
+mod check;
 mod connection;
 mod engine;
 mod evidence;
@@ -31,8 +32,8 @@ use idgen_lease::remote::{Acquisition, Margins, Namespace, Present, Reading, Rew
 use sqlx::Connection;
 
 use crate::check::Finding;
-use crate::check::sql::Database;
 use crate::client::{Answer, Client, Fault, Refusal, Search, Shelves};
+use check::Database;
 pub(crate) use connection::Connections;
 use engine::is_conflict;
 pub(crate) use engine::{Engine, OtherTables, Row, Value, is_missing_table};
@@ -41,6 +42,11 @@ use identity::Identity;
 pub(crate) use identity::Verdict;
 use records::{micros, read_found, read_node, time};
 use statements::Statements;
+
+/// [`Engine::NOW`] of MySQL. It uses UTC: `NOW()` is local time, which repeats an hour when daylight
+/// saving time ends.
+#[cfg(feature = "mysql")]
+const MYSQL_NOW: &str = "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))";
 
 /// The most attempts at a step that can conflict with other clients.
 const TRIES: u32 = 20;

@@ -6,8 +6,7 @@ use sqlx::MySql;
 use super::engine::{Engine, Row, Value, rows};
 
 impl Engine for MySql {
-    // Use UTC. `NOW()` is local time, which repeats an hour when daylight saving time ends.
-    const NOW: &'static str = "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))";
+    const NOW: &'static str = super::MYSQL_NOW;
     const TEXT: &'static str = "varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
     const LONG_TEXT: &'static str = "varchar(1000) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
     const REPORT_CHANGE: &'static str = "";

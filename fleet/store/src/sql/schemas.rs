@@ -5,7 +5,7 @@
 
 use sqlx::{Connection, PgConnection, Postgres};
 
-use super::statements::schema;
+use super::engine::schema;
 use super::{Engine, OtherTables, Value};
 use crate::client::{Fault, Refusal};
 

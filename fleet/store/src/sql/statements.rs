@@ -1,6 +1,6 @@
 //! The SQL statements, for one kind of database and one prefix of table names.
 
-use super::Engine;
+use super::engine::{Engine, schema};
 
 /// The store's SQL statements, with a `?` for each parameter, or `$1` and so on for PostgreSQL.
 pub(crate) struct Statements {
@@ -148,32 +148,4 @@ pub(super) fn numbered<DB: Engine>(sql: &str) -> String {
     }
     let parts = sql.split('?').enumerate();
     parts.map(|(i, part)| if i == 0 { part.into() } else { format!("${i}{part}") }).collect()
-}
-
-pub(super) fn schema<DB: Engine>(prefix: &str) -> String {
-    let text = DB::TEXT;
-    let schema = [
-        format!(
-            "CREATE TABLE IF NOT EXISTS {prefix}_namespaces (namespace {text} PRIMARY KEY, \
-             format bigint NOT NULL, realm {text} NOT NULL, \
-             longest_window bigint NOT NULL, max_skew bigint NOT NULL, \
-             server_skew bigint NOT NULL, incarnation bigint NOT NULL, server {text} NOT NULL, \
-             first_seen bigint)"
-        ),
-        format!(
-            "CREATE TABLE IF NOT EXISTS {prefix}_nodes (namespace {text} NOT NULL, \
-             first_node bigint NOT NULL, bits bigint NOT NULL, last_node bigint NOT NULL, \
-             stamp bigint NOT NULL, mark bigint NOT NULL, term bigint NOT NULL, \
-             written bigint NOT NULL, holder {text} NOT NULL, \
-             PRIMARY KEY (namespace, first_node, bits))"
-        ),
-        format!(
-            "CREATE TABLE IF NOT EXISTS {prefix}_sequences (name {text} PRIMARY KEY, \
-             record {} NOT NULL)",
-            DB::LONG_TEXT
-        ),
-        DB::server_table(prefix),
-    ];
-    let schema = schema.iter().filter(|sql| !sql.is_empty()).map(|sql| format!("{sql};\n"));
-    schema.collect()
 }

@@ -12,7 +12,7 @@ use core::time::Duration;
 use sqlx::MySql;
 
 use super::{Evidence, Probe, Purpose, Testimony};
-use crate::sql::Engine;
+use crate::sql::MYSQL_NOW;
 
 impl Testimony for MySql {
     const PRODUCT: &'static [&'static str] =
@@ -41,7 +41,7 @@ impl Testimony for MySql {
             Probe::new("created", Both, of_table("UNIX_TIMESTAMP(create_time)")),
             Probe::new("engine", Record, of_table("engine")),
             Probe::new("written", Context, of_table("UNIX_TIMESTAMP(update_time)")),
-            Probe::new("now", Context, Self::NOW),
+            Probe::new("now", Context, MYSQL_NOW),
         ];
         if !is_mariadb {
             probes.push(Probe::new("uuid", Both, "@@server_uuid"));

@@ -1,8 +1,8 @@
 //! Checks the settings of SQL databases, and the user's rights.
 
-use super::Finding;
-use super::durability::Durability;
 use crate::Fault;
+use crate::check::durability::Durability;
+use crate::check::{Finding, SPLIT, without_sign_of_restore};
 use crate::sql::{Engine, OtherTables, Verdict, is_missing_table};
 
 /// A connection on which the check asks questions.
@@ -152,7 +152,7 @@ impl<DB: Engine> Database<'_, DB> {
             ),
             (Some(count), "") => {
                 durability.lags(remedy);
-                let fact = format!("{count} connected, none synchronous; {}", super::SPLIT);
+                let fact = format!("{count} connected, none synchronous; {SPLIT}");
                 Finding::warning("replicas", fact, remedy)
             }
             (Some(count), _) => {
@@ -217,7 +217,7 @@ impl<DB: Engine> Database<'_, DB> {
             Some(0) => Finding::ok("replicas", "none connected"),
             Some(count) => {
                 durability.lags(remedy);
-                Finding::warning("replicas", format!("{count} connected; {}", super::SPLIT), remedy)
+                Finding::warning("replicas", format!("{count} connected; {SPLIT}"), remedy)
             }
             None => {
                 durability.needs("its replicas", None, &[]);
@@ -241,7 +241,7 @@ impl<DB: Engine> Database<'_, DB> {
             _ => Finding::ok("durability", "each write waits for the disk"),
         };
         let server = Finding::ok("server", format!("SQLite {version}"));
-        Ok(vec![server, durability, super::without_sign_of_restore("the file")])
+        Ok(vec![server, durability, without_sign_of_restore("the file")])
     }
 }
 
@@ -252,11 +252,4 @@ fn server(product: String, is_read_only: bool) -> Finding {
         }
         false => Finding::ok("server", product),
     }
-}
-
-/// The file that an address of SQLite names.
-#[cfg(feature = "sqlite")]
-pub(super) fn sqlite_file(url: &str) -> Option<std::path::PathBuf> {
-    let options: sqlx::sqlite::SqliteConnectOptions = url.parse().ok()?;
-    url.starts_with("sqlite:").then(|| options.get_filename().into())
 }

@@ -2,9 +2,9 @@
 
 use redis::aio::MultiplexedConnection;
 
-use super::Finding;
-use super::durability::Durability;
 use crate::Fault;
+use crate::check::durability::Durability;
+use crate::check::{Finding, SPLIT};
 
 /// Returns the commands that the user may not run on the key. Needs Redis 7 or later.
 const DENIED: &str = "local denied = {}
@@ -121,7 +121,7 @@ fn replication(replicas: &str, least: Option<&str>) -> Finding {
             format!("{fact}; the server does not show min-replicas-to-write"),
             remedy,
         ),
-        (_, Some("0")) => Finding::warning("replicas", format!("{fact}; {}", super::SPLIT), remedy),
+        (_, Some("0")) => Finding::warning("replicas", format!("{fact}; {SPLIT}"), remedy),
         (_, Some(least)) => Finding::ok("replicas", format!("{fact}; a write needs {least}")),
     }
 }

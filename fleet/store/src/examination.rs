@@ -1,0 +1,104 @@
+//! Runs the checks of a server, and collects their findings.
+
+use core::time::Duration;
+use std::sync::Arc;
+
+use idgen_core::Name;
+use idgen_core::clock::{Clock, SystemClock};
+use idgen_lease::remote::Server;
+use idgen_range::{Entry, Error, SequenceStore};
+
+use crate::RemoteStore;
+use crate::check::{Finding, Level, fleet, sorted};
+
+impl RemoteStore {
+    /// Examines the server, its records and the address. If the server cannot be reached, that is
+    /// a finding too. See [`check`](crate::check).
+    #[must_use]
+    pub fn check(&self) -> Vec<Finding> {
+        let (connection, terms) = (&self.connection, &self.client.terms);
+        let mut findings = Vec::from_iter(connection.address.options.ignored.iter().map(|name| {
+            let fact = format!("the option '{name}' has no effect");
+            Finding::warning("address", fact, "correct its spelling, or remove it")
+        }));
+        #[cfg(feature = "sqlite")]
+        if let Some(file) = sqlite_file(connection.address.url()) {
+            findings.push(crate::check::rights_in(&file));
+            // A connection would create the file.
+            if !file.exists() && connection.address.url().contains("mode=rwc") {
+                findings.push(Finding::ok("server", "SQLite; the first process creates the file"));
+                findings.extend(fleet::record(&Default::default(), Some(terms), true));
+                return sorted(findings);
+            }
+        }
+        let is_durable = terms.is_durable;
+        match connection.query("reach the server", |client| client.check(is_durable)) {
+            Ok(found) => findings.extend(found),
+            Err(error) => findings.push(
+                fleet::failure("server", &error)
+                    .with_remedy("check the address, the login, the server and the network"),
+            ),
+        }
+        // Otherwise each further request would fail for the same reason.
+        let is_barred = |it: &Finding| it.level == Level::Fault && it.topic == "rights";
+        let has_answered = findings.iter().any(|it| it.topic == "losses");
+        if has_answered && !(findings.iter().any(is_barred) && self.records().fleet().is_err()) {
+            findings.push(self.check_clock());
+            findings.extend(fleet::findings(self.records(), Some(terms)));
+            findings.extend(fleet::sequences(Arc::new(Unadmitted(self.clone()))));
+        }
+        sorted(findings)
+    }
+
+    fn check_clock(&self) -> Finding {
+        let asked = SystemClock.wall();
+        let reading = self.connection.read(Name::new("check"), None);
+        // The servers with one size of blocks have no request for their time. It comes in whole
+        // seconds with an answer, or with a write.
+        let is_coarse = self.connection.has_one_block_size();
+        match reading {
+            Ok(reading) if is_coarse && reading.server.is_none() => {
+                let fact = "the server shows its time only to a write";
+                Finding::unknown("clock", fact, "check again after `idgen store init`")
+            }
+            Ok(reading) => {
+                let step = Duration::from_secs(is_coarse.into());
+                fleet::clock(reading.now, asked, SystemClock.wall(), step)
+            }
+            Err(error) => fleet::failure("clock", &error),
+        }
+    }
+}
+
+/// A server's sequences, which can be read even if the fleet's record keeps processes out.
+#[derive(Debug)]
+struct Unadmitted(RemoteStore);
+
+impl SequenceStore for Unadmitted {
+    fn read(&self, key: &str) -> Result<Entry, Error> {
+        self.0.stored_sequences().read(key)
+    }
+
+    fn replace(&self, _: &Entry, _: &str) -> Result<bool, Error> {
+        Err(Error::unavailable("a check writes nothing"))
+    }
+
+    fn entries(&self) -> Result<Vec<Entry>, Error> {
+        self.0.stored_sequences().entries()
+    }
+
+    fn is_durable(&self) -> bool {
+        self.0.is_durable()
+    }
+
+    fn may_come_back_empty(&self) -> bool {
+        self.0.may_come_back_empty()
+    }
+}
+
+/// The file that an address of SQLite names.
+#[cfg(feature = "sqlite")]
+fn sqlite_file(url: &str) -> Option<std::path::PathBuf> {
+    let options: sqlx::sqlite::SqliteConnectOptions = url.parse().ok()?;
+    url.starts_with("sqlite:").then(|| options.get_filename().into())
+}

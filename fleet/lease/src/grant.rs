@@ -8,8 +8,9 @@ use core::time::Duration;
 
 use idgen_core::{Timebase, UnixTime, Window};
 
-use crate::Realm;
 use crate::charter::counter_at;
+pub use crate::error::Refusal;
+use crate::{Block, Realm, StoreError};
 
 /// How far ahead of the clock a window may end, in ticks.
 ///
@@ -146,21 +147,18 @@ pub fn next(mark: u64, request: Request, limits: Limits) -> Result<Window, Refus
     Window::new(start, start.saturating_add(length.max(1))).map_err(|_| Refusal::Exhausted)
 }
 
-/// Why no window is granted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum Refusal {
-    /// The window would start too far ahead of the store's clock.
-    #[error("the next window starts at tick {start}, {} ticks ahead of the clock", .start - .now)]
-    TooFarAhead {
-        /// First tick of the window.
-        start: u64,
-        /// The store's tick.
-        now: u64,
-    },
-    /// No ticks are left: the window would start at the greatest 64-bit number.
-    #[error("the last window has been granted")]
-    Exhausted,
+impl StoreError {
+    /// Creates the error that says why the store refused a window for `block`.
+    #[must_use]
+    pub fn refused(realm: &Realm, block: Block, refusal: Refusal) -> Self {
+        let times = match refusal {
+            Refusal::TooFarAhead { start, now } => {
+                realm.dated(start).time.zip(realm.dated(now).time)
+            }
+            Refusal::Exhausted => None,
+        };
+        Self::Refused { what: block.describe(), refusal, times }
+    }
 }
 
 #[cfg(test)]

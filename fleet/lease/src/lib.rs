@@ -65,6 +65,7 @@ pub struct Readme;
 
 mod charter;
 pub mod choice;
+mod dated_tick;
 mod error;
 mod file;
 mod first_window;
@@ -78,7 +79,9 @@ mod keeper;
 mod lease;
 mod leased;
 mod link;
+mod margins;
 pub mod moving;
+mod node;
 mod on_thread;
 pub mod password;
 mod process;
@@ -86,12 +89,14 @@ mod realm;
 pub mod remote;
 mod rest;
 pub mod shell;
+mod start;
 mod store;
 mod timer;
 
 #[cfg(feature = "conformance")]
 pub mod conformance;
 
+pub use dated_tick::DatedTick;
 pub use error::{LeaseError, StoreError};
 pub use file::{Disk, FileStore, Folder, Lock, SystemDisk};
 pub use health::{Event, Health, Watch};
@@ -99,7 +104,7 @@ pub use interval::Interval;
 pub use lease::Lease;
 pub use leased::Leased;
 pub use process::PerProcess;
-pub use realm::{Block, DatedTick, Realm};
+pub use realm::{Block, Realm};
 pub use rest::Idle;
 pub use store::{Ask, Hold, NodeState, Store, Wanted};
 pub use timer::pause;

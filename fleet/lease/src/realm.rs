@@ -5,8 +5,8 @@ use core::fmt;
 use idgen_core::layout::{LayoutError, Parts};
 use idgen_core::{Name, Scheme, UnixTime};
 
-use crate::LeaseError;
 use crate::charter::{Charter, is_same_space, namespace_by_layout};
+use crate::{DatedTick, LeaseError};
 
 /// A namespace and its scheme. Ids are unique within the namespace.
 ///
@@ -105,6 +105,11 @@ impl Realm {
         arguments
     }
 
+    /// The arguments of `idgen node release` for a block. `store` is the flags that name the store.
+    pub(crate) fn release_arguments(&self, block: Block, store: &str) -> String {
+        format!("{} {} {store}", block.arguments(), self.arguments())
+    }
+
     /// Returns the tick that contains `time`. A time outside the range of ticks is clamped to that
     /// range. Returns `None` if the scheme's ids contain no time.
     #[must_use]
@@ -136,32 +141,6 @@ impl Realm {
             return Err(LayoutError::Block { node, bits, node_bits }.into());
         }
         Ok(Block { index: node >> bits, bits })
-    }
-}
-
-/// A tick for display, with its time if the scheme has one.
-///
-/// # Example
-/// ```
-/// use idgen_core::Scheme;
-/// use idgen_lease::Realm;
-/// use idgen_snowflake::Snowflake;
-///
-/// let realm = Realm::of(Scheme::of::<Snowflake>());
-/// assert_eq!(realm.dated(1_500).to_string(), "tick 1500 (2020-01-01T00:00:01.500Z)");
-/// ```
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct DatedTick {
-    /// The tick.
-    pub tick: u64,
-    /// When the tick begins.
-    pub time: Option<UnixTime>,
-}
-
-impl fmt::Display for DatedTick {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "tick {}", self.tick)?;
-        self.time.map_or(Ok(()), |time| write!(f, " ({time})"))
     }
 }
 

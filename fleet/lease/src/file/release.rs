@@ -59,7 +59,7 @@ impl<D: Disk> FileStore<D> {
         let mark = recorded.as_ref().map_or(0, |record| record.mark);
         let latest = mark.max(first_after(realm, namespace.created(), longest));
         if !forget && is_ahead(latest) {
-            return Err(StoreError::ahead(realm, block, latest, &self.arguments()));
+            return Err(ahead(realm, block, latest, &self.arguments()));
         }
         if forget && namespace.created() > now {
             folders.recreate_namespace(clock, longest, namespace.first_node())?;
@@ -85,10 +85,17 @@ fn own_record<D: Disk>(
             Ok(record) if other == block => own = record,
             Err(StoreError::Damaged { .. }) if other == block => {}
             Ok(Some(record)) if is_ahead(record.mark) => {
-                return Err(StoreError::ahead(folders.realm(), other, record.mark, arguments));
+                return Err(ahead(folders.realm(), other, record.mark, arguments));
             }
             record => drop(record?),
         }
     }
     Ok(own)
+}
+
+/// The error for a block whose high-water mark is ahead of the clock. `folders` are the
+/// command-line arguments that name the store's folders.
+fn ahead(realm: &Realm, block: Block, mark: u64, folders: &str) -> StoreError {
+    let (what, release) = (block.describe(), realm.release_arguments(block, folders));
+    StoreError::Ahead { what, until: realm.dated(mark), release }
 }

@@ -15,7 +15,6 @@ use super::lock::Locks;
 use super::record::{NamespaceRecord, Record};
 use super::system::SystemDisk;
 use crate::choice::{self, Order};
-use crate::error::arguments;
 use crate::fleet::{FENCED, Fleet, Granted, Records};
 use crate::grant::{Reach, first_after};
 use crate::shell::quoted;
@@ -309,7 +308,7 @@ impl<D: Disk> Store for FileStore<D> {
         if is_far && recorded < Some(mark) {
             created = unused(&folders, namespace.first_node())?.map(|unused| Created {
                 time: namespace.created(),
-                release: arguments(realm, unused, &self.arguments()),
+                release: realm.release_arguments(unused, &self.arguments()),
             });
             if was_reached(&folders, mark)? {
                 recorded = Some(mark);

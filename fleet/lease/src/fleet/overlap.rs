@@ -12,7 +12,7 @@ use idgen_core::layout::{Layout, Parts};
 use super::{Contents, Records};
 use crate::StoreError;
 use crate::charter::{is_same_space, namespace_by_layout, scheme_in, time_in};
-use crate::remote::after;
+use crate::margins::after;
 
 /// A namespace counts as out of use if none of its records was written for this long.
 const OUT_OF_USE: Duration = Duration::from_secs(7 * 86_400);

@@ -8,7 +8,7 @@ use super::nodes::Nodes;
 use super::record::Fleet;
 use super::records::{Records, amend};
 use crate::StoreError;
-use crate::remote::Node;
+use crate::node::Node;
 
 /// What a range of node ids means for one namespace.
 #[derive(Clone, Debug)]

@@ -7,7 +7,8 @@ use idgen_core::{Name, UnixTime};
 
 use super::record::{Fleet, FleetId};
 use crate::charter::{has_time_in, layout_in};
-use crate::remote::{Margins, Node};
+use crate::margins::Margins;
+use crate::node::Node;
 use crate::{Store, StoreError};
 
 /// The key of the note that holds the [`Fleet`] record.

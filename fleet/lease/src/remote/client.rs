@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use idgen_core::{Name, UnixTime};
 
 use super::namespaces::{Namespaces, TRIES, Timed};
-use super::server::{Namespace, Node, Reading, Rewrite, Server};
-use super::{Incarnation, Margins, before};
+use super::server::{Namespace, Reading, Rewrite, Server};
+use super::{Incarnation, Margins, Node, before};
 use crate::charter::{is_same_space, is_short_counter};
 use crate::fleet::{Door, Fleet, FleetId, Granted, Nodes, PLAIN, Records, amend};
 use crate::shell::flag_for;

@@ -5,7 +5,7 @@ use core::fmt;
 use idgen_core::clock::Clock;
 use idgen_core::{Name, UnixTime};
 
-use super::{Acquisition, Incarnation, Margins, Record, Update};
+use super::{Acquisition, Incarnation, Margins, Node, Update};
 use crate::{Block, StoreError};
 
 /// One process's connection to a server. [`Client`](super::Client) makes all decisions.
@@ -139,30 +139,5 @@ impl Rewrite {
             record.incarnation.first_seen = record.incarnation.first_seen.max(Some(now));
         }
         (present.map(|it| it.incarnation.token) == self.replaces).then_some(record)
-    }
-}
-
-/// The record of a block of node ids, with its last holder.
-#[derive(Clone, Debug)]
-pub struct Node {
-    /// The block's first node id.
-    pub first: u64,
-    /// The block has 2^`bits` node ids.
-    pub bits: u32,
-    /// The record.
-    pub record: Record,
-    /// The last holder's host and process id, such as `web-1:4711`.
-    pub holder: String,
-}
-
-impl Node {
-    /// The block's last node id.
-    #[must_use]
-    pub const fn last(&self) -> u64 {
-        self.block().last()
-    }
-
-    pub(crate) const fn block(&self) -> Block {
-        Block::containing(self.first, self.bits)
     }
 }

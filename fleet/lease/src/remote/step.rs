@@ -1,40 +1,9 @@
 //! The conditional writes that clients send, and the checks that a store makes atomically.
 
-use core::time::Duration;
-
 use idgen_core::UnixTime;
 
-use super::{Incarnation, Margins, Present, after};
+use super::{Incarnation, Margins, Present, Record};
 use crate::{Block, Realm};
-
-/// The record of a block of node ids.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Record {
-    /// Identifies the holder and its latest window, or is 0 if the block has no holder.
-    ///
-    /// A client that takes the block draws a random stamp from 1 to 2^63 - 1. The lower 32 bits
-    /// identify that client, and stay the same while it holds the block. The upper 31 bits change
-    /// with each new window.
-    pub stamp: u64,
-    /// End of the last window granted: the earliest tick at which the next window can begin.
-    pub mark: u64,
-    /// A number that grows with each new holder of the block.
-    pub term: u64,
-    /// When the record was last written, by the store's clock.
-    pub written: UnixTime,
-}
-
-impl Record {
-    /// Returns whether the block is free to take. It is free if it has no holder, or if the
-    /// holder's last write is at least `time_to_live` old.
-    ///
-    /// A short `time_to_live` is safe. A holder can lose its block early, but no ids are
-    /// duplicated, because its windows do not overlap those of the next holder.
-    #[must_use]
-    pub fn is_free(&self, now: UnixTime, time_to_live: Duration) -> bool {
-        self.stamp == 0 || now >= after(self.written, time_to_live)
-    }
-}
 
 /// Why a store refused a write. It has written nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,10 +7,8 @@ use idgen_core::UnixTime;
 use super::client::{Client, Opened};
 use super::hold::RemoteHold;
 use super::namespaces::{CLOCKS_AGREE_WITHIN, TRIES};
-use super::server::Node;
-use super::{Acquisition, Holding, Margins, Record, Update};
+use super::{Acquisition, Holding, Margins, Node, Record, Update};
 use crate::choice::{Order, take_any};
-use crate::error::arguments;
 use crate::holder::Holder;
 use crate::shell::flag_for;
 use crate::{Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
@@ -43,7 +41,7 @@ impl Client {
                         "{} holds the node ids {first}..={last} as one block; name exactly that \
                          block: `idgen node release {} --yes`",
                         other.holder,
-                        arguments(realm, other.block(), &flag_for(self.server().place()))
+                        realm.release_arguments(other.block(), &flag_for(self.server().place()))
                     );
                     Err(self.namespaces.failed("release a node id", why))
                 });

@@ -53,6 +53,8 @@ pub(crate) struct Tenancy<G> {
     reported_drop: AtomicU64,
     /// Wakes the waiting tasks when there is a new window, or the lease has ended.
     pub(crate) changed: Signal,
+    #[cfg(feature = "tracing")]
+    pub(crate) calls: crate::trace::Calls,
     process: PerProcess<Process>,
 }
 
@@ -72,10 +74,18 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     }
 
     fn new(lease: Lease, make: Make<G>, first: Link<G>) -> Self {
-        let (ended, given_up) = (AtomicBool::new(false), AtomicBool::new(false));
-        let (reported_drop, changed) = (AtomicU64::new(0), Signal::default());
-        let process = PerProcess::new();
-        Self { lease, make, first, ended, given_up, reported_drop, changed, process }
+        Self {
+            lease,
+            make,
+            first,
+            ended: AtomicBool::new(false),
+            given_up: AtomicBool::new(false),
+            reported_drop: AtomicU64::new(0),
+            changed: Signal::default(),
+            #[cfg(feature = "tracing")]
+            calls: crate::trace::Calls::default(),
+            process: PerProcess::new(),
+        }
     }
 
     /// Simulates a fork, and returns the child's copy of this state. The copy uses `store`. `None`
@@ -120,6 +130,8 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         self.keep_link(link, phase);
         if link.end() != end || link.next.get().is_some() {
             self.changed.raise();
+            #[cfg(feature = "tracing")]
+            self.calls.got_window(&self.lease.realm);
         }
         if self.health().is_good() {
             rest.end_round(phase);
@@ -216,7 +228,10 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
 
     /// Sets the health, and returns its previous value.
     fn set_health(&self, health: Health) -> Health {
-        std::mem::replace(&mut *self.process.here().health(), health)
+        let before = std::mem::replace(&mut *self.process.here().health(), health);
+        #[cfg(feature = "tracing")]
+        crate::trace::health(&self.lease.realm, &before, &self.health());
+        before
     }
 
     /// Gives the unused ticks of this process's node ids back to the store, and waits for the disk.

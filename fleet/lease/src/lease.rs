@@ -30,7 +30,7 @@ const REST_AFTER: Duration = Duration::from_secs(5);
 /// | [`max_start_wait`](Self::max_start_wait) | 10 s |
 /// | [`when_idle`](Self::when_idle) | [`Idle::Auto`]: an idle lease normally stops renewing |
 /// | [`rest_after`](Self::rest_after) | 5 s |
-/// | [`watch`](Self::watch) | events are not reported |
+/// | [`watch`](Self::watch) | events go only to `tracing`, if that feature is on |
 /// | [`without_keeper`](Self::without_keeper) | not set: a background thread renews the windows |
 ///
 /// # Example
@@ -173,6 +173,8 @@ impl Lease {
     }
 
     pub(crate) fn report(&self, event: &Event) {
+        #[cfg(feature = "tracing")]
+        crate::trace::event(&self.realm, event);
         if let Some(watch) = &self.watch {
             watch.event(event);
         }

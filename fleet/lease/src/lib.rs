@@ -32,6 +32,9 @@
 //! | [`fleet`], [`moving`] | a store's identity and range of node ids, and its move to another store |
 //! | [`Health`] | whether windows are renewed, and if not, when ids will run out |
 //!
+//! Async programs use [`Lease::start_async`] and [`Leased::generate_async`], on any runtime. With the
+//! feature `tracing`, a lease logs its [events](Event), waits and changes of health.
+//!
 //! Each hold has a [*term*](Hold::term), a number that grows whenever the node id gets a new
 //! holder.
 //!
@@ -92,6 +95,8 @@ pub mod shell;
 mod start;
 mod store;
 mod timer;
+#[cfg(feature = "tracing")]
+mod trace;
 
 #[cfg(feature = "conformance")]
 pub mod conformance;

@@ -26,10 +26,10 @@ pub enum Idle {
     Auto,
     /// Rests when idle. A non-blocking call such as `try_generate` wakes the lease, but does not
     /// wait for the new window. It returns [`Stall::WindowEnded`](idgen_core::Stall::WindowEnded),
-    /// so the caller has to try again.
+    /// so the caller has to try again. These calls then never block, whatever the store does.
     Rest,
     /// Never rests. The window is always renewed in advance, so calls wait for a window only if the
-    /// store fails.
+    /// store fails. Calls such as `try_generate` never block.
     Renew,
 }
 

@@ -117,7 +117,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             }
             if waited >= limit || self.is_closed() || matches!(stall, Stall::LayoutEnded { .. }) {
                 let error = GenerateError::from_stall(self.scheme().name, stall, waited);
-                return Err(self.explained(error));
+                return Err(self.give_up(error));
             }
             let sleep = self.next_sleep(stall, waited).min(limit - waited);
             let began = SystemClock.monotonic();

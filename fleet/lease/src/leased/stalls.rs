@@ -55,6 +55,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
                 tried => return tried,
             }
         }
+        #[cfg(feature = "tracing")]
+        self.tenancy().calls.lacks_window(&self.tenancy().lease.realm);
         self.tenancy().rest().interrupt();
         if self.tenancy().lease.kept {
             // If the thread cannot be started, the next call tries again.
@@ -133,7 +135,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         wait(self.tenancy().lease.max_wait())
             .or_else(|error| extension().map_or(Err(error), wait))
             .and_then(|made| made)
-            .map_err(|error| self.explained(error))
+            .map_err(|error| self.give_up(error))
     }
 
     /// Call this when a wait begins. When `max_wait` has passed, the returned closure says how much
@@ -183,8 +185,18 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         Ok(())
     }
 
+    /// The error for a call that has stopped waiting.
+    pub(super) fn give_up(&self, error: GenerateError) -> GenerateError {
+        let error = self.explained(error);
+        #[cfg(feature = "tracing")]
+        if !self.is_closed() {
+            self.tenancy().calls.failed(&self.tenancy().lease.realm, &error);
+        }
+        error
+    }
+
     /// If the error is that the window has ended, adds the reason why it was not renewed.
-    pub(super) fn explained(&self, error: GenerateError) -> GenerateError {
+    fn explained(&self, error: GenerateError) -> GenerateError {
         let GenerateError::WindowEnded(ended) = error else { return error };
         match self.health().error() {
             _ if self.is_closed() => ended.because(CLOSED).into(),

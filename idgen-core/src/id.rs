@@ -38,6 +38,16 @@ use crate::{IdScheme, Name, ParseIdError, Scheme, UnixTime, Word};
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
 #[cfg_attr(feature = "std", derive(zerocopy::IntoBytes))]
+#[cfg_attr(
+    any(feature = "diesel-mysql", feature = "diesel-postgres", feature = "diesel-sqlite"),
+    derive(diesel::expression::AsExpression, diesel::deserialize::FromSqlRow),
+    diesel(sql_type = diesel::sql_types::BigInt, sql_type = diesel::sql_types::Binary)
+)]
+#[cfg_attr(
+    feature = "diesel-mysql",
+    diesel(sql_type = diesel::sql_types::Unsigned<diesel::sql_types::BigInt>)
+)]
+#[cfg_attr(feature = "diesel-postgres", diesel(sql_type = diesel::sql_types::Uuid))]
 #[repr(transparent)]
 pub struct Id<S: IdScheme>(S::Word);
 

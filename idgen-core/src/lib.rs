@@ -43,7 +43,8 @@
 //! | `schemars` | JSON schemas of ids |
 //! | `uuid`, `ulid` | conversions of 128-bit ids to the types of these crates |
 //! | `sqlx-postgres`, `sqlx-mysql`, `sqlx-sqlite` | ids as values of sqlx 0.8 |
-//! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | ids as values of diesel 2.3 |
+//! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | ids as values of sqlx 0.9 |
+//! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | ids as values of diesel 2.3 and 2.4 |
 //!
 //! Without any of them the crate is `no_std` and needs a target with 64-bit atomics.
 
@@ -68,7 +69,10 @@ mod contention;
     feature = "diesel-sqlite",
     feature = "sqlx-mysql",
     feature = "sqlx-postgres",
-    feature = "sqlx-sqlite"
+    feature = "sqlx-sqlite",
+    feature = "sqlx09-mysql",
+    feature = "sqlx09-postgres",
+    feature = "sqlx09-sqlite"
 ))]
 pub mod db;
 mod error;

@@ -99,6 +99,16 @@ pub trait Entity: 'static {
 /// let user: TypedId<User, Plain> = "user_0000000000007".parse().unwrap();
 /// cancel(user);
 /// ```
+#[cfg_attr(
+    any(feature = "diesel-mysql", feature = "diesel-postgres", feature = "diesel-sqlite"),
+    derive(diesel::expression::AsExpression, diesel::deserialize::FromSqlRow),
+    diesel(sql_type = diesel::sql_types::BigInt, sql_type = diesel::sql_types::Binary)
+)]
+#[cfg_attr(
+    feature = "diesel-mysql",
+    diesel(sql_type = diesel::sql_types::Unsigned<diesel::sql_types::BigInt>)
+)]
+#[cfg_attr(feature = "diesel-postgres", diesel(sql_type = diesel::sql_types::Uuid))]
 #[repr(transparent)]
 pub struct TypedId<E: Entity, S: IdScheme> {
     pub(crate) id: Id<S>,

@@ -106,13 +106,6 @@ pub(super) fn unsigned<S: IdScheme>(id: Id<S>) -> u64 {
 }
 
 /// The id as 16 bytes in big-endian order, so that bytes sort as ids do.
-#[cfg(any(
-    feature = "diesel-postgres",
-    feature = "diesel-mysql",
-    feature = "diesel-sqlite",
-    feature = "sqlx-mysql",
-    feature = "sqlx-sqlite"
-))]
 pub(super) fn bytes<S: IdScheme>(id: Id<S>) -> [u8; 16] {
     let word: u128 = id.word().into();
     word.to_be_bytes()
@@ -126,13 +119,6 @@ pub(super) fn from_signed<S: IdScheme>(number: i64) -> Result<Id<S>, ColumnError
 }
 
 /// Reads an id from 16 bytes in big-endian order.
-#[cfg(any(
-    feature = "diesel-postgres",
-    feature = "diesel-mysql",
-    feature = "diesel-sqlite",
-    feature = "sqlx-mysql",
-    feature = "sqlx-sqlite"
-))]
 pub(super) fn from_bytes<S: IdScheme>(bytes: &[u8]) -> Result<Id<S>, ColumnError> {
     let length = ColumnError::Length { bytes: bytes.len(), scheme: Name::new(S::NAME) };
     from_word(u128::from_be_bytes(bytes.try_into().map_err(|_| length)?))

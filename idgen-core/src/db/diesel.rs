@@ -3,37 +3,18 @@
 //! Each database has its own Cargo feature, for three reasons: `Uuid` exists only for PostgreSQL
 //! and `Unsigned` only for MySQL, SQLite needs a C library, and each database encodes values
 //! differently.
+//!
+//! diesel's derives stand on the definitions of `Id` and `TypedId`. Its `foreign_derive` cannot put
+//! them here: since diesel 2.4 it also writes impls for `Rc` and `Arc`, which only diesel may have.
 
 use diesel::backend::Backend;
-use diesel::deserialize::{self, FromSql, FromSqlRow};
-use diesel::expression::AsExpression;
+use diesel::deserialize::{self, FromSql};
 use diesel::serialize::{self, Output, ToSql};
 use diesel::sql_types::{BigInt, Binary};
 
 use super::column;
 use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme};
-
-/// A stand-in for [`Id`]: with `foreign_derive`, diesel implements its traits for the wrapped type.
-/// This keeps database code out of the file that defines `Id`.
-#[derive(AsExpression, FromSqlRow)]
-#[diesel(foreign_derive)]
-#[diesel(sql_type = BigInt)]
-#[diesel(sql_type = Binary)]
-#[cfg_attr(feature = "diesel-mysql", diesel(sql_type = diesel::sql_types::Unsigned<BigInt>))]
-#[cfg_attr(feature = "diesel-postgres", diesel(sql_type = diesel::sql_types::Uuid))]
-#[expect(dead_code, reason = "the derives read its field")]
-struct IdProxy<S: IdScheme>(Id<S>);
-
-/// Derives diesel's traits for [`TypedId`].
-#[derive(AsExpression, FromSqlRow)]
-#[diesel(foreign_derive)]
-#[diesel(sql_type = BigInt)]
-#[diesel(sql_type = Binary)]
-#[cfg_attr(feature = "diesel-mysql", diesel(sql_type = diesel::sql_types::Unsigned<BigInt>))]
-#[cfg_attr(feature = "diesel-postgres", diesel(sql_type = diesel::sql_types::Uuid))]
-#[expect(dead_code, reason = "the derives read its field")]
-struct TypedIdProxy<E: Entity, S: IdScheme>(TypedId<E, S>);
 
 /// A typed id supports the same SQL types, in each database, as the id that it wraps.
 macro_rules! typed {

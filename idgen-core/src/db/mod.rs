@@ -1,6 +1,6 @@
 //! Storing ids in databases.
 //!
-//! You can bind and read an [`Id`](crate::Id) directly with sqlx 0.8 and diesel 2.3. Each
+//! You can bind and read an [`Id`](crate::Id) directly with sqlx and diesel. Each
 //! combination of library and database has its own Cargo feature. A
 //! [`TypedId`](crate::typed::TypedId) is stored as its id, without the prefix.
 //!
@@ -20,11 +20,6 @@
 mod column;
 #[cfg(any(feature = "diesel-postgres", feature = "diesel-mysql", feature = "diesel-sqlite"))]
 mod diesel;
-#[cfg(feature = "sqlx-mysql")]
-mod sqlx_mysql;
-#[cfg(feature = "sqlx-postgres")]
-mod sqlx_postgres;
-#[cfg(feature = "sqlx-sqlite")]
-mod sqlx_sqlite;
+mod sqlx;
 
 pub use column::ColumnError;

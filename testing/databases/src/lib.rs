@@ -1,8 +1,7 @@
 //! Provides ids for tests on databases, and runs the examples of `docs/databases.md`.
 //!
-//! Each library has one test file: `tests/sqlx.rs` and `tests/diesel.rs`. Both run the same checks
-//! for each scheme on each database. To add a scheme, add its name to [`each_narrow`],
-//! [`each_full`] or [`each_wide`].
+//! Each library has one program in `tests/`, which checks each scheme on each database. To add a
+//! scheme, add its name to [`each_narrow`], [`each_full`] or [`each_wide`].
 
 use idgen::layout::Parts;
 use idgen::typed::Entity;
@@ -62,6 +61,22 @@ pub fn begin<S: IdScheme>() -> UnixTime {
     } else {
         late
     }
+}
+
+/// The time this many milliseconds after [`begin`].
+#[must_use]
+pub fn after_begin<S: IdScheme>(millis: i128) -> UnixTime {
+    UnixTime::from_nanos(begin::<S>().as_nanos() + millis * 1_000_000)
+}
+
+/// The address of a server of `scripts/test databases`.
+///
+/// # Panics
+/// If the variable is not set.
+#[must_use]
+pub fn address(variable: &str) -> String {
+    std::env::var(variable)
+        .unwrap_or_else(|_| panic!("{variable} is not set: run scripts/test databases"))
 }
 
 /// An entity for typed ids.
@@ -135,6 +150,12 @@ pub fn shuffled<S: IdScheme>(mut ids: Vec<Id<S>>) -> Vec<Id<S>> {
 #[must_use]
 pub fn fits_signed<S: IdScheme>(id: &Id<S>) -> bool {
     S::LAYOUT.width() == 128 || u128::from(*id) < 1 << 63
+}
+
+/// Stands in for [`fits_signed`] if every id fits the column.
+#[must_use]
+pub fn any<S: IdScheme>(_: &Id<S>) -> bool {
+    true
 }
 
 /// Turns any integer into a valid id, by setting the constant bits as the layout requires.

@@ -8,10 +8,10 @@ use diesel::prelude::*;
 use idgen::snowflake::Snowflake;
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
-use idgen::{Id, IdScheme, UnixTime};
+use idgen::{Id, IdScheme};
 use idgen_databases::{
-    Order, begin, each_full, each_narrow, each_wide, edges, fits_signed, generated, has_ranges,
-    shuffled,
+    Order, after_begin, any, each_full, each_narrow, each_wide, edges, fits_signed, generated,
+    has_ranges, shuffled,
 };
 
 /// Defines a module with the checks for one database and one column type. `$Word` is the integer
@@ -171,14 +171,6 @@ macro_rules! checks {
     };
 }
 
-fn after_begin<S: IdScheme>(millis: i128) -> UnixTime {
-    UnixTime::from_nanos(begin::<S>().as_nanos() + millis * 1_000_000)
-}
-
-fn any<S: IdScheme>(_: &Id<S>) -> bool {
-    true
-}
-
 checks!(sqlite_integers: SqliteConnection, u64, BigInt);
 checks!(sqlite_blobs: SqliteConnection, u128, Binary);
 
@@ -227,9 +219,7 @@ mod servers {
 
     /// Connects to a server of `scripts/test databases`.
     fn connect<C: Connection>(variable: &str) -> C {
-        let address = std::env::var(variable)
-            .unwrap_or_else(|_| panic!("{variable} is not set: run scripts/test databases"));
-        C::establish(&address).unwrap()
+        C::establish(&idgen_databases::address(variable)).unwrap()
     }
 
     #[test]

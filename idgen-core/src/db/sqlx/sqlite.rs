@@ -4,12 +4,13 @@
 //! Without this check, SQLite would silently convert the value: it reads most strings as the
 //! integer 0, and any string as bytes.
 
-use sqlx::encode::IsNull;
-use sqlx::error::BoxDynError;
-use sqlx::sqlite::{Sqlite, SqliteArgumentValue, SqliteTypeInfo, SqliteValueRef};
-use sqlx::{Decode, Encode, Type, TypeInfo, ValueRef};
+use super::SqliteArguments;
+use super::sqlx::encode::IsNull;
+use super::sqlx::error::BoxDynError;
+use super::sqlx::sqlite::{Sqlite, SqliteTypeInfo, SqliteValueRef};
+use super::sqlx::{Decode, Encode, Type, TypeInfo, ValueRef};
 
-use super::{ColumnError, column};
+use crate::db::{ColumnError, column};
 use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme, Name};
 
@@ -32,10 +33,7 @@ impl<S: IdScheme> Type<Sqlite> for Id<S> {
 
 /// Returns an error if a 64-bit id is 2^63 or more.
 impl<'q, S: IdScheme> Encode<'q, Sqlite> for Id<S> {
-    fn encode_by_ref(
-        &self,
-        arguments: &mut Vec<SqliteArgumentValue<'q>>,
-    ) -> Result<IsNull, BoxDynError> {
+    fn encode_by_ref(&self, arguments: &mut SqliteArguments<'q>) -> Result<IsNull, BoxDynError> {
         if column::is_integer::<S>() {
             Encode::<Sqlite>::encode(column::signed(*self)?, arguments)
         } else {
@@ -73,10 +71,7 @@ impl<E: Entity, S: IdScheme> Type<Sqlite> for TypedId<E, S> {
 
 /// Returns an error if the id cannot be written.
 impl<'q, E: Entity, S: IdScheme> Encode<'q, Sqlite> for TypedId<E, S> {
-    fn encode_by_ref(
-        &self,
-        arguments: &mut Vec<SqliteArgumentValue<'q>>,
-    ) -> Result<IsNull, BoxDynError> {
+    fn encode_by_ref(&self, arguments: &mut SqliteArguments<'q>) -> Result<IsNull, BoxDynError> {
         Encode::<Sqlite>::encode_by_ref(&self.id, arguments)
     }
 }

@@ -1,12 +1,12 @@
 //! Lets sqlx read and write ids on PostgreSQL, as BIGINT or UUID, or as arrays of those types.
 
-use sqlx::encode::IsNull;
-use sqlx::error::BoxDynError;
-use sqlx::postgres::{PgArgumentBuffer, PgHasArrayType, PgTypeInfo, PgValueRef, Postgres};
-use sqlx::types::Uuid;
-use sqlx::{Decode, Encode, Type};
+use super::sqlx::encode::IsNull;
+use super::sqlx::error::BoxDynError;
+use super::sqlx::postgres::{PgArgumentBuffer, PgHasArrayType, PgTypeInfo, PgValueRef, Postgres};
+use super::sqlx::types::Uuid;
+use super::sqlx::{Decode, Encode, Type};
 
-use super::column;
+use crate::db::column;
 use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme};
 
@@ -37,7 +37,7 @@ impl<S: IdScheme> Encode<'_, Postgres> for Id<S> {
             // The binary form of a UUID is its 16 bytes, so write them directly. Going through a
             // `Uuid` is slower: the bytes would be stored as two halves and then loaded as one
             // value, which stalls the processor.
-            buffer.extend_from_slice(&u128::from(*self).to_be_bytes());
+            buffer.extend_from_slice(&column::bytes(*self));
             Ok(IsNull::No)
         }
     }
@@ -49,7 +49,7 @@ impl<'r, S: IdScheme> Decode<'r, Postgres> for Id<S> {
         if column::is_integer::<S>() {
             Ok(column::from_signed(<i64 as Decode<Postgres>>::decode(value)?)?)
         } else {
-            Ok(column::from_word(<Uuid as Decode<Postgres>>::decode(value)?.as_u128())?)
+            Ok(column::from_bytes(<Uuid as Decode<Postgres>>::decode(value)?.as_bytes())?)
         }
     }
 }

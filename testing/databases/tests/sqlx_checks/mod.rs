@@ -1,18 +1,19 @@
-//! Tests storing and loading ids with sqlx, on PostgreSQL, MariaDB and SQLite.
-
-#![allow(missing_docs, clippy::unwrap_used, reason = "a test")]
+//! Tests storing and loading ids with sqlx, on PostgreSQL, MariaDB and SQLite. Each version of sqlx
+//! has a test program that includes this module.
 
 use std::fmt::Debug;
 
 use idgen::snowflake::{Discord, Snowflake};
 use idgen::typed::TypedId;
 use idgen::uuid::UuidV7;
-use idgen::{Id, IdScheme, UnixTime};
+use idgen::{Id, IdScheme};
 use idgen_databases::{
-    Order, begin, each_full, each_narrow, each_wide, edges, fits_signed, generated, has_ranges,
-    shuffled,
+    Order, address, after_begin, any, each_full, each_narrow, each_wide, edges, fits_signed,
+    generated, has_ranges, shuffled,
 };
 use sqlx::{Connection, Row};
+
+use crate::dynamic;
 
 /// Defines the checks for one database. Each check creates its own table.
 ///
@@ -31,7 +32,7 @@ macro_rules! checks {
             let create = format!(
                 "CREATE TEMPORARY TABLE item (id {column} NOT NULL PRIMARY KEY, parent {column})"
             );
-            sqlx::query(&create).execute(db).await.unwrap();
+            sqlx::query(dynamic(&create)).execute(db).await.unwrap();
         }
 
         pub async fn insert<S: IdScheme>(
@@ -40,7 +41,7 @@ macro_rules! checks {
             parent: Option<Id<S>>,
         ) -> Result<(), sqlx::Error> {
             let sql = $sql("INSERT INTO item (id, parent) VALUES (?, ?)");
-            sqlx::query(&sql).bind(id).bind(parent).execute(db).await.map(drop)
+            sqlx::query(dynamic(&sql)).bind(id).bind(parent).execute(db).await.map(drop)
         }
 
         /// Runs a query twice: as a prepared statement, and as plain text. Returns the id from each
@@ -50,8 +51,8 @@ macro_rules! checks {
             sql: &str,
         ) -> [Result<Option<Id<S>>, sqlx::Error>; 2] {
             let read = |row: $Row| row.try_get::<Option<Id<S>>, _>(0);
-            let prepared = sqlx::query(sql).fetch_one(&mut *db).await.and_then(read);
-            [prepared, sqlx::raw_sql(sql).fetch_one(db).await.and_then(read)]
+            let prepared = sqlx::query(dynamic(sql)).fetch_one(&mut *db).await.and_then(read);
+            [prepared, sqlx::raw_sql(dynamic(sql)).fetch_one(db).await.and_then(read)]
         }
 
         pub async fn round_trip<S: IdScheme>(db: &mut Db, column: &str, ids: Vec<Id<S>>) {
@@ -61,10 +62,10 @@ macro_rules! checks {
                 let parent = (i % 2 == 0).then_some(id);
                 insert(db, id, parent).await.unwrap();
                 let sql = $sql("SELECT id, parent FROM item WHERE id = ?");
-                let row = sqlx::query(&sql).bind(id).fetch_one(&mut *db).await.unwrap();
+                let row = sqlx::query(dynamic(&sql)).bind(id).fetch_one(&mut *db).await.unwrap();
                 assert_eq!((row.get::<Id<S>, _>("id"), row.get("parent")), (id, parent));
                 let sql = $sql("SELECT id FROM item WHERE parent = ?");
-                let found = sqlx::query_scalar::<_, Id<S>>(&sql).bind(parent);
+                let found = sqlx::query_scalar::<_, Id<S>>(dynamic(&sql)).bind(parent);
                 assert_eq!(found.fetch_optional(&mut *db).await.unwrap(), parent);
             }
             let last = "SELECT parent FROM item WHERE parent IS NOT NULL ORDER BY id DESC LIMIT 1";
@@ -82,9 +83,9 @@ macro_rules! checks {
             let order = TypedId::<Order, S>::new(id);
             let sql = $sql("INSERT INTO item (id, parent) VALUES (?, ?)");
             let parent = Some(order);
-            sqlx::query(&sql).bind(order).bind(parent).execute(&mut *db).await.unwrap();
+            sqlx::query(dynamic(&sql)).bind(order).bind(parent).execute(&mut *db).await.unwrap();
             let sql = $sql("SELECT id, parent FROM item WHERE id = ?");
-            let row = sqlx::query(&sql).bind(order).fetch_one(db).await.unwrap();
+            let row = sqlx::query(dynamic(&sql)).bind(order).fetch_one(db).await.unwrap();
             assert_eq!((row.get("id"), row.get("parent")), (order, parent));
             assert_eq!(row.get::<Id<S>, _>("id"), id);
         }
@@ -95,10 +96,11 @@ macro_rules! checks {
                 insert(db, id, None).await.unwrap();
             }
             let sql = "SELECT id FROM item ORDER BY id";
-            let found: Vec<Id<S>> = sqlx::query_scalar(sql).fetch_all(&mut *db).await.unwrap();
+            let found: Vec<Id<S>> =
+                sqlx::query_scalar(dynamic(sql)).fetch_all(&mut *db).await.unwrap();
             assert!(ids.is_sorted() && ids.len() > 20);
             assert_eq!(found, ids);
-            let text: Vec<_> = sqlx::raw_sql(sql).fetch_all(db).await.unwrap();
+            let text: Vec<_> = sqlx::raw_sql(dynamic(sql)).fetch_all(db).await.unwrap();
             assert_eq!(text.iter().map(|row| row.get(0)).collect::<Vec<Id<S>>>(), ids);
         }
 
@@ -108,7 +110,8 @@ macro_rules! checks {
             for (from, to, count) in [(0, 61_000, 600), (5_000, 15_000, 100), (7_001, 8_001, 10)] {
                 let [from, to] = [from, to].map(after_begin::<S>);
                 let range = Id::<S>::between(from, to).unwrap().unwrap();
-                let found = sqlx::query_scalar(&sql).bind(*range.start()).bind(*range.end());
+                let found =
+                    sqlx::query_scalar(dynamic(&sql)).bind(*range.start()).bind(*range.end());
                 let found: Vec<Id<S>> = found.fetch_all(&mut *db).await.unwrap();
                 assert_eq!(found.len(), count, "{from} to {to}");
                 let mut expected = generated::<S>();
@@ -149,22 +152,8 @@ macro_rules! checks {
     };
 }
 
-fn after_begin<S: IdScheme>(millis: i128) -> UnixTime {
-    UnixTime::from_nanos(begin::<S>().as_nanos() + millis * 1_000_000)
-}
-
-fn any<S: IdScheme>(_: &Id<S>) -> bool {
-    true
-}
-
 fn with_question_marks(sql: &str) -> String {
     sql.to_owned()
-}
-
-/// The address of a server of `scripts/test databases`.
-fn address(variable: &str) -> String {
-    std::env::var(variable)
-        .unwrap_or_else(|_| panic!("{variable} is not set: run scripts/test databases"))
 }
 
 mod postgres {
@@ -208,23 +197,21 @@ mod postgres {
         let mut ids: Vec<_> = edges::<S>();
         ids.retain(fits_signed);
         let sql = format!("INSERT INTO item (id) SELECT unnest($1::{column}[])");
-        sqlx::query(&sql).bind(&ids).execute(&mut *db).await.unwrap();
+        sqlx::query(dynamic(&sql)).bind(&ids).execute(&mut *db).await.unwrap();
         let sql = "SELECT array_agg(id ORDER BY id) FROM item WHERE id = ANY($1)";
         let chosen = &ids[1..7];
         let found: Vec<Id<S>> =
-            sqlx::query_scalar(sql).bind(chosen).fetch_one(&mut *db).await.unwrap();
+            sqlx::query_scalar(dynamic(sql)).bind(chosen).fetch_one(&mut *db).await.unwrap();
         assert_eq!(found, chosen);
         let holes = "SELECT array_agg(parent) FROM item";
         let found: Vec<Option<Id<S>>> =
             sqlx::query_scalar(holes).fetch_one(&mut *db).await.unwrap();
         assert_eq!(found, vec![None; ids.len()]);
         let orders: Vec<TypedId<Order, S>> = chosen.iter().copied().map(TypedId::new).collect();
-        let sql = "SELECT array_agg(id ORDER BY id) FROM item WHERE id = ANY($1::{column}[])";
-        let found: Vec<TypedId<Order, S>> = sqlx::query_scalar(&sql.replace("{column}", column))
-            .bind(&orders)
-            .fetch_one(db)
-            .await
-            .unwrap();
+        let sql =
+            format!("SELECT array_agg(id ORDER BY id) FROM item WHERE id = ANY($1::{column}[])");
+        let found: Vec<TypedId<Order, S>> =
+            sqlx::query_scalar(dynamic(&sql)).bind(&orders).fetch_one(db).await.unwrap();
         assert_eq!(found, orders);
     }
 

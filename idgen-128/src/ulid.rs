@@ -149,3 +149,11 @@ impl Ulid {
         Monotonic::new()
     }
 }
+
+#[cfg(feature = "std")]
+impl idgen_core::ReadyScheme for Ulid {
+    #[inline]
+    fn generate() -> Id<Self> {
+        Self::generate()
+    }
+}

@@ -1,5 +1,9 @@
 //! The id type: a 64-bit or 128-bit integer, with its scheme as a type parameter.
 
+mod integer;
+
+pub use integer::IntegerError;
+
 use core::cmp::Ordering;
 use core::fmt;
 use core::hash::{Hash, Hasher};
@@ -7,8 +11,7 @@ use core::str::FromStr;
 
 use crate::layout::{Apart, Parts, RangeError, WordError};
 use crate::text::{Form, TextBuf};
-use crate::wraps::wraps;
-use crate::{IdScheme, Name, ParseIdError, Scheme, UnixTime, Word};
+use crate::{IdScheme, ParseIdError, Scheme, UnixTime, Word};
 
 /// An id of the scheme `S`. It wraps an integer (its *word*) that is known to be valid for the
 /// scheme.
@@ -34,6 +37,7 @@ use crate::{IdScheme, Name, ParseIdError, Scheme, UnixTime, Word};
 /// assert_eq!(id.to_string(), "29372417");
 /// assert_eq!("29372417".parse(), Ok(id));
 /// assert_eq!(&*id.text(Form::Base62), "0000001zF6f");
+/// assert_eq!(id.to_bytes(), [0, 0, 0, 0, 0x01, 0xc0, 0x30, 0x01]);
 /// assert!(Id::<Short>::from_word(u64::MAX).is_err()); // the sign bit is set
 /// # Ok::<(), Box<dyn core::error::Error>>(())
 /// ```
@@ -118,6 +122,23 @@ impl<S: IdScheme> Id<S> {
         self.0
     }
 
+    /// The id as 8 or 16 bytes in big-endian order, so that the bytes sort as the ids do. For a
+    /// UUID or a ULID these are the bytes of its standard.
+    #[must_use]
+    #[inline]
+    pub fn to_bytes(self) -> <S::Word as Word>::Bytes {
+        self.0.to_big_endian()
+    }
+
+    /// Reads the bytes that [`to_bytes`](Self::to_bytes) returns.
+    ///
+    /// # Errors
+    /// If their number is not an id of the scheme.
+    #[inline]
+    pub fn from_bytes(bytes: <S::Word as Word>::Bytes) -> Result<Self, WordError> {
+        Self::from_word(S::Word::from_big_endian(bytes))
+    }
+
     /// The parts that the id consists of.
     #[must_use]
     #[inline]
@@ -181,6 +202,38 @@ impl<S: IdScheme> Id<S> {
     }
 }
 
+impl<S: IdScheme<Word = u128>> Id<S> {
+    /// The id as 32 hexadecimal digits: a UUID without hyphens. If the scheme's ids are written as
+    /// UUIDs, `parse` reads this text too.
+    #[must_use]
+    #[inline]
+    pub fn simple(self) -> TextBuf {
+        self.text(Form::Hex)
+    }
+}
+
+/// A scheme whose ids need no node id and no set-up: UUIDs of versions 1, 4, 6 and 7, and ULIDs.
+///
+/// The trait provides [`Id::generate`] and [`TypedId::generate`](crate::typed::TypedId::generate).
+pub trait ReadyScheme: IdScheme + Sized {
+    /// Returns a new id from the process's generator of this scheme.
+    #[must_use = "an id that is thrown away is lost"]
+    fn generate() -> Id<Self>;
+}
+
+impl<S: ReadyScheme> Id<S> {
+    /// Returns a new id, as the scheme's own function does, such as `UuidV7::generate()`.
+    ///
+    /// # Panics
+    /// If that function panics: the operating system has no random bits, or its clock is outside
+    /// the scheme's range.
+    #[must_use = "an id that is thrown away is lost"]
+    #[inline]
+    pub fn generate() -> Self {
+        S::generate()
+    }
+}
+
 /// Displays an id for people: its text, its time and a picture of its fields.
 ///
 /// # Example
@@ -225,12 +278,15 @@ impl<S: IdScheme> fmt::Debug for Id<S> {
     }
 }
 
-/// Reads the scheme's default text form.
+/// Reads the scheme's default text form. A UUID may also come without its hyphens.
 impl<S: IdScheme> FromStr for Id<S> {
     type Err = ParseIdError;
 
     #[inline]
     fn from_str(text: &str) -> Result<Self, ParseIdError> {
+        if S::TEXT.is_without_hyphens::<S::Word>(text) {
+            return Self::parse_as(text, Form::Hex);
+        }
         Self::parse_as(text, S::TEXT)
     }
 }
@@ -272,139 +328,5 @@ impl<S: IdScheme> Ord for Id<S> {
 impl<S: IdScheme> Hash for Id<S> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.0.hash(state);
-    }
-}
-
-impl<S: IdScheme<Word = u64>> From<Id<S>> for u64 {
-    fn from(id: Id<S>) -> Self {
-        id.0
-    }
-}
-
-impl<S: IdScheme> From<Id<S>> for u128 {
-    fn from(id: Id<S>) -> Self {
-        id.0.into()
-    }
-}
-
-impl<S: IdScheme<Word = u64>> TryFrom<u64> for Id<S> {
-    type Error = WordError;
-
-    fn try_from(word: u64) -> Result<Self, WordError> {
-        Self::from_word(word)
-    }
-}
-
-/// Converts a `u128`, whether the scheme has 64 or 128 bits. A number that does not fit the
-/// scheme's integer type is not an id.
-///
-/// # Example
-/// ```
-/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> = None;
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
-/// let id = Id::<Snowflake>::try_from(1_541_815_603_606_036_480_u128)?;
-/// assert_eq!(u128::from(id), 1_541_815_603_606_036_480);
-///
-/// let error = Id::<Snowflake>::try_from(1_u128 << 64).unwrap_err();
-/// assert_eq!(
-///     error.to_string(),
-///     "0x10000000000000000 is not a snowflake id: the id has more than 64 bits"
-/// );
-/// # Ok::<(), idgen_core::IntegerError>(())
-/// ```
-impl<S: IdScheme> TryFrom<u128> for Id<S> {
-    type Error = IntegerError;
-
-    fn try_from(number: u128) -> Result<Self, IntegerError> {
-        let Scheme { name: scheme, layout, .. } = *Self::SCHEME;
-        S::Word::from_u128(number)
-            .ok_or(WordError::Width { width: layout.width() })
-            .and_then(Self::from_word)
-            .map_err(|fault| IntegerError::NoId { number, scheme, fault })
-    }
-}
-
-/// Converts an SQL BIGINT or a Java long. A negative number is not an id.
-impl<S: IdScheme<Word = u64>> TryFrom<i64> for Id<S> {
-    type Error = IntegerError;
-
-    fn try_from(number: i64) -> Result<Self, IntegerError> {
-        let word = u64::try_from(number).map_err(|_| IntegerError::Negative { number })?;
-        Ok(Self::from_word(word)?)
-    }
-}
-
-/// Converts to an SQL BIGINT or a Java long, if the id does not use the sign bit.
-impl<S: IdScheme<Word = u64>> TryFrom<Id<S>> for i64 {
-    type Error = IntegerError;
-
-    fn try_from(id: Id<S>) -> Result<Self, IntegerError> {
-        Self::try_from(id.0).map_err(|_| IntegerError::TooLarge { word: id.0 })
-    }
-}
-
-/// An error from converting between an id and an integer.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum IntegerError {
-    /// The integer is negative.
-    Negative {
-        /// The integer.
-        number: i64,
-    },
-    /// The id has its highest bit set.
-    TooLarge {
-        /// The id.
-        word: u64,
-    },
-    /// The number is not an id of the scheme.
-    Word(WordError),
-    /// The number, of up to 128 bits, is not an id of the scheme.
-    NoId {
-        /// The number.
-        number: u128,
-        /// The scheme.
-        scheme: Name,
-        /// What is wrong with it.
-        fault: WordError,
-    },
-}
-
-impl fmt::Display for IntegerError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Negative { number } => write!(f, "{number} is negative; an id is at least 0"),
-            Self::TooLarge { word } => write!(
-                f,
-                "id {word} does not fit a signed 64-bit integer; store it as text or as 8 bytes"
-            ),
-            Self::Word(error) => error.fmt(f),
-            Self::NoId { number, scheme, fault } => {
-                write!(f, "{} is not a {scheme} id: {fault}", Legible(*number))
-            }
-        }
-    }
-}
-
-impl core::error::Error for IntegerError {}
-
-wraps!(IntegerError: Word(WordError));
-
-/// Prints a number the way ids are usually written: in decimal if it fits in 64 bits, and otherwise
-/// in hexadecimal.
-struct Legible(u128);
-
-impl fmt::Display for Legible {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.0 >> 64 == 0 { write!(f, "{}", self.0) } else { write!(f, "{:#x}", self.0) }
     }
 }

@@ -82,6 +82,8 @@ mod id;
 mod lane_run;
 pub mod layout;
 mod line;
+#[doc(hidden)]
+pub mod literal;
 mod name;
 pub mod observer;
 pub mod random;
@@ -116,7 +118,7 @@ pub use error::{
     ClockSkewError, DatedError, FillError, GenerateError, LayoutEndedError, SequenceOverflowError,
     WindowEndedError,
 };
-pub use id::{Id, Inspection, IntegerError};
+pub use id::{Id, Inspection, IntegerError, ReadyScheme};
 pub use line::Line;
 pub use name::{Name, NameError};
 pub use range::TimeRangeError;

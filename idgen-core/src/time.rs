@@ -120,6 +120,26 @@ mod system {
     use super::{TimeConversionError, UnixTime};
     use std::time::{Duration, SystemTime};
 
+    impl UnixTime {
+        /// The same instant as a [`SystemTime`].
+        ///
+        /// # Errors
+        /// If the operating system's type cannot hold the time. On Linux it holds 292 billion years
+        /// on each side of 1970.
+        ///
+        /// # Example
+        /// ```
+        /// use std::time::{Duration, UNIX_EPOCH};
+        ///
+        /// let time = idgen_core::UnixTime::from_millis(1_500).to_system_time()?;
+        /// assert_eq!(time, UNIX_EPOCH + Duration::from_millis(1_500));
+        /// # Ok::<(), idgen_core::TimeConversionError>(())
+        /// ```
+        pub fn to_system_time(self) -> Result<SystemTime, TimeConversionError> {
+            self.try_into()
+        }
+    }
+
     impl From<SystemTime> for UnixTime {
         fn from(time: SystemTime) -> Self {
             // A duration has at most 2^64 seconds, which is far below 2^127 nanoseconds.

@@ -3,6 +3,7 @@
 use ::ulid::Ulid;
 
 use crate::layout::WordError;
+use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme};
 
 /// The ULID with the same bits, whatever the scheme.
@@ -42,5 +43,21 @@ impl<S: IdScheme<Word = u128>> TryFrom<Ulid> for Id<S> {
 
     fn try_from(ulid: Ulid) -> Result<Self, WordError> {
         Self::from_word(ulid.0)
+    }
+}
+
+/// The ULID with the same bits. It has no prefix.
+impl<E: Entity, S: IdScheme<Word = u128>> From<TypedId<E, S>> for Ulid {
+    fn from(typed: TypedId<E, S>) -> Self {
+        typed.id().into()
+    }
+}
+
+/// Converts a ULID if it is a valid id of the scheme.
+impl<E: Entity, S: IdScheme<Word = u128>> TryFrom<Ulid> for TypedId<E, S> {
+    type Error = WordError;
+
+    fn try_from(ulid: Ulid) -> Result<Self, WordError> {
+        Id::try_from(ulid).map(Self::new)
     }
 }

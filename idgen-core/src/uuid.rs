@@ -3,6 +3,7 @@
 use ::uuid::Uuid;
 
 use crate::layout::WordError;
+use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme};
 
 /// Converts a 128-bit id of any scheme to the UUID with the same bits.
@@ -44,5 +45,21 @@ impl<S: IdScheme<Word = u128>> TryFrom<Uuid> for Id<S> {
 
     fn try_from(uuid: Uuid) -> Result<Self, WordError> {
         Self::from_word(uuid.as_u128())
+    }
+}
+
+/// The UUID with the same bits. It has no prefix.
+impl<E: Entity, S: IdScheme<Word = u128>> From<TypedId<E, S>> for Uuid {
+    fn from(typed: TypedId<E, S>) -> Self {
+        typed.id().into()
+    }
+}
+
+/// Converts a UUID if it is a valid id of the scheme.
+impl<E: Entity, S: IdScheme<Word = u128>> TryFrom<Uuid> for TypedId<E, S> {
+    type Error = WordError;
+
+    fn try_from(uuid: Uuid) -> Result<Self, WordError> {
+        Id::try_from(uuid).map(Self::new)
     }
 }

@@ -40,6 +40,17 @@ pub trait Word:
     /// Bits in the word: 64 or 128.
     const BITS: u32;
 
+    /// The bytes of the word: `[u8; 8]` or `[u8; 16]`.
+    type Bytes: Copy + Debug + Default + Ord + AsRef<[u8]> + AsMut<[u8]> + Send + Sync + 'static;
+
+    /// The word as bytes, the most significant first.
+    #[must_use]
+    fn to_big_endian(self) -> Self::Bytes;
+
+    /// The word with these bytes, the most significant first.
+    #[must_use]
+    fn from_big_endian(bytes: Self::Bytes) -> Self;
+
     /// Returns `bits << at` as a word. Bits that do not fit in the word are cut off.
     #[must_use]
     fn place(bits: u64, at: u32) -> Self;
@@ -83,6 +94,18 @@ impl<T: Copy> Plain for T {}
 impl Word for u64 {
     const BITS: u32 = u64::BITS;
 
+    type Bytes = [u8; 8];
+
+    #[inline]
+    fn to_big_endian(self) -> [u8; 8] {
+        self.to_be_bytes()
+    }
+
+    #[inline]
+    fn from_big_endian(bytes: [u8; 8]) -> Self {
+        Self::from_be_bytes(bytes)
+    }
+
     #[inline]
     fn place(bits: u64, at: u32) -> Self {
         bits << at
@@ -116,6 +139,18 @@ impl Word for u64 {
 
 impl Word for u128 {
     const BITS: u32 = u128::BITS;
+
+    type Bytes = [u8; 16];
+
+    #[inline]
+    fn to_big_endian(self) -> [u8; 16] {
+        self.to_be_bytes()
+    }
+
+    #[inline]
+    fn from_big_endian(bytes: [u8; 16]) -> Self {
+        Self::from_be_bytes(bytes)
+    }
 
     #[inline]
     fn place(bits: u64, at: u32) -> Self {

@@ -125,3 +125,11 @@ impl UuidV1 {
         Builder::new().refined(Self::COUNTED_OF_NODE).node(node)
     }
 }
+
+#[cfg(feature = "std")]
+impl idgen_core::ReadyScheme for UuidV1 {
+    #[inline]
+    fn generate() -> Id<Self> {
+        Self::generate()
+    }
+}

@@ -4,7 +4,7 @@ use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{IdScheme, Timebase};
 
-#[cfg(feature = "std")]
+#[cfg(any(feature = "std", feature = "light"))]
 use idgen_core::Id;
 #[cfg(feature = "std")]
 use idgen_core::generator::{Drawn, Generator};
@@ -85,5 +85,13 @@ impl UuidV4 {
     #[must_use]
     pub const fn generator() -> Drawn<Self> {
         Drawn::new()
+    }
+}
+
+#[cfg(any(feature = "std", feature = "light"))]
+impl idgen_core::ReadyScheme for UuidV4 {
+    #[inline]
+    fn generate() -> Id<Self> {
+        Self::generate()
     }
 }

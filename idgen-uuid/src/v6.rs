@@ -164,3 +164,11 @@ impl UuidV6 {
         Builder::new().refined(Self::COUNTED_OF_NODE).node(node)
     }
 }
+
+#[cfg(feature = "std")]
+impl idgen_core::ReadyScheme for UuidV6 {
+    #[inline]
+    fn generate() -> Id<Self> {
+        Self::generate()
+    }
+}

@@ -6,7 +6,7 @@ use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{IdScheme, Timebase, UnixTime};
 
-#[cfg(feature = "std")]
+#[cfg(any(feature = "std", feature = "light"))]
 use idgen_core::Id;
 #[cfg(feature = "std")]
 use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
@@ -126,5 +126,13 @@ impl UuidV7 {
     /// ```
     pub fn builder() -> Builder<Self> {
         Builder::new().refined(Self::COUNTED)
+    }
+}
+
+#[cfg(any(feature = "std", feature = "light"))]
+impl idgen_core::ReadyScheme for UuidV7 {
+    #[inline]
+    fn generate() -> Id<Self> {
+        Self::generate()
     }
 }

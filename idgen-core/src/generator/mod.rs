@@ -176,3 +176,42 @@ pub trait Generator: Send + Sync {
         self.fill(&mut batch).map(|()| batch)
     }
 }
+
+/// Lets a pointer to a generator stand in for the generator. `generate_or` keeps its default,
+/// because a trait object lacks that method.
+macro_rules! forward {
+    ($Pointer:ty) => {
+        impl<G: Generator + ?Sized> Generator for $Pointer {
+            type Scheme = G::Scheme;
+
+            #[inline(always)]
+            fn try_generate(&self) -> Result<Id<G::Scheme>, Stall> {
+                G::try_generate(self)
+            }
+
+            #[inline(always)]
+            fn generate(&self) -> Result<Id<G::Scheme>, GenerateError> {
+                G::generate(self)
+            }
+
+            #[inline]
+            fn try_fill(&self, out: &mut [Id<G::Scheme>]) -> Result<usize, Stall> {
+                G::try_fill(self, out)
+            }
+
+            #[inline]
+            fn fill(&self, out: &mut [Id<G::Scheme>]) -> Result<(), FillError> {
+                G::fill(self, out)
+            }
+
+            #[cfg(feature = "alloc")]
+            fn generate_batch(&self, count: usize) -> Result<Vec<Id<G::Scheme>>, FillError> {
+                G::generate_batch(self, count)
+            }
+        }
+    };
+}
+
+forward!(&G);
+#[cfg(feature = "alloc")]
+forward!(alloc::sync::Arc<G>);

@@ -183,9 +183,46 @@ impl Form {
         }
     }
 
+    /// Whether this is the form of UUIDs, and the text seems to be a UUID without its hyphens.
+    #[inline(always)]
+    pub(crate) const fn is_without_hyphens<W: Word>(self, text: &str) -> bool {
+        matches!(self, Self::Uuid)
+            && W::BITS == u128::BITS
+            && text.len() == hex::width::<W>()
+            && text.as_bytes()[8] != b'-'
+    }
+
+    /// Reads the same texts as [`decode`](Self::decode), one character at a time, so that it can
+    /// run at compile time.
+    pub(crate) const fn decode_const<W: Word>(self, text: &str) -> Option<u128> {
+        let text = text.as_bytes();
+        let has_width = match self.width::<W>() {
+            Some(width) => text.len() == width,
+            None => matches!(text, [_] | [b'1'..=b'9', ..]),
+        };
+        let base = match self {
+            Self::Decimal => 10,
+            Self::Hex | Self::Uuid => 16,
+            Self::Base32 => 32,
+            Self::Base58 => 58,
+            Self::Base62 => 62,
+        };
+        let (mut number, mut index) = (0_u128, 0);
+        while index < text.len() {
+            let Some(digit) = self.digit_at(index, text[index] as char) else { return None };
+            if text[index] != b'-' {
+                let Some(front) = number.checked_mul(base) else { return None };
+                let Some(sum) = front.checked_add(digit as u128) else { return None };
+                number = sum;
+            }
+            index += 1;
+        }
+        if has_width && number <= u128::MAX >> (u128::BITS - W::BITS) { Some(number) } else { None }
+    }
+
     /// The value of a character as a digit of this form. Accepts every spelling that `decode`
     /// accepts, such as `o` for 0 in base 32.
-    pub(super) fn digit(self, character: char) -> Option<u32> {
+    pub(super) const fn digit(self, character: char) -> Option<u32> {
         match self {
             Self::Decimal => character.to_digit(10),
             Self::Hex | Self::Uuid => character.to_digit(16),
@@ -197,9 +234,15 @@ impl Form {
 
     /// The value of `character` as the digit at `index` in a fixed-width text. The hyphens of a
     /// UUID count as zeros.
-    pub(super) fn digit_at(self, index: usize, character: char) -> Option<u32> {
+    pub(super) const fn digit_at(self, index: usize, character: char) -> Option<u32> {
         match self {
-            Self::Uuid if uuid::is_hyphen(index) => (character == '-').then_some(0),
+            Self::Uuid if uuid::is_hyphen(index) => {
+                if character == '-' {
+                    Some(0)
+                } else {
+                    None
+                }
+            }
             _ => self.digit(character),
         }
     }
@@ -264,7 +307,37 @@ impl core::error::Error for UnknownForm {}
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
+
+    fn both_decoders_agree<W: Word>(form: Form, text: &str) {
+        let decoded = form.decode::<W>(text).ok().map(Into::into);
+        assert_eq!(form.decode_const::<W>(text), decoded, "{form} {text:?}");
+    }
+
+    proptest! {
+        #[test]
+        fn prop_the_decoder_for_constants_reads_the_same_texts(
+            number: u128,
+            shift in 0..128_u32,
+            at in 0..40_usize,
+            removed in 0..2_usize,
+            inserted in "[-0-9a-zA-Zé]?",
+        ) {
+            let number = number >> shift;
+            for form in Form::ALL {
+                for text in [form.encode(number), form.encode(number.halves()[1])] {
+                    let at = at % text.len();
+                    let changed = [&text[..at], &inserted, &text[at + removed..]].concat();
+                    for text in [&*text, &changed] {
+                        both_decoders_agree::<u64>(form, text);
+                        both_decoders_agree::<u128>(form, text);
+                    }
+                }
+            }
+        }
+    }
 
     #[test]
     fn names_round_trip() {

@@ -120,11 +120,10 @@ impl<const BASE: usize, const PAIRS: usize> Radix<BASE, PAIRS> {
     }
 
     /// The value of a character as a digit. Accepts aliases.
-    pub(super) fn digit(&self, character: char) -> Option<u32> {
-        let byte = u8::try_from(character).ok()?;
+    pub(super) const fn digit(&self, character: char) -> Option<u32> {
         let [.., ones] = &self.values;
-        let digit = ones[usize::from(byte)];
-        (digit < NOT_A_DIGIT).then_some(digit)
+        let digit = if character.is_ascii() { ones[character as usize] } else { NOT_A_DIGIT };
+        if digit < NOT_A_DIGIT { Some(digit) } else { None }
     }
 
     /// Writes an integer as text.

@@ -1,0 +1,142 @@
+//! Converts between ids and integers.
+
+use core::fmt;
+
+use super::Id;
+use crate::layout::WordError;
+use crate::wraps::wraps;
+use crate::{IdScheme, Name, Scheme, Word};
+
+impl<S: IdScheme<Word = u64>> From<Id<S>> for u64 {
+    fn from(id: Id<S>) -> Self {
+        id.0
+    }
+}
+
+impl<S: IdScheme> From<Id<S>> for u128 {
+    fn from(id: Id<S>) -> Self {
+        id.0.into()
+    }
+}
+
+impl<S: IdScheme<Word = u64>> TryFrom<u64> for Id<S> {
+    type Error = WordError;
+
+    fn try_from(word: u64) -> Result<Self, WordError> {
+        Self::from_word(word)
+    }
+}
+
+/// Converts a `u128`, whether the scheme has 64 or 128 bits. A number that does not fit the
+/// scheme's integer type is not an id.
+///
+/// # Example
+/// ```
+/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
+/// # struct Snowflake;
+/// # impl IdScheme for Snowflake {
+/// #     type Word = u64;
+/// #     const NAME: &'static str = "snowflake";
+/// #     const LAYOUT: Layout = Layout::new(64, &[
+/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
+/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
+/// #     const TIMEBASE: Option<Timebase> = None;
+/// #     const TEXT: Form = Form::Decimal;
+/// # }
+/// let id = Id::<Snowflake>::try_from(1_541_815_603_606_036_480_u128)?;
+/// assert_eq!(u128::from(id), 1_541_815_603_606_036_480);
+///
+/// let error = Id::<Snowflake>::try_from(1_u128 << 64).unwrap_err();
+/// assert_eq!(
+///     error.to_string(),
+///     "0x10000000000000000 is not a snowflake id: the id has more than 64 bits"
+/// );
+/// # Ok::<(), idgen_core::IntegerError>(())
+/// ```
+impl<S: IdScheme> TryFrom<u128> for Id<S> {
+    type Error = IntegerError;
+
+    fn try_from(number: u128) -> Result<Self, IntegerError> {
+        let Scheme { name: scheme, layout, .. } = *Self::SCHEME;
+        S::Word::from_u128(number)
+            .ok_or(WordError::Width { width: layout.width() })
+            .and_then(Self::from_word)
+            .map_err(|fault| IntegerError::NoId { number, scheme, fault })
+    }
+}
+
+/// Converts an SQL BIGINT or a Java long. A negative number is not an id.
+impl<S: IdScheme<Word = u64>> TryFrom<i64> for Id<S> {
+    type Error = IntegerError;
+
+    fn try_from(number: i64) -> Result<Self, IntegerError> {
+        let word = u64::try_from(number).map_err(|_| IntegerError::Negative { number })?;
+        Ok(Self::from_word(word)?)
+    }
+}
+
+/// Converts to an SQL BIGINT or a Java long, if the id does not use the sign bit.
+impl<S: IdScheme<Word = u64>> TryFrom<Id<S>> for i64 {
+    type Error = IntegerError;
+
+    fn try_from(id: Id<S>) -> Result<Self, IntegerError> {
+        Self::try_from(id.0).map_err(|_| IntegerError::TooLarge { word: id.0 })
+    }
+}
+
+/// An error from converting between an id and an integer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum IntegerError {
+    /// The integer is negative.
+    Negative {
+        /// The integer.
+        number: i64,
+    },
+    /// The id has its highest bit set.
+    TooLarge {
+        /// The id.
+        word: u64,
+    },
+    /// The number is not an id of the scheme.
+    Word(WordError),
+    /// The number, of up to 128 bits, is not an id of the scheme.
+    NoId {
+        /// The number.
+        number: u128,
+        /// The scheme.
+        scheme: Name,
+        /// What is wrong with it.
+        fault: WordError,
+    },
+}
+
+impl fmt::Display for IntegerError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Negative { number } => write!(f, "{number} is negative; an id is at least 0"),
+            Self::TooLarge { word } => write!(
+                f,
+                "id {word} does not fit a signed 64-bit integer; store it as text or as 8 bytes"
+            ),
+            Self::Word(error) => error.fmt(f),
+            Self::NoId { number, scheme, fault } => {
+                write!(f, "{} is not a {scheme} id: {fault}", Legible(*number))
+            }
+        }
+    }
+}
+
+impl core::error::Error for IntegerError {}
+
+wraps!(IntegerError: Word(WordError));
+
+/// Prints a number the way ids are usually written: in decimal if it fits in 64 bits, and otherwise
+/// in hexadecimal.
+struct Legible(u128);
+
+impl fmt::Display for Legible {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.0 >> 64 == 0 { write!(f, "{}", self.0) } else { write!(f, "{:#x}", self.0) }
+    }
+}

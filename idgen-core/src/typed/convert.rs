@@ -1,0 +1,65 @@
+//! Converts between typed ids, plain ids and integers. A typed id converts as its plain id does.
+
+use super::{Entity, TypedId};
+use crate::layout::WordError;
+use crate::{Id, IdScheme, IntegerError};
+
+impl<E: Entity, S: IdScheme> From<Id<S>> for TypedId<E, S> {
+    #[inline]
+    fn from(id: Id<S>) -> Self {
+        Self::new(id)
+    }
+}
+
+impl<E: Entity, S: IdScheme> From<TypedId<E, S>> for Id<S> {
+    #[inline]
+    fn from(typed: TypedId<E, S>) -> Self {
+        typed.id
+    }
+}
+
+impl<E: Entity, S: IdScheme<Word = u64>> From<TypedId<E, S>> for u64 {
+    fn from(typed: TypedId<E, S>) -> Self {
+        typed.id.into()
+    }
+}
+
+impl<E: Entity, S: IdScheme> From<TypedId<E, S>> for u128 {
+    fn from(typed: TypedId<E, S>) -> Self {
+        typed.id.into()
+    }
+}
+
+/// Converts to an SQL BIGINT or a Java long, if the id does not use the sign bit.
+impl<E: Entity, S: IdScheme<Word = u64>> TryFrom<TypedId<E, S>> for i64 {
+    type Error = IntegerError;
+
+    fn try_from(typed: TypedId<E, S>) -> Result<Self, IntegerError> {
+        typed.id.try_into()
+    }
+}
+
+impl<E: Entity, S: IdScheme<Word = u64>> TryFrom<u64> for TypedId<E, S> {
+    type Error = WordError;
+
+    fn try_from(word: u64) -> Result<Self, WordError> {
+        Id::try_from(word).map(Self::new)
+    }
+}
+
+impl<E: Entity, S: IdScheme> TryFrom<u128> for TypedId<E, S> {
+    type Error = IntegerError;
+
+    fn try_from(number: u128) -> Result<Self, IntegerError> {
+        Id::try_from(number).map(Self::new)
+    }
+}
+
+/// Converts an SQL BIGINT or a Java long. A negative number is not an id.
+impl<E: Entity, S: IdScheme<Word = u64>> TryFrom<i64> for TypedId<E, S> {
+    type Error = IntegerError;
+
+    fn try_from(number: i64) -> Result<Self, IntegerError> {
+        Id::try_from(number).map(Self::new)
+    }
+}

@@ -1,0 +1,269 @@
+//! Writes and reads the text of a typed id: a prefix, an underscore and base 32.
+
+use core::fmt;
+use core::ops::Deref;
+
+use crate::layout::WordError;
+use crate::text::{Form, ParseError, ascii};
+use crate::wraps::wraps;
+use crate::{Scheme, Word};
+
+/// Longest prefix, in bytes.
+const MAX_PREFIX: usize = 63;
+
+/// Longest text: a prefix, the underscore, and the digits of 128 bits.
+const MAX_TEXT: usize = MAX_PREFIX + 1 + 26;
+
+/// The part of the text before the underscore: 0 to 63 characters of `a-z` and `_`, with a letter
+/// at both ends.
+///
+/// # Example
+/// ```
+/// use idgen_core::typed::Prefix;
+///
+/// const ORDER: Prefix = Prefix::new("order"); // checked at compile time
+/// assert_eq!(ORDER.as_str(), "order");
+/// assert!(Prefix::try_new("Order").is_err());
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Prefix<'a>(&'a str);
+
+impl<'a> Prefix<'a> {
+    /// Makes a prefix in a constant, where an invalid prefix is a compile error. For text that is
+    /// read at run time, use [`try_new`](Self::try_new).
+    ///
+    /// # Panics
+    /// If the prefix breaks the rules; in a constant that is a compile error.
+    #[must_use]
+    pub const fn new(prefix: &'a str) -> Self {
+        match Self::try_new(prefix) {
+            Ok(prefix) => prefix,
+            Err(_) => {
+                panic!("a prefix has 0 to 63 characters of a-z and '_', with a letter at both ends")
+            }
+        }
+    }
+
+    /// The prefix, for text read at run time.
+    ///
+    /// # Errors
+    /// If the prefix is longer than 63 bytes, has a character other than `a-z` and `_`, or starts
+    /// or ends with an underscore.
+    pub const fn try_new(prefix: &'a str) -> Result<Self, PrefixError> {
+        let bytes = prefix.as_bytes();
+        if bytes.len() > MAX_PREFIX {
+            return Err(PrefixError);
+        }
+        let mut i = 0;
+        while i < bytes.len() {
+            let is_end = i == 0 || i + 1 == bytes.len();
+            match bytes[i] {
+                b'a'..=b'z' => {}
+                b'_' if !is_end => {}
+                _ => return Err(PrefixError),
+            }
+            i += 1;
+        }
+        Ok(Self(prefix))
+    }
+
+    /// The prefix as text.
+    #[must_use]
+    pub const fn as_str(self) -> &'a str {
+        self.0
+    }
+}
+
+/// Writes a prefix, an underscore and the digits of an id of any scheme. If the prefix is empty,
+/// there is no underscore.
+///
+/// # Example
+/// ```
+/// use idgen_core::typed::{Prefix, encode};
+///
+/// let word = 0x0189_0a5d_ac96_774b_bcce_b302_099a_8057_u128;
+/// assert_eq!(&*encode(Prefix::new("prefix"), word), "prefix_01h455vb4pex5vsknk084sn02q");
+/// ```
+#[must_use]
+#[inline]
+pub fn encode<W: Word>(prefix: Prefix<'_>, word: W) -> TypedText {
+    let digits = Form::Base32.encode(word);
+    let mut text = TypedText { bytes: [0; MAX_TEXT], len: 0 };
+    text.push(prefix.0.as_bytes());
+    if !prefix.0.is_empty() {
+        text.push(b"_");
+    }
+    let digits_at = text.len;
+    text.push(digits.as_bytes());
+    // Setting the bit 0x20 turns an ASCII letter into lower case, and leaves the digits 0 to 9
+    // unchanged.
+    text.bytes[digits_at..text.len].iter_mut().for_each(|digit| *digit |= 0x20);
+    text
+}
+
+impl Scheme {
+    /// An id with a prefix, as [`typed::encode`](encode) writes it.
+    #[must_use]
+    #[expect(clippy::cast_possible_truncation, reason = "a 64-bit layout has words of 64 bits")]
+    pub fn typed(&self, prefix: Prefix<'_>, word: u128) -> TypedText {
+        if self.layout.width() == 64 { encode(prefix, word as u64) } else { encode(prefix, word) }
+    }
+}
+
+/// Parses a text into its prefix and the id's integer value.
+///
+/// # Errors
+/// If the text is not a valid prefix followed by the digits of an integer of type `W`.
+///
+/// # Example
+/// ```
+/// use idgen_core::typed::decode;
+///
+/// let (prefix, word) = decode::<u128>("prefix_01h455vb4pex5vsknk084sn02q")?;
+/// assert_eq!((prefix.as_str(), word), ("prefix", 0x0189_0a5d_ac96_774b_bcce_b302_099a_8057));
+/// # Ok::<(), idgen_core::typed::TypedIdError>(())
+/// ```
+pub fn decode<W: Word>(text: &str) -> Result<(Prefix<'_>, W), TypedIdError> {
+    // The fast path: in a valid text the digits have a fixed width, so there is no need to search
+    // for the underscore.
+    let width = Form::Base32.max_width::<W>();
+    if let Some((front, digits)) = text.split_at_checked(text.len().wrapping_sub(width))
+        && let Some(prefix) = front.strip_suffix('_').filter(|prefix| !prefix.is_empty())
+        && let Ok(word) = Form::Base32.decode::<W>(digits)
+        && is_lower_case_of(digits.as_bytes(), Form::Base32.encode(word).as_bytes())
+    {
+        return Ok((Prefix::try_new(prefix)?, word));
+    }
+    let (prefix, digits) = match text.rsplit_once('_') {
+        Some(("", _)) => return Err(TypedIdError::LoneSeparator),
+        Some((prefix, digits)) => (Prefix::try_new(prefix)?, digits),
+        None => (Prefix(""), text),
+    };
+    let is_forbidden = |c: char| c.is_ascii_uppercase() || matches!(c, 'i' | 'l' | 'o' | 'u');
+    let digits_at = text.len() - digits.len();
+    if let Some((at, found)) = digits.char_indices().find(|&(_, c)| is_forbidden(c)) {
+        return Err(TypedIdError::Alphabet { at: digits_at + at, found });
+    }
+    let word = Form::Base32.decode(digits);
+    Ok((prefix, word.map_err(|error| TypedIdError::Suffix(error.in_typed_id(digits_at)))?))
+}
+
+/// Whether `text` equals `upper` in lower case. Both must consist of letters and digits, and have
+/// the same length. The comparison has no branch.
+#[inline]
+fn is_lower_case_of(text: &[u8], upper: &[u8]) -> bool {
+    text.iter().zip(upper).fold(0, |differs, (text, upper)| differs | text ^ (upper | 0x20)) == 0
+}
+
+/// The text of a typed id: 13 to 90 ASCII characters on the stack, which deref to [`str`].
+#[derive(Clone, Copy)]
+pub struct TypedText {
+    bytes: [u8; MAX_TEXT],
+    len: usize,
+}
+
+impl TypedText {
+    #[inline]
+    fn push(&mut self, text: &[u8]) {
+        self.bytes[self.len..][..text.len()].copy_from_slice(text);
+        self.len += text.len();
+    }
+
+    /// The text as ASCII bytes.
+    #[must_use]
+    pub fn as_bytes(&self) -> &[u8] {
+        &self.bytes[..self.len]
+    }
+}
+
+impl Deref for TypedText {
+    type Target = str;
+
+    #[inline]
+    fn deref(&self) -> &str {
+        ascii(&self.bytes, self.len)
+    }
+}
+
+impl fmt::Debug for TypedText {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(&**self, f)
+    }
+}
+
+impl fmt::Display for TypedText {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self)
+    }
+}
+
+/// A prefix that breaks the rules of [`Prefix`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PrefixError;
+
+impl fmt::Display for PrefixError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a prefix has 0 to 63 characters of a-z and '_', with a letter at both ends")
+    }
+}
+
+impl core::error::Error for PrefixError {}
+
+/// A text that is not a typed id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum TypedIdError {
+    /// The prefix breaks the rules.
+    Prefix(PrefixError),
+    /// The prefix belongs to another entity.
+    OtherPrefix {
+        /// The prefix of the expected entity.
+        expected: &'static str,
+    },
+    /// The text starts with an underscore, so its prefix is empty.
+    LoneSeparator,
+    /// The part after the prefix has an upper-case letter, or one of i, l, o and u. Typed ids do
+    /// not allow these.
+    Alphabet {
+        /// The character's offset, in bytes from the start of the text.
+        at: usize,
+        /// The character.
+        found: char,
+    },
+    /// The part after the underscore is not a base 32 number of the right width. The offset in the
+    /// inner error counts from the start of the whole text.
+    Suffix(ParseError),
+    /// The number is not an id of the scheme.
+    Word(WordError),
+}
+
+impl fmt::Display for TypedIdError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Prefix(error) => error.fmt(f),
+            Self::OtherPrefix { expected } => {
+                write!(f, "the text belongs to another entity: its prefix is not '{expected}'")
+            }
+            Self::LoneSeparator => {
+                f.write_str("the text begins with '_'; without a prefix there is no underscore")
+            }
+            Self::Alphabet { at, found } => write!(
+                f,
+                "character '{found}' at {at} is not one of 0-9 and a-z without i, l, o, u"
+            ),
+            Self::Suffix(error) => write!(f, "after the prefix: {error}"),
+            Self::Word(error) => error.fmt(f),
+        }
+    }
+}
+
+impl core::error::Error for TypedIdError {
+    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
+        match self {
+            Self::Suffix(error) => Some(error),
+            _ => None,
+        }
+    }
+}
+
+wraps!(TypedIdError: Prefix(PrefixError), Word(WordError));

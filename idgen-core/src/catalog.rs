@@ -46,6 +46,7 @@ pub struct Entry {
     pub source: &'static str,
     /// What the uniqueness of the scheme's ids depends on.
     pub rests_on: &'static str,
+    type_name: fn() -> &'static str,
     make: Option<Make>,
     needs_node: bool,
     successor: Option<Successor>,
@@ -66,8 +67,17 @@ impl Entry {
         source: &'static str,
         rests_on: &'static str,
     ) -> Self {
-        let scheme = Scheme::of::<S>();
-        Self { scheme, about, source, rests_on, make: None, needs_node: true, successor: None }
+        let (scheme, type_name) = (Scheme::of::<S>(), core::any::type_name::<S>);
+        Self {
+            scheme,
+            about,
+            source,
+            rests_on,
+            type_name,
+            make: None,
+            needs_node: true,
+            successor: None,
+        }
     }
 
     /// The entry of a scheme whose ids consist of tick, node and sequence only.
@@ -111,6 +121,12 @@ impl Entry {
     #[must_use]
     pub const fn needs_node(&self) -> bool {
         self.needs_node
+    }
+
+    /// The name of the scheme's Rust type, as [`core::any::type_name`] gives it.
+    #[must_use]
+    pub fn type_name(&self) -> &'static str {
+        (self.type_name)()
     }
 
     /// Whether the entry can build a generator.

@@ -40,6 +40,8 @@ pub(crate) struct Candidate {
     /// The number of bits that an id uses.
     pub(crate) bits: u32,
     pub(crate) in_catalog: bool,
+    /// The Rust type of a scheme from the catalog: see [`Entry::type_name`].
+    pub(crate) type_name: Option<&'static str>,
 }
 
 impl Candidate {
@@ -57,7 +59,7 @@ impl Candidate {
             _ if layout.payload_bits() == 0 => Basis::RandomNode(layout.node_bits()),
             _ => own.basis,
         };
-        Self { basis, in_catalog: true, ..own }
+        Self { basis, in_catalog: true, type_name: Some(entry.type_name()), ..own }
     }
 
     pub(crate) fn of_scheme(scheme: Scheme) -> Self {
@@ -69,7 +71,14 @@ impl Candidate {
     }
 
     pub(crate) fn numbers(basis: Basis, bits: u32) -> Self {
-        Self { basis, scheme: None, settings: Settings::default(), bits, in_catalog: false }
+        Self {
+            basis,
+            scheme: None,
+            settings: Settings::default(),
+            bits,
+            in_catalog: false,
+            type_name: None,
+        }
     }
 
     /// Returns the name to display. A scheme that is not in the catalog is named after the widths

@@ -1,99 +1,78 @@
 //! The lines of Rust that a plan prints.
 
+use std::time::Duration;
+
 use idgen_core::Scheme;
 
-use crate::candidate::Candidate;
+use crate::candidate::{Basis, Candidate};
 use crate::load::Load;
-
-/// The Rust type of each scheme in the catalog that has a generator.
-const TYPES: &[(&str, &str)] = &[
-    ("snowflake", "idgen::snowflake::Snowflake"),
-    ("twitter", "idgen::snowflake::Twitter"),
-    ("discord", "idgen::snowflake::Discord"),
-    ("mastodon", "idgen::snowflake::Mastodon"),
-    ("leaf", "idgen::snowflake::Leaf"),
-    ("baidu", "idgen::snowflake::Baidu"),
-    ("js53", "idgen::snowflake::Js53"),
-    ("sonyflake", "idgen::sonyflake::Sonyflake"),
-    ("sonyflake-v2", "idgen::sonyflake::SonyflakeV2"),
-    ("instagram", "idgen::instagram::Instagram"),
-    ("uuid-v1", "idgen::uuid::UuidV1"),
-    ("uuid-v4", "idgen::uuid::UuidV4"),
-    ("uuid-v6", "idgen::uuid::UuidV6"),
-    ("uuid-v7", "idgen::uuid::UuidV7"),
-    ("nano128", "idgen::wide::Nano128"),
-    ("ulid", "idgen::ulid::Ulid"),
-    ("lamport", "idgen::lamport::Lamport"),
-    ("hlc", "idgen::lamport::Hlc"),
-];
-
-/// Schemes that `idgen::connect` and `idgen::leased_in` can start.
-const STARTED_BY_TYPE: [&str; 3] = ["snowflake", "js53", "sonyflake-v2"];
 
 const REMOTE_STORE: &str = "idgen::store::RemoteStore::connect(&store_url)?";
 
-/// Schemes that need no store, with the lines that make an id.
-const CALLS: [(&str, &str); 7] = [
-    ("uuid-v1", "let id = idgen::uuid::UuidV1::generate();"),
-    ("uuid-v4", "let id = idgen::uuid::UuidV4::generate();"),
-    ("uuid-v6", "let id = idgen::uuid::UuidV6::generate();"),
-    ("uuid-v7", "let id = idgen::uuid::UuidV7::generate();"),
-    ("ulid", "let id = idgen::ulid::Ulid::generate();"),
-    (
-        "uuid-v5",
-        "use idgen::uuid::{Namespace, UuidV5};\n\
-         let id = UuidV5::of_name(Namespace::DNS, b\"example.org\");",
-    ),
-    (
-        "hlc",
-        "use idgen::lamport::{Hlc, LogicalClock};\nlet clock = Hlc::clock()?;\n\
-         let id = clock.tick()?; // and clock.observe(id)? for each received id",
-    ),
-];
+const GENERATE: &str = "let id = ids.generate()?;";
 
 /// Rust that makes an id of a scheme that needs no node id.
-pub(crate) fn without_store(name: &str) -> Option<String> {
-    look_up(&CALLS, name).map(String::from)
+pub(crate) fn without_store(candidate: &Candidate) -> Option<String> {
+    let scheme = type_path(candidate)?;
+    Some(match candidate.basis {
+        Basis::Names(_) => {
+            format!("let id = {scheme}::of_name(idgen::uuid::Namespace::DNS, b\"example.org\");")
+        }
+        // The ids are in causal order only if the program shows received ids to the clock.
+        _ if candidate.is_one_of(&["hlc"]) => format!(
+            "use idgen::lamport::LogicalClock;\nlet clock = {scheme}::clock()?;\n\
+             let id = clock.tick()?; // and clock.observe(id)? for each received id"
+        ),
+        _ => format!("let ids = idgen::Ids::<{scheme}>::from_env()?;\n{GENERATE}"),
+    })
 }
 
 /// Rust that makes an id with a leased node id. Several machines lease from a server, and a single
-/// machine leases from a folder.
+/// machine leases from a folder. `file` is the configuration file, if the scheme needs one.
 pub(crate) fn leased(candidate: &Candidate, file: Option<&str>, load: &Load) -> String {
-    let name = candidate.name();
-    let (short_call, place) =
-        if load.machines > 1 { ("connect", "&store_url") } else { ("leased_in", "\"state\"") };
-    // The short forms `connect` and `leased_in` work only with the default window length.
-    let is_short = candidate.is_one_of(&STARTED_BY_TYPE) && load.other_window().is_none();
-    let (source, settings, build) = match (file, look_up(TYPES, &name).filter(|_| is_short)) {
-        (None, Some(scheme)) => {
-            return format!(
-                "use idgen::prelude::*;\nlet ids = idgen::{short_call}::<{scheme}>({place})?;\n\
-                 let id = ids.generate()?;"
-            );
+    let scheme = type_path(candidate).filter(|_| file.is_none());
+    let file = file.unwrap_or_default();
+    let is_sharded = candidate.shards(load).is_some();
+    let Some(window) = load.other_window() else {
+        let mut code = String::new();
+        if load.machines > 1 {
+            code += "// Set IDGEN_STORE to the same store on every machine.\n";
         }
-        (None, None) => (
-            format!("let plan = idgen::find({name:?}).unwrap();"),
+        if is_sharded {
+            code += "// Set IDGEN_NODE to the shard's number.\n";
+        }
+        // A file's name without a dot or a slash could also be the name of a scheme.
+        let file = if file.contains(['.', '/']) { file.into() } else { format!("./{file}") };
+        let ids = match scheme {
+            Some(scheme) => format!("Ids::<{scheme}>::from_env()"),
+            None => format!("AnyIds::from_env({file:?})"),
+        };
+        return format!("{code}let ids = idgen::{ids}?;\n{GENERATE}");
+    };
+    // The environment has no variable for the length of a window.
+    let (source, realm, settings, ids) = match scheme {
+        Some(scheme) => (
+            format!("type Chosen = {scheme};"),
+            "idgen::Scheme::of::<Chosen>()",
             "",
-            "plan.generator(set).unwrap()",
+            "Ids::<Chosen>::start(lease)",
         ),
-        (Some(file), _) => (
+        None => (
             format!(
                 "let text = std::fs::read_to_string({file:?})?;\n\
                  let plan = idgen::config::validate_config(&text)?;"
             ),
+            "plan.scheme",
             "\n    .settings(plan.settings)",
-            match name.as_str() {
-                "lamport" | "nano128" => "plan.entry().unwrap().generator(set).unwrap()",
-                _ => "Builder::of(plan.scheme).settings(set).erased()",
-            },
+            "AnyIds::start(plan, lease)",
         ),
     };
-    let store = lease_store(load);
-    let shard = if candidate.shards(load).is_some() { "\n    .node(shard)" } else { "" };
+    let store = lease_store(window, load);
+    let shard = if is_sharded { "\n    .node(shard)" } else { "" };
     format!(
-        "use idgen::{{generator::*, lease::*}};\n{source}\n{store}\n\
-         let ids = Lease::new(Realm::of(plan.scheme), store){settings}{shard}\n    \
-         .start(move |set| {build})?;\nlet id = ids.generate_word()?;"
+        "use idgen::lease::*;\n{source}\n{store}\n\
+         let lease = Lease::new(Realm::of({realm}), store){settings}{shard};\n\
+         let ids = idgen::{ids}?;\n{GENERATE}"
     )
 }
 
@@ -116,12 +95,12 @@ pub(crate) fn served_numbers(load: &Load) -> String {
 
 /// Rust that takes an id from a ticket server.
 pub(crate) fn served_ids(candidate: &Candidate, scheme: &Scheme, load: &Load) -> String {
-    let (definition, name) = match look_up(TYPES, &candidate.name()) {
+    let (definition, name) = match type_path(candidate) {
         Some(name) => (String::new(), name),
-        None => (planned_type(scheme), "Planned"),
+        None => (planned_type(scheme), "Planned".into()),
     };
     let client = client(load);
-    format!("{definition}{client}\nlet ids = client.ids::<{name}>();\nlet id = ids.generate()?;")
+    format!("{definition}{client}\nlet ids = client.ids::<{name}>();\n{GENERATE}")
 }
 
 fn client(load: &Load) -> String {
@@ -165,23 +144,31 @@ impl IdScheme for Planned {{
     )
 }
 
-/// Returns Rust code that opens the store of node ids in a variable `store`. If the load needs a
-/// window length other than the default, the code sets that length too.
-fn lease_store(load: &Load) -> String {
+/// Returns Rust code that opens the store of node ids in a variable `store`, with windows of this
+/// length.
+fn lease_store(window: Duration, load: &Load) -> String {
     let (store, setter) = if load.machines > 1 {
         (REMOTE_STORE, "margins(remote::Margins { longest_window, ..Default::default() })")
     } else {
         ("FileStore::new(\"state\")", "longest_window(longest_window)")
     };
-    match load.other_window().map(|window| window.as_millis()) {
-        None => format!("let store = {store};"),
-        Some(millis) => format!(
-            "let longest_window = std::time::Duration::from_millis({millis});\n\
-             let store = {store}\n    .{setter};"
-        ),
-    }
+    format!(
+        "let longest_window = std::time::Duration::from_millis({});\n\
+         let store = {store}\n    .{setter};",
+        window.as_millis()
+    )
 }
 
-fn look_up(table: &[(&str, &'static str)], name: &str) -> Option<&'static str> {
-    table.iter().find(|row| row.0 == name).map(|row| row.1)
+/// The path by which a program names the type of a scheme from the catalog.
+///
+/// The crate `idgen` has a module for each family's crate, and that crate has its schemes at its
+/// root. So `idgen_uuid::v7::UuidV7` becomes `idgen::uuid::UuidV7`. Other types keep their path.
+fn type_path(candidate: &Candidate) -> Option<String> {
+    let whole = candidate.type_name?;
+    let (package, name) = (whole.split("::").next()?, whole.rsplit("::").next()?);
+    Some(match package.strip_prefix("idgen_") {
+        Some("128") => format!("idgen::wide::{name}"),
+        Some(family) => format!("idgen::{family}::{name}"),
+        None => whole.into(),
+    })
 }

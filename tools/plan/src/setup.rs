@@ -98,7 +98,7 @@ impl Setup {
             (Architecture::Embedded, Basis::NodeIds) => {
                 Some(rust_code::leased(candidate, needs_file.then_some(file), load))
             }
-            (Architecture::Embedded, _) => rust_code::without_store(name),
+            (Architecture::Embedded, _) => rust_code::without_store(candidate),
             _ => None,
         };
         let configuration = (!from_names).then(|| configuration(candidate, scheme));

@@ -1,5 +1,7 @@
 //! Tests the set-up instructions that `idgen plan` prints: shell commands, Rust code and SQL.
 
+use idgen::IdScheme;
+
 use crate::run::json;
 
 #[test]
@@ -31,6 +33,43 @@ fn embedded_ranges_get_a_sequence_that_fits_the_column() {
     prints(load, "shell", &["--limit 2147483647"]);
     prints(load, "rust", &["idgen::sequence", "FileSequences"]);
     prints(&format!("{load} --machines 2"), "rust", &["idgen::sequence", "RemoteStore"]);
+}
+
+/// Each path below compiles, so the printed one does too.
+#[test]
+fn the_rust_names_every_scheme_of_the_catalog_by_its_public_path() {
+    macro_rules! paths {
+        ($($family:ident: $($name:ident)*;)*) => {
+            [$($((
+                <idgen::$family::$name as IdScheme>::NAME,
+                concat!("idgen::", stringify!($family), "::", stringify!($name)),
+            ),)*)*]
+        };
+    }
+    let paths = paths! {
+        snowflake: Snowflake Twitter Discord Mastodon Leaf Baidu Js53;
+        sonyflake: Sonyflake SonyflakeV2;
+        instagram: Instagram;
+        uuid: UuidV1 UuidV4 UuidV6 UuidV7;
+        wide: Nano128 Ulid;
+        lamport: Lamport Hlc;
+    };
+    for entry in idgen::catalog().iter().filter(|entry| entry.generates()) {
+        let name = entry.scheme.name.as_str();
+        let path = paths.iter().find(|path| path.0 == name).expect(name).1;
+        let call = match name {
+            "hlc" => format!("{path}::clock()"),
+            _ => format!("idgen::Ids::<{path}>::from_env()?;\nlet id = ids.generate()?;"),
+        };
+        prints(&format!("--rate 1/s --architecture embedded --scheme {name}"), "rust", &[&call]);
+    }
+}
+
+#[test]
+fn the_rust_names_the_file_and_the_variables_that_it_needs() {
+    let load = "--rate 1k/s --layout 40:9:14 --epoch 2025-01-01 --machines 2";
+    prints(load, "rust", &["// Set IDGEN_STORE", "idgen::AnyIds::from_env(\"idgen.toml\")?"]);
+    prints(&format!("{load} --window 30s"), "rust", &["idgen::AnyIds::start(plan, lease)?"]);
 }
 
 #[test]

@@ -8,14 +8,8 @@ use idgen_core::{UnixTime, Window};
 
 use super::{key_of_move, key_of_source};
 use crate::fleet::{Door, Records};
-use crate::remote::Client;
+use crate::remote::{Client, LOOK_EVERY, LOOKS_AT_START};
 use crate::{Ask, Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
-
-/// The time between two looks at the next store, while the present one grants nothing.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
-
-/// How many looks a starting lease spends on a move that is under way: about ten seconds.
-const LOOKS_AT_START: u32 = 50;
 
 /// A store that uses one store until the fleet has moved to the next, and the next from then on.
 ///
@@ -132,8 +126,9 @@ impl Store for Following {
             match self.0.from.acquire(realm, wanted, events) {
                 Ok(hold) => {
                     let (stores, realm, stage) = (self.clone(), *realm, Stage::Source);
-                    let looked = Duration::ZERO;
-                    return Ok(Box::new(FollowingHold { stores, realm, hold, stage, looked }));
+                    let (looked, is_starting) = (Duration::ZERO, true);
+                    let hold = FollowingHold { stores, realm, hold, stage, looked, is_starting };
+                    return Ok(Box::new(hold));
                 }
                 Err(error) if !self.follow_patiently()? => return Err(error),
                 Err(_) => {}
@@ -171,6 +166,9 @@ struct FollowingHold {
     stage: Stage,
     /// When the next store was last asked, by the monotonic clock.
     looked: Duration,
+    /// Whether no window has been granted yet. A lease retries a failed renewal, but not a failed
+    /// start. So until then, a request waits for a move.
+    is_starting: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -203,11 +201,12 @@ impl FollowingHold {
             }
         };
         let now = to.server().clock().monotonic();
-        if !error.is_lost() && now.saturating_sub(self.looked) < LOOK_EVERY {
+        if !self.is_starting && !error.is_lost() && now.saturating_sub(self.looked) < LOOK_EVERY {
             return Err(error);
         }
         self.looked = now;
-        if !stores.follow()? {
+        let has_moved = if self.is_starting { stores.follow_patiently() } else { stores.follow() };
+        if !has_moved? {
             return Err(error);
         }
         self.hold = to.resume(&self.realm, block)?.ok_or_else(|| StoreError::Lost {
@@ -225,15 +224,29 @@ impl FollowingHold {
             && now < self.hold.begins()
         {
             self.hold.keep()?;
-            let begins = self.realm.dated(self.hold.begins()).time.unwrap_or(UnixTime::EPOCH);
-            let why = format!("has taken over the fleet, and its first windows begin at {begins}");
-            return Err(StoreError::fleet(&self.stores.0.to.place(), why));
+            self.wait_for_first_window(now)?;
         }
         let window = self.hold.grant(ask)?;
+        self.is_starting = false;
         if self.stage == Stage::Waiting {
             self.stage = Stage::Target;
         }
         Ok(window)
+    }
+
+    /// Waits from the tick `now` until the next store's windows begin. Fails at once unless the
+    /// lease is starting.
+    fn wait_for_first_window(&self, now: u64) -> Result<(), StoreError> {
+        let (to, begins) = (&self.stores.0.to, self.hold.begins());
+        let tick_nanos = self.realm.scheme().timebase.map_or(0, |base| base.tick_nanos());
+        let left = Duration::from_nanos((begins - now).saturating_mul(tick_nanos));
+        if self.is_starting && left <= to.longest_start() {
+            to.server().clock().wait(left);
+            return Ok(());
+        }
+        let begins = self.realm.dated(begins).time.unwrap_or(UnixTime::EPOCH);
+        let why = format!("has taken over the fleet, and its first windows begin at {begins}");
+        Err(StoreError::fleet(&to.place(), why))
     }
 }
 

@@ -91,6 +91,7 @@ pub(crate) use namespaces::TRIES;
 pub use operator::Initialised;
 pub use server::{Namespace, Reading, Rewrite, Server};
 pub use step::{Acquisition, Conflict, Update};
+pub(crate) use store::{LOOK_EVERY, LOOKS_AT_START};
 
 pub use crate::margins::Margins;
 pub(crate) use crate::margins::after;

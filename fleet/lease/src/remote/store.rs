@@ -9,6 +9,7 @@ use super::hold::RemoteHold;
 use super::namespaces::{CLOCKS_AGREE_WITHIN, TRIES};
 use super::{Acquisition, Holding, Margins, Node, Record, Update};
 use crate::choice::{Order, take_any};
+use crate::fleet::{Door, Records};
 use crate::holder::Holder;
 use crate::shell::flag_for;
 use crate::{Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
@@ -19,6 +20,12 @@ const TAKE_WITHIN: Duration = Duration::from_secs(30);
 
 /// The most attempts to take a node id or to free one.
 const ATTEMPTS: u32 = 10_000;
+
+/// The time between two looks at a move that is under way.
+pub(crate) const LOOK_EVERY: Duration = Duration::from_millis(200);
+
+/// How many looks a starting lease spends on such a move: about ten seconds.
+pub(crate) const LOOKS_AT_START: u32 = 50;
 
 impl Client {
     /// Frees a block of node ids, and returns whether a process held it. This is safe even if that
@@ -74,6 +81,21 @@ impl Client {
             return Ok(None);
         }
         Ok(self.take(realm, &opened, block)?.map(|hold| Box::new(hold) as _))
+    }
+
+    /// Like `open`, but waits for the end of a move to this server.
+    fn open_patiently(&self, realm: &Realm, block: Option<Block>) -> Result<Opened, StoreError> {
+        match self.open(realm, block) {
+            Err(StoreError::Fleet { .. }) => {}
+            opened => return opened,
+        }
+        for _ in 0..LOOKS_AT_START {
+            if !matches!(self.fleet()?.door, Door::Arriving { .. }) {
+                break;
+            }
+            self.server().clock().wait(LOOK_EVERY);
+        }
+        self.open(realm, block)
     }
 
     /// The record of a live holder that overlaps `block`.
@@ -164,7 +186,7 @@ impl Store for Client {
             Wanted::This(block) => Some(block),
             Wanted::Any { .. } => None,
         };
-        let mut opened = self.open(realm, only)?;
+        let mut opened = self.open_patiently(realm, only)?;
         for _ in 0..ATTEMPTS {
             let begins = opened.incarnation.begins(realm, &opened.margins);
             if realm.tick_at(opened.now).is_some_and(|now| now < begins) {

@@ -1,5 +1,6 @@
 //! Scripted cases of moves that random worlds reach only rarely.
 
+use core::time::Duration;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -110,4 +111,40 @@ fn a_move_fails_if_the_target_fails_over_before_it_opens() {
     }
     let before_opening = &outcomes[..outcomes.len() - 2];
     assert!(before_opening.len() > 10 && !before_opening.contains(&true), "{outcomes:?}");
+}
+
+/// A lease does not retry its start, so neither call may fail, wherever the move ends.
+#[test]
+fn a_process_that_starts_during_a_move_waits_for_its_first_window() {
+    for calls in 0..20 {
+        let env = servers();
+        let (realm, disk) = (env.realm(), env.disk());
+        let [source, target] = clients(&env, &disk);
+        source.declare_unused(&realm).unwrap();
+        let inner = env.clone();
+        let move_now = move || run_move(&inner, &inner.disk()).unwrap();
+        disk.faults().interlude = Some((calls, Box::new(move_now)));
+        let following = Following::new(Arc::new(source), target);
+        let mut hold = following.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ()).unwrap();
+        let now = || realm.tick_at(env.true_time.unix_time()).unwrap();
+        while now() < hold.begins() {
+            env.true_time.wait(Duration::from_secs(1));
+        }
+        hold.grant(Ask { from: now(), length: 100 }).unwrap();
+    }
+}
+
+#[test]
+fn a_process_with_the_address_of_the_target_waits_for_the_end_of_the_move() {
+    let env = servers();
+    let (realm, disk) = (env.realm(), env.disk());
+    let [source, target] = clients(&env, &disk);
+    let interrupt = || Err(StoreError::Fleet { place: "test".into(), why: "is killed".into() });
+    moving::run(&source, &target, interrupt).unwrap_err();
+    let acquire = || target.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ()).map(drop);
+    assert!(acquire().unwrap_err().to_string().contains("not complete"));
+    let inner = env.clone();
+    let finish = move || run_move(&inner, &inner.disk()).unwrap();
+    disk.faults().interlude = Some((10, Box::new(finish)));
+    acquire().unwrap();
 }

@@ -19,6 +19,7 @@ mod losses;
 #[cfg(target_os = "linux")]
 mod network;
 mod proxy;
+mod redirects;
 mod rest;
 #[cfg(unix)]
 mod restores;

@@ -41,8 +41,9 @@ fn a_listing_leaves_a_new_store_new() {
     for store in every_shared() {
         machine.ok(&format!("node list --store {store}"));
         machine.ok(&format!("sequence list --store {store}"));
-        assert!(machine.ok(&format!("node release 7 --yes --store {store}")).contains("no holder"));
+        let released = machine.ok(&format!("node release 7 --yes --store {store}"));
         assert!(machine.ok(&format!("store init --store {store}")).contains("is ready"), "{store}");
+        assert!(released.contains("no holder"), "{released}");
     }
 }
 

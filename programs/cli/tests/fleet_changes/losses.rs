@@ -8,15 +8,26 @@ use serde_json::Value;
 use crate::machine::{Machine, assert_unique, millis_of, now, parsed, wait_until};
 use crate::servers::Redis;
 
+/// Writes the record of node id 1 as if its counter were this far ahead of the microseconds.
+fn set_counter_ahead(redis: &Redis, seconds: i128) {
+    let record = format!("0 {} 1 0 test", (now() + seconds * 1_000) * 1_000);
+    let mut set = Command::new("redis-cli");
+    set.args(["-u", &redis.address(), "HSET", "idgen:lamport", "node 1 0 1", &record]);
+    set.output().unwrap();
+}
+
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn a_fast_counter_repeats_nothing_after_a_restart() {
     let (machine, mut redis) = (Machine::new(), Redis::start());
-    let line = |count| format!("generate lamport -n {count} --node 1 --store {}", redis.address());
-    let (first, second) = (line(5_000_000), line(1));
-    let last: u64 = machine.ok(&first).lines().next_back().unwrap().parse().unwrap();
+    let line = format!("generate lamport --node 1 --store {}", redis.address());
+    machine.ok(&line);
+    // An emptied server skips 12 s. A build for tests is too slow to get further ahead by itself.
+    set_counter_ahead(&redis, 20);
+    let mut last = Vec::new();
+    wait_until("the counter goes on", || machine.run(&line).map(|it| last = parsed(&it)).is_ok());
     redis.restart();
-    assert!(parsed(&machine.ok(&second))[0] > last);
+    assert!(parsed(&machine.ok(&line)) > last);
 }
 
 #[test]
@@ -25,11 +36,7 @@ fn only_a_durable_store_lets_a_counter_run_ahead() {
     let (machine, redis) = (Machine::new(), Redis::start());
     let line = format!("generate lamport --node 1 --store {}", redis.address());
     machine.ok(&line);
-    // The record of a holder whose counter is an hour ahead of the microseconds.
-    let record = format!("0 {} 1 0 test", (now() + 3_600_000) * 1_000);
-    let mut set = Command::new("redis-cli");
-    set.args(["-u", &redis.address(), "HSET", "idgen:lamport", "node 1 0 1", &record]);
-    set.output().unwrap();
+    set_counter_ahead(&redis, 3_600);
     machine.refuses(&line, "add durable=true");
     machine.ok(&format!("{line}?durable=true"));
 }

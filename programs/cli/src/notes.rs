@@ -1,6 +1,5 @@
 //! Tells the operator on standard error about waits and problems with the lease of a node id.
 
-use std::iter;
 use std::sync::{Mutex, PoisonError};
 
 use idgen::Place;
@@ -19,7 +18,7 @@ pub(crate) struct Notes {
     is_folder: bool,
     /// Whether the operator chose the node id. If so, we skip the note about where it is unique.
     is_chosen: bool,
-    /// Whether the store has just been created and has not granted a window yet.
+    /// Whether the store may lack earlier records, and has not granted a window yet.
     is_new: Mutex<bool>,
 }
 
@@ -42,7 +41,7 @@ impl Notes {
                 *is_new = true;
                 let past = match self.is_folder {
                     true => "new folder: ids start past those that a deleted folder likely issued",
-                    false => "new store: ids start past those that it likely issued and lost",
+                    false => "ids skip ahead: the store is new, has moved or may have lost writes",
                 };
                 begins.map_or(vec![past.into()], |_| Vec::new())
             }
@@ -51,15 +50,15 @@ impl Notes {
             }
             Event::Waiting { seconds } if *seconds >= MIN_WAIT => {
                 let seconds = short(*seconds);
-                let (place, repeated) = match (*is_new, self.is_folder) {
-                    (true, true) => ("new folder: ", "one from a deleted folder"),
-                    (true, false) => ("new store: ", "one that the server lost"),
-                    (false, _) => ("", "one of an earlier process"),
+                let (place, why) = match (*is_new, self.is_folder) {
+                    (true, true) => {
+                        ("new folder: ", ", so no id can repeat one from a deleted folder")
+                    }
+                    // An emptied server looks new, so the note names no way to skip the wait.
+                    (true, false) => ("", ": the store is new, has moved or may have lost writes"),
+                    (false, _) => ("", ", so no id can repeat one of an earlier process"),
                 };
-                let waiting = format!("{place}waiting {seconds} s, so no id can repeat {repeated}");
-                let skip = "`idgen store init SCHEME` skips this wait on an unused server";
-                let skip = (*is_new && !self.is_folder).then(|| skip.to_owned());
-                iter::once(waiting).chain(skip).collect()
+                vec![format!("{place}waiting {seconds} s{why}")]
             }
             Event::Granted { .. } => {
                 *is_new = false;
@@ -167,20 +166,14 @@ mod tests {
 
     #[test]
     #[cfg(feature = "stores")]
-    fn a_new_store_explains_the_wait_and_how_to_skip_it() {
+    fn a_server_explains_the_wait_and_advises_nothing() {
         let realm = Realm::of(idgen::find("snowflake").unwrap().scheme);
         let server = Place::server("redis://cache.example.org").unwrap();
         let printer = Notes::new(realm, &server, false);
         let events =
             [NEW, acquired("snowflake", 731, 0), Event::Waiting { seconds: 12.0 }, GRANTED];
         let lines: Vec<_> = events.iter().flat_map(|event| printer.lines(event)).collect();
-        assert_eq!(
-            lines,
-            [
-                "new store: waiting 12 s, so no id can repeat one that the server lost",
-                "`idgen store init SCHEME` skips this wait on an unused server",
-            ]
-        );
+        assert_eq!(lines, ["waiting 12 s: the store is new, has moved or may have lost writes"]);
     }
 
     #[test]

@@ -179,21 +179,30 @@ pub enum Loss {
     /// The store has no sequence of this name, but the store may have lost writes. The sequence may
     /// therefore have existed and been forgotten.
     PossiblyForgotten,
+    /// The store has evidence that it was restored from a backup, or copied, since the record was
+    /// written.
+    Restored,
 }
 
 impl Loss {
+    /// Whether the store may still have all writes, so that an operator may declare that it has.
+    pub(crate) const fn is_unproven(self) -> bool {
+        matches!(self, Self::NewIncarnation | Self::Restored)
+    }
+
     const fn remedy(self) -> &'static str {
         match self {
             Self::PossiblyForgotten => {
-                "set its next number with `idgen sequence set`, or declare with `idgen sequence \
-                 confirm` that no sequence is missing; a missing one would then begin at 1 again"
+                "set its next number with `idgen sequence set`; only if no sequence is missing, use \
+                 `idgen sequence confirm --none-missing`, after which a missing one would begin at \
+                 1 again"
             }
             Self::NewIncarnation => {
-                "use `idgen sequence set` to continue above all numbers that were reserved, or \
-                 `idgen sequence resume` if you know that nothing was lost; after a restored backup, \
-                 that would repeat numbers"
+                "use `idgen sequence set` to continue above all numbers that were reserved; only \
+                 after a clean restart or a failover without loss, use `idgen sequence resume \
+                 --nothing-was-lost`, which repeats numbers after a restored backup"
             }
-            Self::Forgotten | Self::Damaged => {
+            Self::Forgotten | Self::Damaged | Self::Restored => {
                 "use `idgen sequence set` to continue above all numbers that were reserved"
             }
         }
@@ -207,6 +216,7 @@ impl fmt::Display for Loss {
             Self::Forgotten => "the store has forgotten numbers that were reserved",
             Self::Damaged => "its record is damaged",
             Self::PossiblyForgotten => "the store has no record of it and may have lost records",
+            Self::Restored => "the store was restored or copied and may lack the latest numbers",
         })
     }
 }

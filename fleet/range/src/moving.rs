@@ -57,7 +57,7 @@ pub struct Copied {
 pub struct Survey {
     /// Whether the store has no trace of sequences: no sequence, and no record about itself.
     pub is_blank: bool,
-    /// The loss that the store's record about itself shows. `None` if that record never existed.
+    /// The sign, if any, that whole sequences may be missing.
     pub loss: Option<Loss>,
     /// Whether the store is the source of a move.
     pub is_sealed: bool,
@@ -193,6 +193,37 @@ pub fn stop_all(store: &dyn SequenceStore) -> Result<(), Error> {
     store.entries()?.iter().try_for_each(|entry| change_history(store, &entry.key, stop))
 }
 
+/// Records that `store` did lose writes before its present incarnation began. The sequences that
+/// are stopped for that incarnation can then only be set, not resumed. All others stay as they are.
+///
+/// # Errors
+/// As for [`stop_all`].
+pub fn stop_outdated(store: &dyn SequenceStore) -> Result<(), Error> {
+    // The store's own record is written last, so it tells later witnesses that the work is done.
+    let own = store.read(STORE_KEY)?;
+    if History::of(&own)?.is_some_and(|it| it.stopped && it.incarnation == own.incarnation) {
+        return Ok(());
+    }
+    let stop = |old: Option<&History>, entry: &Entry| {
+        let is_outdated = |old: &&History| {
+            !old.is_sealed()
+                && old.incarnation != entry.incarnation
+                && old.loss(store, entry).is_some()
+        };
+        let old = old.filter(is_outdated);
+        old.map(|old| Ok(History { seal: old.seal, ..old.stopping(entry)? })).transpose()
+    };
+    for entry in store.entries()?.iter().filter(|entry| entry.key != STORE_KEY) {
+        if stop(History::of(entry)?.as_ref(), entry)?.is_some() {
+            change_history(store, &entry.key, stop)?;
+        }
+    }
+    change_history(store, STORE_KEY, |old, entry| match has_existed(entry) {
+        true => stop(old, entry),
+        false => History::begun_by_first_use(entry)?.stopping(entry).map(Some),
+    })
+}
+
 /// Reads the state of the store as a whole. Writes nothing.
 ///
 /// # Errors
@@ -210,7 +241,8 @@ pub fn survey(store: &dyn SequenceStore) -> Result<Survey, Error> {
 fn own_loss(store: &dyn SequenceStore, entry: &Entry) -> Result<Option<Loss>, Error> {
     Ok(match decode::<History>(entry)? {
         Decoded::Intact(own) => own.loss(store, entry),
-        Decoded::Missing => entry.was_removed.then_some(Loss::Forgotten),
+        Decoded::Missing if entry.was_removed => Some(Loss::Forgotten),
+        Decoded::Missing => entry.restore.map(|_| Loss::Restored),
         Decoded::Damaged => Some(Loss::Damaged),
     })
 }
@@ -222,7 +254,7 @@ fn seal_record(store: &dyn SequenceStore, key: &str) -> Result<(), Error> {
             Some(old) if old.is_sealed() => return Ok(None),
             Some(old) => (old.loss(store, entry).is_some(), old.continued(entry)?),
             None => {
-                let is_new = key == STORE_KEY && !has_existed(entry);
+                let is_new = key == STORE_KEY && !has_existed(entry) && entry.restore.is_none();
                 (!is_new || store.may_come_back_empty(), History::begun_by_first_use(entry)?)
             }
         };

@@ -112,6 +112,9 @@ pub(crate) struct History {
     pub(crate) stopped: bool,
     /// The store's incarnation at the last write.
     pub(crate) incarnation: String,
+    /// The store's [last restore](Entry::restore) at the last write. Earlier programs drop it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) restore: Option<u64>,
     /// A new random number for each write. It makes the record's text change with every write, even
     /// if all other fields return to earlier values.
     pub(crate) stamp: u64,
@@ -151,8 +154,19 @@ impl Seal {
 impl History {
     pub(crate) fn begun_by_first_use(entry: &Entry) -> Result<Self, Error> {
         let (term, incarnation) = (random()?, entry.incarnation.clone());
-        let (by_operator, stopped) = (false, false);
-        Ok(Self { term, by_operator, stopped, incarnation, stamp: term, seal: None, origin: None })
+        let (by_operator, stopped, restore) = (false, false, entry.restore);
+        let (stamp, seal, origin) = (term, None, None);
+        Ok(Self { term, by_operator, stopped, incarnation, restore, stamp, seal, origin })
+    }
+
+    /// The store's own record, if the store has none. A restored backup can be older than all
+    /// sequences, so after a restore the record counts as written before it.
+    pub(crate) fn of_blank_store(entry: &Entry) -> Result<Self, Error> {
+        let new = Self::begun_by_first_use(entry)?;
+        Ok(match entry.restore {
+            Some(_) => Self { incarnation: "restored".into(), restore: None, ..new },
+            None => new,
+        })
     }
 
     pub(crate) fn begun_by_operator(entry: &Entry) -> Result<Self, Error> {
@@ -179,14 +193,19 @@ impl History {
             return Some(Loss::Forgotten);
         }
         // A sealed record gets no more writes, so later incarnations cannot have lost any.
-        let is_trusted =
-            self.incarnation == entry.incarnation || store.is_durable() || self.is_sealed();
-        (!is_trusted).then_some(Loss::NewIncarnation)
+        if self.incarnation == entry.incarnation || self.is_sealed() {
+            None
+        } else if entry.restore.is_some() && entry.restore != self.restore {
+            Some(Loss::Restored)
+        } else {
+            (!store.is_durable()).then_some(Loss::NewIncarnation)
+        }
     }
 
     /// The fields for the next write in the same term.
     pub(crate) fn continued(&self, entry: &Entry) -> Result<Self, Error> {
-        Ok(Self { incarnation: entry.incarnation.clone(), stamp: random()?, seal: None, ..*self })
+        let (incarnation, restore) = (entry.incarnation.clone(), entry.restore);
+        Ok(Self { incarnation, restore, stamp: random()?, seal: None, ..*self })
     }
 
     /// The fields for a write that tells all other processes about a loss.

@@ -159,28 +159,26 @@ impl Sequences {
         self.set(name, next, true)
     }
 
-    /// Declares that the store lost nothing when its incarnation changed, as in a clean restart.
-    /// Returns the sequences that were stopped and now continue.
+    /// Declares that the store lost nothing in a restart or a failover. Returns the sequences that
+    /// were stopped and now continue.
     ///
     /// If the store shows that whole sequences may be missing, as an empty Redis does, new names
     /// still need [`confirm`](Self::confirm).
     ///
     /// # Errors
-    /// If a sequence is stopped for another reason, which shows that the store did lose data. No
-    /// sequence then continues.
+    /// If a sequence is stopped for a reason other than [`Loss::NewIncarnation`], such as a restore.
+    /// No sequence then continues: use [`set_next`](Self::set_next).
     pub fn resume(&self) -> Result<Vec<Status>, Error> {
-        let mut stopped = Vec::new();
-        for status in self.list()? {
-            match status.error {
-                Some(Error::Stopped { loss: Loss::NewIncarnation, name }) => stopped.push(name),
-                Some(error) => return Err(error),
-                None => {}
-            }
-        }
-        let resumed =
-            stopped.iter().map(|name| Ok(Status::new(&self.ledger.resume(name)?, 0, None)));
-        let resumed = resumed.collect::<Result<_, Error>>()?;
-        self.ledger.resume_store().map(|()| resumed)
+        self.resume_after(|loss| loss == Loss::NewIncarnation)
+    }
+
+    /// Like [`resume`](Self::resume), and also declares that a [restored](Loss::Restored) backup
+    /// lacks nothing. That holds only if all writers were stopped before the backup was made.
+    ///
+    /// # Errors
+    /// If a record is damaged, or a process has seen that the store did lose writes.
+    pub fn declare_nothing_lost(&self) -> Result<Vec<Status>, Error> {
+        self.resume_after(Loss::is_unproven)
     }
 
     /// Checks that a name that the store does not have can count as a new sequence.
@@ -328,6 +326,20 @@ impl Sequences {
     fn with_ledger(ledger: Ledger) -> Self {
         let (open, memory) = (Arc::default(), Arc::default());
         Self { ledger: Arc::new(ledger), workers: Workers::default(), open, memory }
+    }
+
+    fn resume_after(&self, accepts: fn(Loss) -> bool) -> Result<Vec<Status>, Error> {
+        let mut stopped = Vec::new();
+        for status in self.list()? {
+            match status.error {
+                Some(Error::Stopped { loss, name }) if accepts(loss) => stopped.push(name),
+                Some(error) => return Err(error),
+                None => {}
+            }
+        }
+        let resume = |name: &String| Ok(Status::new(&self.ledger.resume(name, accepts)?, 0, None));
+        let resumed = stopped.iter().map(resume).collect::<Result<_, Error>>()?;
+        self.ledger.resume_store(accepts).map(|()| resumed)
     }
 
     fn set(&self, name: &str, next: u64, may_widen: bool) -> Result<(), Error> {

@@ -35,7 +35,8 @@ pub trait SequenceStore: Send + Sync + fmt::Debug {
     /// [`Error::Unavailable`] if the store fails.
     fn entries(&self) -> Result<Vec<Entry>, Error>;
 
-    /// Whether the store keeps every acknowledged write, even when its incarnation changes.
+    /// Whether the store keeps every acknowledged write, even when its incarnation changes. A
+    /// [restore](Entry::restore) stops its sequences all the same.
     fn is_durable(&self) -> bool {
         false
     }
@@ -64,6 +65,9 @@ pub struct Entry {
     pub version: String,
     /// Whether the record is missing, and the store knows that it once existed.
     pub was_removed: bool,
+    /// Identifies the last restore from a backup that the store has recognised, if there was one.
+    /// A restore also changes the incarnation.
+    pub restore: Option<u64>,
 }
 
 impl Entry {
@@ -77,5 +81,11 @@ impl Entry {
     #[must_use]
     pub fn with_version(self, version: String) -> Self {
         Self { version, ..self }
+    }
+
+    /// The same entry with the store's last [restore](Self::restore).
+    #[must_use]
+    pub fn with_restore(self, restore: Option<u64>) -> Self {
+        Self { restore, ..self }
     }
 }

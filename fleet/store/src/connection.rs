@@ -199,6 +199,11 @@ impl Server for Connection {
         let stopped = moving::stop_all(&self.sequences(false));
         stopped.map_err(|error| self.failed("record a loss", error.into()))
     }
+
+    fn record_proof(&self) -> Result<(), StoreError> {
+        let stopped = moving::stop_outdated(&self.sequences(false));
+        stopped.map_err(|error| self.failed("record a loss", error.into()))
+    }
 }
 
 impl Connection {

@@ -13,6 +13,8 @@ impl RemoteStore {
     /// A leased counter without time, such as Lamport's, may then also get ahead of the
     /// microseconds since 1970.
     ///
+    /// A restore that the server's evidence shows still stops sequences.
+    ///
     /// If the declaration is wrong, numbers of sequences and such counters can repeat.
     #[must_use]
     pub const fn durable(mut self) -> Self {

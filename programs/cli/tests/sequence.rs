@@ -95,9 +95,11 @@ fn the_remedies_for_a_damaged_folder_work() {
     }
     assert!(sequence(&state, "next orders", 1).contains("`idgen sequence set orders N --state /"));
     sequence(&state, "resume", 1);
+    sequence(&state, "resume --nothing-was-lost", 1);
     sequence(&state, "set orders 50", 0);
     assert_eq!(sequence(&state, "next orders", 0), "50\n");
-    assert!(sequence(&state, "create other", 1).contains("`idgen sequence confirm --state /"));
+    let advice = "`idgen sequence confirm --none-missing --state /";
+    assert!(sequence(&state, "create other", 1).contains(advice));
     sequence(&state, "confirm", 0);
     sequence(&state, "create other", 0);
 }
@@ -136,7 +138,7 @@ fn only_confirm_lets_names_begin_on_an_empty_redis() {
     let url = env::var("IDGEN_TEST_REDIS").unwrap();
     let (state, store) = (tempdir().unwrap(), format!("{url}?idgen=empty_{}", std::process::id()));
     let run = |line, code| on_server(&state, &store, line, code);
-    let advice = format!("`idgen sequence confirm --store '{store}'`");
+    let advice = format!("`idgen sequence confirm --none-missing --store '{store}'`");
     for (line, code) in [
         ("list", 0),
         ("show orders", 1),
@@ -217,4 +219,24 @@ fn all_sequences_resume_after_a_restart() {
     run("resume").stdout("a continues at 7\nb continues at 1\n");
     run("next a").stdout("7\n");
     run("create c").success();
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test stores"]
+fn after_a_restore_only_the_flags_declare() {
+    let (url, prefix) =
+        (env::var("IDGEN_TEST_POSTGRES").unwrap(), format!("restore_{}", std::process::id()));
+    let (state, store) = (tempdir().unwrap(), format!("{url}?idgen={prefix}"));
+    let run = |line, code| on_server(&state, &store, line, code);
+    run("create orders --first 7", 0);
+    let restore = format!("d=$(pg_dump -c -t '{prefix}_*' {url}); psql {url} <<<\"$d\"");
+    assert_cmd::Command::new("bash").args(["-ec", &restore]).assert().success();
+    for line in ["next orders", "resume"] {
+        let error = run(line, 1).1;
+        assert!(error.contains("`idgen sequence set orders N --store "), "{error}");
+        assert!(!error.contains("`idgen sequence resume"), "{error}");
+    }
+    assert!(run("confirm", 1).1.contains("--none-missing"));
+    assert_eq!(run("resume --nothing-was-lost", 0).0, "orders continues at 7\n");
+    run("create other", 0);
 }

@@ -169,10 +169,15 @@ impl RemoteHold {
         for _ in 0..TRIES {
             let opened = client.open(&self.realm, block)?;
             let own = opened.node(self.block).map(|node| &node.record);
-            let forgotten = self.holding.forgotten(&opened.incarnation, own);
             // A restored snapshot is no witness: the original may have given the window back.
-            let Some(granted_until) = forgotten.filter(|_| self.granted_in == restore::era())
-            else {
+            if self.granted_in != restore::era() {
+                return Ok(opened);
+            }
+            let Some(granted_until) = self.holding.forgotten(&opened.incarnation, own) else {
+                if self.holding.proves_loss(&opened.incarnation, own) {
+                    // Ids are safe without this write, so its failure must not stop them.
+                    let _ = client.server().record_proof();
+                }
                 return Ok(opened);
             };
             // Once this namespace shows the loss, no holder in it is a witness. So it comes last.

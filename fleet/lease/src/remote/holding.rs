@@ -102,6 +102,12 @@ impl Holding {
         (shown < self.granted_end).then(|| self.margins.not_before(&self.realm, self.granted_end))
     }
 
+    /// Whether the store lacks a window of this holder, in an incarnation that is new to the holder.
+    pub(super) fn proves_loss(&self, incarnation: &Incarnation, record: Option<&Record>) -> bool {
+        incarnation.token != self.incarnation.token
+            && record.map_or(0, |record| record.mark) < self.granted_end
+    }
+
     /// Returns the earliest tick at which the next window may begin.
     #[must_use]
     pub fn begins(&self) -> u64 {

@@ -75,6 +75,12 @@ pub trait Server: Send + Sync + fmt::Debug {
     fn record_loss(&self) -> Result<(), StoreError> {
         Ok(())
     }
+
+    /// Records in the same places that the loss that began the present incarnation was real. An
+    /// operator can then no longer declare that nothing was lost.
+    fn record_proof(&self) -> Result<(), StoreError> {
+        Ok(())
+    }
 }
 
 /// The result of [`Server::read`].

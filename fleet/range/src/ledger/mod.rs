@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use crate::error::{Error, Loss};
-use crate::moving::stop_all;
+use crate::moving::{stop_all, stop_outdated};
 use crate::name::key;
 use crate::options::Options;
 use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode, encode};
@@ -176,11 +176,11 @@ impl Ledger {
         self.check_unsealed().map(|()| record)
     }
 
-    /// Accepts the store's incarnation for a sequence. The term stays, so that a process that
-    /// remembers a lost write still detects the loss.
-    pub(crate) fn resume(&self, name: &str) -> Result<Record, Error> {
+    /// Accepts the store's incarnation for a sequence, unless `accepts` refuses its loss. The term
+    /// stays, so that a process that remembers a lost write still detects the loss.
+    pub(crate) fn resume(&self, name: &str, accepts: fn(Loss) -> bool) -> Result<Record, Error> {
         self.update(&key(name), |entry| match self.examine(name, entry)? {
-            (record, Some(Error::Stopped { loss: Loss::NewIncarnation, .. })) => {
+            (record, Some(Error::Stopped { loss, .. })) if accepts(loss) => {
                 write(Record { history: record.history.continued(entry)?, ..record })
             }
             (_, Some(error @ (Error::Stopped { .. } | Error::Moved))) => Err(error),
@@ -216,7 +216,8 @@ impl Ledger {
                 let stopped = Error::stopped(&known.name, Loss::Forgotten);
                 return Ok((Some(encode(&record)?), (record, Err(stopped), is_rollback)));
             }
-            if let Some(stopped @ Error::Stopped { loss: Loss::NewIncarnation, .. }) = &refusal
+            if let Some(stopped @ Error::Stopped { loss, .. }) = &refusal
+                && loss.is_unproven()
                 && entry.incarnation.is_empty()
             {
                 // The store has noticed a loss that no read may record. A write makes it begin a
@@ -246,9 +247,12 @@ impl Ledger {
     fn weigh_loss(&self, known: &Record, record: &Record, entry: &Entry) -> Result<bool, Error> {
         // `is_complete` detects an emptied store, and records that loss. Otherwise the other
         // sequences would look new and begin at 1 again.
-        if !self.is_complete()? || entry.was_removed {
+        self.is_complete()?;
+        if entry.was_removed {
             return Ok(false);
         }
+        // If the store has only suspected a loss, it is now proven, and no sequence may be resumed.
+        stop_outdated(&*self.store)?;
         if entry.text.is_none() {
             // Other sequences that were created after a backup may be missing too.
             return self.record_incomplete().map(|()| false);

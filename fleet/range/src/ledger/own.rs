@@ -1,6 +1,6 @@
 //! The rules for the store's own record, which tells whether whole sequences may be missing.
 //!
-//! **Invariant:** only [`Ledger::confirm`] clears a loss that this record shows.
+//! **Invariant:** only [`Ledger::confirm`] clears a loss that a process has recorded here.
 
 use std::sync::atomic::Ordering;
 
@@ -28,7 +28,7 @@ impl Ledger {
             let mut history = match decode(entry)? {
                 Decoded::Intact(History { seal: Some(seal), .. }) => return Err(seal.refusal()),
                 Decoded::Intact(history) => history,
-                Decoded::Missing => History::begun_by_first_use(entry)?,
+                Decoded::Missing => History::of_blank_store(entry)?,
                 Decoded::Damaged => return Ok((None, (known_term, false))),
             };
             let was_lost = entry.was_removed
@@ -80,6 +80,7 @@ impl Ledger {
         let entry = self.store.read(STORE_KEY)?;
         let is_new_store = entry.text.is_none()
             && !entry.was_removed
+            && entry.restore.is_none()
             && !self.store.may_come_back_empty()
             && self.store_term.load(Ordering::Relaxed) == 0;
         match is_new_store || self.is_complete()? {
@@ -90,20 +91,22 @@ impl Ledger {
 
     /// Records that whole sequences may be missing.
     pub(super) fn record_incomplete(&self) -> Result<(), Error> {
-        self.change_own(|own| History { stopped: true, ..own })
+        self.rewrite_own(Loss::is_unproven, true)
     }
 
-    /// Accepts the store's incarnation, but keeps a loss that is recorded.
-    pub(crate) fn resume_store(&self) -> Result<(), Error> {
+    /// Accepts the store's incarnation, unless the record shows a loss that `accepts` refuses.
+    pub(crate) fn resume_store(&self, accepts: fn(Loss) -> bool) -> Result<(), Error> {
         self.is_complete()?;
-        self.change_own(|own| own)
+        self.rewrite_own(accepts, false)
     }
 
-    /// Rewrites the record in the current incarnation, unless it shows a loss already.
-    fn change_own(&self, change: impl Fn(History) -> History) -> Result<(), Error> {
+    /// Rewrites the record in the current incarnation, unless `accepts` refuses its loss.
+    fn rewrite_own(&self, accepts: fn(Loss) -> bool, stopped: bool) -> Result<(), Error> {
         self.update(STORE_KEY, |entry| match History::of(entry)? {
             Some(History { seal: Some(seal), .. }) => Err(seal.refusal()),
-            Some(own) if !own.stopped => Ok((Some(encode(&change(own.continued(entry)?))?), ())),
+            Some(own) if own.loss(&*self.store, entry).is_none_or(accepts) => {
+                Ok((Some(encode(&History { stopped, ..own.continued(entry)? })?), ()))
+            }
             _ => Ok((None, ())),
         })
     }

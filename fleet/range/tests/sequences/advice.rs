@@ -60,6 +60,36 @@ fn resume_does_not_hide_an_emptied_store_from_a_witness() {
 }
 
 #[test]
+fn a_restore_needs_its_own_declaration_through_restarts_and_confirmations() {
+    let store = Store::new();
+    let operator = store.process();
+    let refuses = || matches!(operator.resume(), Err(Error::Stopped { loss: Loss::Restored, .. }));
+    store.process().create("orders", 7).unwrap();
+    store.recognise_a_restore();
+    assert!(refuses());
+    store.faults.incarnation.fetch_add(1, SeqCst);
+    operator.confirm().unwrap();
+    assert!(refuses());
+    assert_eq!(operator.declare_nothing_lost().unwrap()[0].next, 7);
+    store.faults.incarnation.fetch_add(1, SeqCst);
+    assert_eq!(operator.resume().unwrap()[0].next, 7, "the restore is dealt with");
+    store.recognise_a_restore();
+    assert!(refuses());
+}
+
+#[test]
+fn a_backup_from_before_the_first_sequence_is_no_new_store() {
+    let store = Store::new();
+    store.recognise_a_restore();
+    assert_eq!(moving::survey(&*store).unwrap().loss, Some(Loss::Restored));
+    assert!(store.process().check_new("orders").is_err());
+    store.process().resume().unwrap();
+    assert_eq!(take(&store.process(), 1), Err(Loss::PossiblyForgotten));
+    store.process().declare_nothing_lost().unwrap();
+    assert_eq!(take(&store.process(), 1), Ok(1));
+}
+
+#[test]
 fn a_stride_only_narrows_unless_the_change_is_declared() {
     let store = Store::new();
     let with = |stride: &str| store.process_with(tens().stride(stride.parse().unwrap()));

@@ -19,6 +19,8 @@ pub(crate) struct Store {
 #[derive(Debug, Default)]
 pub(crate) struct Faults {
     pub(crate) incarnation: AtomicU32,
+    /// The last restore that the store has recognised, or 0.
+    pub(crate) restore: AtomicU32,
     pub(crate) is_down: AtomicBool,
     pub(crate) loses_answers: AtomicBool,
     /// Reads hang while a test holds this lock for writing.
@@ -56,9 +58,15 @@ impl Store {
         fs::remove_dir_all(self.files.folder()).unwrap();
     }
 
+    /// Begins a new incarnation, and takes that for a restore.
+    pub(crate) fn recognise_a_restore(&self) {
+        self.faults.incarnation.fetch_add(1, SeqCst);
+        self.faults.restore.fetch_add(1, SeqCst);
+    }
+
     fn in_incarnation(&self, mut entry: Entry) -> Entry {
         entry.incarnation = self.faults.incarnation.load(SeqCst).to_string();
-        entry
+        entry.with_restore(Some(self.faults.restore.load(SeqCst).into()).filter(|&it| it > 0))
     }
 }
 

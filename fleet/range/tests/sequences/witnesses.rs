@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
 
 use idgen_range::{Error, Loss, Sequences, State};
 
@@ -46,6 +47,44 @@ fn a_rollback_stops_other_sequences_and_new_names_too() {
     assert_eq!(store.process().status("other").unwrap().state, State::Stopped);
     let new = store.process().open_or_create("new");
     assert!(matches!(new, Err(Error::Stopped { loss: Loss::PossiblyForgotten, .. })));
+}
+
+/// The store has noticed a restart. The witness knows that it also lost writes.
+#[test]
+fn no_sequence_is_resumed_after_a_witness_has_proven_the_loss() {
+    let store = Store::new();
+    let witness = store.process();
+    for name in ["orders", "other", "repaired"] {
+        store.process().create(name, 1).unwrap();
+    }
+    let backup = fs::read(store.record("orders")).unwrap();
+    take(&witness, 1).unwrap();
+    fs::write(store.record("orders"), backup).unwrap();
+    store.faults.incarnation.store(1, SeqCst);
+    store.process().set_next("repaired", 500).unwrap();
+    witness.close().unwrap();
+    store.process().set_next("orders", 500).unwrap();
+    let refused = store.process().declare_nothing_lost();
+    assert!(matches!(refused, Err(Error::Stopped { loss: Loss::Forgotten, .. })), "{refused:?}");
+    assert_eq!(store.process().status("repaired").unwrap().state, State::Ready);
+    store.process().set_next("other", 500).unwrap();
+    store.process().declare_nothing_lost().unwrap();
+    assert!(store.process().check_new("missing").is_err());
+}
+
+#[test]
+fn a_rollback_stops_other_sequences_though_the_store_is_unconfirmed() {
+    let store = Store::new();
+    store.faults.may_come_back_empty.store(true, SeqCst);
+    let witness = store.process();
+    for name in ["orders", "other"] {
+        store.process().create(name, 1).unwrap();
+    }
+    let backup = fs::read(store.record("orders")).unwrap();
+    take(&witness, 1).unwrap();
+    fs::write(store.record("orders"), backup).unwrap();
+    witness.close().unwrap();
+    assert_eq!(store.process().status("other").unwrap().state, State::Stopped);
 }
 
 #[test]

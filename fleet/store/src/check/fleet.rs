@@ -34,7 +34,7 @@ pub(crate) fn findings(store: &dyn Records, terms: Option<&Terms>) -> Vec<Findin
 pub(crate) fn record(fleet: &Fleet, terms: Option<&Terms>, is_unused: bool) -> Vec<Finding> {
     let range = range(fleet, terms.and_then(|terms| terms.nodes), is_unused);
     terms
-        .map(|terms| identity(fleet, terms))
+        .map(|terms| identity(fleet, terms, is_unused))
         .into_iter()
         .chain([range, door(&fleet.door)])
         .collect()
@@ -50,7 +50,7 @@ pub(crate) fn failure(topic: &'static str, error: &StoreError) -> Finding {
     Finding::fault(topic, fact, remedy)
 }
 
-fn identity(fleet: &Fleet, terms: &Terms) -> Finding {
+fn identity(fleet: &Fleet, terms: &Terms, is_unused: bool) -> Finding {
     const TOPIC: &str = "identity";
     let risk = "a mistyped address would begin a second fleet";
     match (fleet.id, terms.fleet) {
@@ -71,6 +71,13 @@ fn identity(fleet: &Fleet, terms: &Terms) -> Finding {
             TOPIC,
             format!("none, but the address names the fleet {pinned}"),
             "correct the address; if the store has lost its data, run `idgen store init` with it",
+        ),
+        // An emptied server looks new, and `store init` would declare that it is.
+        (None, None) if is_unused => Finding::warning(
+            TOPIC,
+            format!("none; {risk}"),
+            "only if no fleet has ever used this store, run `idgen store init`, and deploy the \
+             address that it prints; if it has lost its data, that would repeat ids and numbers",
         ),
         (None, None) => Finding::warning(
             TOPIC,
@@ -190,7 +197,7 @@ pub(crate) fn sequences(store: Arc<dyn SequenceStore>) -> Vec<Finding> {
         [None, None] if survey.loss.is_some() && !survey.is_sealed => vec![Finding::warning(
             TOPIC,
             format!("{} ready; new names are refused, because sequences may be missing", all.len()),
-            "set each missing sequence, and then run `idgen sequence confirm`",
+            "set each missing sequence, and then run `idgen sequence confirm --none-missing`",
         )],
         [None, None] if all.is_empty() => vec![Finding::ok(TOPIC, "none yet")],
         [None, None] => vec![Finding::ok(TOPIC, format!("{} ready", all.len()))],

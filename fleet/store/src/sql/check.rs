@@ -3,7 +3,7 @@
 use crate::Fault;
 use crate::check::durability::Durability;
 use crate::check::{Finding, SPLIT, without_sign_of_restore};
-use crate::sql::{Engine, OtherTables, Verdict, is_missing_table};
+use crate::sql::{Engine, Mishap, OtherTables, Verdict, is_missing_table};
 
 /// A connection on which the check asks questions.
 pub(crate) struct Database<'a, DB: Engine> {
@@ -51,10 +51,10 @@ impl<DB: Engine> Database<'_, DB> {
             Some((fact, remedy)) => Finding::warning("losses", fact, remedy),
             None => Finding::ok("losses", format!("idgen notices {noticed}; not {unnoticed}")),
         });
-        let fact = |event| format!("{event}; the next write records a possible loss");
-        let remedy = "ids resume 12 s later; see `idgen sequence list` for stopped sequences";
-        if let Some(Verdict::Lost(event)) = verdict {
-            findings.push(Finding::warning("losses", fact(event), remedy));
+        if let Some(Verdict::Lost(Mishap::Restart(event) | Mishap::Restore(event))) = verdict {
+            let fact = format!("{event}; the next write records a possible loss");
+            let remedy = "ids resume 12 s later; see `idgen sequence list` for stopped sequences";
+            findings.push(Finding::warning("losses", fact, remedy));
         }
         Ok(findings)
     }

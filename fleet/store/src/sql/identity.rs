@@ -5,10 +5,10 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::evidence::{Evidence, NOTE, TOKEN, other_storage};
+use super::evidence::{Evidence, Mishap, NOTE, RESTORE_NOTE, TOKEN, other_storage};
 use super::facts::Facts;
 use super::statements::{Statements, numbered};
-use super::{Engine, TRIES, Value};
+use super::{Engine, TRIES, Value, is_conflict};
 use crate::Fault;
 
 /// What an examination has found.
@@ -17,7 +17,7 @@ pub(crate) enum Verdict {
     /// The server has no token: it is new, or it has lost the token in a crash or a failover.
     NoToken,
     /// The token has survived this event, which may have lost writes.
-    Lost(&'static str),
+    Lost(Mishap),
     /// The token is valid, but its evidence is missing or has changed harmlessly.
     Unrecorded,
     Intact,
@@ -32,10 +32,12 @@ impl Verdict {
 /// The result of one examination.
 pub(crate) struct Examined {
     pub(crate) verdict: Verdict,
-    /// Statements that see an identity only while no fact changes. Use them only if it is valid.
+    /// Statements that see an identity only if it is valid, and only while no fact changes.
     pub(super) statements: Statements,
     /// The losses that this server cannot show, and a remedy.
     pub(crate) blind_spot: Option<(String, String)>,
+    /// The token of a restored backup, if the server has no newer one yet.
+    restored: Option<i64>,
     live: Evidence,
     /// The stored evidence, and the evidence that should be stored.
     notes: (Option<String>, Evidence),
@@ -103,7 +105,7 @@ impl Identity {
             _ if probes.is_empty() => Verdict::Intact,
             _ if token.is_none() => Verdict::NoToken,
             None if seen.as_deref() == token => {
-                Verdict::Lost("the tables were restored or emptied")
+                Verdict::Lost(Mishap::Restore("the tables were restored or emptied"))
             }
             None => Verdict::Unrecorded,
             Some(recorded) => {
@@ -113,10 +115,22 @@ impl Identity {
                 DB::loss(recorded, live).map_or(harmless, Verdict::Lost)
             }
         };
-        let server = format!("CASE WHEN {is_unchanged} THEN {} END", DB::server(&self.prefix));
+        let restored = match verdict {
+            Verdict::Lost(Mishap::Restore(_)) => live.number(TOKEN),
+            // A dump can lack the token, and still have the token's evidence.
+            Verdict::NoToken => (note.as_deref().map(Evidence::parse))
+                .filter(|old| matches!(DB::loss(old, live), Some(Mishap::Restore(_))))
+                .and_then(|old| old.number(TOKEN)),
+            _ => None,
+        };
+        let server = match verdict.is_valid() {
+            true => format!("CASE WHEN {is_unchanged} THEN {} END", DB::server(&self.prefix)),
+            false => "NULL".into(),
+        };
         Examined {
             verdict,
-            statements: Statements::new::<DB>(&self.prefix, &server),
+            statements: Statements::new::<DB>(&self.prefix, &server, restored),
+            restored,
             blind_spot: other_storage(product, &self.prefix)
                 .or_else(|| DB::blind_spot(&self.prefix, live)),
             live: live.clone(),
@@ -137,6 +151,9 @@ impl Identity {
         let prefix = &self.prefix;
         for _ in 0..TRIES {
             let examined = self.examine::<DB>(connection).await?;
+            if !examined.note_restore::<DB>(connection, prefix).await? {
+                continue;
+            }
             let token = Value::from(crate::random()?);
             let (sql, values) = match examined.verdict {
                 Verdict::Intact => return Ok(examined),
@@ -156,7 +173,7 @@ impl Identity {
             };
             match DB::rows(connection, &numbered::<DB>(&sql), &values).await {
                 Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {}
-                Err(error) if super::is_conflict(&error) => {}
+                Err(error) if is_conflict(&error) => {}
                 result => _ = result?,
             }
         }
@@ -167,6 +184,36 @@ impl Identity {
 }
 
 impl Examined {
+    /// Notes a restore, unless a fact has changed. This must come before the new token, after which
+    /// no evidence shows the restore. Returns `false` if another client got in the way.
+    async fn note_restore<DB: Engine>(
+        &self,
+        connection: &mut DB::Connection,
+        prefix: &str,
+    ) -> sqlx::Result<bool> {
+        let Some(token) = self.restored else { return Ok(true) };
+        DB::isolate(connection).await?;
+        let (text, condition) = (format!("'{token}'"), self.write_condition::<DB>());
+        for sql in [
+            insert(prefix, RESTORE_NOTE, &text, &condition),
+            format!(
+                "UPDATE {prefix}_namespaces SET realm = {text} \
+                 WHERE namespace = '{RESTORE_NOTE}' AND {condition}"
+            ),
+        ] {
+            match DB::rows(connection, &sql, &[]).await {
+                Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {}
+                Err(error) if is_conflict(&error) => return Ok(false),
+                result => _ = result?,
+            }
+        }
+        Ok(true)
+    }
+
+    fn write_condition<DB: Engine>(&self) -> String {
+        format!("{} AND {}", self.is_unchanged, DB::DURABLE)
+    }
+
     /// The statement that stores the evidence, unless the note or a fact has changed.
     fn record<DB: Engine>(&self, prefix: &str) -> (String, Vec<Value>) {
         let (old, mut new) = self.notes.clone();
@@ -177,19 +224,23 @@ impl Examined {
             }
             None => "?".into(),
         };
-        let condition = format!("{} AND {}", self.is_unchanged, DB::DURABLE);
+        let condition = self.write_condition::<DB>();
         let sql = match old {
             Some(_) => format!(
                 "UPDATE {prefix}_namespaces SET realm = {text} \
                  WHERE namespace = '{NOTE}' AND realm = ? AND {condition}"
             ),
-            None => format!(
-                "INSERT INTO {prefix}_namespaces (namespace, format, realm, longest_window, \
-                 max_skew, server_skew, incarnation, server) \
-                 SELECT '{NOTE}', 0, {text}, 0, 0, 0, 0, '' FROM (SELECT 1 AS one) AS one \
-                 WHERE {condition}"
-            ),
+            None => insert(prefix, NOTE, &text, &condition),
         };
         (sql, [new.to_string()].into_iter().chain(old).map(Value::Text).collect())
     }
+}
+
+/// The statement that adds a row to the table of namespaces. `text` is an SQL expression.
+fn insert(prefix: &str, name: &str, text: &str, condition: &str) -> String {
+    format!(
+        "INSERT INTO {prefix}_namespaces (namespace, format, realm, longest_window, max_skew, \
+         server_skew, incarnation, server) \
+         SELECT '{name}', 0, {text}, 0, 0, 0, 0, '' FROM (SELECT 1 AS one) AS one WHERE {condition}"
+    )
 }

@@ -37,6 +37,7 @@ use check::Database;
 pub(crate) use connection::Connections;
 use engine::is_conflict;
 pub(crate) use engine::{Engine, OtherTables, Row, Value, is_missing_table};
+pub(crate) use evidence::Mishap;
 use identity::Examined;
 use identity::Identity;
 pub(crate) use identity::Verdict;
@@ -65,7 +66,8 @@ pub(crate) struct SqlClient<DB: Engine> {
 
 impl<DB: Engine> SqlClient<DB> {
     pub(crate) fn on(connections: Connections<DB>, prefix: &str) -> Arc<dyn Client> {
-        let (statements, identity) = (Statements::new::<DB>(prefix, "NULL"), Identity::new(prefix));
+        let statements = Statements::new::<DB>(prefix, "NULL", None);
+        let identity = Identity::new(prefix);
         Arc::new(Self { connections, prefix: prefix.into(), statements, identity })
     }
 
@@ -102,13 +104,12 @@ impl<DB: Engine> SqlClient<DB> {
         for _ in 0..TRIES {
             if let Some(examined) = examined {
                 let rows = self.query(sql(&examined.statements), values).await?;
-                if rows.as_ref().is_some_and(|rows| rows.iter().any(|row| row.text(0).is_some())) {
-                    return Ok(rows);
-                } else if rows.is_none() {
-                    break;
+                let Some(rows) = rows else { break };
+                if !examined.verdict.is_valid() || rows.iter().any(|row| row.text(0).is_some()) {
+                    return Ok(Some(rows));
                 }
             }
-            examined = self.examine().await?.filter(|examined| examined.verdict.is_valid());
+            examined = self.examine().await?;
             if examined.is_none() {
                 break;
             }

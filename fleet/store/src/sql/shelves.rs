@@ -51,7 +51,9 @@ impl<DB: Engine> Shelves for SqlClient<DB> {
 /// Parses a row of `Statements::sequence`. Without a valid identity, the incarnation is empty, and
 /// so differs from that of every record.
 fn entry(key: &str, row: &Row) -> Entry {
-    Entry::new(key, row.text(2).map(Into::into), row.text(0).unwrap_or_default())
+    let restore = row.text(3).and_then(|token| token.parse().ok()).map(i64::cast_unsigned);
+    let entry = Entry::new(key, row.text(2).map(Into::into), row.text(0).unwrap_or_default());
+    entry.with_restore(restore)
 }
 
 /// The name of a note's row in the table of namespaces.

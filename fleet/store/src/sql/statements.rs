@@ -1,6 +1,7 @@
 //! The SQL statements, for one kind of database and one prefix of table names.
 
 use super::engine::{Engine, schema};
+use super::evidence::RESTORE_NOTE;
 
 /// The store's SQL statements, with a `?` for each parameter, or `$1` and so on for PostgreSQL.
 pub(crate) struct Statements {
@@ -34,8 +35,8 @@ pub(crate) struct Statements {
     /// Updates a block's record for a renewal, a heartbeat or a release.
     pub(super) update: String,
     /// `sequence` reads the key and record of one sequence, and `sequences` those of all. Each row
-    /// also has the server's identity. If there is no record, both still return a row, with only
-    /// the identity.
+    /// also has the server's identity and its last restore. If there is no record, both still
+    /// return a row, with only these two.
     pub(super) sequence: String,
     pub(super) sequences: String,
     /// Inserts or replaces the record of a sequence. Does nothing if the server's identity has
@@ -45,8 +46,9 @@ pub(crate) struct Statements {
 }
 
 impl Statements {
-    /// `server` is an SQL expression for the server's identity.
-    pub(super) fn new<DB: Engine>(prefix: &str, server: &str) -> Self {
+    /// `server` is an SQL expression for the server's identity. `restored` identifies a restore
+    /// that is not noted yet.
+    pub(super) fn new<DB: Engine>(prefix: &str, server: &str, restored: Option<i64>) -> Self {
         let (now, lock, durable) = (DB::NOW, DB::LOCK, DB::DURABLE);
         let record =
             "format, realm, longest_window, max_skew, server_skew, incarnation, server, first_seen";
@@ -59,8 +61,16 @@ impl Statements {
              AND node.mark = ? AND space.namespace = node.namespace AND space.incarnation = ? \
              AND space.server = {server} AND {now} >= ? AND {durable}"
         );
+        let restore = restored.map_or_else(
+            || {
+                format!(
+                    "(SELECT realm FROM {prefix}_namespaces WHERE namespace = '{RESTORE_NOTE}')"
+                )
+            },
+            |token| format!("'{token}'"),
+        );
         let sequences = format!(
-            "SELECT {server}, name, record FROM (SELECT 1 AS one) AS one \
+            "SELECT {server}, name, record, {restore} FROM (SELECT 1 AS one) AS one \
              LEFT JOIN {prefix}_sequences"
         );
         let is_same_server = format!("{server} = ? AND {durable}{}", DB::REPORT_CHANGE);

@@ -4,6 +4,7 @@ use core::time::Duration;
 use std::sync::Arc;
 use std::thread;
 
+use idgen_lease::{Store, Wanted};
 use idgen_range::{Error, Loss, MAX_NAME_BYTES, MAX_NUMBER, Options, SequenceStore, Sequences};
 use idgen_store::RemoteStore;
 
@@ -140,6 +141,27 @@ fn a_new_client_notices_that_redis_loaded_an_old_snapshot() {
     kill_and_restart(&mut redis);
     assert_eq!(take(&client(&redis.address()), "saved", 1), Err(Loss::NewIncarnation));
     assert_eq!(take(&client(&redis.address()), "lost", 1), Err(Loss::PossiblyForgotten));
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn a_holder_of_a_node_id_proves_that_a_snapshot_is_old() {
+    for is_old in [false, true] {
+        let mut redis = Redis::start(&[]);
+        let store = crate::declared(RemoteStore::connect(&redis.address()).unwrap());
+        client(&redis.address()).create("orders", 1).unwrap();
+        let mut hold = crate::take(&store, Wanted::Any { bits: 0 });
+        redis.ask(&["SAVE"]);
+        hold.grant(crate::ask()).unwrap();
+        if !is_old {
+            redis.ask(&["SAVE"]);
+        }
+        kill_and_restart(&mut redis);
+        // The store reconnects, and the holder looks at its record before it ends.
+        store.nodes(&crate::realm()).unwrap();
+        drop(hold);
+        assert_eq!(client(&redis.address()).declare_nothing_lost().is_err(), is_old);
+    }
 }
 
 fn kill_and_restart(redis: &mut Redis) {

@@ -86,9 +86,22 @@ enum Action {
     },
     /// After the store has lost data, confirm that no sequence is missing. Until you do, creating a
     /// sequence needs --first
-    Confirm,
+    Confirm {
+        /// Declare that you have set every sequence that the store has lost. A missing one would
+        /// begin at 1 again. Required after a restore that idgen has recognised
+        #[arg(long)]
+        none_missing: bool,
+    },
     /// After the store has restarted, declare that it lost no data. All sequences then continue
-    Resume,
+    ///
+    /// The command refuses if a process has seen that the store did lose writes. Then use `set`.
+    Resume {
+        /// Declare that the store has every write, as after a clean restart, or after restoring a
+        /// backup that was made with all writers stopped. If it has not, numbers repeat. Required
+        /// after a restore that idgen has recognised
+        #[arg(long)]
+        nothing_was_lost: bool,
+    },
     #[command(flatten)]
     TakeOver(takeover::Action),
 }
@@ -109,11 +122,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Action::Create { name, first, shape } => create(site, sequences, name, *first, shape),
         Action::Next { name, count } => next(site, sequences, name, *count),
         Action::Set { name, next, shape } => set(site, sequences, name, *next, shape),
-        Action::Confirm => {
-            site.checked(sequences.confirm())?;
-            print(&format!("names that are not in {} now count as new sequences", site.place))
-        }
-        Action::Resume => resume(site, sequences),
+        Action::Confirm { none_missing } => confirm(site, sequences, *none_missing),
+        Action::Resume { nothing_was_lost } => resume(site, sequences, *nothing_was_lost),
         Action::TakeOver(action) => takeover::run(action, site),
     }
 }
@@ -168,7 +178,7 @@ fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
 fn may_lack(site: &Site) -> String {
     format!(
         "{} may have lost whole sequences; continue each missing one above its issued numbers with \
-         `idgen sequence set`, and when none is missing, run `idgen sequence confirm`",
+         `idgen sequence set`, and only then run `idgen sequence confirm --none-missing`",
         site.place
     )
 }
@@ -242,8 +252,22 @@ fn set(
     print(&show::continues(name, next))
 }
 
-fn resume(site: &Site, sequences: &Sequences) -> Result<(), Failure> {
-    let resumed = site.checked(sequences.resume())?;
+fn confirm(site: &Site, sequences: &Sequences, none_missing: bool) -> Result<(), Failure> {
+    if !none_missing && site.checked(moving::survey(&*site.store))?.loss == Some(Loss::Restored) {
+        return Err(Failure::Data(site.completed(&may_lack(site))));
+    }
+    site.checked(sequences.confirm())?;
+    print(&format!("names that are not in {} now count as new sequences", site.place))
+}
+
+fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<(), Failure> {
+    let resumed =
+        if nothing_was_lost { sequences.declare_nothing_lost() } else { sequences.resume() };
+    if let Err(error @ Error::Stopped { loss: Loss::Restored, .. }) = &resumed {
+        let way = "only if all writers were stopped before the backup, add --nothing-was-lost";
+        return Err(Failure::Data(format!("{}; {way}", site.message(error))));
+    }
+    let resumed = site.checked(resumed)?;
     for Status { name, next, .. } in resumed.iter().filter(|one| one.state != State::Exhausted) {
         print(&show::continues(name, *next))?;
     }

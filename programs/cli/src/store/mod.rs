@@ -111,9 +111,15 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
     if survey(&store)?.loss.is_some() {
         note(&format!(
             "the server may have lost sequences; set those that are stopped or missing, and then \
-             run `idgen sequence confirm {}`",
+             run `idgen sequence confirm --none-missing {}`",
             flag_for(&store.address_with_options())
         ));
+    }
+    if done.was_empty {
+        note(
+            "this declared that no fleet has used the server; if it has lost its data instead, \
+             start no process for 12 s, and set each sequence first",
+        );
     }
     if done.is_identity_new {
         note_folder(&store);

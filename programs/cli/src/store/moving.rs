@@ -109,7 +109,8 @@ fn explain(copied: &Copied, to: &RemoteStore) {
     }
     if copied.needs_confirmation {
         note(&format!(
-            "whole sequences may be missing; set them, and then run `idgen sequence confirm {}`",
+            "whole sequences may be missing; set them, and then run `idgen sequence confirm \
+             --none-missing {}`",
             flag_for(&place)
         ));
     }

@@ -4,6 +4,9 @@
 //! that token along with outdated records. So a client records evidence together with the token.
 //! If a later client finds the same token with other evidence, it replaces the token. Programs
 //! that know only the token then notice the loss too.
+//!
+//! If the evidence shows a restore, the client first notes the old token. Sequences compare that
+//! note with their records, and so can tell a restore from a restart at any later time.
 
 #[cfg(feature = "mysql")]
 mod mysql;
@@ -17,8 +20,20 @@ use std::collections::BTreeMap;
 /// The name of the row of the table of namespaces that holds the evidence.
 pub(super) const NOTE: &str = "server.evidence";
 
+/// The name of the row that holds the last token that was found in a restored backup.
+pub(super) const RESTORE_NOTE: &str = "server.restore";
+
 /// The fact that holds the token itself.
 pub(super) const TOKEN: &str = "token";
+
+/// An event that may have lost writes, with its description.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mishap {
+    /// A restart or a failover, or a restore that looks the same.
+    Restart(&'static str),
+    /// The records come from a backup or a copy.
+    Restore(&'static str),
+}
 
 /// How one kind of database gives evidence. The defaults suit a database without a token.
 pub(crate) trait Testimony {
@@ -35,7 +50,7 @@ pub(crate) trait Testimony {
     }
 
     /// Compares the evidence of one token. Returns the event that may have lost writes, if any.
-    fn loss(_recorded: &Evidence, _live: &Evidence) -> Option<&'static str> {
+    fn loss(_recorded: &Evidence, _live: &Evidence) -> Option<Mishap> {
         None
     }
 

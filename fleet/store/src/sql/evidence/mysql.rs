@@ -3,6 +3,7 @@
 //! | fact | changes with |
 //! |---|---|
 //! | `uuid` | another server, also one with the same `server_id` (MySQL) |
+//! | `id` | a failover, because a replica needs its own `server_id` |
 //! | `started` | a restart, and so with any restore of the data folder |
 //! | `created` | a restored dump, which creates the token's table again |
 //! | `replays` | a replayed binary log, which keeps the time of creation (MySQL) |
@@ -11,7 +12,7 @@ use core::time::Duration;
 
 use sqlx::MySql;
 
-use super::{Evidence, Probe, Purpose, Testimony};
+use super::{Evidence, Mishap, Probe, Purpose, TOKEN, Testimony};
 use crate::sql::MYSQL_NOW;
 
 impl Testimony for MySql {
@@ -34,6 +35,7 @@ impl Testimony for MySql {
              FROM {schema}.global_status WHERE variable_name = 'Uptime')"
         );
         let mut probes = vec![
+            Probe::new("id", Record, "@@server_id"),
             Probe::new("started", Record, started),
             // These bits hold the time of the start, and are cheaper to read than the status. They
             // also grow by 1 after 2^24 calls, so a change proves nothing.
@@ -50,7 +52,7 @@ impl Testimony for MySql {
         probes
     }
 
-    fn loss(recorded: &Evidence, live: &Evidence) -> Option<&'static str> {
+    fn loss(recorded: &Evidence, live: &Evidence) -> Option<Mishap> {
         let both = |fact| recorded.number(fact).zip(live.number(fact));
         // The server shows `create_time` as a local time. In the hour that repeats when daylight
         // saving time ends, sessions in different time zones convert it differently.
@@ -61,14 +63,20 @@ impl Testimony for MySql {
             Some("InnoDB") => live.number("written") >= live.number("created"),
             _ => !recorded.differs(live, "engine"),
         };
-        if recorded.differs(live, "uuid") {
-            Some("another server has taken over")
+        // A restart empties a `MEMORY` table. Only a replica or a restore has the token afterwards.
+        let has_outlived_server = live.get(TOKEN).is_some()
+            && [recorded, live].iter().all(|side| side.get("engine") == Some("MEMORY"))
+            && recorded.differs(live, "started");
+        if has_outlived_server && both("id").is_some_and(|(recorded, live)| recorded == live) {
+            Some(Mishap::Restore("the tables were loaded into a restarted or new server"))
+        } else if recorded.differs(live, "uuid") {
+            Some(Mishap::Restart("another server has taken over"))
         } else if recorded.differs(live, "started") {
-            Some("the server was restarted or replaced")
+            Some(Mishap::Restart("the server was restarted or replaced"))
         } else if is_new_table && was_loaded {
-            Some("the tables were restored or copied")
+            Some(Mishap::Restore("the tables were restored or copied"))
         } else if both("replays").is_some_and(|(recorded, live)| live > recorded) {
-            Some("a binary log was replayed")
+            Some(Mishap::Restore("a binary log was replayed"))
         } else {
             None
         }

@@ -9,7 +9,7 @@
 
 use sqlx::Postgres;
 
-use super::{Evidence, NOTE, Probe, Purpose, Testimony};
+use super::{Evidence, Mishap, NOTE, Probe, Purpose, Testimony};
 
 /// The time of the last crash recovery, or `none` if it is unknown.
 ///
@@ -55,10 +55,10 @@ impl Testimony for Postgres {
         ]
     }
 
-    fn loss(recorded: &Evidence, live: &Evidence) -> Option<&'static str> {
+    fn loss(recorded: &Evidence, live: &Evidence) -> Option<Mishap> {
         let differs = |fact| recorded.differs(live, fact);
         if ["namespaces", "nodes", "sequences", "row"].into_iter().any(differs) {
-            return Some("the tables were restored or copied");
+            return Some(Mishap::Restore("the tables were restored or copied"));
         }
         // `pg_upgrade` moves the tables' files into a new cluster. Unlike a restored dump, it
         // keeps the tables' oids and the rows' transaction ids.
@@ -69,11 +69,11 @@ impl Testimony for Postgres {
         // A recovery empties an unlogged table. If its token is still there, no recovery has run.
         let is_logged = [recorded, live].iter().any(|side| side.get("logged") != Some("f"));
         if differs("system") || differs("database") {
-            Some("the database was restored or copied")
+            Some(Mishap::Restore("the database was restored or copied"))
         } else if differs("timeline") {
-            Some("a standby was promoted, or a backup was recovered")
+            Some(Mishap::Restart("a standby was promoted, or a backup was recovered"))
         } else if is_logged && differs("recovery") && live.get("recovery") != Some("none") {
-            Some("the server has recovered from a crash or from a backup")
+            Some(Mishap::Restart("the server has recovered from a crash or from a backup"))
         } else {
             None
         }

@@ -8,7 +8,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use idgen_lease::Wanted;
-use idgen_range::{Error, Options, SequenceStore, Sequences, State};
+use idgen_range::{Error, Loss, Options, SequenceStore, Sequences};
 use idgen_store::RemoteStore;
 
 use crate::server::sql;
@@ -40,6 +40,14 @@ impl Shop {
         self.sequences().take_unbuffered("orders", 1).map(|run| run.first)
     }
 
+    /// Why `orders` is stopped.
+    fn loss(&self) -> Option<Loss> {
+        match self.sequences().list().unwrap().pop()?.error {
+            Some(Error::Stopped { loss, .. }) => Some(loss),
+            _ => None,
+        }
+    }
+
     /// The token is all that released programs know of the server's identity.
     fn token(&self) -> Option<String> {
         sql(&self.address, "SELECT CONCAT(token) FROM idgen_server").pop()
@@ -57,15 +65,15 @@ impl Shop {
     /// Checks that a new process refuses numbers, waits for lost windows, and tells released
     /// programs. Then does what an operator would do.
     #[track_caller]
-    fn has_noticed(&self, what: &str) {
+    fn has_noticed(&self, what: &str, loss: Loss) {
         let token = self.token();
         assert!(token.is_some(), "{what}: the token must survive, or the test shows nothing");
-        let listed = self.sequences().list().unwrap();
-        assert!(listed.iter().all(|it| it.state == State::Stopped), "{what}: {listed:?}");
+        assert_eq!(self.loss(), Some(loss), "{what}");
         assert_eq!(self.token(), token, "{what}: a read must not write");
         let next = self.sequences().open("orders").and_then(|orders| orders.take(1));
         assert!(matches!(next, Err(Error::Stopped { .. })), "{what}: {next:?}");
         assert_ne!(self.token(), token, "{what}");
+        assert_eq!(self.loss(), Some(loss), "{what}: with a new token");
         let before = now();
         let begins = take(&self.store(), Wanted::Any { bits: 0 }).begins();
         assert!(begins > before + 10_000, "{what}: windows begin at {begins}, it was {before}");

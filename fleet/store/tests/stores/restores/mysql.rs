@@ -2,6 +2,7 @@
 
 use std::env;
 
+use idgen_range::Loss;
 use tempfile::TempDir;
 
 use super::{Shop, shell};
@@ -94,7 +95,7 @@ fn maintenance_raises_no_alarm_but_a_dump_does(server: &Server, engine: &str) {
     let elsewhere = Shop { address: format!("{}?timezone=%2B05:30", shop.address) };
     elsewhere.continues_after("another time zone", || ());
     server.restore(&name);
-    shop.has_noticed("a restored dump");
+    shop.has_noticed("a restored dump", Loss::Restored);
 }
 
 fn every_loss_is_noticed(mut server: Server) {
@@ -112,15 +113,15 @@ fn every_loss_is_noticed(mut server: Server) {
     shop.next().unwrap();
     server.run("DROP DATABASE replayed");
     shell(&replay);
-    shop.has_noticed("a log that was replayed into the running server");
+    shop.has_noticed("a log that was replayed into the running server", Loss::Restored);
 
     shop.continues_after("ALTER", || server.run("ALTER TABLE replayed.idgen_server ENGINE=InnoDB"));
     server.restart();
-    shop.has_noticed("a crash with the token in InnoDB");
+    shop.has_noticed("a crash with the token in InnoDB", Loss::NewIncarnation);
 
     server.run("DROP DATABASE replayed");
     shell(&replay);
-    shop.has_noticed("a log that was replayed after a restart");
+    shop.has_noticed("a log that was replayed after a restart", Loss::Restored);
 }
 
 #[test]

@@ -1,9 +1,13 @@
 //! Dumps, crashes and failovers of PostgreSQL.
 
+use idgen_lease::Wanted;
+use idgen_range::Loss;
+
 use super::{Shop, shell};
 use crate::faults::Postgres;
 use crate::proxy::Proxy;
 use crate::server::{new_database, sql};
+use crate::take;
 
 #[test]
 #[ignore = "needs a PostgreSQL: scripts/test stores"]
@@ -23,11 +27,31 @@ fn every_kind_of_restored_dump_is_noticed() {
     ] {
         shop.continues_after("pg_dump", || shell(&format!("pg_dump {flags} -f {file} {db}")));
         shell(&restore);
-        shop.has_noticed(&restore);
+        shop.has_noticed(&restore, Loss::Restored);
     }
     let copy = Shop { address: new_database("dumps_copy") };
     shell(&format!("pg_dump {db} | psql -q {}", copy.address));
-    copy.has_noticed("another database");
+    copy.has_noticed("another database", Loss::Restored);
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test stores"]
+fn a_restore_is_remembered_until_the_operator_deals_with_it() {
+    let shop = Shop::open(&new_database("remembered"));
+    let (db, durable) = (&shop.address, Shop { address: format!("{}?durable=true", shop.address) });
+    let crash = || sql(db, "DELETE FROM idgen_server");
+    for flags in ["", "--no-unlogged-table-data"] {
+        let last = shop.next().unwrap();
+        shell(&format!("d=$(pg_dump -c {flags} {db}); psql {db} <<<\"$d\""));
+        // A process that only makes ids replaces the token.
+        take(&shop.store(), Wanted::Any { bits: 0 });
+        crash();
+        assert!(shop.sequences().resume().is_err() && durable.next().is_err(), "{flags}");
+        shop.sequences().declare_nothing_lost().unwrap();
+        crash();
+        assert_eq!((shop.loss(), durable.loss()), (Some(Loss::NewIncarnation), None), "{flags}");
+        assert_eq!(shop.sequences().resume().unwrap()[0].next, last + 1);
+    }
 }
 
 #[test]
@@ -51,7 +75,7 @@ fn a_token_without_evidence_is_adopted() {
     shop.sequences().set_next("orders", 1_000).unwrap();
     assert_eq!(shop.token().as_deref(), Some("7"));
     shell(&format!("d=$(pg_dump -c {db}); psql {db} <<<\"$d\""));
-    shop.has_noticed("a restore after the adoption");
+    shop.has_noticed("a restore after the adoption", Loss::Restored);
 }
 
 #[test]
@@ -84,7 +108,7 @@ fn maintenance_raises_no_alarm_but_a_crash_with_a_logged_token_does() {
     postgres.server.kill();
     postgres.server.restart();
     postgres.run("SELECT 1");
-    shop.has_noticed("a crash");
+    shop.has_noticed("a crash", Loss::NewIncarnation);
 }
 
 #[test]
@@ -112,5 +136,5 @@ fn a_lagging_standby_with_a_logged_token_is_noticed() {
     primary.server.kill();
     standby.run("SELECT pg_promote()");
     proxy.redirect_to(&standby.address());
-    shop.has_noticed("a promotion");
+    shop.has_noticed("a promotion", Loss::NewIncarnation);
 }

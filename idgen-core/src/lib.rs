@@ -27,7 +27,7 @@
 //! | write and read ids | [`text`], and `serde` with its feature |
 //! | control time or random bits in a test | [`clock::ScriptedClock`], [`random::ScriptedRandom`] |
 //! | give order ids and user ids different types | [`typed`] |
-//! | store ids in a database | the module `db`, which needs a `sqlx-*` or `diesel-*` feature |
+//! | store ids in a database | the module `db`, which needs the database library's feature |
 //! | run in a restored snapshot of a process or machine | `after_restore`, which needs `std` |
 //! | find all ids of a time range | [`Id::between`], [`Scheme::words_between`] |
 //!
@@ -40,11 +40,13 @@
 //! | `counter` | a clock that reads the processor's time-stamp counter |
 //! | `random` | random bits, and the generators of schemes with random bits |
 //! | `serde`, `jiff` | ids as serde values, conversions of instants to jiff |
-//! | `schemars` | JSON schemas of ids |
+//! | `schemars`, `utoipa` | schemas of ids, for JSON and OpenAPI |
+//! | `arbitrary`, `proptest` | valid ids as input for fuzzers and property tests |
 //! | `uuid`, `ulid` | conversions of 128-bit ids to the types of these crates |
 //! | `sqlx-postgres`, `sqlx-mysql`, `sqlx-sqlite` | ids as values of sqlx 0.8 |
 //! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | ids as values of sqlx 0.9 |
 //! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | ids as values of diesel 2.3 and 2.4 |
+//! | `tokio-postgres`, `rusqlite`, `sea-orm` | ids as values of these libraries |
 //!
 //! Without any of them the crate is `no_std` and needs a target with 64-bit atomics.
 
@@ -67,12 +69,15 @@ mod contention;
     feature = "diesel-mysql",
     feature = "diesel-postgres",
     feature = "diesel-sqlite",
+    feature = "rusqlite",
+    feature = "sea-orm",
     feature = "sqlx-mysql",
     feature = "sqlx-postgres",
     feature = "sqlx-sqlite",
     feature = "sqlx09-mysql",
     feature = "sqlx09-postgres",
-    feature = "sqlx09-sqlite"
+    feature = "sqlx09-sqlite",
+    feature = "tokio-postgres"
 ))]
 pub mod db;
 mod error;
@@ -90,7 +95,7 @@ pub mod random;
 mod range;
 #[cfg(feature = "std")]
 pub mod restore;
-#[cfg(feature = "schemars")]
+#[cfg(any(feature = "schemars", feature = "utoipa"))]
 mod schema;
 mod scheme;
 pub mod sequencer;
@@ -101,6 +106,8 @@ pub mod serde;
 pub mod shell;
 mod stall;
 mod sync;
+#[cfg(any(feature = "arbitrary", feature = "proptest"))]
+mod test_data;
 pub mod text;
 mod time;
 mod timebase;

@@ -13,7 +13,7 @@ step_postgres() {
 
 step_databases() {
     local cargo=(--locked --manifest-path testing/databases/Cargo.toml --target-dir "$target_dir"
-        --features client-libraries)
+        --features "$(form client-libraries client-libraries,sea-orm)")
     need_debian pkg-config pkg-config
     need_debian libpq-dev /usr/bin/pg_config
     need_debian libmariadb-dev mariadb_config

@@ -121,7 +121,8 @@ step_powerset() {
     # The features in `foreign` each affect only one file. So this step checks them one by one, not
     # in every combination. The step clippy checks all of them together.
     local foreign=counter,schemars,ulid,uuid,sqlx-postgres,sqlx-mysql,sqlx-sqlite,diesel-postgres,diesel-mysql,diesel-sqlite
-    foreign+=,sqlx09-postgres,sqlx09-mysql,sqlx09-sqlite
+    foreign+=,sqlx09-postgres,sqlx09-mysql,sqlx09-sqlite,tokio-postgres,rusqlite,sea-orm
+    foreign+=,utoipa,arbitrary,proptest
     run cargo hack clippy --locked -p idgen-core --feature-powerset --exclude-features "$foreign" \
         -- -D warnings
     run cargo hack clippy --locked -p idgen-core --each-feature --include-features "$foreign" -- -D warnings
@@ -141,7 +142,8 @@ step_powerset() {
     [[ $features == *snowflake* ]] || fail "no features were found in idgen/Cargo.toml"
     for feature in $features; do
         case $feature in
-            sqlx* | diesel-*) run cargo check --locked -p idgen --no-default-features --features "$feature" ;;
+            sqlx* | diesel-* | tokio-postgres | rusqlite | sea-orm | utoipa | arbitrary | proptest)
+                run cargo check --locked -p idgen --no-default-features --features "$feature" ;;
             *) run cargo test --locked -p idgen --no-default-features --features "$feature" --doc ;;
         esac
     done

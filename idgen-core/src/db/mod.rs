@@ -1,7 +1,7 @@
 //! Storing ids in databases.
 //!
-//! You can bind and read an [`Id`](crate::Id) directly with sqlx and diesel. Each
-//! combination of library and database has its own Cargo feature. A
+//! You can bind and read an [`Id`](crate::Id) directly with sqlx, diesel, tokio-postgres,
+//! rusqlite and sea-orm. Each library has its own Cargo features. A
 //! [`TypedId`](crate::typed::TypedId) is stored as its id, without the prefix.
 //!
 //! | scheme | PostgreSQL | MySQL, MariaDB | SQLite |
@@ -20,6 +20,12 @@
 mod column;
 #[cfg(any(feature = "diesel-postgres", feature = "diesel-mysql", feature = "diesel-sqlite"))]
 mod diesel;
+#[cfg(feature = "rusqlite")]
+mod rusqlite;
+#[cfg(feature = "sea-orm")]
+mod sea_orm;
 mod sqlx;
+#[cfg(feature = "tokio-postgres")]
+mod tokio_postgres;
 
 pub use column::ColumnError;

@@ -1,0 +1,52 @@
+//! Lets rusqlite read and write ids, as an INTEGER or a BLOB of 16 bytes.
+
+use rusqlite::types::{FromSql, FromSqlError, FromSqlResult, ToSql, ToSqlOutput, ValueRef};
+
+use super::{ColumnError, column};
+use crate::typed::{Entity, TypedId};
+use crate::{Id, IdScheme, Name};
+
+/// Returns an error if a 64-bit id is 2^63 or more.
+impl<S: IdScheme> ToSql for Id<S> {
+    fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
+        if !column::is_integer::<S>() {
+            return Ok(column::bytes(*self).to_vec().into());
+        }
+        column::signed(*self)
+            .map(ToSqlOutput::from)
+            .map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))
+    }
+}
+
+/// Returns an error if the column holds no id of the scheme.
+impl<S: IdScheme> FromSql for Id<S> {
+    fn column_result(value: ValueRef<'_>) -> FromSqlResult<Self> {
+        let is_integer = column::is_integer::<S>();
+        let expected = if is_integer { "an integer" } else { "a blob" };
+        let refuse = |found| Err(ColumnError::Kind { found, expected, scheme: Name::new(S::NAME) });
+        let id = match value {
+            ValueRef::Integer(number) if is_integer => column::from_signed(number),
+            ValueRef::Blob(bytes) if !is_integer => column::from_bytes(bytes),
+            ValueRef::Integer(_) => refuse("an integer"),
+            ValueRef::Blob(_) => refuse("a blob"),
+            ValueRef::Text(_) => refuse("a text"),
+            ValueRef::Real(_) => refuse("a real number"),
+            ValueRef::Null => return Err(FromSqlError::InvalidType),
+        };
+        id.map_err(|error| FromSqlError::Other(error.into()))
+    }
+}
+
+/// Returns an error if the id cannot be written.
+impl<E: Entity, S: IdScheme> ToSql for TypedId<E, S> {
+    fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
+        self.id.to_sql()
+    }
+}
+
+/// Returns an error if the column holds no id of the scheme.
+impl<E: Entity, S: IdScheme> FromSql for TypedId<E, S> {
+    fn column_result(value: ValueRef<'_>) -> FromSqlResult<Self> {
+        Id::column_result(value).map(Self::new)
+    }
+}

@@ -1,0 +1,75 @@
+# The step `newest`: our features beside the newest versions of other crates. Sourced by scripts/test.
+
+# Our lock files hide a new release that breaks a feature. So this step makes programs outside the
+# checkout, adds the crates with `cargo add` as a user would, and runs our tests in them. A crate's
+# new major version fails here too, until the feature supports it.
+step_newest() {
+    need_debian pkg-config pkg-config
+    need_debian libpq-dev /usr/bin/pg_config
+    need_debian libmariadb-dev mariadb_config
+    need_debian libsqlite3-dev /usr/include/sqlite3.h
+    start_postgres
+    start_mariadb
+    newest_diesel
+    newest_rusqlite
+    newest_sqlx
+}
+
+# diesel, and the crates that do not link SQLite.
+newest_diesel() (
+    new_program diesel diesel-postgres,diesel-mysql,diesel-sqlite,tokio-postgres,utoipa,arbitrary,proptest \
+        testing/databases/tests/{diesel,tokio_postgres,utoipa}.rs idgen/tests/test_data.rs
+    run cargo add -q diesel --no-default-features --features postgres,mysql,sqlite
+    run cargo add -q tokio-postgres utoipa serde_json arbitrary proptest
+    printf '\n[features]\ndefault = ["client-libraries"]\nclient-libraries = []\n' >>Cargo.toml
+    test_program
+)
+
+# rusqlite beside `sqlx-postgres`, which must not bring a libsqlite3-sys of its own.
+newest_rusqlite() (
+    new_program rusqlite rusqlite,sqlx-postgres testing/databases/tests/rusqlite.rs
+    # The newest rusqlite needs a newer SQLite than Debian has.
+    run cargo add -q rusqlite --features bundled
+    run cargo add -q sqlx@0.8 --no-default-features
+    cat >src/lib.rs <<'RUST'
+//! The feature `sqlx-postgres` also enables sqlx's driver and its UUIDs.
+pub fn bind(id: idgen::Id<idgen::uuid::UuidV7>) {
+    let _ = sqlx::query::<sqlx::Postgres>("").bind(id).bind(sqlx::types::Uuid::from(id));
+}
+RUST
+    test_program
+)
+
+# sqlx, and sea-orm, which is built on it.
+newest_sqlx() (
+    new_program sqlx sqlx09-postgres,sqlx09-mysql,sqlx09-sqlite,sea-orm \
+        testing/databases/tests/{sqlx09.rs,sqlx_checks,sea_orm.rs}
+    run cargo add -q sqlx --rename sqlx09 --no-default-features --features runtime-tokio
+    run cargo add -q sea-orm --no-default-features \
+        --features macros,runtime-tokio,sqlx-postgres,sqlx-mysql,sqlx-sqlite
+    test_program
+)
+
+# new_program NAME FEATURES TEST...: makes a package with these features of idgen and copies of these
+# tests, and changes to its folder.
+new_program() {
+    local root=$PWD folder=$scratch/newest/$1 features=$2
+    CARGO_TARGET_DIR=$(realpath -m "$target_dir")
+    export CARGO_TARGET_DIR
+    mkdir -p "$folder"/{src,tests}
+    printf '[package]\nname = "newest-%s"\nedition = "2024"\n' "$1" >"$folder/Cargo.toml"
+    touch "$folder/src/lib.rs"
+    shift 2
+    cp -r "$@" "$folder/tests"
+    cd "$folder"
+    run cargo add -q idgen --path "$root/idgen" --features "$features"
+    run cargo add -q idgen-databases --path "$root/testing/databases"
+    run cargo add -q tokio --features macros,rt
+}
+
+test_program() {
+    # `cargo add` keeps a lock file up to date. Choose all versions anew, with every crate known.
+    rm -f Cargo.lock
+    run cargo tree --depth 1
+    run cargo test --tests -- --include-ignored
+}

@@ -145,7 +145,7 @@ impl Place {
             return Arc::new(following.clone());
         }
         match self.first.clone() {
-            First::Folder(store) => Arc::new(store),
+            First::Folder(store) => store.into_shared(),
             #[cfg(feature = "store")]
             First::Server(store) => Arc::new(store),
         }
@@ -174,7 +174,7 @@ impl Place {
             return next.records();
         }
         match &self.first {
-            First::Folder(store) => store,
+            First::Folder(store) => store.as_records(),
             #[cfg(feature = "store")]
             First::Server(store) => store.records(),
         }

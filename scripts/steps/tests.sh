@@ -62,7 +62,7 @@ step_lease() {
     need_debian git git
     run git apply --check scripts/without-window-check.patch
     light_command
-    run "$target_dir/release/idgen" torture --seconds "${IDGEN_TORTURE_SECONDS:-$(form 10 600)}" --json \
+    run "$target_dir/light/idgen" torture --seconds "${IDGEN_TORTURE_SECONDS:-$(form 10 600)}" --json \
         >"$scratch/torture" || fail "the torture test found a fault:" "$(<"$scratch/torture")"
     cat "$scratch/torture"
     for what in started killed paused forked skewed; do
@@ -72,11 +72,11 @@ step_lease() {
 
 # Builds the command without `migrate`, as `cargo idgen` does.
 light_command() {
-    run cargo build --locked --release -p idgen-command --no-default-features
+    run cargo build --locked --profile light -p idgen-command --no-default-features
 }
 
 step_readers() {
-    local count=20000 idgen=$target_dir/release/idgen
+    local count=20000 idgen=$target_dir/light/idgen
     need_debian nodejs node
     need_debian npm npm
     need_debian python3-venv python3

@@ -6,9 +6,9 @@ use std::time::Duration;
 use clap::Args;
 use idgen::generator::ErasedGenerator;
 use idgen::lease::Realm;
-use idgen::text::Form;
 use idgen::typed::Prefix;
 use idgen::{AnyIds, Recipe, Scheme};
+use idgen_loops::{Line, optimised};
 use indicatif::ProgressBar;
 
 use crate::arguments::{Custom, form, form_names, generates, is_preset, names};
@@ -115,7 +115,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut line = Line::new(&scheme, form(&arguments.form), arguments.json);
     line.prefix = prefix;
     let progress = progress(arguments.count);
-    let done = write_ids(&ids, arguments.count, &line, &mut io::stdout().lock(), &progress);
+    let done =
+        write_ids(optimised(&ids), arguments.count, &line, &mut io::stdout().lock(), &progress);
     progress.finish_and_clear();
     done
 }
@@ -178,7 +179,7 @@ fn write_ids(
                 1
             }
         };
-        words[..made].iter().for_each(|&word| line.append(word, &mut text));
+        line.append_all(&words[..made], &mut text);
         left -= made as u64;
         progress.inc(made as u64);
         if text.len() >= CHUNK || left == 0 {
@@ -193,47 +194,6 @@ fn write_out(text: &mut Vec<u8>, out: &mut impl Write) -> io::Result<()> {
     out.write_all(text)?;
     text.clear();
     out.flush()
-}
-
-/// The format of a line with an id.
-struct Line<'a> {
-    scheme: &'a Scheme,
-    form: Form,
-    /// The prefix, for typed ids.
-    prefix: Option<Prefix<'a>>,
-    before: String,
-    after: &'static str,
-}
-
-impl<'a> Line<'a> {
-    fn new(scheme: &'a Scheme, form: Option<Form>, json: bool) -> Self {
-        let (before, after) = if json {
-            // Some forms look alike, such as base 58 and base 62. The JSON therefore names the
-            // form, unless it is the scheme's default.
-            let other = form.filter(|form| *form != scheme.text);
-            let form = other.map(|form| format!("\"form\":\"{form}\",")).unwrap_or_default();
-            (format!("{{\"scheme\":\"{}\",{form}\"id\":\"", scheme.name), "\"}")
-        } else {
-            (String::new(), "")
-        };
-        Self { scheme, form: form.unwrap_or(scheme.text), prefix: None, before, after }
-    }
-
-    fn append(&self, word: u128, text: &mut Vec<u8>) {
-        // Appending an empty string still calls `memcpy`, which takes longer than making an id. So
-        // check for empty strings first.
-        if !self.before.is_empty() {
-            text.extend_from_slice(self.before.as_bytes());
-        }
-        match self.prefix {
-            Some(prefix) => text.extend_from_slice(self.scheme.typed(prefix, word).as_bytes()),
-            None => text.extend_from_slice(self.scheme.format_as(word, self.form).as_bytes()),
-        }
-        if !self.after.is_empty() {
-            text.extend_from_slice(self.after.as_bytes());
-        }
-        text.push(b'\n');
-    }
 }
 
 /// Returns a progress bar. It is visible only if there are many ids, they go to a file or a pipe,

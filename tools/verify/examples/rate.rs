@@ -25,7 +25,7 @@ const IN_A_TICK: u64 = 1_000;
 fn main() -> Result<(), Box<dyn Error>> {
     let ids: u64 = std::env::args().nth(1).map_or(Ok(32_000_000), |ids| ids.parse())?;
     let folder = tempfile::tempdir()?;
-    println!("{ids} ids in {NODES} files, on {} threads", rayon::current_num_threads());
+    println!("{ids} ids in {NODES} files, on {} threads", rayon_core::current_num_threads());
     for format in [Format::U64_LE, Format::Text(Form::Decimal)] {
         write(folder.path(), format, ids / NODES)?;
         let mut best = f64::MAX;

@@ -50,7 +50,7 @@ impl<W: Record> Sorter<W> {
         let memory = memory_bytes.max(MIN_MEMORY);
         let piece_bytes = (memory / 16).min(MAX_PIECE);
         // Sorting needs extra memory: half a piece on each thread.
-        let in_use = rayon::current_num_threads().min(4).div_ceil(2);
+        let in_use = rayon_core::current_num_threads().min(4).div_ceil(2);
         let room = (memory / piece_bytes).saturating_sub(1 + in_use).max(2);
         Self {
             order,
@@ -118,9 +118,9 @@ impl<W: Record> Sorter<W> {
         };
         // If the caller is itself a thread of rayon's pool, sort here. A spawned job might never
         // run, because the pool may have no other free thread.
-        match rayon::current_thread_index() {
+        match rayon_core::current_thread_index() {
             Some(_) => sort(),
-            None => rayon::spawn(sort),
+            None => rayon_core::spawn(sort),
         }
         while let Ok(piece) = self.finished.1.try_recv() {
             self.add_sorted(piece);

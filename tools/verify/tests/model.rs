@@ -374,7 +374,7 @@ fn a_missing_temporary_folder_is_named() {
 
 #[test]
 fn a_check_finishes_on_the_only_thread_of_a_pool() {
-    let pool = rayon::ThreadPoolBuilder::new().num_threads(1).build().unwrap();
+    let pool = rayon_core::ThreadPoolBuilder::new().num_threads(1).build().unwrap();
     let distinct = pool.install(|| {
         let mut checker = Checker::new(Scheme::of::<Snowflake>(), Options::default());
         let words = [5_u64, 9, 7, 9].map(u64::to_le_bytes).concat();

@@ -93,6 +93,21 @@ impl FileStore {
     pub fn new(folder: impl Into<PathBuf>) -> Self {
         Self::on(folder, SystemDisk, SystemClock)
     }
+
+    /// The store as a trait object. Unlike a cast in the caller, this does not compile the store's
+    /// code again in the caller's crate.
+    #[must_use]
+    #[inline(never)]
+    pub fn into_shared(self) -> Arc<dyn Store> {
+        Arc::new(self)
+    }
+
+    /// The fleet's records as a trait object, for the same reason as [`Self::into_shared`].
+    #[must_use]
+    #[inline(never)]
+    pub fn as_records(&self) -> &dyn Records {
+        self
+    }
 }
 
 impl<D: Disk> FileStore<D> {

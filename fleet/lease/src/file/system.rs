@@ -24,6 +24,7 @@ impl Disk for SystemDisk {
         if let Some(parent) = parent {
             self.create_folder(parent)?;
         }
+        #[cfg_attr(not(unix), expect(unused_mut, reason = "only Unix has a mode to set"))]
         let mut builder = fs::DirBuilder::new();
         #[cfg(unix)]
         std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);

@@ -1,18 +1,14 @@
 //! Measures single ids, batches, several threads, and text forms.
 
-use std::fmt::Display;
-use std::hint::black_box;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use idgen::catalog::{Entry, Settings};
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::{ErasedGenerator, Start};
-use idgen::random::{RandomSource, ScriptedRandom};
 use idgen::text::Form;
-use idgen::{AnyIds, Recipe, Scheme, Window, Word};
-use idgen_bench::{Contender, Figures, Plan, compare, look, median, on_threads, timed, verify};
+use idgen::{AnyIds, Recipe, Scheme, Window};
+use idgen_bench::{Contender, Figures, Plan, compare, median, verify};
+use idgen_loops::timing::{self, FirstError};
 use indicatif::ProgressBar;
 
 use crate::count::counted;
@@ -26,9 +22,6 @@ const CHECKED: u64 = 100_000;
 
 /// Numbers of threads for the measurement of steady rates.
 pub(super) const THREADS: [u32; 4] = [1, 2, 4, 8];
-
-/// Number of ids to write and read in each text form.
-const WORDS: usize = 1_024;
 
 /// The results of a scheme.
 pub(super) struct SchemeResult {
@@ -121,20 +114,19 @@ pub(super) fn schemes(
     }
     let errors = FirstError::default();
     progress.set_message("single ids");
-    let (one, addition) = in_rounds(&candidates, quick, progress, addition(), |candidate| {
+    let addition = timing::addition();
+    let (one, addition) = in_rounds(&candidates, quick, progress, addition, |candidate| {
         let (ids, errors) = (&candidate.ids, &errors);
-        let make =
-            move |calls| timed(|| (0..calls).for_each(|_| errors.look(&ids.generate_word())));
+        let make = move |calls| timing::single_ids(ids, calls, errors);
         Contender::timing(candidate.name(), 1, make).at_most(burst(candidate.entry))
     });
     progress.set_message("batches");
-    let (bulk, memset) = in_rounds(&candidates, quick, progress, memset(), |candidate| {
+    let memset = timing::memset(BATCH);
+    let (bulk, memset) = in_rounds(&candidates, quick, progress, memset, |candidate| {
         let burst = burst(candidate.entry);
         let batch = usize::try_from(burst).map_or(BATCH, |burst| burst.min(BATCH));
         let (ids, errors, mut words) = (&candidate.ids, &errors, vec![0; batch]);
-        let fill = move |calls| {
-            timed(|| (0..calls).for_each(|_| errors.look(&ids.fill_words(black_box(&mut words)))))
-        };
+        let fill = move |calls| timing::batches(ids, &mut words, calls, errors);
         Contender::timing(candidate.name(), batch as u64, fill).at_most(burst / batch as u64)
     });
     let mut schemes = Vec::new();
@@ -155,7 +147,7 @@ pub(super) fn schemes(
             checked,
         });
     }
-    match errors.0.into_inner().unwrap_or_else(PoisonError::into_inner) {
+    match errors.into_message() {
         Some(error) => {
             Err(Failure::Data(format!("a generator failed during the measurement: {error}")))
         }
@@ -166,26 +158,6 @@ pub(super) fn schemes(
 impl Candidate {
     fn name(&self) -> String {
         self.entry.scheme.name.to_string()
-    }
-}
-
-/// Records the first error from any generator. A single error invalidates all results.
-#[derive(Default)]
-struct FirstError(Mutex<Option<String>>);
-
-impl FirstError {
-    #[inline]
-    fn look<R, E: Display>(&self, made: &Result<R, E>) {
-        look(made);
-        if let Err(error) = made {
-            self.note(error);
-        }
-    }
-
-    #[cold]
-    fn note(&self, error: &dyn Display) {
-        let mut first = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        first.get_or_insert_with(|| error.to_string());
     }
 }
 
@@ -221,23 +193,6 @@ fn in_rounds<'m>(
     let mut nanos: Vec<_> = figures.iter().map(Figures::nanos).collect();
     let limit = nanos.pop().unwrap_or(0.0);
     (nanos, limit)
-}
-
-fn addition() -> Contender<'static> {
-    let counter = AtomicU64::new(0);
-    Contender::calling("atomic addition", move || counter.fetch_add(1, Ordering::Relaxed))
-}
-
-fn memset() -> Contender<'static> {
-    let (mut bytes, mut value) = (vec![0_u8; BATCH * 16], 0_u8);
-    Contender::timing("memset", BATCH as u64, move |calls| {
-        timed(|| {
-            for _ in 0..calls {
-                value ^= 1;
-                black_box(&mut bytes).fill(value);
-            }
-        })
-    })
 }
 
 fn generator(entry: &Entry) -> Result<AnyIds, Failure> {
@@ -292,7 +247,7 @@ fn check(scheme: &Scheme, ids: &dyn ErasedGenerator) -> Result<usize, Failure> {
 /// Ids per second on this many threads: the median of three runs, each of which lasts about `time`.
 fn sustained(ids: &AnyIds, errors: &FirstError, threads: u32, time: Duration) -> f64 {
     let rate = |calls| {
-        let took = on_threads(threads, calls, &|| errors.look(&ids.generate_word()));
+        let took = timing::threads(ids, threads, calls, errors);
         (took, Figures::rate_of(calls, took))
     };
     // Find out how many calls it takes to fill `time`, by starting small and scaling up.
@@ -311,14 +266,7 @@ fn sustained(ids: &AnyIds, errors: &FirstError, threads: u32, time: Duration) ->
 /// Measures the text forms.
 pub(super) fn forms(quick: bool, progress: &ProgressBar) -> Vec<FormResult> {
     progress.set_message("text forms");
-    let random = ScriptedRandom::new(7);
-    let wide: Vec<u128> = (0..WORDS).map(|_| random.word()).collect();
-    let narrow: Vec<u64> = wide.iter().map(|word| u64::try_from(word >> 64).unwrap_or(0)).collect();
-    let mut contenders = Vec::new();
-    for form in Form::ALL {
-        contenders.extend(write_and_read(form, &narrow));
-        contenders.extend(write_and_read(form, &wide));
-    }
+    let mut contenders = timing::text_forms();
     let figures = compare(&mut contenders, &plan(quick), || progress.inc(1));
     let nanos: Vec<_> = figures.iter().map(Figures::nanos).collect();
     let (each, _) = nanos.as_chunks::<4>();
@@ -328,29 +276,4 @@ pub(super) fn forms(quick: bool, progress: &ProgressBar) -> Vec<FormResult> {
         read: [*read, *wide_read],
     };
     Form::ALL.into_iter().zip(each).map(result).collect()
-}
-
-/// Two benchmarks: one encodes these ids in a text form, and the other decodes them.
-fn write_and_read<W: Word>(form: Form, words: &[W]) -> [Contender<'static>; 2] {
-    let texts: Vec<_> = words.iter().map(|&word| form.encode(word)).collect();
-    let words = words.to_vec();
-    let write = move |calls| {
-        timed(|| {
-            for _ in 0..calls {
-                words.iter().for_each(|&word| look(&form.encode(black_box(word))));
-            }
-        })
-    };
-    let read = move |calls| {
-        timed(|| {
-            for _ in 0..calls {
-                texts.iter().for_each(|text| look(&form.decode::<W>(black_box(text))));
-            }
-        })
-    };
-    let name = |what| format!("{form} {what}");
-    [
-        Contender::timing(name("write"), WORDS as u64, write),
-        Contender::timing(name("read"), WORDS as u64, read),
-    ]
 }

@@ -42,9 +42,8 @@ pub(super) fn measure(plan: &mut Plan) -> Result<(), Failure> {
     // Keep a batch small enough for one tick, so that waiting for the next tick is not counted as
     // latency.
     let batch = plan.capacity.sequence.map_or(MAX_BATCH, |it| 1 << it.bits.min(MAX_BATCH.ilog2()));
-    plan.measured_rate = Some(rate(&ids, batch, SPAN.max(2 * tick))?);
-    let mut single_calls =
-        || (0..batch).try_for_each(|_| black_box(ids.generate_word()).map(drop)).map_err(stalled);
+    plan.measured_rate = Some(rate(idgen_loops::optimised(&ids), batch, SPAN.max(2 * tick))?);
+    let mut single_calls = || idgen_loops::timing::discard(&ids, batch).map_err(stalled);
     let time = median(tick, &mut single_calls)? / batch.into();
     plan.set_latency(Architecture::Embedded, time, "single calls of the planned generator");
     Ok(())

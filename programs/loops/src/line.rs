@@ -1,0 +1,54 @@
+//! The lines that `idgen generate` writes.
+
+use idgen::Scheme;
+use idgen::text::Form;
+use idgen::typed::Prefix;
+
+/// The format of a line with an id.
+#[derive(Debug)]
+pub struct Line<'a> {
+    scheme: &'a Scheme,
+    form: Form,
+    /// The prefix, for typed ids.
+    pub prefix: Option<Prefix<'a>>,
+    before: String,
+    after: &'static str,
+}
+
+impl<'a> Line<'a> {
+    /// Lines with ids in `form` or else the scheme's own, each alone or as a JSON object.
+    #[must_use]
+    pub fn new(scheme: &'a Scheme, form: Option<Form>, json: bool) -> Self {
+        let (before, after) = if json {
+            // Some forms look alike, such as base 58 and base 62. The JSON therefore names the
+            // form, unless it is the scheme's default.
+            let other = form.filter(|form| *form != scheme.text);
+            let form = other.map(|form| format!("\"form\":\"{form}\",")).unwrap_or_default();
+            (format!("{{\"scheme\":\"{}\",{form}\"id\":\"", scheme.name), "\"}")
+        } else {
+            (String::new(), "")
+        };
+        Self { scheme, form: form.unwrap_or(scheme.text), prefix: None, before, after }
+    }
+
+    /// Appends a line for each id.
+    pub fn append_all(&self, words: &[u128], text: &mut Vec<u8>) {
+        words.iter().for_each(|&word| self.append(word, text));
+    }
+
+    fn append(&self, word: u128, text: &mut Vec<u8>) {
+        // Appending an empty string still calls `memcpy`, which takes longer than making an id. So
+        // check for empty strings first.
+        if !self.before.is_empty() {
+            text.extend_from_slice(self.before.as_bytes());
+        }
+        match self.prefix {
+            Some(prefix) => text.extend_from_slice(self.scheme.typed(prefix, word).as_bytes()),
+            None => text.extend_from_slice(self.scheme.format_as(word, self.form).as_bytes()),
+        }
+        if !self.after.is_empty() {
+            text.extend_from_slice(self.after.as_bytes());
+        }
+        text.push(b'\n');
+    }
+}

@@ -38,6 +38,7 @@
 //! | `std` (default) | system clocks, a thread that caches the time, per-thread ranges of ids |
 //! | `alloc` | batches as vectors, generators as trait objects, catalog entries |
 //! | `counter` | a clock that reads the processor's time-stamp counter |
+//! | `js` | on `wasm32-unknown-unknown`, the time and random bits of JavaScript |
 //! | `random` | random bits, and the generators of schemes with random bits |
 //! | `serde`, `jiff` | ids as serde values, conversions of instants to jiff |
 //! | `schemars`, `utoipa` | schemas of ids, for JSON and OpenAPI |

@@ -1,6 +1,7 @@
 //! Finds the default folder for the records of node ids.
 
 use std::env;
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 /// The environment variable for the folder in which node ids and windows are recorded.
@@ -12,16 +13,63 @@ pub const STATE_VARIABLE: &str = "IDGEN_STATE";
 /// whose variable is set. Returns `None` if none is set. An empty variable counts as not set, and
 /// so does a relative path in `XDG_STATE_HOME`.
 ///
+/// On Windows, `%LOCALAPPDATA%\idgen` takes the place of the third, unless `.local\state\idgen`
+/// already exists in `%HOME%` or `%USERPROFILE%`.
+///
 /// The folder must survive restarts of the processes and of the machine. So do not use a temporary
 /// folder.
 #[must_use]
 pub fn state_folder() -> Option<PathBuf> {
-    let folder = |name| env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+    choose_folder(cfg!(windows), |name| env::var_os(name))
+}
+
+fn choose_folder(windows: bool, variable: impl Fn(&str) -> Option<OsString>) -> Option<PathBuf> {
+    let folder = |name| variable(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+    let in_home = |name| folder(name).map(|home| home.join(".local/state/idgen"));
+    // Earlier releases used `HOME` on Windows too, if a shell such as Git Bash set it. Processes
+    // from every shell must keep using those records, or two of them could take the same node id.
+    let on_windows = || {
+        let used = ["HOME", "USERPROFILE"].into_iter().filter_map(in_home).find(|old| old.is_dir());
+        used.or_else(|| folder("LOCALAPPDATA").map(|local| local.join("idgen")))
+    };
     folder(STATE_VARIABLE)
         // The XDG specification says to ignore relative paths.
         .or_else(|| {
             let state = folder("XDG_STATE_HOME").filter(|state| state.is_absolute());
             state.map(|state| state.join("idgen"))
         })
-        .or_else(|| folder("HOME").map(|home| home.join(".local/state/idgen")))
+        .or_else(|| windows.then(on_windows).flatten())
+        .or_else(|| in_home("HOME"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn choose(windows: bool, variables: &[(&str, &str)]) -> Option<PathBuf> {
+        let find = |name: &str| variables.iter().find(|(known, _)| *known == name);
+        choose_folder(windows, |name| find(name).map(|(_, value)| value.into()))
+    }
+
+    #[test]
+    fn only_windows_uses_the_local_application_data() {
+        let (local, home) = (("LOCALAPPDATA", "local"), ("HOME", "home"));
+        assert_eq!(choose(true, &[local]), Some("local/idgen".into()));
+        assert_eq!(choose(true, &[local, home]), Some("local/idgen".into()));
+        assert_eq!(choose(true, &[local, (STATE_VARIABLE, "own")]), Some("own".into()));
+        assert_eq!(choose(true, &[("LOCALAPPDATA", "")]), None);
+        assert_eq!(choose(false, &[local, home]), Some("home/.local/state/idgen".into()));
+        assert_eq!(choose(false, &[local]), None);
+    }
+
+    #[test]
+    fn windows_keeps_the_folder_of_an_earlier_release() {
+        let home = tempfile::tempdir().unwrap();
+        let used = home.path().join(".local/state/idgen");
+        std::fs::create_dir_all(&used).unwrap();
+        for name in ["HOME", "USERPROFILE"] {
+            let variables = [("LOCALAPPDATA", "local"), (name, home.path().to_str().unwrap())];
+            assert_eq!(choose(true, &variables).as_ref(), Some(&used), "{name}");
+        }
+    }
 }

@@ -5,7 +5,7 @@
 
 step_fmt() {
     local manifest
-    for manifest in Cargo.toml benches/Cargo.toml testing/{databases,fuzz,models}/Cargo.toml; do
+    for manifest in Cargo.toml benches/Cargo.toml testing/{databases,fuzz,models,wasm}/Cargo.toml; do
         # Skip a missing workspace here. The step that builds it will report that it is missing.
         [[ ! -f $manifest ]] || run cargo fmt --all --manifest-path "$manifest" -- --check
     done
@@ -120,7 +120,7 @@ step_powerset() {
     need_cargo cargo-hack hack
     # The features in `foreign` each affect only one file. So this step checks them one by one, not
     # in every combination. The step clippy checks all of them together.
-    local foreign=counter,schemars,ulid,uuid,sqlx-postgres,sqlx-mysql,sqlx-sqlite,diesel-postgres,diesel-mysql,diesel-sqlite
+    local foreign=counter,js,schemars,ulid,uuid,sqlx-postgres,sqlx-mysql,sqlx-sqlite,diesel-postgres,diesel-mysql,diesel-sqlite
     foreign+=,sqlx09-postgres,sqlx09-mysql,sqlx09-sqlite,tokio-postgres,rusqlite,sea-orm
     foreign+=,utoipa,arbitrary,proptest
     run cargo hack clippy --locked -p idgen-core --feature-powerset --exclude-features "$foreign" \

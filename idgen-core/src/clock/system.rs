@@ -1,9 +1,6 @@
 //! The operating system's clocks.
 
-#![expect(clippy::disallowed_methods, reason = "this is the module that reads time")]
-
 use core::time::Duration;
-use std::time::SystemTime;
 
 use super::{Clock, NtpState};
 use crate::UnixTime;
@@ -12,7 +9,8 @@ use crate::UnixTime;
 ///
 /// On Linux, monotonic time is `CLOCK_BOOTTIME`, which keeps counting while the machine is
 /// suspended. Elsewhere it is the standard library's `Instant`, which counts suspended time on
-/// Windows but not on macOS.
+/// Windows but not on macOS. In WebAssembly with the feature `js`, the clocks are JavaScript's
+/// `Date.now` and `performance.now`.
 ///
 /// [`Clock::ntp`] reports whether the clock is synchronised. This works on Linux and FreeBSD. On
 /// macOS it works only if a time service passes its state to the kernel.
@@ -31,15 +29,15 @@ pub struct SystemClock;
 impl Clock for SystemClock {
     #[inline]
     fn wall(&self) -> UnixTime {
-        SystemTime::now().into()
+        host::wall()
     }
 
     fn monotonic(&self) -> Duration {
-        since_boot()
+        host::monotonic()
     }
 
     fn wait(&self, duration: Duration) {
-        std::thread::sleep(duration);
+        host::wait(duration);
     }
 
     fn ntp(&self) -> NtpState {
@@ -53,7 +51,8 @@ impl Clock for SystemClock {
 }
 
 /// Whether the target has a clock. Reading the time panics if it has none.
-const HAS_CLOCK: bool = !cfg!(all(target_family = "wasm", target_os = "unknown"));
+const HAS_CLOCK: bool =
+    cfg!(feature = "js") || !cfg!(all(target_family = "wasm", target_os = "unknown"));
 
 /// Wall time in nanoseconds, or 0 if the target has no clock.
 pub(crate) fn wall_nanos() -> i128 {
@@ -67,18 +66,57 @@ pub(crate) fn coarse_wall_millis() -> u64 {
     idgen_ntp::coarse_wall_millis().unwrap_or_else(exact)
 }
 
-#[cfg(target_os = "linux")]
-fn since_boot() -> Duration {
-    let time = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
-    // Neither the seconds nor the nanoseconds are negative, because the time counts from boot.
-    Duration::new(time.tv_sec.try_into().unwrap_or(0), time.tv_nsec.try_into().unwrap_or(0))
+#[cfg(not(all(feature = "js", target_family = "wasm", target_os = "unknown")))]
+#[expect(clippy::disallowed_methods, reason = "this is the module that reads time")]
+mod host {
+    use super::{Duration, UnixTime};
+
+    #[inline]
+    pub(super) fn wall() -> UnixTime {
+        std::time::SystemTime::now().into()
+    }
+
+    #[cfg(target_os = "linux")]
+    pub(super) fn monotonic() -> Duration {
+        let time = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
+        // Neither the seconds nor the nanoseconds are negative, because the time counts from boot.
+        Duration::new(time.tv_sec.try_into().unwrap_or(0), time.tv_nsec.try_into().unwrap_or(0))
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    pub(super) fn monotonic() -> Duration {
+        use once_cell::race::OnceBox;
+        use std::time::Instant;
+
+        static START: OnceBox<Instant> = OnceBox::new();
+        START.get_or_init(|| Box::new(Instant::now())).elapsed()
+    }
+
+    pub(super) fn wait(duration: Duration) {
+        std::thread::sleep(duration);
+    }
 }
 
-#[cfg(not(target_os = "linux"))]
-fn since_boot() -> Duration {
-    use once_cell::race::OnceBox;
-    use std::time::Instant;
+#[cfg(all(feature = "js", target_family = "wasm", target_os = "unknown"))]
+mod host {
+    use idgen_js::{date_now, performance_now};
 
-    static START: OnceBox<Instant> = OnceBox::new();
-    START.get_or_init(|| Box::new(Instant::now())).elapsed()
+    use super::{Duration, UnixTime};
+
+    #[expect(clippy::cast_possible_truncation, reason = "a date is a whole number below 2^53")]
+    pub(super) fn wall() -> UnixTime {
+        UnixTime::from_millis(date_now() as i64)
+    }
+
+    pub(super) fn monotonic() -> Duration {
+        Duration::try_from_secs_f64(performance_now() / 1e3).unwrap_or_default()
+    }
+
+    /// Polls the clock, because a browser's main thread must not sleep.
+    pub(super) fn wait(duration: Duration) {
+        let end = monotonic().saturating_add(duration);
+        while monotonic() < end {
+            core::hint::spin_loop();
+        }
+    }
 }

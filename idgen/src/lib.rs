@@ -224,9 +224,15 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! `sqlx-postgres`, `sqlx-mysql`, `sqlx-sqlite`, `diesel-postgres`, `diesel-mysql` and
-//! `diesel-sqlite`: ids as values of sqlx 0.8 and diesel 2.3. Their examples are in
-//! docs/databases.md.
+//! `sqlx-postgres`, `sqlx09-postgres` and `diesel-postgres`, and the same for `mysql` and `sqlite`:
+//! ids as values of sqlx 0.8, sqlx 0.9, and diesel 2.3 and 2.4. `tokio-postgres`, `rusqlite` and
+//! `sea-orm` do the same for these libraries. Their examples are in docs/databases.md.
+//!
+//! `utoipa`: OpenAPI schemas of ids. `arbitrary` and `proptest`: ids as input of tests.
+//!
+//! `tracing`: leases log their waits and changes of health.
+//!
+//! `js`: in WebAssembly, takes the time and random bits from JavaScript. See docs/systems.md.
 //!
 //! This crate re-exports all of `idgen-core` under the same names. `catalog` lists the schemes of
 //! the enabled features.

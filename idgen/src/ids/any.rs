@@ -132,7 +132,12 @@ impl AnyIds {
     /// As for [`generate`](Self::generate).
     pub async fn generate_async(&self) -> Result<AnyId, GenerateError> {
         let mut word = [0];
-        self.fill_words_async(&mut word).await.map_err(|failed| failed.error)?;
+        match &self.engine {
+            Engine::Leased(leased) => word[0] = leased.generate_word_async().await?,
+            Engine::Unleased { .. } => {
+                self.fill_words_async(&mut word).await.map_err(|failed| failed.error)?;
+            }
+        }
         Ok(AnyId::new(word[0], self.scheme))
     }
 

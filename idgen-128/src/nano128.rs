@@ -17,9 +17,9 @@ use idgen_core::generator::Builder;
 /// batches use the sequence, and take 65,536 ids from each nanosecond. That is room for 6.5e13 ids
 /// per second, thirty thousand times more than one core can count.
 ///
-/// The time in an id is only as precise as the clock that the generator reads. By default, a shared
-/// background thread refreshes the time every 500 µs, and between refreshes the generator counts
-/// nanoseconds up from the last reading. With
+/// The time in an id is only as precise as the clock that the generator reads. At high rates, a
+/// shared background thread refreshes the time every 500 µs, and between refreshes the generator
+/// counts nanoseconds up from the last reading. With
 /// [`Builder::clock`](idgen_core::generator::Builder::clock) the generator reads the system's clock
 /// for each id.
 ///

@@ -126,7 +126,7 @@ impl Ulid {
     /// next millisecond. The chance of an overflow is 1 in 2^80.
     ///
     /// # Errors
-    /// If the clock is before 1970, or the ticker thread cannot be started.
+    /// If the clock is before 1970.
     pub fn generator() -> Result<SharedMonotonic<Self>, BuildError> {
         Self::monotonic().map(Monotonic::shared)
     }

@@ -4,7 +4,7 @@
 use alloc::boxed::Box;
 
 #[cfg(feature = "std")]
-use crate::generator::Builder;
+use crate::generator::{AnyGenerator, Builder};
 use crate::generator::{BuildError, ErasedGenerator};
 use crate::{IdScheme, Scheme};
 
@@ -48,6 +48,8 @@ pub struct Entry {
     pub rests_on: &'static str,
     type_name: fn() -> &'static str,
     make: Option<Make>,
+    /// Whether `make` builds a plain `Shared` generator, which `Builder::of` can replace.
+    is_positional: bool,
     needs_node: bool,
     successor: Option<Successor>,
 }
@@ -75,6 +77,7 @@ impl Entry {
             rests_on,
             type_name,
             make: None,
+            is_positional: false,
             needs_node: true,
             successor: None,
         }
@@ -88,14 +91,16 @@ impl Entry {
         source: &'static str,
         rests_on: &'static str,
     ) -> Self {
-        Self::new::<S>(about, source, rests_on)
-            .made_by(|settings| Ok(Box::new(Builder::<S>::new().settings(settings).shared()?)))
+        let entry = Self::new::<S>(about, source, rests_on)
+            .made_by(|settings| Ok(Box::new(Builder::<S>::new().settings(settings).shared()?)));
+        Self { is_positional: true, ..entry }
     }
 
     /// Sets the function that builds a generator for this entry.
     #[must_use]
     pub const fn made_by(mut self, make: Make) -> Self {
         self.make = Some(make);
+        self.is_positional = false;
         self
     }
 
@@ -142,6 +147,17 @@ impl Entry {
         settings: &Settings,
     ) -> Option<Result<Box<dyn ErasedGenerator>, BuildError>> {
         self.make.map(|make| make(settings))
+    }
+
+    /// Builds the same generator as [`generator`](Self::generator), as a type that is faster to
+    /// call.
+    #[cfg(feature = "std")]
+    #[must_use]
+    pub fn any_generator(&self, settings: &Settings) -> Option<Result<AnyGenerator, BuildError>> {
+        if self.is_positional && self.scheme.layout.width() == 64 {
+            return Some(Builder::of(self.scheme).settings(settings).any());
+        }
+        self.generator(settings).map(|made| made.map(AnyGenerator::from))
     }
 
     /// Returns the id that follows `word` in the same tick, according to the scheme's

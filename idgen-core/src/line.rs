@@ -220,17 +220,26 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// If there is no position at the moment. The error says why.
     #[inline(always)]
     pub fn take(&self) -> Result<u64, Stall> {
+        match self.take_quickly() {
+            Ok(position) => Ok(position),
+            Err(missed) => self.take_slowly(missed),
+        }
+    }
+
+    /// The fast path of `take`. The caller must pass an error to `take_slowly`.
+    #[inline(always)]
+    pub(crate) fn take_quickly(&self) -> Result<u64, Option<u64>> {
         // Claim first and check afterwards. This order is faster: an atomic addition waits for all
         // earlier instructions, so loads placed before it would delay it.
         match self.sequencer.claim() {
-            Some(position) if self.permits(position) => {
+            Some(position) if self.permits(position, || self.ticks.peek()) => {
                 if O::ACTIVE {
                     let run = Run { start: position, end: position + 1 };
                     self.notify_issued(self.seen.load(Ordering::Relaxed), run);
                 }
                 Ok(position)
             }
-            missed => self.take_slowly(missed),
+            missed => Err(missed),
         }
     }
 
@@ -261,11 +270,11 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// their results. If the comparisons were merged into one computed value, they would have to
     /// wait for each other.
     #[inline(always)]
-    fn permits(&self, position: u64) -> bool {
+    fn permits(&self, position: u64, now: impl FnOnce() -> u64) -> bool {
         position < self.held.end()
             && position >= self.held.start()
             && position < self.fast_limit.load(Ordering::Relaxed)
-            && self.ticks.peek() == self.seen.load(Ordering::Relaxed)
+            && now() == self.seen.load(Ordering::Relaxed)
     }
 
     /// The slow path of `take`, used for example for the first id of a tick. `claimed` is the
@@ -276,13 +285,21 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// stores.
     #[cold]
     #[inline(never)]
-    fn take_slowly(&self, claimed: Option<u64>) -> Result<u64, Stall> {
+    pub(crate) fn take_slowly(&self, claimed: Option<u64>) -> Result<u64, Stall> {
         let is_clock_read_due =
             claimed.is_some_and(|position| position.is_multiple_of(IDS_PER_CLOCK_READ));
         if is_clock_read_due {
             self.read_clock();
         }
         let now = self.ticks.now();
+        // While no ticker thread runs, every id gets here. Usually the tick has not changed.
+        if let Some(position) = claimed
+            && !is_clock_read_due
+            && self.permits(position, || now)
+        {
+            self.notify_issued(now, Run { start: position, end: position + 1 });
+            return Ok(position);
+        }
         let bounds = self.bounds(now);
         match self.sequencer.settle(claimed, bounds.floor, bounds.horizon) {
             Some(position) => {

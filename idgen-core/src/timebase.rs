@@ -101,8 +101,14 @@ impl Timebase {
         let since = time.as_nanos().checked_sub(self.epoch.as_nanos()).ok_or(error)?;
         if let Ok(nanos) = u64::try_from(since) {
             // The fast path: up to 584 years after the epoch, the nanoseconds fit in 64 bits, and
-            // one hardware division is enough. Ticks of one nanosecond need none.
-            return Ok(if self.tick_nanos == 1 { nanos } else { nanos / self.tick_nanos });
+            // one hardware division is enough. The usual lengths of a tick need none, because the
+            // compiler turns the division by a constant into a multiplication.
+            return Ok(match self.tick_nanos {
+                1_000_000 => nanos / 1_000_000,
+                1 => nanos,
+                // Without `max`, the compiler would merge the other arms into this one.
+                length => nanos / length.max(2),
+            });
         }
         // Rounded down, so that instants just before the epoch do not belong to tick 0.
         u64::try_from(since.div_euclid(self.tick_nanos.into())).map_err(|_| error)

@@ -322,3 +322,18 @@ fn loom_one_reader_wakes_the_ticker() {
         assert_eq!(unparks, u8::from(!word::is_asleep(&tick)));
     });
 }
+
+/// In the child of a fork, two readers find the tick reset, and one of them tries to start a ticker
+/// thread. The integer may hold a tick afterwards only if that reader was told to start the thread.
+#[test]
+fn loom_a_forked_child_has_no_tick_without_a_ticker() {
+    explore(|| {
+        let tick = Arc::new(AtomicU64::new(word::FORKED));
+        let other = Arc::clone(&tick);
+        let reader = thread::spawn(move || word::publish(&other, 2));
+        word::publish(&tick, 3);
+        let starts = word::wake(&tick, 3);
+        reader.join().unwrap();
+        assert_eq!(starts, !word::is_asleep(&tick));
+    });
+}

@@ -45,7 +45,7 @@ impl Host {
     /// Creates a host that uses the operating system's clock and has no shards yet.
     ///
     /// # Errors
-    /// If the ticker thread cannot be started.
+    /// Never. The host works without a ticker thread.
     pub fn new() -> Result<Self, BuildError> {
         let ticker = BuildError::Ticker { scheme: idgen_core::Name::new(Instagram::NAME) };
         let base = Instagram::TIMEBASE.ok_or(ticker)?;

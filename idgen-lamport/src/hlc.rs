@@ -87,7 +87,7 @@ impl Hlc {
     /// ids can be smaller than those old ids.
     ///
     /// # Errors
-    /// If the operating system's clock is before 1970, or no ticker thread can be started.
+    /// If the operating system's clock is before 1970.
     pub fn clock() -> Result<Shared<Self>, BuildError> {
         Self::builder().node(random_node()).window(Window::from_start(0)).shared()
     }

@@ -98,7 +98,7 @@ impl UuidV1 {
     /// Makes a generator that uses the operating system's clock and a random node for each id.
     ///
     /// # Errors
-    /// If the clock is before 1582 or after 5236, or no ticker thread can be started.
+    /// If the clock is before 1582 or after 5236.
     pub fn generator() -> Result<Tailed<Self>, BuildError> {
         Self::builder().tailed()
     }

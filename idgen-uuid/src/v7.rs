@@ -105,7 +105,7 @@ impl UuidV7 {
     /// A generator that uses the operating system's clock and random bits.
     ///
     /// # Errors
-    /// If the clock is before 1970 or after 2527, or no ticker thread can be started.
+    /// If the clock is before 1970 or after 2527.
     pub fn generator() -> Result<Tailed<Self>, BuildError> {
         Self::builder().tailed()
     }

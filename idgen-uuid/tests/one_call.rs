@@ -85,7 +85,8 @@ fn without_a_ticker_thread_ids_have_the_present_time() {
     if std::env::var_os(WITHOUT_THREADS).is_some() {
         assert!(std::thread::Builder::new().spawn(|| ()).is_err(), "threads still start");
         check_time(UuidV7::generate);
-        assert!((0..10_000).map(|_| UuidV7::generate()).is_sorted_by(|a, b| a < b));
+        // Enough ids that the generator tries to start the thread.
+        assert!((0..50_000).map(|_| UuidV7::generate()).is_sorted_by(|a, b| a < b));
         let before = UuidV7::generate();
         let later = before.time().unwrap().as_millis() + 50;
         while SystemClock.wall().as_millis() < later {
@@ -95,10 +96,38 @@ fn without_a_ticker_thread_ids_have_the_present_time() {
         assert!(before.tick() < after.tick(), "{after} has the time of {before}");
         return;
     }
-    let name = "without_a_ticker_thread_ids_have_the_present_time";
+    let huge_stacks = [(WITHOUT_THREADS, "1"), ("RUST_MIN_STACK", "1152921504606846976")];
+    run_again("without_a_ticker_thread_ids_have_the_present_time", &huge_stacks);
+}
+
+/// An environment variable that the test below sets when it runs this program again.
+#[cfg(target_os = "linux")]
+const ALONE: &str = "IDGEN_TEST_ALONE";
+
+/// Makes at most 100,000 ids of each version a second. A slow machine only lowers that rate. The
+/// test runs itself again, because other tests start threads.
+#[cfg(target_os = "linux")]
+#[test]
+fn ordinary_rates_start_no_thread() {
+    if std::env::var_os(ALONE).is_none() {
+        return run_again("ordinary_rates_start_no_thread", &[(ALONE, "1")]);
+    }
+    let threads = || std::fs::read_dir("/proc/self/task").unwrap().count();
+    let before = threads();
+    for _ in 0..20 {
+        for _ in 0..1_000 {
+            _ = (UuidV1::generate(), UuidV4::generate(), UuidV7::generate());
+        }
+        SystemClock.wait(Duration::from_millis(10));
+    }
+    assert_eq!(threads(), before);
+}
+
+/// Runs one test of this program in a child process, with these environment variables.
+fn run_again(name: &str, variables: &[(&str, &str)]) {
     let again = Command::new(std::env::current_exe().unwrap())
         .args(["--exact", name, "--nocapture"])
-        .envs([(WITHOUT_THREADS, "1"), ("RUST_MIN_STACK", "1152921504606846976")])
+        .envs(variables.iter().copied())
         .output()
         .unwrap();
     let shown = String::from_utf8_lossy(&again.stdout);

@@ -431,8 +431,15 @@ impl<C: Clock, O: ClockObserver> Clock for Disciplined<C, O> {
         // which the slew ended when the pace expired. Return the earlier of the two, because after
         // a late estimate the clock would have to fall back, which stalls a generator.
         let shown = now.min(at.saturating_add(FRESH));
-        let steady = pace.at(shown, percent) + i128::from(now - shown);
-        UnixTime::from_nanos(steady.min(pace.at(now, percent)))
+        let last = pace.at(shown, percent);
+        if now == shown {
+            return UnixTime::from_nanos(last);
+        }
+        let steady = last + i128::from(now - shown);
+        // Wall time may have been set back since the last update, which can be hours ago. The next
+        // update would then continue from wall time or from `last`.
+        let limit = self.clock.wall().as_nanos().max(last);
+        UnixTime::from_nanos(steady.min(pace.at(now, percent)).min(limit))
     }
 
     fn monotonic(&self) -> Duration {
@@ -489,6 +496,11 @@ mod tests {
         let _stepping = HeldGuard::try_take(&clock.guard);
         assert_eq!(clock.wall(), UnixTime::from_millis(1_000_000_010));
         assert_eq!(clock.wall_or_estimate(), system.wall());
+
+        system.set(UnixTime::from_seconds(1_000_005));
+        assert_eq!(clock.wall_or_estimate(), system.wall(), "wall time was set back");
+        system.set(UnixTime::from_seconds(900_000));
+        assert_eq!(clock.wall_or_estimate(), clock.wall(), "and before the last update");
     }
 
     /// If the inner clock panics during an update, the guard is released and the next reading

@@ -1,6 +1,7 @@
 //! Ticker threads. They keep the current tick in memory, so that reading it takes one load.
 
 mod alarm;
+mod shortcut;
 mod word;
 
 use core::time::Duration;
@@ -9,21 +10,25 @@ use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
-use idgen_fork::{ForkCell, generation};
+use idgen_fork::ForkCell;
 use once_cell::race::OnceBox;
 
 use self::alarm::Alarm;
+use self::shortcut::Shortcut;
 use super::ticks::wait_for;
-use super::{Clock, ProcessClock, Ticks, jump};
-use crate::Timebase;
+use super::{Clock, ProcessClock, SystemClock, Ticks, jump};
+use crate::{Timebase, UnixTime};
 
-/// A ticker thread writes this many ticks, and then falls asleep until readers wake it.
-const TICKS_AWAKE: u32 = 200;
+/// A ticker thread that was woken writes this many ticks, and then falls asleep again. That costs
+/// about as much as the clock readings that woke it, so a single burst of ids wastes little.
+const FEWEST_TICKS_AWAKE: u32 = 16;
 
-/// How often a sleeping ticker thread reads the clock, so that a disciplined clock still notices
-/// and reports large steps of wall time. Tests use no timeout, because a timeout would hide a
-/// missing call of `unpark`.
-const SLEEP_TIMEOUT: Duration = if cfg!(test) { Duration::MAX } else { Duration::from_secs(20) };
+/// If readers wake the thread again within `SOON`, it stays awake twice as long as before, up to
+/// this many ticks.
+const MOST_TICKS_AWAKE: u32 = 256;
+
+/// Readers that keep a rate above the alarm's threshold wake the thread within this time.
+const SOON: Duration = Duration::from_nanos(2 << alarm::PERIOD_BITS);
 
 /// The longest time that a ticker thread pauses between two updates. Even with long ticks, the
 /// thread then notices a step of wall time within this time.
@@ -39,22 +44,22 @@ const fn shortest_pause(tick: Duration) -> Duration {
 /// Keeps the current tick of each timebase in memory. A thread writes each tick just after it
 /// begins; for ticks shorter than a millisecond, it writes twice a millisecond.
 ///
-/// Each timebase has its own thread. The thread starts with the first call of
-/// [`ticks`](Self::ticks), and ends when the last [`CachedTicks`] is dropped. It publishes whatever
-/// its clock shows, even if the clock jumps. The global ticker uses the disciplined clock, which
-/// has already smoothed out large jumps of wall time.
+/// The thread runs only where it saves processor time. At ordinary rates there is no thread, and
+/// callers read the clock themselves. The thread starts when callers ask for the tick 8,192 times
+/// within 17 ms, which is about 500,000 times a second. Below that rate it sleeps again, after at
+/// most 256 updates. If the operating system cannot start the thread, callers keep reading the
+/// clock.
 ///
-/// While few ids are made, the thread sleeps, and callers read the clock themselves. The sleeping
-/// thread checks the clock only three times a minute. It starts to publish ticks again when callers
-/// ask for the tick 32 times within about 17 ms.
+/// Each timebase has its own thread, which ends when the last [`CachedTicks`] is dropped. It
+/// publishes whatever its clock shows, even if the clock jumps. The global ticker uses the
+/// disciplined clock, which has already smoothed out large jumps of wall time.
 ///
 /// If the thread gets no processor time or has died, new ids carry an old time, but they are still
 /// unique. [`CachedTicks::lag`] shows how old the time is. To limit this lag, a generator reads the
 /// clock itself after every 1,024 ids (16,384 in batches), and whenever it has no ids left for the
 /// cached tick.
 ///
-/// The child of a fork has no ticker thread at first. It starts one when it first reads the clock
-/// directly.
+/// The child of a fork has no ticker thread at first. It starts its own by the same rule.
 ///
 /// # Example
 /// ```
@@ -68,6 +73,8 @@ const fn shortest_pause(tick: Duration) -> Duration {
 /// ```
 pub struct Ticker {
     clock: Arc<dyn Clock>,
+    /// Whether `clock` is the clock of the process, which usually shows the system's wall time.
+    is_global: bool,
     /// The cells in use, so that equal timebases share a cell. Only `try_lock` is used on this
     /// mutex, because in the child of a fork it may stay locked forever.
     cells: Mutex<Vec<Weak<Cell>>>,
@@ -77,13 +84,11 @@ pub struct Ticker {
 struct Cell {
     /// The current tick. The ticker thread writes it, and so does any thread that reads the clock
     /// itself. They all use the functions of the module [`word`] to do so. In the child of a fork
-    /// the tick is 0 until the child has read the clock.
+    /// the tick is [`word::FORKED`] until the child has read the clock.
     tick: ForkCell,
     alarm: Alarm,
-    /// Identifies the process in which the ticker thread runs: its fork generation plus 1, or 0 if
-    /// no thread has been started. The caller that wins the compare-exchange on this field starts
-    /// the thread. The field guards no other data, so relaxed ordering is enough.
-    thread_generation: AtomicU64,
+    /// Only the cells of the global ticker have a shortcut.
+    shortcut: Option<Shortcut>,
     timebase: Timebase,
     clock: Arc<dyn Clock>,
 }
@@ -91,37 +96,37 @@ struct Cell {
 impl Ticker {
     /// A separate ticker on this clock.
     pub fn on(clock: impl Clock + 'static) -> Self {
-        Self { clock: Arc::new(clock), cells: Mutex::default() }
+        Self { clock: Arc::new(clock), is_global: false, cells: Mutex::default() }
     }
 
     /// The ticker of the process, on its [disciplined clock](ProcessClock).
     pub fn global() -> &'static Self {
         // Unlike `OnceLock`, a `OnceBox` has no lock that a fork could leave locked in the child.
         static GLOBAL: OnceBox<Ticker> = OnceBox::new();
-        GLOBAL.get_or_init(|| Box::new(Self::on(ProcessClock::global())))
+        GLOBAL
+            .get_or_init(|| Box::new(Self { is_global: true, ..Self::on(ProcessClock::global()) }))
     }
 
     /// Returns the cached ticks of this timebase. Calls with equal timebases share one cached tick
     /// and one thread. If two calls happen at the same moment, each may get its own.
     ///
     /// # Errors
-    /// If the operating system does not start the thread.
+    /// Never. The thread starts later, and the ticks work without it.
     pub fn ticks(&self, timebase: Timebase) -> io::Result<CachedTicks> {
         let cell = self.cell(timebase);
-        cell.ensure_thread()?;
+        // A reading now lets the next one notice a snapshot that is restored in between.
+        cell.refresh();
         Ok(CachedTicks { tick: cell.tick.word(), cell })
     }
 
     fn cell(&self, timebase: Timebase) -> Arc<Cell> {
         let make = || {
-            let clock = Arc::clone(&self.clock);
-            let tick = ForkCell::new(timebase.nearest_tick(clock.wall_or_estimate()));
             Arc::new(Cell {
-                tick,
+                tick: ForkCell::new(word::ASLEEP),
                 alarm: Alarm::default(),
-                thread_generation: AtomicU64::new(0),
+                shortcut: self.is_global.then(Shortcut::default),
                 timebase,
-                clock,
+                clock: Arc::clone(&self.clock),
             })
         };
         let Ok(mut cells) = self.cells.try_lock() else { return make() };
@@ -136,77 +141,99 @@ impl Ticker {
 }
 
 impl Cell {
-    /// Starts the ticker thread for this cell, unless it has already been started in this process.
-    fn ensure_thread(self: &Arc<Self>) -> io::Result<()> {
-        let here = generation() + 1;
-        let before = self.thread_generation.load(Ordering::Relaxed);
-        if before == here {
-            return Ok(());
-        }
-        let (relaxed, cell) = (Ordering::Relaxed, Arc::downgrade(self));
-        if self.thread_generation.compare_exchange(before, here, relaxed, relaxed).is_err() {
-            return Ok(()); // another thread starts it
-        }
-        let clock = Arc::clone(&self.clock);
-        let thread = std::thread::Builder::new().name("idgen-ticker".into());
-        let started = thread.spawn(move || run(&cell, &*clock));
-        if started.is_err() {
-            self.thread_generation.store(before, Ordering::Relaxed);
-        }
-        started.map(drop)
+    /// Looks for a restored snapshot and reads the clock. `wall` is a fresh reading of wall time,
+    /// if the caller has one.
+    #[inline(never)]
+    fn read_fully(&self, wall: Option<UnixTime>) -> UnixTime {
+        let shortcut =
+            self.shortcut.as_ref().map(|it| (it, wall.unwrap_or_else(|| SystemClock.wall())));
+        jump::era(); // revokes leased windows if wall time has jumped
+        let shown = self.clock.wall_or_estimate();
+        shortcut.map_or(shown, |(shortcut, wall)| shortcut.record(wall, shown))
     }
 
     fn refresh(&self) -> u64 {
-        jump::era(); // revokes leased windows if wall time has jumped
-        let tick = self.timebase.nearest_tick(self.clock.wall_or_estimate());
+        let tick = self.timebase.nearest_tick(self.read_fully(None));
         word::publish(&self.tick, tick);
         tick
     }
 
-    /// Reads the clock in place of the sleeping thread, and wakes the thread if such readings are
-    /// frequent.
-    #[cold]
+    /// Reads the clock in place of the thread, and wakes the thread if such readings are frequent.
     #[inline(never)]
-    fn read_asleep(&self) -> u64 {
-        jump::era();
-        let now = self.clock.wall_or_estimate();
+    fn read_asleep(self: &Arc<Self>) -> u64 {
+        let now = self.wall();
         let tick = self.timebase.nearest_tick(now);
-        if self.alarm.count(now) && word::wake(&self.tick, tick) {
-            self.alarm.ring();
+        if self.alarm.count(now) {
+            self.wake(tick);
         }
         tick
     }
 
+    /// Wakes the ticker thread, or starts it if this process has none for this cell.
+    #[cold]
+    fn wake(self: &Arc<Self>, tick: u64) {
+        // Only one caller wins `word::wake`, and none wins again before the thread has registered
+        // with the alarm. So no second thread can start.
+        if !word::wake(&self.tick, tick) || self.alarm.ring() {
+            return;
+        }
+        let (cell, clock) = (Arc::downgrade(self), Arc::clone(&self.clock));
+        let thread = std::thread::Builder::new().name("idgen-ticker".into());
+        if thread.spawn(move || run(&cell, &*clock)).is_err() {
+            word::fall_asleep(&self.tick);
+        }
+    }
+
     fn until_next(&self, tick: u64) -> Duration {
         let next = self.timebase.time_of(tick.saturating_add(1));
-        let nanos = next.as_nanos() - self.clock.wall().as_nanos();
+        let nanos = next.as_nanos() - self.wall().as_nanos();
         let shortest = shortest_pause(self.timebase.tick());
         Duration::from_nanos(u64::try_from(nanos).unwrap_or(0)).clamp(shortest, LONGEST_PAUSE)
     }
 }
 
+/// The cell's clock, read through the shortcut if that is open.
+impl Clock for Cell {
+    #[inline(always)]
+    fn wall(&self) -> UnixTime {
+        let Some(shortcut) = &self.shortcut else { return self.read_fully(None) };
+        let wall = SystemClock.wall();
+        if shortcut.is_open(wall) { wall } else { self.read_fully(Some(wall)) }
+    }
+
+    fn monotonic(&self) -> Duration {
+        self.clock.monotonic()
+    }
+
+    fn wait(&self, duration: Duration) {
+        self.clock.wait(duration);
+    }
+}
+
 /// Writes ticks until no reader is left.
+///
+/// This thread cannot see whether the tick is being read. To find out, it falls asleep at intervals.
+/// If ids are still being made quickly, readers soon wake it again.
 fn run(cell: &Weak<Cell>, clock: &dyn Clock) {
-    let mut written = 0;
-    while let Some(cell) = cell.upgrade() {
-        cell.alarm.register();
-        let tick = cell.refresh();
-        if word::is_asleep(&cell.tick) {
-            drop(cell);
-            std::thread::park_timeout(SLEEP_TIMEOUT);
-            continue;
+    let mut ticks_awake = FEWEST_TICKS_AWAKE;
+    loop {
+        for _ in 0..ticks_awake {
+            let Some(pause) = cell.upgrade().map(|cell| cell.until_next(cell.refresh())) else {
+                return;
+            };
+            clock.wait(pause);
         }
-        let pause = cell.until_next(tick);
-        written = (written + 1) % TICKS_AWAKE;
-        if written == 0 {
-            // This thread cannot see whether the tick is being read. To find out, it marks itself
-            // as asleep at regular intervals, and parks only if the mark is still set after the
-            // pause below. If ids are being made quickly, a reader clears the mark during the
-            // pause. The thread then never parks, and waking it costs no system call.
+        let asleep_since = clock.monotonic();
+        if let Some(cell) = cell.upgrade() {
+            cell.alarm.register();
             word::fall_asleep(&cell.tick);
         }
-        drop(cell);
-        clock.wait(pause);
+        while cell.upgrade().is_some_and(|cell| word::is_asleep(&cell.tick)) {
+            std::thread::park();
+        }
+        let is_soon = clock.monotonic().saturating_sub(asleep_since) <= SOON;
+        ticks_awake =
+            if is_soon { MOST_TICKS_AWAKE.min(2 * ticks_awake) } else { FEWEST_TICKS_AWAKE };
     }
 }
 
@@ -222,14 +249,16 @@ pub struct CachedTicks {
 impl CachedTicks {
     /// Returns how many ticks the cached tick is behind the clock.
     ///
-    /// The lag is normally 0 or 1, and always 0 while the ticker thread sleeps. For ticks shorter
+    /// The lag is normally 0 or 1, and always 0 while no ticker thread runs. For ticks shorter
     /// than a millisecond, a lag of up to half a millisecond is normal, because they are written
     /// only twice a millisecond. Any greater lag means that the thread gets no processor time or
     /// has died.
     #[must_use]
     pub fn lag(&self) -> u64 {
-        let cached = self.peek();
-        self.cell.timebase.nearest_tick(self.cell.clock.wall()).saturating_sub(cached)
+        match self.peek() {
+            word::FORKED => 0,
+            cached => self.cell.timebase.nearest_tick(self.cell.wall()).saturating_sub(cached),
+        }
     }
 }
 
@@ -238,6 +267,7 @@ impl Ticks for CachedTicks {
     fn now(&self) -> u64 {
         match self.peek() {
             word::ASLEEP => self.cell.read_asleep(),
+            word::FORKED => self.cell.refresh(),
             tick => tick,
         }
     }
@@ -253,16 +283,13 @@ impl Ticks for CachedTicks {
     }
 
     fn read(&self) -> u64 {
-        // The child of a fork starts its ticker thread here. Ignore a failure: without the thread,
-        // the cached tick merely gets old.
-        let _ = self.cell.ensure_thread();
         // Unlike `now`, this never wakes a sleeping ticker thread. The caller wants the tick from
         // the clock, so a cached tick would not help it.
         self.cell.refresh()
     }
 
     fn wait_for(&self, tick: u64, at_most: Duration) -> Duration {
-        let waited = wait_for(&*self.cell.clock, &self.cell.timebase, tick, at_most);
+        let waited = wait_for(&*self.cell, &self.cell.timebase, tick, at_most);
         self.read();
         waited
     }

@@ -61,7 +61,8 @@ pub enum BuildError {
         /// The scheme.
         scheme: Name,
     },
-    /// The ticker thread did not start.
+    /// The ticker thread did not start. No generator returns this error any more, because they all
+    /// work without the thread.
     Ticker {
         /// The scheme.
         scheme: Name,

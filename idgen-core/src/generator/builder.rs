@@ -14,6 +14,8 @@ use crate::{IdScheme, Line, Scheme, Window, Word};
 use super::Laned;
 #[cfg(feature = "random")]
 use super::Tailed;
+#[cfg(feature = "std")]
+use super::any::{AnyGenerator, Inner};
 #[cfg(feature = "alloc")]
 use super::{Custom, ErasedGenerator, settings::Settings};
 #[cfg(feature = "random")]
@@ -134,6 +136,19 @@ impl Builder<AtRunTime> {
     /// Settings for a scheme that is known only at run time, with the operating system's clock.
     pub fn of(scheme: Scheme) -> Self {
         Self::with(scheme, system_ticks)
+    }
+
+    /// Builds the same generator as [`erased`](Self::erased), as a type that is faster to call.
+    ///
+    /// # Errors
+    /// The same errors as [`shared`](Self::shared).
+    pub fn any(self) -> Result<AnyGenerator, BuildError> {
+        let scheme = self.scheme;
+        if scheme.layout.width() == 64 {
+            Ok(AnyGenerator(Inner::Narrow(Custom { engine: self.engine()?, scheme })))
+        } else {
+            self.erased().map(AnyGenerator::from)
+        }
     }
 }
 

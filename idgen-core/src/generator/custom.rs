@@ -1,7 +1,7 @@
 //! Generators of schemes that are known only at run time.
 
 use super::ErasedGenerator;
-use super::engine::Engine;
+use super::engine::{Engine, Unknown};
 use crate::clock::Ticks;
 use crate::observer::{Observer, Silent};
 use crate::{FillError, GenerateError, Line, Scheme, Stall, Windowed, Word};
@@ -61,12 +61,13 @@ impl<W: Word, T: Ticks, O: Observer> ErasedGenerator for Custom<W, T, O> {
         Some(self.line())
     }
 
-    #[inline]
+    #[inline(always)]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        self.engine.try_word().map(Into::into)
+        self.engine.try_erased::<Unknown>()
     }
 
+    #[inline(always)]
     fn generate_word(&self) -> Result<u128, GenerateError> {
-        self.engine.word().map(Into::into)
+        self.engine.erased::<Unknown>()
     }
 }

@@ -121,6 +121,10 @@ impl<S: IdScheme, R: RandomSource> ErasedGenerator for Drawn<S, R> {
         Ok(())
     }
 
+    fn try_generate_word(&self) -> Result<u128, Stall> {
+        self.try_generate().map(Into::into)
+    }
+
     fn generate_word(&self) -> Result<u128, GenerateError> {
         self.generate().map(Into::into)
     }

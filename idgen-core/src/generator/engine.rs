@@ -57,6 +57,13 @@ impl<S: IdScheme> ConstCut for OfTicks<S> {
     };
 }
 
+/// No `Cut` is known at compile time.
+pub(super) enum Unknown {}
+
+impl ConstCut for Unknown {
+    const CUT: Option<Cut> = None;
+}
+
 impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     /// Enables the shifts that `F` computed at compile time, if they are the ones that this engine
     /// needs. `F` knows only the scheme's usual layout. A generator with another layout, or with a
@@ -102,11 +109,39 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
         }
     }
 
-    #[inline]
-    pub(super) fn word(&self) -> Result<W, GenerateError> {
-        match self.line.take() {
-            Ok(position) => Ok(self.dressing.dress(position)),
-            Err(stall) => self.until(stall, || self.try_word()),
+    /// Returns the next id for an `ErasedGenerator`, without waiting.
+    ///
+    /// The whole slow path is one call in the last place. The fast path then saves no registers on
+    /// the stack, which the atomic addition would have to wait for.
+    #[inline(always)]
+    pub(super) fn try_erased<F: ConstCut>(&self) -> Result<u128, Stall> {
+        match self.line.take_quickly() {
+            Ok(position) => Ok(self.dress::<F>(position).into()),
+            Err(missed) => self.try_erased_slowly(missed),
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn try_erased_slowly(&self, missed: Option<u64>) -> Result<u128, Stall> {
+        self.line.take_slowly(missed).map(|position| self.dressing.dress(position).into())
+    }
+
+    /// Like `try_erased`, but waits for up to `max_wait`.
+    #[inline(always)]
+    pub(super) fn erased<F: ConstCut>(&self) -> Result<u128, GenerateError> {
+        match self.line.take_quickly() {
+            Ok(position) => Ok(self.dress::<F>(position).into()),
+            Err(missed) => self.erased_slowly(missed),
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn erased_slowly(&self, missed: Option<u64>) -> Result<u128, GenerateError> {
+        match self.line.take_slowly(missed) {
+            Ok(position) => Ok(self.dressing.dress(position).into()),
+            Err(stall) => self.until(stall, || self.try_word().map(Into::into)),
         }
     }
 

@@ -1,12 +1,13 @@
 //! Type-erased generators, for programs that choose a scheme at run time.
 
-use super::{Generator, Shared};
+use super::Shared;
+use super::engine::OfLine;
 use crate::clock::Ticks;
 use crate::observer::Observer;
 use crate::{FillError, GenerateError, IdScheme, Scheme, Stall, Windowed};
 
 #[cfg(feature = "std")]
-use super::Laned;
+use super::{Generator, Laned};
 #[cfg(feature = "alloc")]
 use alloc::boxed::Box;
 
@@ -42,7 +43,7 @@ pub trait ErasedGenerator: Send + Sync {
     /// the number of ids, which is at least one unless `out` is empty.
     ///
     /// The call does not wait, except that a leased generator may wait once after an idle period:
-    /// see [`Generator::try_generate`].
+    /// see [`try_generate`](super::Generator::try_generate).
     ///
     /// # Errors
     /// If there is no id at the moment. The error says why.
@@ -102,11 +103,11 @@ impl<S: IdScheme, T: Ticks, O: Observer> ErasedGenerator for Shared<S, T, O> {
 
     #[inline]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        self.try_generate().map(Into::into)
+        self.engine.try_erased::<OfLine<S>>()
     }
 
     fn generate_word(&self) -> Result<u128, GenerateError> {
-        self.generate().map(Into::into)
+        self.engine.erased::<OfLine<S>>()
     }
 }
 

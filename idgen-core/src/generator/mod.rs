@@ -21,6 +21,8 @@
 //! never repeat each other's ids. A batch reserves a whole range of the counter at once, and is
 //! filled as fast as memory can be written.
 
+#[cfg(feature = "std")]
+mod any;
 mod build_error;
 mod builder;
 mod custom;
@@ -48,6 +50,8 @@ mod start;
 mod tailed;
 mod ticked;
 
+#[cfg(feature = "std")]
+pub use any::AnyGenerator;
 pub use build_error::BuildError;
 pub use builder::{AtRunTime, Builder};
 pub use custom::Custom;

@@ -70,8 +70,7 @@ impl<S: IdScheme> Monotonic<S> {
     /// A generator that uses the operating system's clock and random bits.
     ///
     /// # Errors
-    /// If the clock is before the scheme's epoch or past its end. Also fails if the ticker thread,
-    /// which caches the current tick, cannot be started.
+    /// If the clock is before the scheme's epoch or past its end.
     pub fn new() -> Result<Self, BuildError> {
         let ticks = super::builder::system_ticks(const { &Scheme::of::<S>() })?;
         Ok(Self::from(ticks, SystemRandom))
@@ -294,8 +293,6 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Source<'a, S, T, R> {
     /// Within the old tick, new bits could make the id smaller than the last id.
     #[cold]
     fn begin(&self, now: u64, last: Option<Last>) -> Result<Last, Stall> {
-        // A forked child has no ticker thread. Calling `read` there starts a new one.
-        let now = self.ticks.read().max(now);
         let after = last.map_or(0, |last| last.tick.saturating_add(1));
         let (tick, end) = (now.max(after), Self::MAX_PARTS.tick);
         if tick > end || last.is_some_and(|last| last.tick >= end) {

@@ -2,12 +2,9 @@
 //! an id instead of a `Result`.
 
 use core::fmt;
-use core::time::Duration;
 
-use super::builder::{clock_ticks, system_ticks};
-use super::{BuildError, Builder, Generator, Lazy, Tailed};
-use crate::clock::{CachedTicks, ClockTicks, ProcessClock, Ticks};
-use crate::{Id, IdScheme, Scheme};
+use super::{Builder, Generator, Lazy, Tailed};
+use crate::{Id, IdScheme};
 
 /// A generator that needs no settings and can be stored in a `static`. It works for schemes whose
 /// ids end in random bits, such as UUID version 7.
@@ -17,8 +14,8 @@ use crate::{Id, IdScheme, Scheme};
 /// `Result`, because once the generator has started, it can fail only when the scheme runs out of
 /// ticks.
 ///
-/// The first call starts the ticker thread that all generators of a process share. If that thread
-/// cannot be started, the generator reads the clock for each id.
+/// At ordinary rates the generator reads the clock for each id, and starts no thread: see
+/// [`Ticker`](crate::clock::Ticker).
 ///
 /// # Example
 /// ```
@@ -61,7 +58,7 @@ use crate::{Id, IdScheme, Scheme};
 /// assert!(Event::generate() < Event::generate());
 /// ```
 pub struct Ready<S: IdScheme> {
-    ids: Lazy<Tailed<S, ReadyTicks>>,
+    ids: Lazy<Tailed<S>>,
 }
 
 impl<S: IdScheme> Ready<S> {
@@ -102,10 +99,8 @@ impl<S: IdScheme> Ready<S> {
         }
     }
 
-    fn make() -> Tailed<S, ReadyTicks> {
-        let made = ReadyTicks::for_scheme(const { &Scheme::of::<S>() })
-            .and_then(|ticks| Builder::<S>::over(ticks).refined(S::LINE).tailed());
-        match made {
+    fn make() -> Tailed<S> {
+        match Builder::<S>::new().refined(S::LINE).tailed() {
             Ok(ids) => ids,
             Err(error) => panic_with(&error),
         }
@@ -128,77 +123,5 @@ impl<S: IdScheme> Default for Ready<S> {
 impl<S: IdScheme> fmt::Debug for Ready<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Ready").field("scheme", &S::NAME).finish_non_exhaustive()
-    }
-}
-
-/// The source of ticks for `Ready`: the ticker thread, or else the clock of the process.
-#[derive(Debug)]
-enum ReadyTicks {
-    /// The ticker thread keeps the current tick in memory.
-    Kept(CachedTicks),
-    /// The ticker thread could not be started, so the clock is read for each id.
-    Read(ClockTicks<&'static ProcessClock>),
-}
-
-impl ReadyTicks {
-    fn for_scheme(scheme: &Scheme) -> Result<Self, BuildError> {
-        match system_ticks(scheme) {
-            Err(BuildError::Ticker { .. }) => {
-                clock_ticks(scheme, ProcessClock::global()).map(Self::Read)
-            }
-            kept => kept.map(Self::Kept),
-        }
-    }
-}
-
-/// Reads the tick from the clock. This is a separate function to keep `now` short enough for the
-/// compiler to inline. Otherwise each id would cost a function call.
-#[cold]
-#[inline(never)]
-fn tick_from_clock(ticks: &ClockTicks<&'static ProcessClock>) -> u64 {
-    ticks.now()
-}
-
-impl Ticks for ReadyTicks {
-    #[inline(always)]
-    fn now(&self) -> u64 {
-        match self {
-            Self::Kept(ticks) => ticks.now(),
-            Self::Read(ticks) => tick_from_clock(ticks),
-        }
-    }
-
-    #[inline(always)]
-    fn peek(&self) -> u64 {
-        match self {
-            Self::Kept(ticks) => ticks.peek(),
-            Self::Read(ticks) => tick_from_clock(ticks),
-        }
-    }
-
-    fn read(&self) -> u64 {
-        match self {
-            Self::Kept(ticks) => ticks.read(),
-            Self::Read(ticks) => ticks.read(),
-        }
-    }
-
-    #[inline]
-    fn is_kept(&self) -> bool {
-        matches!(self, Self::Kept(_))
-    }
-
-    fn wait_for(&self, tick: u64, at_most: Duration) -> Duration {
-        match self {
-            Self::Kept(ticks) => ticks.wait_for(tick, at_most),
-            Self::Read(ticks) => ticks.wait_for(tick, at_most),
-        }
-    }
-
-    fn go_on_from(&self, tick: u64) {
-        match self {
-            Self::Kept(ticks) => ticks.go_on_from(tick),
-            Self::Read(ticks) => ticks.go_on_from(tick),
-        }
     }
 }

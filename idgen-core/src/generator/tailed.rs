@@ -169,6 +169,10 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> ErasedGenerator for Ta
         self.engine.fill(out, |rest| self.try_fill_as(rest, Into::into))
     }
 
+    fn try_generate_word(&self) -> Result<u128, Stall> {
+        self.try_generate().map(Into::into)
+    }
+
     fn generate_word(&self) -> Result<u128, GenerateError> {
         self.generate().map(Into::into)
     }

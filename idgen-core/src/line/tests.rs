@@ -77,7 +77,7 @@ fn a_tick_past_the_end_permits_nothing() {
             assert!(matches!(line.take(), Err(Stall::LayoutEnded { .. })));
         }
         for position in [0, 1, line.axis().end() - 1] {
-            assert!(!line.permits(position), "{position}");
+            assert!(!line.permits(position, || line.ticks().peek()), "{position}");
         }
     }
 }
@@ -142,8 +142,8 @@ fn a_claim_over_a_gap_is_not_issued() {
     let foreign = line.axis().first_of(8);
     line.grant(Window::new(9, 12).unwrap()).unwrap();
     assert_eq!(line.take(), Ok(line.axis().first_of(9)));
-    assert!(!line.permits(foreign));
-    assert!(line.permits(line.axis().first_of(9)));
+    assert!(!line.permits(foreign, || line.ticks().peek()));
+    assert!(line.permits(line.axis().first_of(9), || line.ticks().peek()));
 }
 
 /// A window that starts at the end of the previous window extends that window: no position is

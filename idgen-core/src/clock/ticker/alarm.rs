@@ -1,4 +1,4 @@
-//! Decides when a sleeping ticker thread is needed again, and unparks it.
+//! Decides when a ticker thread is needed, and unparks it.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::{self, Thread};
@@ -9,12 +9,12 @@ use once_cell::race::OnceBox;
 use crate::UnixTime;
 
 /// How many clock readings within one period (see `PERIOD_BITS`) wake the ticker thread. This
-/// equals about 2,000 readings a second. Below that rate, reading the clock for each id costs far
-/// less than waking the thread for each tick.
-pub(super) const READINGS: u64 = 32;
+/// equals about 490,000 readings a second. Below that rate, reading the clock for each id costs less
+/// than waking the thread for each tick.
+pub(super) const READINGS: u64 = 8_192;
 
 /// A period has 2^24 ns, about 17 ms.
-const PERIOD_BITS: u32 = 24;
+pub(super) const PERIOD_BITS: u32 = 24;
 
 #[derive(Default)]
 pub(super) struct Alarm {
@@ -48,6 +48,7 @@ impl Alarm {
     }
 
     /// Counts a clock reading. Returns whether readings are frequent enough to wake the thread.
+    #[inline]
     pub(super) fn count(&self, now: UnixTime) -> bool {
         let period = u64::try_from(now.as_nanos() >> PERIOD_BITS & 0xFFFF_FFFF).unwrap_or(0);
         let before = self.readings.load(Ordering::Relaxed);
@@ -56,12 +57,11 @@ impl Alarm {
         count == READINGS
     }
 
-    /// Unparks the ticker thread of this process.
-    pub(super) fn ring(&self) {
+    /// Unparks the ticker thread of this process. Returns `false` if none has registered.
+    pub(super) fn ring(&self) -> bool {
         let mut sleepers = std::iter::successors(self.sleeper.get(), |sleeper| sleeper.next.get());
-        if let Some(sleeper) = sleepers.find(|sleeper| sleeper.fork_generation == generation()) {
-            sleeper.thread.unpark();
-        }
+        let own = sleepers.find(|sleeper| sleeper.fork_generation == generation());
+        own.inspect(|sleeper| sleeper.thread.unpark()).is_some()
     }
 }
 

@@ -1,5 +1,4 @@
 use super::*;
-use crate::UnixTime;
 use crate::clock::ScriptedClock;
 use crate::layout::{Dressing, Layout};
 use crate::{Line, Window};
@@ -8,6 +7,8 @@ use std::sync::mpsc;
 /// A clock whose waits end when the test says so.
 struct Stepped {
     wall: ScriptedClock,
+    /// Gets a message when the ticker thread begins to wait.
+    waiting: mpsc::Sender<()>,
     steps: Mutex<mpsc::Receiver<()>>,
 }
 
@@ -21,92 +22,148 @@ impl Clock for Stepped {
     }
 
     fn wait(&self, _: Duration) {
+        let _ = self.waiting.send(());
         let _ = self.steps.lock().unwrap().recv();
     }
 }
 
-#[test]
-fn the_ticker_follows_every_step_of_the_clock_and_ends_with_its_last_reader() {
-    let (step, steps) = mpsc::channel();
-    let clock = Arc::new(Stepped {
-        wall: ScriptedClock::at(UnixTime::from_seconds(100)),
-        steps: Mutex::new(steps),
-    });
-    let ticker = Ticker::on(Arc::clone(&clock));
-    let seconds = Timebase::new(UnixTime::EPOCH, Duration::from_secs(1));
-    let ticks = ticker.ticks(seconds).unwrap();
-    assert_eq!(ticks.now(), 100);
-    for second in [107, 90, 1_000] {
-        clock.wall.set(UnixTime::from_seconds(second));
-        step.send(()).unwrap();
-        while ticks.now() != u64::try_from(second).unwrap() {
+/// A ticker with one tick a second, whose clock and thread the test controls.
+struct Rig {
+    ticks: CachedTicks,
+    clock: Arc<Stepped>,
+    waiting: mpsc::Receiver<()>,
+    step: mpsc::Sender<()>,
+}
+
+impl Rig {
+    /// Starts at second 100.
+    fn new() -> Self {
+        let ((step, steps), (waits, waiting)) = (mpsc::channel(), mpsc::channel());
+        let wall = ScriptedClock::at(UnixTime::from_seconds(100));
+        let clock = Arc::new(Stepped { wall, waiting: waits, steps: Mutex::new(steps) });
+        let seconds = Timebase::new(UnixTime::EPOCH, Duration::from_secs(1));
+        let ticks = Ticker::on(Arc::clone(&clock)).ticks(seconds).unwrap();
+        Self { ticks, clock, waiting, step }
+    }
+
+    /// The number of ticker threads. Each holds a weak reference to the cell.
+    fn threads(&self) -> usize {
+        Arc::weak_count(&self.ticks.cell)
+    }
+
+    /// Asks for the tick `count` times, and lets `nanos` pass after each.
+    fn ask(&self, count: u64, nanos: u64) {
+        for _ in 0..count {
+            self.ticks.now();
+            self.clock.wall.advance(Duration::from_nanos(nanos));
+        }
+    }
+
+    /// Wakes the thread, and waits until it has written its first tick.
+    fn wake(&self) {
+        self.ask(alarm::READINGS, 0);
+        assert_ne!(self.ticks.peek(), word::ASLEEP);
+        self.waiting.recv().unwrap();
+    }
+
+    /// Lets the woken thread run until it sleeps. Returns how many ticks it wrote.
+    fn run_until_asleep(&self) -> u32 {
+        for written in 1.. {
+            self.step.send(()).unwrap();
+            while self.waiting.try_recv().is_err() {
+                if self.ticks.peek() == word::ASLEEP {
+                    return written;
+                }
+                std::thread::yield_now();
+            }
+        }
+        unreachable!("the thread never sleeps")
+    }
+
+    /// Drops the last reader, and waits until the thread has dropped its reference to the clock.
+    fn end(self) {
+        drop((self.ticks, self.step));
+        while Arc::strong_count(&self.clock) > 1 {
             std::thread::yield_now();
         }
-        assert_eq!(ticks.lag(), 0);
-    }
-    clock.wall.set(UnixTime::from_seconds(1_060));
-    assert_eq!(ticks.lag(), 60); // a ticker thread that does not run is noticed
-    assert_eq!(ticks.read(), 1_060); // and reading the clock directly still works
-    drop(ticks);
-    step.send(()).unwrap();
-    // Wait for the thread to end and drop its reference to the clock. Only the reference in
-    // `ticker` then remains.
-    while Arc::strong_count(&ticker.clock) > 1 {
-        std::thread::yield_now();
     }
 }
 
-/// Starts a ticker with one tick a second, and lets its thread fall asleep at second 100. Returns
-/// the cached ticks, the clock, and a channel that controls the thread. After the thread has been
-/// woken, it updates the cached tick once for each message on the channel.
-fn asleep() -> (CachedTicks, Arc<Stepped>, mpsc::Sender<()>) {
-    let (step, steps) = mpsc::channel();
-    let wall = ScriptedClock::at(UnixTime::from_seconds(100));
-    let clock = Arc::new(Stepped { wall, steps: Mutex::new(steps) });
-    let seconds = Timebase::new(UnixTime::EPOCH, Duration::from_secs(1));
-    let ticks = Ticker::on(Arc::clone(&clock)).ticks(seconds).unwrap();
-    (0..TICKS_AWAKE).for_each(|_| step.send(()).unwrap());
-    while ticks.peek() != word::ASLEEP {
-        std::thread::yield_now();
+#[test]
+fn the_thread_starts_at_about_500_000_readings_a_second() {
+    let rig = Rig::new();
+    rig.ask(50_000, 2_100); // 476,000 a second
+    assert_eq!((rig.threads(), rig.ticks.peek()), (0, word::ASLEEP));
+    rig.ask(2 * alarm::READINGS, 2_000); // 500,000 a second
+    assert_eq!((rig.threads(), rig.ticks.peek()), (1, 100));
+}
+
+#[test]
+fn readings_of_the_clock_itself_start_no_thread() {
+    let rig = Rig::new();
+    (0..2 * alarm::READINGS).for_each(|_| _ = rig.ticks.read());
+    assert_eq!(rig.threads(), 0, "keepers of idle leases read the clock like this");
+}
+
+#[test]
+fn the_ticker_follows_every_step_of_the_clock_and_ends_with_its_last_reader() {
+    let rig = Rig::new();
+    rig.wake();
+    for second in [107, 90, 1_000] {
+        rig.clock.wall.set(UnixTime::from_seconds(second));
+        rig.step.send(()).unwrap();
+        rig.waiting.recv().unwrap();
+        assert_eq!((rig.ticks.peek(), rig.ticks.lag()), (u64::try_from(second).unwrap(), 0));
     }
-    // Gives the thread time to park. The tests also hold if it has not parked yet.
-    crate::clock::SystemClock.wait(Duration::from_millis(20));
-    (ticks, clock, step)
+    rig.clock.wall.set(UnixTime::from_seconds(1_060));
+    assert_eq!(rig.ticks.lag(), 60); // a ticker thread that does not run is noticed
+    assert_eq!(rig.ticks.read(), 1_060); // and reading the clock directly still works
+    rig.end();
+}
+
+#[test]
+fn one_thread_stays_awake_longer_while_the_rate_stays_high() {
+    let rig = Rig::new();
+    let awake = [0, 1, 1, 1, 1, 1, 40, 1].map(|asleep_millis| {
+        rig.clock.wall.advance(Duration::from_millis(asleep_millis));
+        rig.wake();
+        rig.run_until_asleep()
+    });
+    assert_eq!(awake, [16, 32, 64, 128, 256, 256, 16, 32]);
+    assert_eq!(rig.threads(), 1);
+    rig.end();
 }
 
 #[test]
 fn rare_ids_have_the_right_time_and_let_the_ticker_sleep() {
-    let (ticks, clock, _step) = asleep();
-    let layout: Layout = "41:10:12".parse().unwrap();
-    let line = Line::new(Dressing::<u64>::new(&layout, 0, 0).unwrap().axis(), &ticks, 0);
+    let rig = Rig::new();
+    rig.wake();
+    rig.run_until_asleep();
+    let (ticks, layout) = (&rig.ticks, "41:10:12".parse::<Layout>().unwrap());
+    let line = Line::new(Dressing::<u64>::new(&layout, 0, 0).unwrap().axis(), ticks, 0);
     line.grant(Window::from_start(0)).unwrap();
     for second in 101..200 {
-        clock.wall.advance(Duration::from_secs(1));
-        assert_eq!(line.take(), Ok(second * 4_096));
+        rig.clock.wall.advance(Duration::from_secs(1));
+        assert_eq!([line.take(), line.take()], [Ok(second * 4_096), Ok(second * 4_096 + 1)]);
         assert_eq!((ticks.now(), ticks.read(), ticks.lag()), (second, second, 0));
         assert_eq!(ticks.peek(), word::ASLEEP);
     }
+    line.revoke();
+    assert!(line.take().is_err(), "the tick is unchanged, but the window is gone");
 }
 
 #[test]
-fn frequent_readings_wake_the_ticker() {
-    let (ticks, clock, step) = asleep();
-    (0..alarm::READINGS).for_each(|_| _ = ticks.read());
-    assert_eq!(ticks.peek(), word::ASLEEP, "keepers of idle leases read the clock like this");
-    (0..alarm::READINGS).for_each(|_| _ = ticks.now());
-    assert_eq!(ticks.peek(), 100);
-    clock.wall.advance(Duration::from_secs(1));
-    step.send(()).unwrap();
-    while ticks.peek() != 101 {
-        std::thread::yield_now();
-    }
+fn the_child_of_a_fork_reads_the_clock_and_starts_no_thread() {
+    let rig = Rig::new();
+    rig.ticks.tick.store(word::FORKED, Ordering::Relaxed);
+    assert_eq!((rig.ticks.lag(), rig.ticks.now()), (0, 100));
+    assert_eq!((rig.threads(), rig.ticks.peek()), (0, word::ASLEEP));
 }
 
 #[test]
-fn a_sleeping_ticker_ends_with_its_last_reader() {
-    let (ticks, clock, _step) = asleep();
-    drop(ticks);
-    while Arc::strong_count(&clock) > 1 {
-        std::thread::yield_now();
-    }
+fn tick_0_is_not_mistaken_for_a_fork() {
+    let rig = Rig::new();
+    rig.clock.wall.set(UnixTime::EPOCH);
+    rig.ask(2 * alarm::READINGS, 0);
+    assert_eq!((rig.threads(), rig.ticks.now(), rig.ticks.peek()), (0, 0, word::ASLEEP));
 }

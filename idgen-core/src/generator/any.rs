@@ -1,0 +1,107 @@
+//! One concrete type for the generator of any scheme.
+
+use core::fmt;
+use std::boxed::Box;
+
+use super::{Custom, ErasedGenerator};
+use crate::clock::CachedTicks;
+use crate::{FillError, GenerateError, Scheme, Stall, Windowed};
+
+/// A generator of a scheme that is chosen at run time. It is faster than a
+/// `Box<dyn ErasedGenerator>` for snowflakes and other 64-bit schemes of tick, node and sequence.
+///
+/// A call through a trait object writes its return address and its result to memory, and the atomic
+/// addition for the next id waits for those writes. This type lets the compiler inline the call
+/// instead. For all other schemes it holds a trait object, and is about as fast as that.
+///
+/// [`Builder::any`](super::Builder::any) and
+/// [`Entry::any_generator`](crate::catalog::Entry::any_generator) make this generator. `From` wraps
+/// a trait object, but does not make it faster.
+///
+/// # Example
+/// ```
+/// use core::time::Duration;
+/// use idgen_core::generator::{Builder, ErasedGenerator};
+/// use idgen_core::{Name, Scheme, Timebase, UnixTime, text::Form};
+///
+/// let scheme = Scheme {
+///     name: Name::new("mine"),
+///     layout: "tick=42:node=10:sequence=12".parse()?,
+///     timebase: Some(Timebase::new(UnixTime::EPOCH, Duration::from_millis(1))),
+///     text: Form::Decimal,
+/// };
+/// let ids = Builder::of(scheme).node(7).any()?;
+/// assert_eq!(scheme.layout.unpack(ids.generate_word()?).node, 7);
+/// # Ok::<(), Box<dyn core::error::Error>>(())
+/// ```
+pub struct AnyGenerator(pub(super) Inner);
+
+#[expect(clippy::large_enum_variant, reason = "a box would add a load before each id")]
+pub(super) enum Inner {
+    Narrow(Custom<u64, CachedTicks>),
+    Other(Box<dyn ErasedGenerator>),
+}
+
+impl AnyGenerator {
+    fn erased(&self) -> &dyn ErasedGenerator {
+        match &self.0 {
+            Inner::Narrow(ids) => ids,
+            Inner::Other(ids) => &**ids,
+        }
+    }
+
+    /// This is marked as cold so that the inlined path does not share its result in memory.
+    #[cold]
+    #[inline(never)]
+    fn generate_erased(&self) -> Result<u128, GenerateError> {
+        self.erased().generate_word()
+    }
+}
+
+impl From<Box<dyn ErasedGenerator>> for AnyGenerator {
+    fn from(ids: Box<dyn ErasedGenerator>) -> Self {
+        Self(Inner::Other(ids))
+    }
+}
+
+impl ErasedGenerator for AnyGenerator {
+    fn scheme(&self) -> &Scheme {
+        self.erased().scheme()
+    }
+
+    fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
+        self.erased().try_fill_words(out)
+    }
+
+    fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
+        self.erased().fill_words(out)
+    }
+
+    fn windowed(&self) -> Option<&dyn Windowed> {
+        self.erased().windowed()
+    }
+
+    #[inline(always)]
+    fn try_generate_word(&self) -> Result<u128, Stall> {
+        match &self.0 {
+            Inner::Narrow(ids) => ids.try_generate_word(),
+            Inner::Other(ids) => ids.try_generate_word(),
+        }
+    }
+
+    #[inline(always)]
+    fn generate_word(&self) -> Result<u128, GenerateError> {
+        if let Inner::Narrow(ids) = &self.0
+            && let Ok(word) = ids.try_generate_word()
+        {
+            return Ok(word);
+        }
+        self.generate_erased()
+    }
+}
+
+impl fmt::Debug for AnyGenerator {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("AnyGenerator").field("scheme", &self.scheme().name).finish_non_exhaustive()
+    }
+}

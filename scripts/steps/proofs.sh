@@ -83,6 +83,7 @@ step_bench() {
     run "$programs/literal" --quick
     run "$programs/strategies" --quick
     run "$programs/freshness" --quick
+    run "$programs/rates" --quick
     start_postgres
     run "$programs/databases" 5000
 }

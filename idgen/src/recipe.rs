@@ -2,7 +2,7 @@
 
 use idgen_core::Scheme;
 use idgen_core::catalog::{Entry, Settings};
-use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Start};
+use idgen_core::generator::{AnyGenerator, BuildError, Builder, ErasedGenerator, Start};
 
 use crate::schemes::built_in;
 
@@ -70,7 +70,7 @@ impl Recipe {
     /// # Errors
     /// If the node id is missing, or the current time is before the epoch or after the last tick.
     pub fn generator(&self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
-        self.build(&self.settings)
+        self.build(&self.settings).map(|generator| Box::new(generator) as _)
     }
 
     /// Returns the scheme's catalog entry if the scheme needs a special kind of generator, which
@@ -80,12 +80,9 @@ impl Recipe {
         self.own_entry().filter(|_| !is_plain(&self.scheme))
     }
 
-    pub(crate) fn build(
-        &self,
-        settings: &Settings,
-    ) -> Result<Box<dyn ErasedGenerator>, BuildError> {
-        let own = self.own_entry().and_then(|entry| entry.generator(settings));
-        own.unwrap_or_else(|| Builder::of(self.scheme).settings(settings).erased())
+    pub(crate) fn build(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {
+        let own = self.own_entry().and_then(|entry| entry.any_generator(settings));
+        own.unwrap_or_else(|| Builder::of(self.scheme).settings(settings).any())
     }
 
     pub(crate) fn own_entry(&self) -> Option<&'static Entry> {

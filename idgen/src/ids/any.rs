@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use idgen_core::generator::ErasedGenerator;
+use idgen_core::generator::{AnyGenerator, ErasedGenerator};
 use idgen_core::{FillError, GenerateError, ParseIdError, Scheme, Stall};
 use idgen_lease::{Health, Lease, LeaseError, Leased};
 
@@ -47,8 +47,8 @@ pub struct AnyIds {
 
 #[derive(Clone)]
 enum Engine {
-    Leased(Leased<Box<dyn ErasedGenerator>>),
-    Unleased { generator: Arc<dyn ErasedGenerator>, max_wait: Duration },
+    Leased(Leased<AnyGenerator>),
+    Unleased { generator: Arc<AnyGenerator>, max_wait: Duration },
 }
 
 impl AnyIds {
@@ -114,14 +114,14 @@ impl AnyIds {
     /// # Errors
     /// [`LeaseError::Build`], as for [`Recipe::generator`].
     pub fn without_lease(recipe: Recipe) -> Result<Self, LeaseError> {
-        Ok(Self::unleased(recipe.generator()?, recipe.settings.max_wait))
+        Ok(Self::unleased(recipe.build(&recipe.settings)?, recipe.settings.max_wait))
     }
 
     /// Returns the next id. If none is available yet, waits for up to `max_wait`, by default 1 s.
     ///
     /// # Errors
     /// If there was no id within that time. The error says why.
-    #[inline]
+    #[inline(always)]
     pub fn generate(&self) -> Result<AnyId, GenerateError> {
         self.generate_word().map(|word| AnyId::new(word, self.scheme))
     }
@@ -228,17 +228,18 @@ impl AnyIds {
         installed::get()
     }
 
-    pub(super) fn leased(leased: Leased<Box<dyn ErasedGenerator>>) -> Self {
+    pub(super) fn leased(leased: Leased<AnyGenerator>) -> Self {
         Self { scheme: interned(leased.scheme()), engine: Engine::Leased(leased) }
     }
 
-    pub(super) fn unleased(generator: Box<dyn ErasedGenerator>, wait: Option<Duration>) -> Self {
+    pub(super) fn unleased(generator: AnyGenerator, wait: Option<Duration>) -> Self {
         let (scheme, max_wait) = (interned(generator.scheme()), wait.unwrap_or(MAX_WAIT));
         Self { engine: Engine::Unleased { generator: generator.into(), max_wait }, scheme }
     }
 
     pub(super) fn repeatable(scheme: Scheme, seed: u64) -> Self {
-        Self::unleased(Box::new(Repeatable::new(scheme, seed)), None)
+        let generator: Box<dyn ErasedGenerator> = Box::new(Repeatable::new(scheme, seed));
+        Self::unleased(generator.into(), None)
     }
 
     fn opened(
@@ -264,7 +265,7 @@ impl AnyIds {
         Ok(Self::leased(started.await?))
     }
 
-    fn lease(&self) -> Option<&Leased<Box<dyn ErasedGenerator>>> {
+    fn lease(&self) -> Option<&Leased<AnyGenerator>> {
         match &self.engine {
             Engine::Leased(leased) => Some(leased),
             Engine::Unleased { .. } => None,
@@ -297,7 +298,15 @@ impl ErasedGenerator for AnyIds {
         }
     }
 
-    #[inline]
+    #[inline(always)]
+    fn try_generate_word(&self) -> Result<u128, Stall> {
+        match &self.engine {
+            Engine::Leased(leased) => leased.try_generate_word(),
+            Engine::Unleased { generator, .. } => generator.try_generate_word(),
+        }
+    }
+
+    #[inline(always)]
     fn generate_word(&self) -> Result<u128, GenerateError> {
         match &self.engine {
             Engine::Leased(leased) => leased.generate_word(),

@@ -3,7 +3,9 @@
 use std::fmt;
 
 use idgen_core::catalog::Settings;
-use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Generator, Shared};
+use idgen_core::generator::{
+    AnyGenerator, BuildError, Builder, ErasedGenerator, Generator, Shared,
+};
 use idgen_core::{FillError, GenerateError, Id, IdScheme, Scheme, Stall, Word};
 use idgen_lease::{Health, Lease, Leased};
 
@@ -257,17 +259,18 @@ fn plain<S: IdScheme>(settings: &Settings) -> Result<Shared<S>, BuildError> {
 }
 
 /// Builds the generator of a scheme that `plain` does not suit: from the catalog, or else by its layout.
-fn special<S: IdScheme>(settings: &Settings) -> Result<Box<dyn ErasedGenerator>, BuildError> {
+fn special<S: IdScheme>(settings: &Settings) -> Result<AnyGenerator, BuildError> {
     let recipe = Recipe::of(Scheme::of::<S>());
     if recipe.own_entry().is_some() {
         return recipe.build(settings);
     }
     let builder = Builder::<S>::new().settings(settings);
-    if S::LAYOUT.payload_bits() > 0 {
-        Ok(Box::new(builder.refined(S::LINE).tailed()?))
+    let generator: Box<dyn ErasedGenerator> = if S::LAYOUT.payload_bits() > 0 {
+        Box::new(builder.refined(S::LINE).tailed()?)
     } else {
-        Ok(Box::new(builder.ticked()?))
-    }
+        Box::new(builder.ticked()?)
+    };
+    Ok(generator.into())
 }
 
 #[inline]
@@ -285,10 +288,7 @@ impl<S: IdScheme> Generator for Ids<S> {
     fn try_generate(&self) -> Result<Id<S>, Stall> {
         match &self.0 {
             Engine::Plain(ids) => ids.try_generate(),
-            Engine::Other(ids) => {
-                let mut word = [0];
-                ids.try_fill_words(&mut word).map(|_| typed(word[0]))
-            }
+            Engine::Other(ids) => ids.try_generate_word().map(typed),
         }
     }
 

@@ -81,3 +81,8 @@ pub const CATALOG: &[Entry] = &[
     .followed_by(|word| Some(Monotonic::<Ulid>::successor(Id::from_word(word).ok()?)?.word()))
     .without_node(),
 ];
+
+/// [`CATALOG`] as a static, so that this crate compiles the generators instead of its dependants.
+#[cfg(feature = "std")]
+#[doc(hidden)]
+pub static COMPILED_CATALOG: &[Entry] = CATALOG;

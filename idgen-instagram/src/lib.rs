@@ -83,3 +83,8 @@ pub const CATALOG: &[Entry] = &[Entry::positional::<Instagram>(
     "Instagram Engineering, Sharding & IDs at Instagram, 2012",
     "one generator for each logical shard, and windows of time that never overlap",
 )];
+
+/// [`CATALOG`] as a static, so that this crate compiles the generators instead of its dependants.
+#[cfg(feature = "std")]
+#[doc(hidden)]
+pub static COMPILED_CATALOG: &[Entry] = CATALOG;

@@ -87,3 +87,8 @@ pub const CATALOG: &[Entry] = &[
     .made_by(hlc::generator)
     .without_node(),
 ];
+
+/// [`CATALOG`] as a static, so that this crate compiles the generators instead of its dependants.
+#[cfg(feature = "std")]
+#[doc(hidden)]
+pub static COMPILED_CATALOG: &[Entry] = CATALOG;

@@ -86,5 +86,10 @@ pub const CATALOG: &[Entry] = &[
     ),
 ];
 
+/// [`CATALOG`] as a static, so that this crate compiles the generators instead of its dependants.
+#[cfg(feature = "std")]
+#[doc(hidden)]
+pub static COMPILED_CATALOG: &[Entry] = CATALOG;
+
 #[cfg(feature = "std")]
 const NODE_AND_WINDOW: &str = "the node id, and windows of time that never overlap for one node id";

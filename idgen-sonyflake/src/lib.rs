@@ -66,6 +66,11 @@ pub const CATALOG: &[Entry] = &[
     ),
 ];
 
+/// [`CATALOG`] as a static, so that this crate compiles the generators instead of its dependants.
+#[cfg(feature = "std")]
+#[doc(hidden)]
+pub static COMPILED_CATALOG: &[Entry] = CATALOG;
+
 #[cfg(feature = "std")]
 const MACHINE_AND_WINDOW: &str =
     "the machine id, and windows of time that never overlap for one machine id";

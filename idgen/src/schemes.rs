@@ -45,17 +45,17 @@ pub(crate) fn built_in() -> impl Iterator<Item = &'static Entry> + Clone {
 }
 
 /// The catalog of each family of schemes whose feature is enabled.
-const FAMILIES: &[&[Entry]] = &[
+static FAMILIES: &[&[Entry]] = &[
     #[cfg(feature = "snowflake")]
-    idgen_snowflake::CATALOG,
+    idgen_snowflake::COMPILED_CATALOG,
     #[cfg(feature = "sonyflake")]
-    idgen_sonyflake::CATALOG,
+    idgen_sonyflake::COMPILED_CATALOG,
     #[cfg(feature = "instagram")]
-    idgen_instagram::CATALOG,
+    idgen_instagram::COMPILED_CATALOG,
     #[cfg(feature = "uuid")]
-    idgen_uuid::CATALOG,
+    idgen_uuid::COMPILED_CATALOG,
     #[cfg(feature = "wide")]
-    idgen_128::CATALOG,
+    idgen_128::COMPILED_CATALOG,
     #[cfg(feature = "lamport")]
-    idgen_lamport::CATALOG,
+    idgen_lamport::COMPILED_CATALOG,
 ];

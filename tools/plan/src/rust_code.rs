@@ -15,9 +15,10 @@ const GENERATE: &str = "let id = ids.generate()?;";
 pub(crate) fn without_store(candidate: &Candidate) -> Option<String> {
     let scheme = type_path(candidate)?;
     Some(match candidate.basis {
-        Basis::Names(_) => {
-            format!("let id = {scheme}::of_name(idgen::uuid::Namespace::DNS, b\"example.org\");")
-        }
+        Basis::Names(_) => format!(
+            "use idgen::uuid::Namespace;\n\
+             let id = {scheme}::of_name(Namespace::DNS, b\"example.org\");"
+        ),
         // The ids are in causal order only if the program shows received ids to the clock.
         _ if candidate.is_one_of(&["hlc"]) => format!(
             "use idgen::lamport::LogicalClock;\nlet clock = {scheme}::clock()?;\n\

@@ -19,7 +19,10 @@ fn assert_found(mutation: Mutation) {
         let failure = World::run(seed, Some(mutation)).err()?;
         failure.violation.contains("was issued twice").then_some(failure)
     };
-    let failure = (0..SEEDS).find_map(duplicate);
+    // The README's seed saves the search, unless a change of the simulator has outdated it.
+    let row = include_str!("../README.md").split(&format!("| `{mutation}` | ")).nth(1).unwrap();
+    let known: u64 = row.split(' ').next().unwrap().parse().unwrap();
+    let failure = [known].into_iter().chain(0..SEEDS).find_map(duplicate);
     let failure = failure.unwrap_or_else(|| panic!("{mutation} is not found"));
     println!("{failure}");
     assert_eq!(World::run(failure.seed, Some(mutation)), Err(failure.clone()), "not reproduced");

@@ -106,6 +106,8 @@ fn every_released_argument_is_accepted() {
             let (subcommand, needed) = (fields.next().unwrap(), fields.next().unwrap());
             let is_built = match subcommand.first() {
                 Some(&"migrate") => cfg!(feature = "migrate"),
+                Some(&"sequence" | &"store") => cfg!(feature = "stores"),
+                Some(&"serve") => cfg!(feature = "serve"),
                 Some(&"torture") => cfg!(unix),
                 _ => true,
             };

@@ -193,9 +193,9 @@ impl Loss {
     const fn remedy(self) -> &'static str {
         match self {
             Self::PossiblyForgotten => {
-                "set its next number with `idgen sequence set`; only if no sequence is missing, use \
-                 `idgen sequence confirm --none-missing`, after which a missing one would begin at \
-                 1 again"
+                "set its next number with `idgen sequence set`, and give its --stride and --limit \
+                 again if it had any; only if no sequence is missing, use `idgen sequence confirm \
+                 --none-missing`, after which a missing one would begin at 1 again"
             }
             Self::NewIncarnation => {
                 "use `idgen sequence set` to continue above all numbers that were reserved; only \

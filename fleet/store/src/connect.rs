@@ -100,8 +100,8 @@ impl RemoteStore {
                 }))
             }
             _ => {
-                let way = "build the program with that feature of idgen-store";
-                Err(format!("it needs the feature `{feature}`; {way}").into())
+                let way = format!("build the program with `store-{feature}` of idgen");
+                Err(format!("it needs the feature `{feature}` of idgen-store; {way}").into())
             }
         }
     }

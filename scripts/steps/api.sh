@@ -7,6 +7,8 @@ released=c8a9c35
 # with one of these entries. Give the reason for each entry in a comment.
 harmless=(
     "idgen_sim " # a tool of this workspace, which no other program uses
+    # Re-exported from idgen-lease, with the same signature. names.py checks the name.
+    "idgen_migrate function_missing: function idgen_migrate::session::without_password,"
 )
 
 # need_release: fails unless this clone has the commit of the release.

@@ -98,9 +98,6 @@ pub enum Event {
     },
     /// The process forked, and this child looks for a node id of its own.
     Forked,
-    /// The process may be a restored snapshot, so it has dropped its window. A jump of wall time
-    /// looks the same.
-    Restored,
     /// The record of the node id is older than a day. The machine was off, or its clock is wrong.
     OldRecord {
         /// The block of the record.
@@ -138,6 +135,9 @@ pub enum Event {
         /// The block that it held.
         block: Block,
     },
+    /// The process may be a restored snapshot, so it has dropped its window. A jump of wall time
+    /// looks the same.
+    Restored,
 }
 
 /// Receives the events of a lease. It may be called on the caller's thread, or on the background

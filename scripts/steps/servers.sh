@@ -1,7 +1,7 @@
 # Servers for tests. Each one listens on a free port of the loopback interface, keeps its data in
-# the scratch folder, and ends with the script. Sourced by scripts/test.
+# the scratch folder, and ends with its step. Sourced by scripts/test.
 
-# start NAME COMMAND...: runs a server until this script ends. Its output goes to $scratch/NAME.log.
+# start NAME COMMAND...: runs a server until the step ends. Its output goes to $scratch/NAME.log.
 # The command must keep its data in a folder of $scratch, and listen on a free port.
 start() {
     local name=$1
@@ -37,7 +37,7 @@ new_postgres() {
     port=$(free_port)
     server_folder "$data"
     run "${as_server[@]}" initdb -D "$data" -U idgen -A trust -E UTF8 --no-sync >"$scratch/initdb.log"
-    # The data is deleted when the script ends, so the server need not wait for the disk.
+    # The data is deleted when the step ends, so the server need not wait for the disk.
     start "$name" "${as_server[@]}" postgres -D "$data" -k "$data" -h 127.0.0.1 -p "$port" \
         -c fsync=off -c synchronous_commit=off "$@"
     wait_for "$name" pg_isready -q -h 127.0.0.1 -p "$port"

@@ -5,5 +5,8 @@ step_packages() {
     # Run the README's install command, with this clone as the repository.
     run cargo install --locked --git "file://$PWD" --root "$scratch/installed" idgen-command
     run "$scratch/installed/bin/idgen" generate -n 5
+    # Valgrind removes the kernel's clock functions (the vDSO), which a library may still look for.
+    need_debian valgrind valgrind
+    run valgrind -q --tool=none "$scratch/installed/bin/idgen" generate uuid-v7
     run scripts/package --try
 }

@@ -1,12 +1,15 @@
 //! The disciplined clock: it wraps another clock and smooths out its jumps. Any number of threads
 //! can share it.
 
+mod track;
+
 use core::fmt;
 use core::time::Duration;
 
+use self::track::AtomicTrack;
 use super::discipline::{
     ClockCounts, ClockEvent, ClockHealth, ClockObserver, ClockState, Discipline, DisciplineError,
-    DisciplineSettings, FRESH, Gap, OnAlert, Pace, Reading, Track, nanos,
+    DisciplineSettings, FRESH, Gap, OnAlert, Pace, Reading, Slew, Track, nanos,
 };
 use super::{Clock, NtpState};
 use crate::UnixTime;
@@ -87,38 +90,6 @@ pub struct Disciplined<C, O = Silent> {
     /// Whether the policy is `OnAlert::Follow` (1) or `OnAlert::Hold` (0). Relaxed, like `issued`.
     follow: AtomicU64,
     counts: Counts,
-}
-
-/// A [`Track`] stored in atomics, so that threads can share it.
-///
-/// Readers take no lock, so they could see half of an old pace and half of a new one. To prevent
-/// that, `paces` is a double buffer. `version` counts the updates, and its lowest bit selects the
-/// current entry.
-///
-/// - The writer fills the other entry, and then increments `version`.
-/// - A reader reads `version`, then the entry, then `version` again. It retries if `version` has
-///   changed.
-///
-/// An entry is overwritten only after `version` has moved on to the other entry. The entry is
-/// written with release ordering and read with acquire ordering. So a reader that sees an
-/// overwritten value also sees a new `version`, and retries.
-#[derive(Debug, Default)]
-struct AtomicTrack {
-    version: AtomicU64,
-    paces: [AtomicPace; 2],
-    high: AtomicU64,
-    state: AtomicU64,
-    since: AtomicU64,
-    gap: AtomicU64,
-    drifting: AtomicU64,
-}
-
-/// One entry of the double buffer: a [`Pace`] (the formula that turns monotonic time into the
-/// clock's time), and the monotonic time from which it is valid.
-#[derive(Debug, Default)]
-struct AtomicPace {
-    pace: AtomicU64,
-    at: AtomicU64,
 }
 
 /// Counters. The holder of the guard writes them with relaxed ordering, and any thread reads them.
@@ -205,13 +176,9 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
     /// The health of the clock, as of at most ten milliseconds ago.
     pub fn health(&self) -> ClockHealth {
         self.pace_at(nanos(self.clock.monotonic()));
-        let relaxed = Ordering::Relaxed;
-        ClockHealth {
-            state: ClockState::of_word(self.track.state.load(relaxed)),
-            gap: Gap::of_nanos(self.track.gap.load(relaxed).cast_signed().into()),
-            ntp: NtpState::of_word(self.ntp.load(relaxed)),
-            drifting: self.track.drifting.load(relaxed) != 0,
-        }
+        let Track { state, gap, drifting, .. } = self.track.load(self.base);
+        let ntp = NtpState::of_word(self.ntp.load(Ordering::Relaxed));
+        ClockHealth { state, gap: Gap::of_nanos(gap), ntp, drifting }
     }
 
     /// How often each kind of event has happened.
@@ -246,7 +213,9 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
 
     #[cold]
     fn step_and_load(&self, now: u64) -> (u64, u64) {
-        self.step();
+        if !self.keep_following(now) {
+            self.step();
+        }
         let mut entry = self.track.packed_pace();
         for _ in 0..UPDATE_CHECKS {
             if now.saturating_sub(entry.1) < FRESH {
@@ -256,6 +225,26 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
             entry = self.track.packed_pace();
         }
         entry
+    }
+
+    /// Renews the pace if the clock follows wall time and nothing has happened. Returns `false` if
+    /// the state machine must decide.
+    ///
+    /// At low rates every id updates the clock, with cold caches. This path runs a fraction of the
+    /// state machine's code.
+    fn keep_following(&self, now: u64) -> bool {
+        let Some(_held) = HeldGuard::try_take_free(&self.guard) else { return false };
+        let Track { state, pace, at, .. } = self.track.load(self.base);
+        if state != ClockState::Following || now < at || self.is_ntp_due(now) {
+            return false;
+        }
+        let wall = self.clock.wall().as_nanos();
+        let issued = self.base + i128::from(self.issued.load(Ordering::Relaxed));
+        let agrees = wall.abs_diff(pace.at(now, 0)) <= SAME_INSTANT_NANOS.into() && issued <= wall;
+        if agrees {
+            self.track.publish(Pace::through(now, wall, Slew::None, 0).word(self.base), now);
+        }
+        agrees
     }
 
     /// Steps the state machine, unless another thread is doing so.
@@ -305,14 +294,18 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
     }
 
     fn poll_ntp(&self, at: u64) -> Option<NtpState> {
-        let asked = self.asked.load(Ordering::Relaxed);
-        if asked != NEVER && at.saturating_sub(asked) < nanos(self.settings.ntp_interval) {
+        if !self.is_ntp_due(at) {
             return None;
         }
         let state = self.clock.ntp();
         self.asked.store(at.min(NEVER - 1), Ordering::Relaxed);
         self.ntp.store(state.word(), Ordering::Relaxed);
         Some(state)
+    }
+
+    fn is_ntp_due(&self, at: u64) -> bool {
+        let asked = self.asked.load(Ordering::Relaxed);
+        asked == NEVER || at.saturating_sub(asked) >= nanos(self.settings.ntp_interval)
     }
 
     fn count(&self, event: &ClockEvent) {
@@ -339,6 +332,12 @@ struct HeldGuard<'a> {
 }
 
 impl<'a> HeldGuard<'a> {
+    /// Takes the guard if it is free and the stored state can be trusted.
+    fn try_take_free(guard: &'a ForkCell) -> Option<Self> {
+        guard.compare_exchange(FREE, TAKEN, Ordering::Acquire, Ordering::Relaxed).ok()?;
+        Some(Self { guard, must_restart: false })
+    }
+
     /// Takes the guard, unless another thread holds it.
     fn try_take(guard: &'a ForkCell) -> Option<Self> {
         let take = |from| guard.compare_exchange(from, TAKEN, Ordering::Acquire, Ordering::Relaxed);
@@ -356,60 +355,6 @@ impl Drop for HeldGuard<'_> {
     fn drop(&mut self) {
         self.guard.store(FREE, Ordering::Release);
     }
-}
-
-impl AtomicTrack {
-    /// The current pace packed into a `u64`, and the monotonic time at which it became valid.
-    #[inline]
-    fn packed_pace(&self) -> (u64, u64) {
-        loop {
-            let version = self.version.load(Ordering::Acquire);
-            let entry = self.pace_of_version(version);
-            let words = (entry.pace.load(Ordering::Acquire), entry.at.load(Ordering::Acquire));
-            if self.version.load(Ordering::Relaxed) == version {
-                return words;
-            }
-        }
-    }
-
-    const fn pace_of_version(&self, version: u64) -> &AtomicPace {
-        let [even, odd] = &self.paces;
-        if version & 1 == 0 { even } else { odd }
-    }
-
-    fn load(&self, base: i128) -> Track {
-        let relaxed = Ordering::Relaxed;
-        let entry = self.pace_of_version(self.version.load(relaxed));
-        Track {
-            pace: Pace::of_word(entry.pace.load(relaxed), base),
-            at: entry.at.load(relaxed),
-            high: base + i128::from(self.high.load(relaxed).cast_signed()),
-            state: ClockState::of_word(self.state.load(relaxed)),
-            since: self.since.load(relaxed),
-            gap: self.gap.load(relaxed).cast_signed().into(),
-            drifting: self.drifting.load(relaxed) != 0,
-        }
-    }
-
-    fn store(&self, base: i128, track: &Track) {
-        let relaxed = Ordering::Relaxed;
-        self.high.store(signed_word(track.high - base), relaxed);
-        self.state.store(track.state.word(), relaxed);
-        self.since.store(track.since, relaxed);
-        self.gap.store(signed_word(track.gap), relaxed);
-        self.drifting.store(track.drifting.into(), relaxed);
-        let next = self.version.load(relaxed).wrapping_add(1);
-        let entry = self.pace_of_version(next);
-        entry.at.store(track.at, Ordering::Release);
-        entry.pace.store(track.pace.word(base), Ordering::Release);
-        self.version.store(next, Ordering::Release);
-    }
-}
-
-/// Clamps `nanos` to the range of `i64`, and returns its bits as a `u64`.
-fn signed_word(nanos: i128) -> u64 {
-    let end = if nanos < 0 { i64::MIN } else { i64::MAX };
-    i64::try_from(nanos).unwrap_or(end).cast_unsigned()
 }
 
 impl<C: Clock, O: ClockObserver> Clock for Disciplined<C, O> {
@@ -469,67 +414,4 @@ impl<C, O> fmt::Debug for Disciplined<C, O> {
 }
 
 #[cfg(all(test, not(loom)))]
-mod tests {
-    use super::*;
-    use crate::clock::ScriptedClock;
-
-    /// Simulates a fork while another thread of the parent steps the clock: in the child the guard
-    /// reads 0, and the fields of `track` may have any value.
-    #[test]
-    fn a_child_of_fork_starts_anew() {
-        let system = ScriptedClock::at(UnixTime::from_seconds(1_000_000));
-        let clock = Disciplined::new(&system);
-        clock.guard.store(TAKEN, Ordering::Relaxed);
-        clock.track.paces[1].pace.store(u64::MAX / 3, Ordering::Relaxed);
-        clock.track.high.store(u64::MAX / 2, Ordering::Relaxed);
-        clock.guard.store(0, Ordering::Relaxed);
-        system.advance(Duration::from_secs(1));
-        assert_eq!(clock.wall(), system.wall());
-        assert_eq!(clock.health().state, ClockState::Following);
-    }
-
-    #[test]
-    fn the_estimate_is_fresh_while_another_thread_steps_the_clock() {
-        let system = ScriptedClock::at(UnixTime::from_seconds(1_000_000));
-        let clock = Disciplined::new(&system);
-        system.advance(Duration::from_secs(20));
-        let _stepping = HeldGuard::try_take(&clock.guard);
-        assert_eq!(clock.wall(), UnixTime::from_millis(1_000_000_010));
-        assert_eq!(clock.wall_or_estimate(), system.wall());
-
-        system.set(UnixTime::from_seconds(1_000_005));
-        assert_eq!(clock.wall_or_estimate(), system.wall(), "wall time was set back");
-        system.set(UnixTime::from_seconds(900_000));
-        assert_eq!(clock.wall_or_estimate(), clock.wall(), "and before the last update");
-    }
-
-    /// If the inner clock panics during an update, the guard is released and the next reading
-    /// works.
-    #[cfg(feature = "std")]
-    #[test]
-    fn a_panic_in_the_clock_releases_the_guard() {
-        struct Fragile(ScriptedClock, AtomicU64);
-
-        impl Clock for Fragile {
-            fn wall(&self) -> UnixTime {
-                assert!(self.1.fetch_add(1, Ordering::Relaxed) != 3, "once");
-                self.0.wall()
-            }
-
-            fn monotonic(&self) -> Duration {
-                self.0.monotonic()
-            }
-
-            fn wait(&self, _: Duration) {}
-        }
-
-        let system = ScriptedClock::at(UnixTime::from_seconds(1_000_000));
-        let clock = Disciplined::new(Fragile(system, AtomicU64::new(0)));
-        let look = || {
-            clock.clock.0.advance(Duration::from_secs(1));
-            let look = std::panic::AssertUnwindSafe(|| clock.wall());
-            std::panic::catch_unwind(look).is_ok_and(|time| time == clock.clock.0.wall())
-        };
-        assert_eq!([look(), look(), look()], [true, false, true]);
-    }
-}
+mod tests;

@@ -73,7 +73,8 @@ mod host {
 
     #[inline]
     pub(super) fn wall() -> UnixTime {
-        std::time::SystemTime::now().into()
+        idgen_ntp::wall_nanos()
+            .map_or_else(|| std::time::SystemTime::now().into(), UnixTime::from_nanos)
     }
 
     #[cfg(target_os = "linux")]

@@ -14,7 +14,7 @@
 //! On macOS the system's own time service does not always inform the kernel. The kernel may then
 //! report "not synchronised" for a correct clock, so that answer is ignored.
 //!
-//! [`coarse_wall_millis`] reads the kernel's cheapest wall clock.
+//! [`wall_nanos`] and [`coarse_wall_millis`] read wall time more cheaply than the standard library.
 //!
 //! The tests run on Linux. For the other systems the crate is only compiled.
 //!
@@ -112,18 +112,38 @@ pub fn kernel_state() -> Option<KernelState> {
 pub fn coarse_wall_millis() -> Option<u64> {
     #[cfg(target_os = "linux")]
     {
-        #[expect(unsafe_code, reason = "a C function")]
-        // SAFETY: the structure holds only integers, so all zeros is a valid value. The call writes
-        // only to the structure, and does not keep the pointer.
-        let (code, time) = unsafe {
-            let mut time: libc::timespec = std::mem::zeroed();
-            (libc::clock_gettime(libc::CLOCK_REALTIME_COARSE, &raw mut time), time)
-        };
-        let seconds = u64::try_from(time.tv_sec).ok().filter(|_| code == 0)?;
+        let time = read_clock(libc::CLOCK_REALTIME_COARSE)?;
+        let seconds = u64::try_from(time.tv_sec).ok()?;
         Some(seconds.wrapping_mul(1_000) + u64::try_from(time.tv_nsec).ok()? / 1_000_000)
     }
     #[cfg(not(target_os = "linux"))]
     None
+}
+
+/// Wall time in nanoseconds since 1970. It is the time of `SystemTime::now`, without the 60
+/// instructions that the standard library needs to convert it. `None` except on 64-bit Linux: with
+/// 32 bits, the C function can fail after 2038.
+#[inline]
+#[must_use]
+pub fn wall_nanos() -> Option<i128> {
+    #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
+    return read_clock(libc::CLOCK_REALTIME)
+        .map(|time| i128::from(time.tv_sec) * 1_000_000_000 + i128::from(time.tv_nsec));
+    #[cfg(not(all(target_os = "linux", target_pointer_width = "64")))]
+    None
+}
+
+#[cfg(target_os = "linux")]
+#[inline]
+fn read_clock(clock: libc::clockid_t) -> Option<libc::timespec> {
+    #[expect(unsafe_code, reason = "a C function")]
+    // SAFETY: the structure holds only integers, so all zeros is a valid value. The call writes
+    // only to the structure, and does not keep the pointer.
+    let (code, time) = unsafe {
+        let mut time: libc::timespec = std::mem::zeroed();
+        (libc::clock_gettime(clock, &raw mut time), time)
+    };
+    (code == 0).then_some(time)
 }
 
 #[cfg(target_os = "linux")]

@@ -7,16 +7,18 @@
 #![allow(clippy::disallowed_types, reason = "a benchmark does not fork while it starts")]
 
 use std::borrow::Borrow;
+use std::cell::LazyCell;
 use std::hint::black_box;
+use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 
-use idgen::catalog::Settings;
-use idgen::generator::{BuildError, Builder, ErasedGenerator, Generator, Laned, Shared};
-use idgen::lease::{FileStore, Idle, Lease, Leased};
-use idgen::{IdScheme, Window};
+use idgen::generator::{Builder, Generator, Laned, Shared};
+use idgen::lease::{Event, FileStore, Idle, Lease, Leased};
+use idgen::{AnyIds, IdScheme, Ids, Recipe, Scheme, Window};
 use idgen_bench::{Contender, look, timed};
 
 use crate::case::{Case, Made, SAMPLE, millis};
+use crate::child::Child;
 use crate::snowflake::{Roomy, Wide};
 
 const BARE: &str =
@@ -24,6 +26,9 @@ const BARE: &str =
 const LEASED: &str = "time is cached by a ticker thread; ids are ordered; each id is checked \
     against the limits on its time (horizon and window); each window of two seconds is recorded in \
     a folder before it is used; a forked child gets its own node id before it issues ids";
+const IDS: &str = "like `idgen-leased`, through the handle `Ids`";
+const ANY_IDS: &str = "like `idgen-leased`, through `AnyIds`: the scheme is chosen at run time";
+const FORKED: &str = "like `idgen-leased`, in a forked child that has taken its own node id";
 
 /// Ids in a batch of 8 KiB.
 const BATCH: usize = 1 << 10;
@@ -61,34 +66,39 @@ pub fn cases() -> Vec<Case> {
             laned::<Roomy>,
         ),
     ];
-    leased_ones.into_iter().chain(bare_ones).collect()
+    let handles = [
+        one::<Ids<Wide>, _>("wide/leased-one/shared/idgen-ids", IDS, || {
+            Ids::start(lease::<Wide>()).expect("a lease")
+        }),
+        any_ids("wide/leased-one/shared/idgen-any-ids"),
+        forked("wide/leased-one/shared/idgen-forked"),
+    ];
+    leased_ones.into_iter().chain(bare_ones).chain(handles).collect()
 }
 
 fn bare<S: IdScheme>() -> Builder<S> {
     Builder::new().node(0).window(Window::from_start(0))
 }
 
-/// A generator with a lease in its own folder. The folder is removed with the generator.
-fn leased<S: IdScheme, G: Generator<Scheme = S> + ErasedGenerator + 'static>(
-    make: impl Fn(&Settings) -> Result<G, BuildError> + Send + Sync + 'static,
-) -> Leased<G> {
+/// A lease in its own folder. The folder is removed with the lease's generator.
+fn lease<S: IdScheme>() -> Lease {
     let folder = tempfile::tempdir().expect("a folder");
     // Keep renewing the lease while other implementations are measured. Otherwise this generator's
     // next measurement would include the wait for a new window.
     let lease = Lease::of::<S>(FileStore::new(folder.path())).when_idle(Idle::Renew);
-    let make = move |settings: &_| {
+    lease.watch(move |_: &Event| {
         let _kept = &folder;
-        make(settings)
-    };
-    lease.start(make).expect("a lease")
+    })
 }
 
 fn shared<S: IdScheme>() -> Leased<Shared<S>> {
-    leased(|settings| Builder::<S>::new().settings(settings).shared())
+    let make = |settings: &_| Builder::<S>::new().settings(settings).shared();
+    lease::<S>().start(make).expect("a lease")
 }
 
 fn laned<S: IdScheme>() -> Leased<Laned<S>> {
-    leased(|settings| Builder::<S>::new().settings(settings).laned())
+    let make = |settings: &_| Builder::<S>::new().settings(settings).laned();
+    lease::<S>().start(make).expect("a lease")
 }
 
 /// Returns a function that builds the generator lazily, on its first call, because a lease in a new
@@ -134,4 +144,25 @@ where
     Case::of_ids(contender, carries, Made::Ordered(millis::<G::Scheme>), move || {
         ids().borrow().generate_batch(SAMPLE).expect("ids").into_iter().map(Into::into).collect()
     })
+}
+
+fn any_ids(name: &str) -> Case {
+    let recipe = Recipe::of(Scheme::of::<Wide>());
+    let ids = Arc::new(built(move || AnyIds::start(recipe, lease::<Wide>()).expect("a lease")));
+    let measured = Arc::clone(&ids);
+    let contender = Contender::timing(name, 1, move |calls| {
+        let ids = measured();
+        timed(|| (0..calls).for_each(|_| look(&ids.generate().expect("an id").word())))
+    });
+    Case::of_ids(contender, ANY_IDS, Made::Ordered(millis::<Wide>), move || {
+        let ids = ids();
+        (0..SAMPLE).map(|_| ids.generate().expect("an id").word()).collect()
+    })
+}
+
+fn forked(name: &str) -> Case {
+    let child = Rc::new(LazyCell::new(|| Child::with(shared::<Wide>())));
+    let measured = Rc::clone(&child);
+    let contender = Contender::timing(name, 1, move |calls| measured.time(calls));
+    Case::of_ids(contender, FORKED, Made::Ordered(millis::<Wide>), move || child.sample())
 }

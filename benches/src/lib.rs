@@ -9,6 +9,7 @@
 //! group in turns, and checks the results against the speed goals in [`goals`].
 
 pub mod case;
+mod child;
 pub mod codecs;
 pub mod goals;
 pub mod leased;

@@ -41,8 +41,8 @@ groups:
         annotations:
           summary: A lease cannot be renewed
           description: >-
-            Restore the store or free its disk. Ids stop when the window ends, and resume without a
-            restart.
+            Restore the store or free its disk. Ids stop when the window and any reserve end, and
+            resume without a restart.
 
       - alert: IdgenClockSkew
         expr: histogram_quantile(0.99, rate(idgen_clock_skew_seconds_bucket[2m])) > 1
@@ -67,6 +67,26 @@ groups:
             Give each command the --store or --state of the program.
 
       # All replicas of a job draw from the same sequence, so their rates add up.
+      - alert: IdgenReserveInUse
+        expr: idgen_reserve_in_use == 1
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: Ids come from the reserve
+          description: >-
+            Restore the store before the reserve ends. Do not restart the process, because it cannot
+            start without the store.
+
+      - alert: IdgenReserveLow
+        expr: idgen_reserve_remaining_seconds < idgen_reserve_outage_seconds / 2
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Less than half of the reserve is left
+          description: >-
+            If the store is down, restore it. If it has lost writes, the reserve returns by itself.
+            Otherwise look for a free node id of the reserve with idgen node list.
+
       - alert: IdgenSequenceRunwayShort
         expr: >-
           min by (job, sequence) (idgen_sequence_remaining_numbers)

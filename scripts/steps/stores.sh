@@ -12,9 +12,11 @@ step_stores() {
     need_debian mariadb-client mariadb-dump
     # Run the fleet tests separately. Their load could make the requests of other tests time out.
     tests --test stores -- --include-ignored --skip faults:: --skip fleet:: --skip network:: \
-        --skip restores::
+        --skip restores:: --skip outages::
     tests --test stores -- --ignored --test-threads 2 faults:: fleet:: network:: restores:: \
         --skip oracles_mysql
+    export IDGEN_TEST_OUTAGE_SECONDS=${IDGEN_TEST_OUTAGE_SECONDS:-$(form 5 600)}
+    tests --test stores -- --ignored --test-threads 3 outages::
     ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 \
         tests --test stores -- --include-ignored --test-threads 1 many_clients
     tests --test sequence -- --ignored

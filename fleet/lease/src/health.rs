@@ -1,5 +1,6 @@
 //! The health and the events of a lease, for logs and monitoring.
 
+use core::time::Duration;
 use std::fmt;
 use std::sync::Arc;
 
@@ -16,7 +17,7 @@ pub enum Health {
     #[default]
     Good,
     /// The last renewal failed, and the keeper thread retries. The generator issues ids until its
-    /// current window ends.
+    /// current window ends, and then from its [reserve](ReserveHealth) if it has one.
     Degraded {
         /// Why the renewal failed.
         error: Arc<StoreError>,
@@ -63,6 +64,37 @@ impl fmt::Display for Health {
             }
             Self::Homeless { error } => write!(f, "this process has no node id: {error}"),
         }
+    }
+}
+
+/// The state of a lease's [reserve](crate::fleet::Reserve).
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ReserveHealth {
+    /// The outage that the reserve is meant for.
+    pub outage: Duration,
+    /// The node ids of the reserve; `None` if the process has no usable window there.
+    pub block: Option<Block>,
+    /// How long ids can go on from now without the store.
+    pub left: Duration,
+    /// Whether ids come from the reserve at the moment.
+    pub is_in_use: bool,
+    /// Why the reserve was not extended the last time, such as that no node id was free.
+    pub error: Option<Arc<StoreError>>,
+}
+
+impl fmt::Display for ReserveHealth {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let left = self.left.as_secs();
+        match self.block {
+            Some(block) if self.is_in_use => {
+                write!(f, "ids come from the reserve, {block}, for up to {left} s")?
+            }
+            Some(block) => write!(f, "the reserve, {block}, would last {left} s")?,
+            None if self.error.is_some() => f.write_str("this process has no reserve")?,
+            None => f.write_str("this process has no reserve at the moment")?,
+        }
+        self.error.as_ref().map_or(Ok(()), |error| write!(f, ": {}", error.in_short()))
     }
 }
 
@@ -138,6 +170,16 @@ pub enum Event {
     /// The process may be a restored snapshot, so it has dropped its window. A jump of wall time
     /// looks the same.
     Restored,
+    /// The usual window has ended, and ids now come from the reserve. A rest is not reported.
+    OnReserve {
+        /// The node ids of the reserve.
+        block: Block,
+    },
+    /// The lease has tried to extend its reserve, or has given it up.
+    Reserve {
+        /// Its state afterwards; `None` if the store has ended the reserve.
+        health: Option<ReserveHealth>,
+    },
 }
 
 /// Receives the events of a lease. It may be called on the caller's thread, or on the background

@@ -9,11 +9,13 @@ use std::thread;
 use idgen_core::generator::ErasedGenerator;
 use idgen_fork::generation;
 
-use crate::link::{Link, Make};
+use crate::granting::Make;
+use crate::link::Link;
 use crate::process::{PerProcess, Process};
+use crate::reserve::{Reserve, Served};
 use crate::rest::{Phase, Rest};
 use crate::timer::Signal;
-use crate::{Event, Health, Lease, LeaseError, StoreError};
+use crate::{Event, Health, Lease, LeaseError, ReserveHealth, StoreError};
 
 /// The shortest and the longest time that the keeper sleeps between two checks of the window. A
 /// generator that runs out of ids wakes the keeper early.
@@ -34,6 +36,7 @@ pub(crate) struct Tenancy<G> {
     pub(crate) lease: Lease,
     make: Make<G>,
     pub(crate) first: Link<G>,
+    pub(crate) reserve: Reserve<G>,
     /// Set when the generator is dropped, closed or abandoned.
     ///
     /// The keeper may be adding a link at that very moment, and the new link must be released too.
@@ -66,6 +69,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         is_cancelled: &AtomicBool,
     ) -> Result<Arc<Self>, LeaseError> {
         let first = Link::acquire(&lease, &make, 0, false, is_cancelled)?;
+        first.open(0)?;
         let tenancy = Arc::new(Self::new(lease, make, first));
         if tenancy.lease.kept {
             tenancy.start_keeper().map_err(LeaseError::Keeper)?;
@@ -78,6 +82,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
             lease,
             make,
             first,
+            reserve: Reserve::new(),
             ended: AtomicBool::new(false),
             given_up: AtomicBool::new(false),
             reported_drop: AtomicU64::new(0),
@@ -98,12 +103,17 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         let first = self.last().forked(&self.lease, &self.make)?;
         let lease = Lease { store, ..self.lease.clone() };
         let copy = |first| Arc::new(Self::new(lease, Arc::clone(&self.make), first));
-        Some(first.map(copy).map_err(LeaseError::from))
+        Some(first.map(copy))
     }
 
     /// Returns the newest link. Only its generator can still be issuing ids for this process.
     pub(crate) fn last(&self) -> &Link<G> {
         self.links().last().unwrap_or(&self.first)
+    }
+
+    /// The generator of the newest link.
+    pub(crate) fn usual(&self) -> &G {
+        &self.last().generator
     }
 
     fn links(&self) -> impl Iterator<Item = &Link<G>> {
@@ -115,6 +125,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     /// - If half of the window is used up, renews the window.
     /// - If the node id is lost, takes another one.
     /// - If the lease is idle, holds on to the node id without renewing the window.
+    /// - If all that has worked, extends the reserve.
     pub(crate) fn keep(&self) {
         if self.ended.load(Ordering::Relaxed) {
             return;
@@ -135,6 +146,31 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         }
         if self.health().is_good() {
             rest.end_round(phase);
+            if self.reserve.keep(&self.lease, &self.make, self.last().line(), &self.ended) {
+                self.lease.report(&Event::Reserve { health: self.reserve_health() });
+            }
+        }
+    }
+
+    pub(crate) fn reserve_health(&self) -> Option<ReserveHealth> {
+        self.reserve.health(&self.lease, self.last().line().now())
+    }
+
+    /// The generator to try after the usual one has found no window: that of the reserve, or the
+    /// usual one if a window has arrived meanwhile. `None` if neither has a window.
+    pub(crate) fn stand_in(&self) -> Option<&G> {
+        let usual = || {
+            let link = self.last();
+            (link.line(), if link.is_abandoned() || link.is_dropped() { 0 } else { link.end() })
+        };
+        match self.reserve.serve(&self.lease, usual)? {
+            Served::Usual => Some(self.usual()),
+            Served::Spare { generator, begins } => {
+                if let Some(block) = begins.filter(|_| self.rest().phase() != Phase::Resting) {
+                    self.lease.report(&Event::OnReserve { block });
+                }
+                Some(generator)
+            }
         }
     }
 
@@ -157,7 +193,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         }
         let kept = match phase {
             Phase::Resting => link.keep_resting().inspect_err(|_| _ = self.rest().interrupt()),
-            Phase::Awake | Phase::Waking => link.renew(&self.lease, &self.ended),
+            Phase::Awake | Phase::Waking => link.renew(&self.lease, &self.reserve, &self.ended),
         };
         match kept {
             Ok(()) => self.report_healthy(),
@@ -187,11 +223,15 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         // call could also hang: if another thread held the link's mutex during the fork, the mutex
         // stays locked for ever in the child.
         let from = if link.born == generation() { link.abandon() } else { link.line().reached() };
-        match Link::acquire(&self.lease, &self.make, from, link.is_dropped(), &self.ended) {
-            Ok(next) => {
-                // `link.next` is normally empty, because only `keep` sets it. If two threads run
-                // `keep` at once, the second `set` fails, and its link is dropped.
-                let _ = link.next.set(Box::new(next));
+        let append = |next: Link<G>| {
+            // `link.next` is normally empty, because only `keep` sets it. If two threads run `keep`
+            // at once, the second `set` fails, and its link is dropped.
+            let set = |floor| next.open(floor).map(|()| link.next.set(Box::new(next)).err());
+            Ok(self.reserve.hand_back(set)?)
+        };
+        let acquired = Link::acquire(&self.lease, &self.make, from, link.is_dropped(), &self.ended);
+        match acquired.and_then(append) {
+            Ok(_) => {
                 fence(Ordering::SeqCst);
                 if !self.ended.load(Ordering::Acquire) {
                     self.report_healthy();
@@ -237,6 +277,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     /// Gives the unused ticks of this process's node ids back to the store, and waits for the disk.
     fn release(&self) {
         self.own().for_each(|link| link.release(&self.lease));
+        self.reserve.release();
     }
 
     /// Ends the lease and frees the node ids of this process, without giving back the rest of their
@@ -254,12 +295,13 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     /// a renewal is still waiting for the disk.
     fn abandon_links(&self) {
         self.own().for_each(|link| _ = link.abandon());
+        self.reserve.abandon();
     }
 
-    /// Ends the lease. The first call also runs `release` as the final cleanup, unless all node ids
-    /// are already abandoned.
+    /// Ends the lease. The first call also runs `release` as the final cleanup, if there may be
+    /// anything to give back.
     pub(crate) fn close(self: &Arc<Self>) {
-        if self.end() && !self.own().all(Link::is_abandoned) {
+        if self.end() && (!self.own().all(Link::is_abandoned) || self.reserve.has_generators()) {
             self.run_cleanup(Self::release);
         }
     }
@@ -344,6 +386,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         let had_ended = self.ended.swap(true, Ordering::Release);
         fence(Ordering::SeqCst);
         self.own().for_each(|link| link.line().revoke());
+        self.reserve.close();
         self.wake();
         self.rest().stop();
         self.changed.raise();

@@ -29,7 +29,7 @@
 //! | [`Lease`] | the builder; [`Lease::start`] takes a node id and builds the generator |
 //! | [`Leased`] | the generator; a background thread renews its window well before it ends |
 //! | [`Idle`] | whether a lease stops renewing its window (*rests*) while no ids are made |
-//! | [`fleet`], [`moving`] | a store's identity and range of node ids, and its move to another store |
+//! | [`fleet`], [`moving`] | a store's identity, range and reserve of node ids, and its move to another store |
 //! | [`Health`] | whether windows are renewed, and if not, when ids will run out |
 //!
 //! Async programs use [`Lease::start_async`] and [`Leased::generate_async`], on any runtime. With the
@@ -74,6 +74,7 @@ mod file;
 mod first_window;
 pub mod fleet;
 pub mod grant;
+mod granting;
 mod health;
 mod holder;
 mod interned;
@@ -90,6 +91,7 @@ pub mod password;
 mod process;
 mod realm;
 pub mod remote;
+mod reserve;
 mod rest;
 pub mod shell;
 mod start;
@@ -104,12 +106,12 @@ pub mod conformance;
 pub use dated_tick::DatedTick;
 pub use error::{LeaseError, StoreError};
 pub use file::{Disk, FileStore, Folder, Lock, SystemDisk};
-pub use health::{Event, Health, Watch};
+pub use health::{Event, Health, ReserveHealth, Watch};
 pub use interval::Interval;
 pub use lease::Lease;
 pub use leased::Leased;
 pub use process::PerProcess;
 pub use realm::{Block, Realm};
 pub use rest::Idle;
-pub use store::{Ask, Hold, NodeState, Store, Wanted};
+pub use store::{Ask, Hold, NodeState, ReserveStore, Store, Wanted};
 pub use timer::pause;

@@ -1,27 +1,25 @@
 //! Connects one generator to one leased node id, and passes the store's windows to the generator.
 
 use core::time::Duration;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering, fence};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError, TryLockError};
 
-use idgen_core::catalog::Settings;
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_core::generator::{BuildError, ErasedGenerator, Start};
+use idgen_core::generator::ErasedGenerator;
 use idgen_core::{Window, WindowError, Windowed, restore};
 use idgen_fork::generation;
 use once_cell::race::OnceBox;
 
 use crate::first_window::wait_for_start;
 use crate::grant::Reach;
+use crate::granting::{Make, build, grant_in_era, line_of, within_layout};
 use crate::interval::Progress;
+use crate::reserve::Reserve;
 use crate::rest::Activity;
 use crate::{Ask, Block, Event, Hold, Interval, Lease, LeaseError, StoreError};
 
 /// The greatest factor by which an [`Interval::Count`] may grow.
 const GROWTH: u64 = 64;
-
-/// Builds a generator from settings.
-pub(crate) type Make<G> = Arc<dyn Fn(&Settings) -> Result<G, BuildError> + Send + Sync>;
 
 /// A generator together with its leased node id, which never changes.
 ///
@@ -60,6 +58,8 @@ pub(crate) struct Link<G> {
     /// The first tick after the current window. Written under the lock of `hold`. Threads without
     /// the lock only report the value, so relaxed ordering suffices.
     end: AtomicU64,
+    /// The first tick of the first window.
+    first: u64,
     /// The tick to which the generator last jumped because there was a gap between two windows. For
     /// example, if one window ends at 100 and the next starts at 150, this is 150.
     ///
@@ -80,8 +80,9 @@ pub(crate) struct Link<G> {
 
 impl<G: ErasedGenerator> Link<G> {
     /// Takes a node id, builds a generator, waits until the first window may begin, and requests
-    /// that window. The window begins at the tick `from` or later. `is_restored` says that the
-    /// previous link has [dropped](Self::is_dropped) its window.
+    /// that window. The window begins at the tick `from` or later, and the generator gets it from
+    /// [`open`](Self::open). `is_restored` says that the previous link has
+    /// [dropped](Self::is_dropped) its window.
     ///
     /// The flag `ended` is set when the application ends the lease or cancels its start. This
     /// function then fails without requesting a window.
@@ -106,10 +107,7 @@ impl<G: ErasedGenerator> Link<G> {
         let report = |event| lease.report(&event);
         let mut hold = lease.store.acquire(&lease.realm, lease.wanted()?, &report)?;
         is_wanted()?;
-        let settings = &mut lease.settings.clone();
-        settings.node = Some(hold.block().first());
-        settings.start = Start::Nothing;
-        let generator = make(settings)?;
+        let generator = build(make, lease.settings, hold.block())?;
         let scheme = lease.realm.scheme();
         let line = generator.windowed().ok_or(LeaseError::NoLine { scheme: scheme.name })?;
         let reach = Reach::of(lease.realm.scheme().timebase, lease.store.longest_window());
@@ -132,11 +130,11 @@ impl<G: ErasedGenerator> Link<G> {
             WindowError::PastEnd { start, end, last }
         })?;
         let window = hold.grant(ask)?;
-        line.watch_for_restore();
-        grant_in_era(line, Window::new(window.start().max(from), window.end())?, era)?;
+        let first = Window::new(window.start().max(from), window.end())?.start();
         lease.report(&Event::Granted { start: window.start(), end: window.end() });
         Ok(Self {
             end: AtomicU64::new(window.end()),
+            first,
             moved_to: AtomicU64::new(0),
             rest_period: hold.rest_period(),
             generator,
@@ -153,18 +151,23 @@ impl<G: ErasedGenerator> Link<G> {
         })
     }
 
+    /// Gives the generator its first window, without the ticks before `floor`.
+    pub(crate) fn open(&self, floor: u64) -> Result<(), WindowError> {
+        self.line().watch_for_restore();
+        let window = Window::new(self.first.max(floor), self.end());
+        window.map_or(Ok(()), |window| grant_in_era(self.line(), window, self.era()))
+    }
+
     /// Simulates a fork, and returns the child's link. Its generator continues where this link's
     /// generator stands, but has no window and holds no node id. Returns `None` if this link has
     /// given up its node id.
     #[cfg(feature = "simulation")]
-    pub(crate) fn forked(&self, lease: &Lease, make: &Make<G>) -> Option<Result<Self, BuildError>> {
+    pub(crate) fn forked(&self, lease: &Lease, make: &Make<G>) -> Option<Result<Self, LeaseError>> {
         let (block, _) = self.held()?;
-        let mut settings = lease.settings;
-        settings.node = Some(block.first());
-        settings.start = Start::Nothing;
-        Some(make(&settings).map(|generator| {
+        Some(build(make, lease.settings, block).map_err(LeaseError::from).map(|generator| {
             let copy = Self {
                 end: AtomicU64::new(self.end()),
+                first: self.first,
                 moved_to: AtomicU64::new(0),
                 rest_period: None,
                 generator,
@@ -191,16 +194,18 @@ impl<G: ErasedGenerator> Link<G> {
 
     /// The part of the generator that tracks its position and accepts windows.
     pub(crate) fn line(&self) -> &dyn Windowed {
-        match self.generator.windowed() {
-            Some(line) => line,
-            None => unreachable!("a link is only made of a generator with a line"),
-        }
+        line_of(&self.generator)
     }
 
     /// Renews the window if half of it is used up.
-    pub(crate) fn renew(&self, lease: &Lease, ended: &AtomicBool) -> Result<(), StoreError> {
+    pub(crate) fn renew(
+        &self,
+        lease: &Lease,
+        reserve: &Reserve<G>,
+        ended: &AtomicBool,
+    ) -> Result<(), StoreError> {
         // The event callback may call into the lease, so no lock is held while it runs.
-        if let Some(window) = self.next_window(ended)? {
+        if let Some(window) = self.next_window(reserve, ended)? {
             lease.report(&Event::Granted { start: window.start(), end: window.end() });
         }
         Ok(())
@@ -237,7 +242,11 @@ impl<G: ErasedGenerator> Link<G> {
     }
 
     /// Gets the next window if half of the current window is used up.
-    fn next_window(&self, ended: &AtomicBool) -> Result<Option<Window>, StoreError> {
+    fn next_window(
+        &self,
+        reserve: &Reserve<G>,
+        ended: &AtomicBool,
+    ) -> Result<Option<Window>, StoreError> {
         let (line, mut hold) = (self.line(), self.hold());
         let Some(hold) = hold.as_mut() else { return Ok(None) };
         let (era, end, interval) = (restore::era(), self.end(), self.interval());
@@ -262,16 +271,22 @@ impl<G: ErasedGenerator> Link<G> {
             // window arrived, or the new window has already expired.
             self.interval.store(self.longest.min(interval.saturating_mul(2)), Ordering::Relaxed);
         }
-        // This call should not fail, because the window fits the layout and comes after the
-        // previous window. If the lease has ended meanwhile, the generator must stay stopped.
-        let granted = ended.load(Ordering::Relaxed) || grant_in_era(line, window, era).is_ok();
-        if granted {
-            self.era.store(era, Ordering::Relaxed);
-            if window.start() > end || is_dropped {
-                self.moved_to.store(window.start(), Ordering::Relaxed);
+        let granted = reserve.hand_back(|floor| {
+            let start = window.start().max(floor);
+            // This call should not fail, because the window fits the layout and comes after the
+            // previous window. If the lease has ended meanwhile, the generator must stay stopped.
+            let grant = |rest| grant_in_era(line, rest, era).is_ok();
+            let granted = ended.load(Ordering::Relaxed)
+                || Window::new(start, window.end()).map_or(true, grant);
+            if granted {
+                self.era.store(era, Ordering::Relaxed);
+                if start > end || is_dropped {
+                    self.moved_to.store(start, Ordering::Relaxed);
+                }
+                self.end.store(window.end(), Ordering::Relaxed);
             }
-            self.end.store(window.end(), Ordering::Relaxed);
-        }
+            granted
+        });
         Ok(granted.then_some(window))
     }
 
@@ -342,19 +357,6 @@ impl<G: ErasedGenerator> Link<G> {
     }
 }
 
-/// Gives the generator a window that was requested in `era`, unless that era is over.
-fn grant_in_era(line: &dyn Windowed, window: Window, era: u64) -> Result<(), WindowError> {
-    if era == restore::era() {
-        line.grant(window)?;
-    }
-    // Another thread may have noticed a restore just before the grant: see `idgen_fork::restored`.
-    fence(Ordering::SeqCst);
-    if era != restore::era() {
-        line.revoke();
-    }
-    Ok(())
-}
-
 /// Moves the generator's clock forward if the store's clock is far ahead. A disciplined clock does
 /// not follow the jump of wall time in a restored snapshot, but the store's clock confirms it.
 fn catch_up_with_store(line: &dyn Windowed, hold: &dyn Hold, reach: Reach) {
@@ -362,16 +364,6 @@ fn catch_up_with_store(line: &dyn Windowed, hold: &dyn Hold, reach: Reach) {
         && shown > reach.end(line.now())
     {
         line.go_on_from(shown);
-    }
-}
-
-/// Shortens a request for a window so that it does not go beyond the layout's last tick. Returns
-/// `Err` if the whole request lies beyond that tick, so that the store does not record an unusable
-/// window.
-fn within_layout(line: &dyn Windowed, ask: Ask) -> Result<Ask, Ask> {
-    match (line.last_tick() + 1).checked_sub(ask.from) {
-        None | Some(0) => Err(ask),
-        Some(left) => Ok(Ask { length: ask.length.min(left), ..ask }),
     }
 }
 

@@ -69,6 +69,27 @@ pub trait Store: Send + Sync + fmt::Debug {
     fn longest_start(&self) -> Duration {
         self.longest_window()
     }
+
+    /// The [reserve](crate::fleet::Reserve) of this namespace, as far as this process knows. The call
+    /// sends no request.
+    fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {
+        let _ = realm;
+        None
+    }
+}
+
+/// Where a lease gets the node id and the long windows of its reserve.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ReserveStore {
+    /// Grants only node ids that the usual store does not grant.
+    pub store: Arc<dyn Store>,
+    /// The reserve's own namespace.
+    pub realm: Realm,
+    /// How far ahead of the clock its windows may end.
+    pub outage: Duration,
+    /// No id may have this time or an earlier one.
+    pub from: UnixTime,
 }
 
 /// A handle for a leased block of node ids. The holder requests its windows through this handle.
@@ -215,5 +236,9 @@ impl<S: Store + ?Sized> Store for Arc<S> {
 
     fn longest_start(&self) -> Duration {
         (**self).longest_start()
+    }
+
+    fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {
+        (**self).reserve(realm)
     }
 }

@@ -52,6 +52,14 @@ pub(crate) fn event(realm: &Realm, event: &Event) {
         Event::Restored => {
             emit!(WARN, realm, "dropped the window, because this may be a restored snapshot");
         }
+        Event::OnReserve { block } => {
+            emit!(WARN, realm, node = block.first(), "the window has ended; using the reserve");
+        }
+        Event::Reserve { health } => {
+            let seconds = health.as_ref().map(|health| health.left.as_secs());
+            let error = health.as_ref().and_then(|health| health.error.as_ref().map(shown));
+            emit!(DEBUG, realm, seconds, error, "asked for more of the reserve");
+        }
         Event::OldRecord { block, written } => {
             emit!(INFO, realm, node = block.first(), %written, "the record is older than a day");
         }

@@ -108,8 +108,8 @@ const RULES: &[Rule] = &[
         name: "IdgenLeaseFailing",
         severity: Severity::Critical,
         summary: "A lease cannot be renewed",
-        advice: "Restore the store or free its disk. Ids stop when the window ends, and resume \
-                 without a restart.",
+        advice: "Restore the store or free its disk. Ids stop when the window and any reserve \
+                 end, and resume without a restart.",
         check: |all| {
             generators(all, |generator| {
                 generator.lease.as_ref().is_some_and(|lease| lease.error.is_some())
@@ -133,6 +133,28 @@ const RULES: &[Rule] = &[
                  sequence resume if nothing was lost. If it is exhausted, set a higher --limit. \
                  Give each command the --store or --state of the program.",
         check: |all| sequences(all, |sequence| sequence.state != State::Ready),
+    },
+    Rule {
+        name: "IdgenReserveInUse",
+        severity: Severity::Warning,
+        summary: "Ids come from the reserve",
+        advice: "Restore the store before the reserve ends. Do not restart the process, because \
+                 it cannot start without the store.",
+        check: |all| {
+            generators(all, |generator| generator.reserve().is_some_and(|it| it.is_in_use))
+        },
+    },
+    Rule {
+        name: "IdgenReserveLow",
+        severity: Severity::Warning,
+        summary: "Less than half of the reserve is left",
+        advice: "If the store is down, restore it. If it has lost writes, the reserve returns by \
+                 itself. Otherwise look for a free node id of the reserve with idgen node list.",
+        check: |all| {
+            generators(all, |generator| {
+                generator.reserve().is_some_and(|it| it.left < it.outage / 2)
+            })
+        },
     },
     Rule {
         name: "IdgenSequenceRunwayShort",

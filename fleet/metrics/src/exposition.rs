@@ -5,6 +5,7 @@
 
 use core::fmt;
 
+use idgen_lease::ReserveHealth;
 use idgen_range::{State, Status};
 use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
@@ -84,6 +85,21 @@ const GENERATOR: &[Metric<GeneratorSnapshot>] = &[
         help: "0 if the last renewal failed or the node id was lost, otherwise 1.",
         value: Value::Gauge(|generator| Some(generator.lease.as_ref()?.error.is_none().into())),
     },
+    Metric {
+        name: "idgen_reserve_outage_seconds",
+        help: "The outage of the store that the reserve is meant for, or 0 without a reserve.",
+        value: Value::Gauge(|generator| of_reserve(generator, |it| it.outage.as_secs_f64())),
+    },
+    Metric {
+        name: "idgen_reserve_remaining_seconds",
+        help: "How long ids can be issued from the reserve.",
+        value: Value::Gauge(|generator| of_reserve(generator, |it| it.left.as_secs_f64())),
+    },
+    Metric {
+        name: "idgen_reserve_in_use",
+        help: "1 while ids come from the reserve, otherwise 0.",
+        value: Value::Gauge(|generator| of_reserve(generator, |it| it.is_in_use.into())),
+    },
 ];
 
 const SEQUENCE: &[Metric<Status>] = &[
@@ -121,6 +137,11 @@ const PROTOCOL: &[Metric<RequestsSnapshot>] = &[Metric {
     help: "Time to answer a request, without the network.",
     value: Value::Histogram(|requests| requests.history.total().latency),
 }];
+
+/// A figure of a lease's reserve. It is 0 without a reserve, and absent without a lease.
+fn of_reserve(generator: &GeneratorSnapshot, figure: fn(&ReserveHealth) -> f64) -> Option<f64> {
+    Some(generator.lease.as_ref()?.reserve.as_ref().map_or(0.0, figure))
+}
 
 pub(crate) fn encode(snapshot: &Snapshot, out: &mut DescriptorEncoder<'_>) -> fmt::Result {
     let Snapshot { clock, generators, requests, sequences, sequences_open } = snapshot;

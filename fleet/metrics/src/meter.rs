@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
 use idgen_core::{Scheme, Stall, UnixTime};
-use idgen_lease::{Block, Event, StoreError, Watch};
+use idgen_lease::{Block, Event, ReserveHealth, StoreError, Watch};
 
 use crate::clock::SampledClock;
 use crate::collisions::{Detector, hash};
@@ -50,6 +50,14 @@ pub struct GeneratorSnapshot {
     pub lease: Option<LeaseSnapshot>,
 }
 
+impl GeneratorSnapshot {
+    /// The reserve of the lease, if it has one.
+    #[must_use]
+    pub fn reserve(&self) -> Option<&ReserveHealth> {
+        self.lease.as_ref()?.reserve.as_ref()
+    }
+}
+
 /// The state of a lease, according to its events.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
@@ -61,6 +69,8 @@ pub struct LeaseSnapshot {
     pub time_left: Option<Duration>,
     /// Why renewals fail. `None` while they work.
     pub error: Option<Arc<StoreError>>,
+    /// The reserve, once the lease has asked for one.
+    pub reserve: Option<ReserveHealth>,
 }
 
 #[derive(Debug)]
@@ -83,6 +93,8 @@ struct State {
     lease: Option<LeaseSnapshot>,
     /// The first tick after the lease's window.
     window_end: u64,
+    /// The monotonic time at which the lease last reported its reserve.
+    reserve_at: Duration,
 }
 
 impl Meter {
@@ -141,6 +153,11 @@ impl Meter {
             let nanos = (base.time_of(state.window_end).as_nanos() - now.as_nanos()).max(0);
             Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX))
         });
+        let mut lease = state.lease.clone().map(|lease| LeaseSnapshot { time_left, ..lease });
+        if let Some(reserve) = lease.as_mut().and_then(|lease| lease.reserve.as_mut()) {
+            reserve.left = reserve.left.saturating_sub(self.now().saturating_sub(state.reserve_at));
+            reserve.is_in_use &= !reserve.left.is_zero();
+        }
         GeneratorSnapshot {
             namespace: namespace.clone(),
             scheme: *scheme,
@@ -150,7 +167,7 @@ impl Meter {
             recent: state.recent.iter().copied().collect(),
             space_used: space_used(scheme, now, state.recent.front().copied()),
             layout_end: scheme.capacity().last,
-            lease: state.lease.clone().map(|lease| LeaseSnapshot { time_left, ..lease }),
+            lease,
         }
     }
 
@@ -189,7 +206,14 @@ impl Watch for Meter {
         let lease = state.lease.get_or_insert_default();
         match event {
             Event::Acquired { block, .. } => lease.block = Some(*block),
-            Event::Granted { end, .. } => (state.window_end, lease.error) = (*end, None),
+            Event::Granted { end, .. } => {
+                (state.window_end, lease.error) = (*end, None);
+                lease.reserve.iter_mut().for_each(|reserve| reserve.is_in_use = false);
+            }
+            Event::OnReserve { .. } => lease.reserve.iter_mut().for_each(|it| it.is_in_use = true),
+            Event::Reserve { health } => {
+                (lease.reserve, state.reserve_at) = (health.clone(), self.now())
+            }
             Event::Recovered => lease.error = None,
             Event::Failed { error } => lease.error = Some(Arc::clone(error)),
             Event::Lost { error } => {

@@ -55,6 +55,34 @@ tests:
         eval_time: 20m
         exp_samples: [{ labels: '{alertname="IdgenLeaseFailing",job="bad"}', value: 1 }]
 
+  - name: IdgenReserveInUse
+    interval: 15s
+    input_series:
+      - series: idgen_reserve_in_use{job="bad"}
+        values: 1x80
+      - series: idgen_reserve_in_use{job="good"}
+        values: 0x79 1
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="IdgenReserveInUse",job="bad"}', value: 1 }]
+
+  - name: IdgenReserveLow
+    interval: 15s
+    input_series:
+      - series: idgen_reserve_outage_seconds{job="bad"}
+        values: 3600x80
+      - series: idgen_reserve_remaining_seconds{job="bad"}
+        values: 1700x80
+      - series: idgen_reserve_outage_seconds{job="good"}
+        values: 3600x80
+      - series: idgen_reserve_remaining_seconds{job="good"}
+        values: 3595x80
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="IdgenReserveLow",job="bad"}', value: 1 }]
+
   - name: IdgenClockSkew
     interval: 15s
     input_series:

@@ -214,6 +214,10 @@ impl Store for Following {
     fn longest_start(&self) -> Duration {
         self.node_ids.longest_start()
     }
+
+    fn reserve(&self, realm: &Realm) -> Option<idgen_lease::ReserveStore> {
+        self.node_ids.reserve(realm)
+    }
 }
 
 impl SequenceStore for Following {

@@ -3,10 +3,13 @@
 //! Client libraries ignore the options that they do not know. A misspelt option would then select
 //! another fleet, or leave a connection unverified, and nothing would show it.
 
-use idgen_lease::fleet::{FleetId, Nodes};
+use core::time::Duration;
+
+use idgen_lease::fleet::{FleetId, Nodes, Reserve};
 
 /// The options that idgen reads itself.
-const OURS: [&str; 5] = ["idgen", "durable", "fleet", "nodes", "datacenter"];
+const OURS: [&str; 8] =
+    ["idgen", "durable", "fleet", "nodes", "datacenter", "outage", "reserve", "window"];
 
 /// An unknown option that contains one of these is taken for a mistaken one of ours.
 const STEMS: [(&str, &str); 6] = [
@@ -52,6 +55,9 @@ pub(crate) struct Options {
     pub(crate) is_durable: bool,
     pub(crate) fleet: Option<FleetId>,
     pub(crate) nodes: Option<Nodes>,
+    pub(crate) reserve: Option<Reserve>,
+    /// The longest window.
+    pub(crate) window: Option<Duration>,
     /// The options for the client library, as they were written.
     pub(crate) theirs: Vec<String>,
     /// The names of the options that nothing reads.
@@ -62,6 +68,7 @@ impl Options {
     /// Parses the text after the `?`. No error shows the value of an option that is not ours.
     pub(crate) fn read(scheme: &str, query: &str) -> Result<Self, String> {
         let (mut options, (known, tls)) = (Self::default(), library(scheme));
+        let mut percent = None;
         for option in query.split('&').filter(|option| !option.is_empty()) {
             let (name, value) = option.split_once('=').unwrap_or((option, ""));
             let is_joined = |ours: &&str| {
@@ -80,6 +87,15 @@ impl Options {
                 }
                 "fleet" => set_once(&mut options.fleet, value.parse()?, "fleet")?,
                 "nodes" | "datacenter" => set_once(&mut options.nodes, option.parse()?, "range")?,
+                "outage" => {
+                    set_once(&mut options.reserve, Reserve::new(duration(option)?)?, "outage")?;
+                }
+                "reserve" => {
+                    let share =
+                        value.parse().or(Err("write reserve=PERCENT, such as reserve=25"))?;
+                    set_once(&mut percent, share, "reserve")?;
+                }
+                "window" => set_once(&mut options.window, duration(option)?, "window")?,
                 _ if is_setting
                     || known.split(' ').any(|known| known == name && !name.is_empty()) =>
                 {
@@ -91,8 +107,29 @@ impl Options {
                 }
             }
         }
+        if let Some(percent) = percent {
+            let reserve =
+                options.reserve.ok_or("the option reserve needs outage, such as outage=1h")?;
+            options.reserve = Some(reserve.with_percent(percent)?);
+        }
         Ok(options)
     }
+}
+
+/// Reads the value of an option such as `outage=90s`, `outage=10m` or `outage=1h`.
+fn duration(option: &str) -> Result<Duration, String> {
+    let (name, value) = option.split_once('=').unwrap_or((option, ""));
+    let seconds = [("s", 1), ("m", 60), ("h", 3_600)].into_iter().find_map(|(unit, seconds)| {
+        Some(u64::from(value.strip_suffix(unit)?.parse::<u32>().ok()?) * seconds)
+    });
+    seconds
+        .filter(|seconds| (1..=168 * 3_600).contains(seconds))
+        .map(Duration::from_secs)
+        .ok_or_else(|| {
+            format!(
+                "{name} is a whole number with s, m or h, from 1s to 168h; for example {name}=10m"
+            )
+        })
 }
 
 fn set_once<T: PartialEq>(place: &mut Option<T>, value: T, what: &str) -> Result<(), String> {
@@ -136,6 +173,7 @@ mod tests {
             ("fleet_id=5f0c9a1b7e3d2c48", "fleet"),
             ("node=32-511", "nodes"),
             ("data-centre=3", "datacenter"),
+            ("outgae=1h", "outage"),
         ] {
             let error = Options::read("redis", query).unwrap_err();
             assert!(error.contains(&format!(" {meant}")), "{query}: {error}");
@@ -164,6 +202,25 @@ mod tests {
         assert_eq!(options.theirs, ["sslmode=require", "options[search_path]=ids"]);
         assert_eq!(options.ignored, ["connect_timeout"]);
         assert_eq!(options.nodes, Some(Nodes::Datacenter(3)));
+    }
+
+    #[test]
+    fn a_reserve_has_an_outage_and_a_share() {
+        let options = Options::read("redis", "reserve=25&outage=90m&window=30s").unwrap();
+        assert_eq!(options.reserve.unwrap().to_string(), "outage=90m&reserve=25");
+        assert_eq!(options.window, Some(Duration::from_secs(30)));
+        for query in [
+            "outage=",
+            "outage=60",
+            "outage=0s",
+            "outage=169h",
+            "reserve=25",
+            "outage=1h&reserve=51",
+            "outage=1h&outage=2h",
+            "window=1ms",
+        ] {
+            assert!(Options::read("redis", query).is_err(), "{query}");
+        }
     }
 
     #[test]

@@ -4,9 +4,10 @@ use core::fmt;
 use core::time::Duration;
 use std::sync::Arc;
 
-use idgen_lease::fleet::{FleetId, Nodes, Records};
+use idgen_core::UnixTime;
+use idgen_lease::fleet::{FleetId, Nodes, Records, Reserve};
 use idgen_lease::remote::{self, Initialised, Margins, Server, Terms};
-use idgen_lease::{Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
+use idgen_lease::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, StoreError, Wanted};
 use idgen_range::{Options, SequenceStore, Sequences, moving};
 
 use crate::address::{Address, with_options};
@@ -46,6 +47,8 @@ impl RemoteStore {
         let (mut terms, options) = (Terms::default(), &address.options);
         (terms.is_durable, terms.fleet, terms.nodes) =
             (options.is_durable, options.fleet, options.nodes);
+        (terms.reserve, terms.requires_window) = (options.reserve, options.window.is_some());
+        terms.margins.longest_window = options.window.unwrap_or(terms.margins.longest_window);
         // If the store uses the program's own connection pool, keep renewing even while idle.
         // Otherwise, the first call after an idle period would have to wait for a new window. That
         // call could block the async runtime that the pool needs to fetch the window.
@@ -109,6 +112,30 @@ impl RemoteStore {
     pub const fn granting(mut self, nodes: Nodes) -> Self {
         self.client.terms.nodes = Some(nodes);
         self
+    }
+
+    /// Refuses the server unless it has this reserve, from which ids go on while the server is away.
+    /// An unused server records it. `?outage=1h` in the address does the same.
+    #[must_use]
+    pub const fn reserving(mut self, reserve: Reserve) -> Self {
+        self.client.terms.reserve = Some(reserve);
+        self
+    }
+
+    /// Sets aside a reserve on a server that is in use: see [`remote::Client::open_reserve`].
+    ///
+    /// # Errors
+    /// As for that method.
+    pub fn open_reserve(&self, reserve: Reserve) -> Result<UnixTime, StoreError> {
+        self.client.open_reserve(reserve)
+    }
+
+    /// Ends the server's reserve, in two calls: see [`remote::Client::end_reserve`].
+    ///
+    /// # Errors
+    /// As for that method.
+    pub fn end_reserve(&self) -> Result<Option<UnixTime>, StoreError> {
+        self.client.end_reserve()
     }
 
     /// The fleet that the server must belong to, if the address or [`in_fleet`](Self::in_fleet)
@@ -214,9 +241,15 @@ impl RemoteStore {
     /// added, it selects the same records under the same conditions.
     #[must_use]
     pub fn address_with_options(&self) -> String {
-        let Terms { is_durable, fleet, nodes, .. } = self.client.terms;
-        let durable = is_durable.then(|| "durable=true".into());
-        let options = [fleet.map(|id| format!("fleet={id}")), nodes.map(Nodes::option), durable];
+        let Terms { is_durable, fleet, nodes, reserve, requires_window, margins, .. } =
+            self.client.terms;
+        let options = [
+            fleet.map(|id| format!("fleet={id}")),
+            nodes.filter(|&it| it != Nodes::All || reserve.is_none()).map(Nodes::option),
+            reserve.map(|reserve| reserve.to_string()),
+            requires_window.then(|| format!("window={}s", margins.longest_window.as_secs())),
+            is_durable.then(|| "durable=true".into()),
+        ];
         with_options(self.connection.place(), options.iter().flatten().map(String::as_str))
     }
 
@@ -265,6 +298,10 @@ impl Store for RemoteStore {
 
     fn longest_start(&self) -> Duration {
         self.client.longest_start()
+    }
+
+    fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {
+        self.client.reserve(realm)
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use idgen_core::generator::{AnyGenerator, ErasedGenerator};
 use idgen_core::{FillError, GenerateError, ParseIdError, Scheme, Stall};
-use idgen_lease::{Health, Lease, LeaseError, Leased};
+use idgen_lease::{Health, Lease, LeaseError, Leased, ReserveHealth};
 
 use super::any_id::{AnyId, interned};
 use super::repeatable::Repeatable;
@@ -210,6 +210,12 @@ impl AnyIds {
     #[must_use]
     pub fn health(&self) -> Health {
         self.lease().map(Leased::health).unwrap_or_default()
+    }
+
+    /// The state of the reserve, as [`Ids::reserve`](crate::Ids::reserve) returns it.
+    #[must_use]
+    pub fn reserve(&self) -> Option<ReserveHealth> {
+        self.lease()?.reserve()
     }
 
     /// Gives back the node id, as [`Ids::close`](crate::Ids::close) does.

@@ -7,7 +7,7 @@ use idgen_core::generator::{
     AnyGenerator, BuildError, Builder, ErasedGenerator, Generator, Shared,
 };
 use idgen_core::{FillError, GenerateError, Id, IdScheme, Scheme, Stall, Word};
-use idgen_lease::{Health, Lease, Leased};
+use idgen_lease::{Health, Lease, Leased, ReserveHealth};
 
 use super::any::AnyIds;
 use super::{installed, setup};
@@ -180,6 +180,16 @@ impl<S: IdScheme> Ids<S> {
         match &self.0 {
             Engine::Plain(ids) => ids.health(),
             Engine::Other(ids) => ids.health(),
+        }
+    }
+
+    /// How long ids would go on without the store, and whether they do so now. `None` unless the
+    /// store has a reserve, as with `outage=1h` in its address.
+    #[must_use]
+    pub fn reserve(&self) -> Option<ReserveHealth> {
+        match &self.0 {
+            Engine::Plain(ids) => ids.reserve(),
+            Engine::Other(ids) => ids.reserve(),
         }
     }
 

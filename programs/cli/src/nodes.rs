@@ -130,6 +130,9 @@ struct NodeRecord {
     /// The machine or container of the holding process, if the process runs elsewhere.
     #[serde(skip_serializing_if = "Option::is_none")]
     host: Option<String>,
+    /// Whether the node id belongs to the reserve.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    reserve: bool,
     damaged: bool,
     term: u64,
     mark: u64,
@@ -143,7 +146,7 @@ struct NodeRecord {
 }
 
 impl NodeRecord {
-    fn new(state: &NodeState, scheme: &Scheme) -> Self {
+    fn new(state: &NodeState, scheme: &Scheme, reserve: bool) -> Self {
         Self {
             node: state.block.first(),
             last: state.block.last(),
@@ -154,6 +157,7 @@ impl NodeRecord {
                 .map(|holder| [holder.first(), holder.last()]),
             process: state.process,
             host: state.host.clone(),
+            reserve,
             damaged: state.damaged,
             term: state.term,
             mark: state.mark,
@@ -162,7 +166,9 @@ impl NodeRecord {
                 .filter(|_| state.written.is_some())
                 .map(|base| base.time_of(state.mark).to_string()),
             seconds_left: state
-                .holder
+                .written
+                // The window of a reserve keeps its node id from others, even without a holder.
+                .filter(|_| reserve || state.holder.is_some())
                 .and(scheme.timebase)
                 .map(|base| base.time_of(state.mark).as_nanos() - SystemClock.wall().as_nanos())
                 .filter(|&nanos| nanos > 0)
@@ -174,6 +180,7 @@ impl NodeRecord {
     fn holder(&self) -> String {
         let holder = match (self.held, self.process) {
             (false, _) if self.damaged => return "record damaged".into(),
+            (false, _) if self.seconds_left.is_some() => return "blocked".into(),
             (false, _) => return "free".into(),
             (true, Some(process)) => format!("process {process}"),
             (true, None) => "held".into(),
@@ -219,7 +226,7 @@ impl NodeRecord {
     }
 
     fn node_ids(&self) -> String {
-        range(self.node, self.last)
+        range(self.node, self.last) + if self.reserve { ", reserve" } else { "" }
     }
 }
 
@@ -236,11 +243,18 @@ impl Selection {
         let realm = self.ids.realm()?;
         let (place, failed) = (self.ids.state.place()?, |error| state::failure(&error));
         let states = place.node_store().nodes(&realm).map_err(failed)?;
-        if let Door::Sealed { to, .. } = place.records().fleet().map_err(failed)?.door {
+        let fleet = place.records().fleet().map_err(failed)?;
+        let reserve = fleet.reserve().map(|it| realm.named(it.namespace(realm.namespace())));
+        let reserved =
+            reserve.map(|it| place.node_store().nodes(&it)).transpose().map_err(failed)?;
+        if let Door::Sealed { to, .. } = fleet.door {
             note(&format!("{place} is sealed, because its fleet has moved to {to}"));
         }
         place.warnings().iter().for_each(|warning| note(warning));
-        Ok(states.iter().map(|state| NodeRecord::new(state, realm.scheme())).collect())
+        let usual = states.iter().map(|state| NodeRecord::new(state, realm.scheme(), false));
+        let reserved =
+            reserved.iter().flatten().map(|it| NodeRecord::new(it, realm.scheme(), true));
+        Ok(usual.chain(reserved).collect())
     }
 }
 
@@ -273,7 +287,7 @@ fn show(one: &OneNode) -> Result<(), Failure> {
     // Several records may cover the node id. Show the one with the smallest block.
     let nodes = one.selection.nodes()?.into_iter();
     let around = nodes.filter(|node| (node.node..=node.last).contains(&one.node));
-    let found = around.min_by_key(|node| node.last - node.node);
+    let found = around.min_by_key(|node| (!node.reserve, node.last - node.node));
     let namespace = one.selection.ids.realm()?.namespace();
     let node = found.ok_or_else(|| {
         let node = one.node;

@@ -75,6 +75,9 @@ impl Notes {
                     "the clock jumped ahead, as in a restored snapshot: taking a new window".into(),
                 ]
             }
+            Event::OnReserve { block } => {
+                vec![format!("the window has ended; using the reserve, {block}")]
+            }
             Event::Damaged { error } => vec![error.to_string()],
             Event::OldRecord { block, written } => {
                 let written = written.to_string();

@@ -53,9 +53,17 @@ function showGenerators(generators) {
     ["Overflows/min", (row) => count(row.overflows_last_minute, "warning")],
     ["Collisions", (row) => count(row.collisions, "critical")],
     ["Lease left", (row) => duration(row.state === "idle" ? null : row.lease_left_seconds)],
+    ...(generators.some((row) => row.reserve) ? [["Reserve", (row) => reserve(row.reserve)]] : []),
     ["Id space used", (row) => gauge(row.space_used)],
     ["Last day", (row) => day(row.layout_end)],
   ]));
+}
+
+function reserve(state) {
+  if (!state) return NONE;
+  const left = state.left_seconds ? duration(state.left_seconds) : "none";
+  const needsAttention = state.is_in_use || !state.left_seconds;
+  return element("span", needsAttention ? "warning" : "", state.is_in_use ? `in use, ${left}` : left);
 }
 
 function gauge(share) {

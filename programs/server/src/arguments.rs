@@ -49,7 +49,7 @@ pub struct Arguments {
     /// Answer clients that have no token, even on an address that other machines can reach
     #[arg(long)]
     pub(crate) allow_anonymous: bool,
-    /// Renew leases even while the server is idle, so that no request has to wait for the store
+    /// Renew all leases even while the server is idle, so that no request has to wait for the store
     #[arg(long)]
     pub(crate) always_renew: bool,
     /// Threads that answer requests [default: one for each processor]

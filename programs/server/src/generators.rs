@@ -177,7 +177,10 @@ impl Generators {
             is_due
         });
         if is_due {
-            let (slot, always_renew) = (Arc::clone(slot), self.always_renew);
+            // Without a window, an idle replica would fail as soon as its server does.
+            let is_required = self.slots[..self.required].iter().any(|it| Arc::ptr_eq(it, slot));
+            let always_renew = self.always_renew || (is_required && self.place.folder().is_none());
+            let slot = Arc::clone(slot);
             let (place, metrics) = (self.place.clone(), self.metrics.clone());
             tokio::task::spawn_blocking(move || {
                 slot.settle(Served::start(slot.recipe, &place, &metrics, always_renew));

@@ -14,8 +14,8 @@ pub(crate) enum State {
     Degraded,
     /// A required generator has not started yet.
     Starting,
-    /// A required generator cannot issue ids: its lease's time window has run out, or it has lost
-    /// its node id.
+    /// A required generator cannot issue ids: its lease's time window has run out or it has lost its
+    /// node id, and it has no reserve.
     Unavailable,
     /// The server is stopping.
     Draining,
@@ -75,11 +75,18 @@ fn minor_problems(service: &Service, advice: &Advice) -> Vec<String> {
     let leases = service.generators.started().filter_map(|served| {
         served.health().error().map(|error| format!("{}: {error}", served.scheme().name))
     });
+    let reserves = service.generators.started().filter_map(|served| {
+        let reserve = served.reserve()?;
+        let is_needed = reserve.is_in_use && !served.health().is_good();
+        (is_needed || reserve.error.is_some())
+            .then(|| format!("{}: {reserve}", served.scheme().name))
+    });
     let sequences = service.sequences().in_use().into_iter().filter_map(|sequence| {
         sequence
             .status()
             .error
             .map(|error| format!("{}: {}", sequence.name(), advice.message(&error)))
     });
-    leases.chain(sequences.take(MAX_SEQUENCES)).chain(service.leftovers.problems(advice)).collect()
+    let leftovers = service.leftovers.problems(advice);
+    leases.chain(reserves).chain(sequences.take(MAX_SEQUENCES)).chain(leftovers).collect()
 }

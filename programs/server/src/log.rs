@@ -29,6 +29,7 @@ pub(crate) fn log_event(namespace: &str, event: &Event) {
         Event::Restored => {
             "the clock jumped ahead, as in a restored snapshot: taking a new window".into()
         }
+        Event::OnReserve { block } => format!("the window has ended; using the reserve, {block}"),
         Event::Damaged { error } => error.to_string(),
         _ => return,
     };

@@ -5,7 +5,9 @@ use std::time::Duration;
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::ErasedGenerator;
 use idgen::lease::fleet::overlaps;
-use idgen::lease::{Event, Health, Idle, Lease, LeaseError, Realm, StoreError, Watch};
+use idgen::lease::{
+    Event, Health, Idle, Lease, LeaseError, Realm, ReserveHealth, StoreError, Watch,
+};
 use idgen::{AnyIds, Place, Recipe, Scheme, Stall};
 use idgen_metrics::{Meter, Metrics};
 use tokio::time::{Instant, sleep};
@@ -77,11 +79,16 @@ impl Served {
         self.ids.health()
     }
 
+    pub(crate) fn reserve(&self) -> Option<ReserveHealth> {
+        self.ids.reserve()
+    }
+
     /// Whether a request would get ids. This check makes no id, so health probes do not cause an
     /// idle lease to renew its window.
     pub(crate) fn can_issue(&self) -> bool {
         let (scheme, now) = (self.scheme(), SystemClock.wall());
         match self.health() {
+            _ if self.reserve().is_some_and(|reserve| !reserve.left.is_zero()) => true,
             Health::Degraded { end, .. } => {
                 scheme.timebase.is_none_or(|base| now < base.time_of(end))
             }

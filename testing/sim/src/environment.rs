@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{IdScheme, Scheme, Timebase, UnixTime};
-use idgen_lease::fleet::Records;
+use idgen_lease::fleet::{Records, Reserve};
 use idgen_lease::moving::Following;
 use idgen_lease::remote::{Client, Margins, Terms};
 use idgen_lease::{FileStore, Realm, Store, Wanted};
@@ -78,6 +78,8 @@ pub(crate) struct Environment {
     /// Whether there are two state folders.
     pub(crate) has_second_folder: bool,
     pub(crate) story: Story,
+    /// Whether all addresses name the [reserve](Self::reserve).
+    pub(crate) names_reserve: bool,
     /// The stores of the world. Each is a cluster of servers, or `None` for the state folder.
     pub(crate) sites: Vec<Option<Arc<Mutex<Cluster>>>>,
 }
@@ -87,6 +89,7 @@ pub(crate) struct Environment {
 pub(crate) struct Seen {
     pub(crate) oracle: Oracle,
     pub(crate) ids: u64,
+    pub(crate) reserve_ids: u64,
     pub(crate) starts: u64,
     /// How many generators were created. Used to give each new generator its own number.
     makers: u64,
@@ -120,7 +123,7 @@ impl Environment {
     pub(crate) fn make_sites(&self, random: &mut SplitMix64) -> Vec<Option<Arc<Mutex<Cluster>>>> {
         let are_servers: &[bool] = match self.story {
             Story::Folder => &[false],
-            Story::Server | Story::Counter => &[true],
+            Story::Server | Story::Counter | Story::ShiftingReserve => &[true],
             Story::Moves => &[true; 3],
             Story::MovesFromFolder => &[false, true, true],
             Story::Regions | Story::ShiftingRegions => &[true; 2],
@@ -128,7 +131,8 @@ impl Environment {
         let mut cluster = || {
             let (true_time, seed) = (Arc::clone(&self.true_time), random.below(u64::MAX));
             let mut cluster = Cluster::new(true_time, seed, self.margins(), self.mutation);
-            cluster.keeps_ranges = self.story == Story::ShiftingRegions;
+            cluster.keeps_ranges =
+                matches!(self.story, Story::ShiftingRegions | Story::ShiftingReserve);
             Arc::new(Mutex::new(cluster))
         };
         are_servers.iter().map(|is_server| is_server.then(&mut cluster)).collect()
@@ -143,6 +147,11 @@ impl Environment {
     pub(crate) fn margins(&self) -> Margins {
         let skew = self.longest / 8;
         Margins { longest_window: self.longest, max_skew: skew, server_skew: skew }
+    }
+
+    /// A quarter of the node ids, for an outage as long as four usual windows.
+    pub(crate) fn reserve(&self) -> Option<Reserve> {
+        Reserve::new(self.longest * 4).and_then(|it| it.with_percent(25)).ok()
     }
 
     pub(crate) fn realm(&self) -> Realm {
@@ -208,6 +217,11 @@ impl Environment {
         terms.is_durable = self.mutation == Some(Mutation::UnpacedCounter);
         terms.nodes =
             self.story.named_range(site).filter(|_| self.mutation != Some(Mutation::NoRangeCheck));
+        terms.reserve = match self.story {
+            // The operator keeps the address up to date.
+            Story::ShiftingReserve => self.cluster(site)?.open_reserve(),
+            _ => self.reserve().filter(|_| self.names_reserve),
+        };
         Some(Client::new(Arc::new(connection), terms))
     }
 

@@ -51,11 +51,13 @@ pub enum Mutation {
     NoWitness,
     /// A counter without time may run ahead of the microseconds of the server's clock.
     UnpacedCounter,
+    /// After a loss, the reserve waits only as long as usual windows do.
+    NoReserveWait,
 }
 
 impl Mutation {
     /// All mutations.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::ReserveAfterIssuing,
         Self::ForgetFolderSync,
         Self::TrustClockOnRestart,
@@ -72,6 +74,7 @@ impl Mutation {
         Self::NoRangeCheck,
         Self::NoWitness,
         Self::UnpacedCounter,
+        Self::NoReserveWait,
     ];
 
     /// The kind of store that this bug applies to.
@@ -93,7 +96,8 @@ impl Mutation {
             | Self::NoSeal
             | Self::NoRangeCheck
             | Self::NoWitness
-            | Self::UnpacedCounter => Place::Server,
+            | Self::UnpacedCounter
+            | Self::NoReserveWait => Place::Server,
         }
     }
 
@@ -117,6 +121,7 @@ impl Mutation {
             Self::NoRangeCheck => "no-range-check",
             Self::NoWitness => "no-witness",
             Self::UnpacedCounter => "unpaced-counter",
+            Self::NoReserveWait => "no-reserve-wait",
         }
     }
 }

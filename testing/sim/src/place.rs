@@ -3,7 +3,7 @@
 use core::time::Duration;
 use std::sync::Arc;
 
-use idgen_lease::{Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
+use idgen_lease::{Event, Hold, NodeState, Realm, ReserveStore, Store, StoreError, Wanted};
 
 /// The kind of store from which simulated processes lease their node ids.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -40,5 +40,9 @@ impl Store for PlacedStore {
 
     fn longest_start(&self) -> Duration {
         self.0.longest_start()
+    }
+
+    fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {
+        self.0.reserve(realm)
     }
 }

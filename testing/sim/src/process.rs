@@ -187,6 +187,9 @@ impl LiveProcess {
             seen.stalls += 1;
             return 0;
         };
+        if self.ids.reserve().is_some_and(|reserve| reserve.is_in_use) {
+            seen.reserve_ids += made as u64;
+        }
         for word in &words[..made] {
             seen.ids += 1;
             if let Err(violation) = seen.oracle.try_see(self.maker, *word) {
@@ -211,10 +214,12 @@ impl LiveProcess {
     }
 
     /// Whether the process needs a fixed node id that another process holds, or that lies outside
-    /// its store's range. Only an operator can give the process another node id.
+    /// its store's range, or whether its address has an outdated reserve. Only an operator can help.
     pub(crate) fn is_shut_out(&self) -> bool {
         self.ids.health().error().is_some_and(|error| match &**error {
-            StoreError::Fleet { why, .. } => why.starts_with("grants only"),
+            StoreError::Fleet { why, .. } => {
+                why.starts_with("grants only") || why.contains(" reserve")
+            }
             error => matches!(error, StoreError::Held { .. }),
         })
     }

@@ -16,6 +16,8 @@ pub struct Report {
     pub issuing_hours: f64,
     /// Number of ids, all different.
     pub ids: u64,
+    /// The part of `ids` that came from a reserve.
+    pub reserve_ids: u64,
     /// Number of process starts, including the first start of each process.
     pub starts: u64,
     /// Number of calls to a generator that returned no id.
@@ -31,6 +33,7 @@ impl Report {
         self.node_hours += other.node_hours;
         self.issuing_hours += other.issuing_hours;
         self.ids += other.ids;
+        self.reserve_ids += other.reserve_ids;
         self.starts += other.starts;
         self.stalls += other.stalls;
         for (fault, count) in &other.faults {
@@ -41,7 +44,8 @@ impl Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { worlds, node_hours, issuing_hours, ids, starts, stalls, faults } = self;
+        let Self { worlds, node_hours, issuing_hours, ids, reserve_ids, starts, stalls, faults } =
+            self;
         let issuing = 100.0 * issuing_hours / node_hours;
         let worlds = if *worlds == 1 { "1 world".into() } else { format!("{worlds} worlds") };
         writeln!(
@@ -49,7 +53,7 @@ impl fmt::Display for Report {
             "{worlds}, {node_hours:.0} node-hours, {issuing:.0} % of them making ids, \
              {starts} starts"
         )?;
-        writeln!(f, "{ids} ids, none twice; {stalls} stalls")?;
+        writeln!(f, "{ids} ids, none twice; {reserve_ids} from a reserve; {stalls} stalls")?;
         let faults = faults.iter().map(|(fault, count)| format!("{count} {fault}"));
         write!(f, "faults: {}", faults.collect::<Vec<_>>().join(", "))
     }

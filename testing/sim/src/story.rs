@@ -32,6 +32,9 @@ pub(crate) enum Story {
     /// The fleet begins on one server, without a range. The operator gives some of its node ids to
     /// a second server, and then keeps shifting the border. The servers never lose a range.
     ShiftingRegions,
+    /// The fleet stays on one server, and the operator keeps opening and ending a reserve. The server
+    /// never loses that record.
+    ShiftingReserve,
 }
 
 impl Story {
@@ -60,6 +63,17 @@ impl Story {
         }
     }
 
+    /// Gives some of the worlds on servers a reserve. Returns the story, and whether its
+    /// addresses name a reserve from the start.
+    pub(crate) const fn with_reserve(self, seed: u64) -> (Self, bool) {
+        match (self, seed % 16) {
+            (Self::Folder, _) => (self, false),
+            (_, 5) => (Self::ShiftingReserve, false),
+            (Self::Server | Self::Moves | Self::Regions, 7 | 13 | 15) => (self, true),
+            _ => (self, false),
+        }
+    }
+
     pub(crate) const fn place(self) -> Place {
         if matches!(self, Self::Folder) { Place::Folder } else { Place::Server }
     }
@@ -73,7 +87,7 @@ impl Story {
                 &[Fault::FarOffServer, Fault::RestoredServer, Fault::RestoredServer]
             }
             Self::Moves | Self::MovesFromFolder => &[Fault::Move; 2],
-            Self::ShiftingRegions => &[Fault::Range; 4],
+            Self::ShiftingRegions | Self::ShiftingReserve => &[Fault::Range; 4],
         }
     }
 
@@ -101,7 +115,7 @@ impl Story {
             Self::Regions | Self::ShiftingRegions => {
                 (address.site, node) = (number % 2, REGIONAL_NODES[number]);
             }
-            Self::Folder | Self::Server | Self::Counter => {}
+            Self::Folder | Self::Server | Self::Counter | Self::ShiftingReserve => {}
         }
         let bits = u32::from(random.below(4) == 0);
         let node = (random.below(3) == 0).then_some(node >> bits << bits);

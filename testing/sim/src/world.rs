@@ -143,7 +143,7 @@ impl World {
         let longest = Duration::from_secs([2, 20, 300, 3_600][size]);
         let has_second_folder = random.below(2) == 0 && place == Place::Folder;
         let tick = if random.below(3) == 0 { 1 } else { [10, 100, 1_000, 10_000][size] };
-        let story = Story::any(&mut random, place);
+        let (story, names_reserve) = Story::any(&mut random, place).with_reserve(seed);
         let mut env = Environment {
             true_time: Arc::clone(&true_time),
             platter: Arc::default(),
@@ -153,6 +153,7 @@ impl World {
             tick,
             has_second_folder,
             story,
+            names_reserve,
             sites: Vec::new(),
         };
         env.sites = env.make_sites(&mut random);
@@ -192,6 +193,7 @@ impl World {
             node_hours: self.lived as f64 / 3_600e9,
             issuing_hours: self.issued as f64 / 3_600e9,
             ids: seen.ids,
+            reserve_ids: seen.reserve_ids,
             starts: seen.starts,
             stalls: seen.stalls,
             faults: self.faults.clone(),

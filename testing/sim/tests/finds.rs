@@ -113,6 +113,11 @@ fn it_finds_a_counter_that_outruns_the_microseconds() {
 }
 
 #[test]
+fn it_finds_a_reserve_that_waits_only_as_long_as_usual_windows() {
+    assert_found(Mutation::NoReserveWait);
+}
+
+#[test]
 fn without_a_mutation_it_finds_nothing() {
     finds_nothing(Place::Folder);
 }
@@ -134,6 +139,7 @@ fn finds_nothing(place: Place) {
     let missing: Vec<_> = faults.filter(|fault| !sum.faults.contains_key(fault)).collect();
     assert!(missing.is_empty(), "these never happen: {missing:?}");
     assert!(sum.ids > 10_000 && sum.stalls > 100 && sum.starts > 2 * sum.worlds);
+    assert!(place == Place::Folder || sum.reserve_ids > 1_000, "{sum}");
     // The test would prove little if the processes spent most of their time waiting.
     assert!(sum.issuing_hours > 0.5 * sum.node_hours, "{sum}");
 }

@@ -1,4 +1,4 @@
-//! What a store records about its whole fleet: an identity, a range of node ids, and a seal.
+//! What a store records about its whole fleet: an identity, a range, a reserve and a seal.
 //!
 //! Ids are unique as long as one set of records covers each id space. The [`Fleet`] record keeps a
 //! second set from beginning by accident:
@@ -7,6 +7,7 @@
 //! |---|---|
 //! | [`FleetId`] | its address names one fleet, and the store has another or none |
 //! | [`Nodes`] | its node id lies outside the range, which may belong to another store |
+//! | [`Reserve`] | its address names another reserve; usual windows avoid its node ids |
 //! | [`Door`] | the fleet has [moved](crate::moving) away, or has not arrived yet |
 //!
 //! A renewal does not read this record. So a change has two steps: the operator writes the record,
@@ -22,12 +23,15 @@ mod overlap;
 mod range;
 mod record;
 mod records;
+mod reserve;
 
 pub(crate) use nodes::Granted;
 pub use nodes::Nodes;
 pub use overlap::overlaps;
-pub use range::{Effect, effects, set_range};
+pub use range::{Effect, effects, effects_of_reserve, set_range};
 pub use record::{Door, Fleet, FleetId};
-pub(crate) use record::{FENCED, LONGEST_ADDRESS, PLAIN};
+pub(crate) use record::{FENCED, PLAIN};
 pub use records::{Contents, Records};
 pub(crate) use records::{amend, put_note};
+pub use reserve::Reserve;
+pub(crate) use reserve::{Recorded, Stage};

@@ -7,6 +7,7 @@ use core::str::FromStr;
 use idgen_core::layout::{Kind, Layout};
 use serde::{Deserialize, Serialize};
 
+use super::reserve::Reserve;
 use crate::choice::Order;
 use crate::shell::flag_for;
 use crate::{Block, Realm, StoreError};
@@ -122,6 +123,17 @@ impl Granted {
             StoreError::fleet(place, format!("grants only {}, but {why}; {way}", nodes.option()))
         })?;
         Ok(Self { nodes: range, place: place.into() })
+    }
+
+    /// Divides these node ids between usual windows and a reserve. A scheme without time has no
+    /// reserve, because its windows do not expire.
+    pub(crate) fn split(self, realm: &Realm, reserve: Option<Reserve>) -> (Self, Option<Self>) {
+        let reserve = reserve.filter(|_| realm.scheme().timebase.is_some());
+        let part = |nodes| Self { nodes, place: self.place.clone() };
+        match reserve.and_then(|reserve| reserve.split(&self.nodes)) {
+            Some((usual, reserved)) => (part(usual), Some(part(reserved))),
+            None => (self, None),
+        }
     }
 
     pub(crate) fn contains(&self, block: Block) -> bool {

@@ -1,14 +1,17 @@
 //! Gives a store that is in use another range of node ids.
 
+use core::ops::RangeInclusive;
 use core::time::Duration;
 
 use idgen_core::Name;
 
 use super::nodes::Nodes;
 use super::record::Fleet;
-use super::records::{Records, amend};
+use super::records::{Contents, Records, amend};
+use super::reserve::Reserve;
 use crate::StoreError;
 use crate::node::Node;
+use crate::shell::flag_for;
 
 /// What a range of node ids means for one namespace.
 #[derive(Clone, Debug)]
@@ -31,11 +34,33 @@ pub struct Effect {
 /// # Errors
 /// If the store cannot be reached.
 pub fn effects(store: &dyn Records, nodes: Nodes) -> Result<Vec<Effect>, StoreError> {
+    effects_of(store, |contents| nodes.of(&contents.layout().ok_or("its layout cannot be read")?))
+}
+
+/// Returns what a new reserve would do to each namespace. Writes nothing.
+///
+/// # Errors
+/// If the store cannot be reached.
+pub fn effects_of_reserve(
+    store: &dyn Records,
+    reserve: Reserve,
+) -> Result<Vec<Effect>, StoreError> {
+    let nodes = store.fleet()?.nodes.unwrap_or(Nodes::All);
+    effects_of(store, |contents| {
+        let all = nodes.of(&contents.layout().ok_or("its layout cannot be read")?)?;
+        Ok(reserve.split(&all).filter(|_| contents.has_time()).map_or(all, |(usual, _)| usual))
+    })
+}
+
+/// `granted` returns the node ids that a namespace keeps, or why it keeps none.
+fn effects_of(
+    store: &dyn Records,
+    granted: impl Fn(&Contents) -> Result<RangeInclusive<u64>, String>,
+) -> Result<Vec<Effect>, StoreError> {
     let mut effects = Vec::new();
-    for namespace in store.namespaces()? {
+    for namespace in store.namespaces()?.into_iter().filter(|&it| !Reserve::is_namespace(it)) {
         let Some(contents) = store.contents(namespace)? else { continue };
-        let layout = contents.layout().ok_or_else(|| "its layout cannot be read".to_owned());
-        let range = layout.and_then(|layout| nodes.of(&layout));
+        let range = granted(&contents);
         let is_inside = |node: &Node| {
             range.as_ref().is_ok_and(|it| it.contains(&node.first) && it.contains(&node.last()))
         };
@@ -56,19 +81,25 @@ pub fn effects(store: &dyn Records, nodes: Nodes) -> Result<Vec<Effect>, StoreEr
 /// ids outside the range only after [`Effect::settles_in`].
 ///
 /// # Errors
-/// If the store cannot be reached, belongs to another fleet, or takes part in a move.
+/// If the store cannot be reached, belongs to another fleet, has a reserve, or takes part in a move.
 pub fn set_range(store: &dyn Records, nodes: Nodes) -> Result<(), StoreError> {
     let place = store.place();
     let check = |fleet: &Fleet| {
         fleet.check_id(store.pinned(), &place)?;
-        fleet.check_door(&place)
+        fleet.check_door(&place)?;
+        // The reserve is a share of the range, so its border would move under its windows.
+        if fleet.reserve.is_some() && fleet.nodes != Some(nodes) {
+            let flag = flag_for(&place);
+            let why = format!("has a reserve; end it first with `idgen store reserve off {flag}`");
+            return Err(StoreError::fleet(&place, why));
+        }
+        Ok(())
     };
     check(&store.fleet()?)?;
     // Node ids that the store gains were used elsewhere until now.
     store.namespaces()?.into_iter().try_for_each(|namespace| store.skip_past(namespace))?;
-    let now = u64::try_from(store.wall().as_millis() / 1_000).unwrap_or(0);
     let fleet = amend(store, |fleet| {
-        let set_at = now.max(fleet.set_at + 1);
+        let set_at = fleet.next_set_at(store.wall());
         check(fleet).map(|()| Fleet { nodes: Some(nodes), set_at, ..fleet.clone() })
     })?;
     store.namespaces()?.into_iter().try_for_each(|namespace| store.fence(namespace, &fleet))

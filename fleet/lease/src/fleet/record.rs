@@ -3,9 +3,11 @@
 use core::fmt;
 use core::str::FromStr;
 
+use idgen_core::UnixTime;
 use serde::{Deserialize, Serialize};
 
 use super::nodes::Nodes;
+use super::reserve::{Recorded, Reserve, Stage};
 use crate::StoreError;
 use crate::shell::flag_for;
 
@@ -15,8 +17,11 @@ pub(crate) const PLAIN: u64 = 1;
 /// The format of a namespace that only a program that obeys the [`Fleet`] record may use.
 pub(crate) const FENCED: u64 = 2;
 
-/// How many bytes of the target's address a seal records, for error messages.
-pub(crate) const LONGEST_ADDRESS: usize = 56;
+/// How many bytes of the target's address a seal records at most, for error messages.
+const LONGEST_ADDRESS: usize = 56;
+
+/// The most bytes that a [note](super::Records) can have.
+const LONGEST_NOTE: usize = 255;
 
 /// The identity of a fleet: a random number, written as 16 hexadecimal digits.
 ///
@@ -72,8 +77,11 @@ pub struct Fleet {
     /// The node ids that the store grants. `None`, if no range was ever set, means all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub nodes: Option<Nodes>,
-    /// When an operator last set the range, in Unix seconds, or 0. It grows with each change, so a
-    /// running process can tell a newer range from one that a restore has brought back.
+    /// A record with a reserve also has a range.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) reserve: Option<Recorded>,
+    /// When the range or the reserve was last set, in Unix seconds, or 0. It grows with each change,
+    /// so a running process can tell a newer record from one that a restore has brought back.
     pub(crate) set_at: u64,
     /// Whether the store grants anything.
     pub door: Door,
@@ -111,14 +119,63 @@ impl Fleet {
     /// Whether a program that does not read this record must be kept out of the store.
     #[must_use]
     pub fn restricts(&self) -> bool {
-        self.door != Door::Open || self.nodes.is_some_and(|nodes| nodes != Nodes::All)
+        self.door != Door::Open
+            || self.nodes.is_some_and(|nodes| nodes != Nodes::All)
+            || self.reserve.is_some()
+    }
+
+    /// The reserve whose node ids are set aside, even if it has ended.
+    #[must_use]
+    pub fn reserve(&self) -> Option<Reserve> {
+        self.reserve.map(|it| it.reserve)
+    }
+
+    /// The reserve if it grants windows, and the time from which they may be used.
+    #[must_use]
+    pub fn open_reserve(&self) -> Option<(Reserve, UnixTime)> {
+        let Recorded { reserve, stage: Stage::Open(from) } = self.reserve? else { return None };
+        Some((reserve, UnixTime::from_seconds(from.cast_signed())))
+    }
+
+    /// Returns this record with the range and the reserve that an address names, unless it has a
+    /// range already. Only a store that has granted nothing may begin like this.
+    pub(crate) fn or_named(&self, nodes: Option<Nodes>, reserve: Option<Reserve>) -> Self {
+        if self.nodes.is_some() {
+            return self.clone();
+        }
+        let reserve = reserve.map(|reserve| Recorded { reserve, stage: Stage::Open(0) });
+        Self { nodes: nodes.or(reserve.map(|_| Nodes::All)), reserve, ..self.clone() }
+    }
+
+    /// Returns this record with a reserve that issues no id before `time`.
+    pub(crate) fn with_reserve_after(mut self, time: Option<UnixTime>) -> Self {
+        let second = time.and_then(|time| u64::try_from(time.as_millis() / 1_000 + 1).ok());
+        if let Some(Recorded { stage: Stage::Open(from), .. }) = &mut self.reserve
+            && let Some(second) = second.filter(|second| second > from)
+        {
+            *from = second;
+            self.set_at += 1;
+        }
+        self
+    }
+
+    /// The value of `set_at` for a change at this time.
+    pub(crate) fn next_set_at(&self, now: UnixTime) -> u64 {
+        u64::try_from(now.as_millis() / 1_000).unwrap_or(0).max(self.set_at + 1)
     }
 
     /// Returns this record with the parts of `known` that a store must have lost to show it.
     pub(crate) fn restored(&self, known: &Self) -> Self {
         let is_older = self.nodes.is_none() || self.set_at < known.set_at;
-        let Self { nodes, set_at, .. } = *if is_older { known } else { self };
-        Self { id: self.id.or(known.id), nodes, set_at, door: self.door.clone() }
+        let Self { nodes, reserve, set_at, .. } = *if is_older { known } else { self };
+        Self { id: self.id.or(known.id), nodes, reserve, set_at, door: self.door.clone() }
+    }
+
+    /// How many bytes of an address fit into this record, once it has a complete seal.
+    pub(crate) fn room_for_address(&self) -> usize {
+        let door = Door::Sealed { seal: u64::MAX, to: String::new(), arrival: Some(u64::MAX) };
+        let text = serde_json::to_string(&Self { door, ..self.clone() }).unwrap_or_default();
+        LONGEST_NOTE.saturating_sub(text.len()).min(LONGEST_ADDRESS)
     }
 
     /// The format that the store's namespaces need.
@@ -177,13 +234,16 @@ mod tests {
     /// The text is stored, so it must stay readable. MySQL's column holds 255 characters.
     #[test]
     fn the_longest_record_fits_every_store() {
-        let (seal, to) = (u64::MAX, "x".repeat(LONGEST_ADDRESS));
-        let fleet = Fleet {
+        let reserve = Reserve::new(core::time::Duration::from_secs(604_800)).unwrap();
+        let mut fleet = Fleet {
             id: Some(FleetId(7)),
             nodes: Some(Nodes::Range(u64::MAX, u64::MAX)),
+            reserve: Some(Recorded { reserve, stage: Stage::Ended(u32::MAX.into()) }),
             set_at: u32::MAX.into(),
-            door: Door::Sealed { seal, to, arrival: Some(seal) },
+            door: Door::Open,
         };
+        let (seal, to) = (u64::MAX, "x".repeat(fleet.room_for_address()));
+        fleet.door = Door::Sealed { seal, to, arrival: Some(seal) };
         let text = serde_json::to_string(&fleet).unwrap();
         assert!(text.len() <= 255, "{}: {text}", text.len());
         assert!(text.starts_with(r#"{"id":"0000000000000007","nodes":{"range":[1844"#), "{text}");

@@ -129,7 +129,8 @@ impl Contents {
     }
 
     /// Whether the ids contain a time.
-    pub(crate) fn has_time(&self) -> bool {
+    #[must_use]
+    pub fn has_time(&self) -> bool {
         has_time_in(&self.realm)
     }
 }

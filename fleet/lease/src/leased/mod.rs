@@ -11,9 +11,8 @@ use idgen_core::{FillError, GenerateError, Id, Scheme, Stall};
 use idgen_fork::{Cursor, generation};
 
 use crate::keeper::Tenancy;
-use crate::link::Link;
 use crate::rest::Phase;
-use crate::{Block, Health};
+use crate::{Block, Health, ReserveHealth};
 
 /// A generator with a leased node id. It issues ids from windows: ranges of ticks that the lease
 /// reserves in a store before they are needed.
@@ -22,7 +21,8 @@ use crate::{Block, Health};
 /// and the lease only makes sure that this limit is not past the end of the window.
 ///
 /// If the store stops granting windows, the generator keeps issuing ids until its last window ends.
-/// It then stalls until renewals work again. [`health`](Self::health) and the error say why.
+/// It then goes on from its [reserve](Self::reserve) if it has one, and otherwise stalls until
+/// renewals work again. [`health`](Self::health) and the error say why.
 ///
 /// After 5 s without ids the lease rests, which means that it stops renewing its window. The next
 /// id then has to wait for the store to grant a window. See [`Idle`](crate::Idle).
@@ -46,8 +46,8 @@ use crate::{Block, Health};
 /// [without a keeper](crate::Lease::without_keeper) starts no thread: the drop waits for the disk
 /// as long as it takes.
 pub struct Leased<G: ErasedGenerator + 'static> {
-    /// The newest link that this clone has seen. A stall moves the cursor on.
-    link: Cursor<Tenancy<G>, Link<G>>,
+    /// The generator that this clone has used last. A stall moves the cursor on.
+    cursor: Cursor<Tenancy<G>, G>,
     /// Shared by all clones, so that the lease ends when the last clone is dropped.
     end: Arc<End<G>>,
 }
@@ -58,7 +58,7 @@ struct End<G: ErasedGenerator + 'static>(Arc<Tenancy<G>>);
 impl<G: ErasedGenerator + 'static> Leased<G> {
     pub(crate) fn new(tenancy: Arc<Tenancy<G>>) -> Self {
         let end = Arc::new(End(Arc::clone(&tenancy)));
-        Self { link: Cursor::new(tenancy, Tenancy::last), end }
+        Self { cursor: Cursor::new(tenancy, Tenancy::usual), end }
     }
 
     /// Returns the block of node ids that this process holds, together with the block's *term*. The
@@ -76,6 +76,13 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     #[must_use]
     pub fn health(&self) -> Health {
         self.tenancy().health()
+    }
+
+    /// The state of the [reserve](crate::fleet::Reserve), from which ids go on while
+    /// [`health`](Self::health) is bad. `None` if the store has no reserve, or the node id is fixed.
+    #[must_use]
+    pub fn reserve(&self) -> Option<ReserveHealth> {
+        self.tenancy().reserve_health()
     }
 
     /// Whether the lease is [resting](crate::Idle): it has stopped renewing its window because no ids are
@@ -158,13 +165,13 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
 
     #[inline(always)]
     fn tenancy(&self) -> &Arc<Tenancy<G>> {
-        self.link.owner()
+        self.cursor.owner()
     }
 
     /// The generator that a call tries first.
     #[inline(always)]
     fn generator(&self) -> &G {
-        &self.link.get().generator
+        self.cursor.get()
     }
 }
 
@@ -234,8 +241,8 @@ impl<G: ErasedGenerator + 'static> ErasedGenerator for Leased<G> {
 
 impl<G: ErasedGenerator + 'static> Clone for Leased<G> {
     fn clone(&self) -> Self {
-        let link = Cursor::new(Arc::clone(self.tenancy()), Tenancy::last);
-        Self { link, end: Arc::clone(&self.end) }
+        let cursor = Cursor::new(Arc::clone(self.tenancy()), Tenancy::usual);
+        Self { cursor, end: Arc::clone(&self.end) }
     }
 }
 

@@ -22,6 +22,10 @@ const POLL: Duration = Duration::from_millis(1);
 /// lost time should not make the caller give up.
 const LONGEST_POLL: Duration = Duration::from_millis(10);
 
+/// How often one call turns to the reserve. The turn can pass back to the usual generator, or a slice
+/// can end, before the caller has used it.
+const RESERVE_TRIES: u32 = 3;
+
 /// The reason given for a stall while a renewal is still waiting for the store.
 const STORE_HANGS: &str =
     "the disk or server that stores the lease does not answer; ids will resume when it does";
@@ -36,8 +40,8 @@ const CLOSED: &str = "the lease was closed; start a new lease for more ids";
 impl<G: ErasedGenerator + 'static> Leased<G> {
     /// Handles a stall by trying the newest generator, which later calls then try first.
     ///
-    /// A generator is replaced only when the process forks or loses its node id. If no generator
-    /// has a window, this method wakes the keeper thread, which asks the store for a new window.
+    /// A generator is replaced only when the process forks or loses its node id. If the usual
+    /// generator has no window, this method tries the reserve, and wakes the keeper thread.
     #[cold]
     fn try_successors<R>(
         &self,
@@ -48,15 +52,18 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             return Err(stall);
         }
         let mut stall = stall;
-        if self.tenancy().first.next.get().is_some() {
-            self.link.move_to(Tenancy::last);
+        if self.tenancy().first.next.get().is_some() || self.tenancy().reserve.has_generators() {
+            self.cursor.move_to(Tenancy::usual);
             match attempt(self.generator()) {
                 Err(ended @ Stall::WindowEnded { .. }) => stall = ended,
                 tried => return tried,
             }
         }
+        let tried = self.try_reserve(stall, attempt);
         #[cfg(feature = "tracing")]
-        self.tenancy().calls.lacks_window(&self.tenancy().lease.realm);
+        if matches!(tried, Err(Stall::WindowEnded { .. })) {
+            self.tenancy().calls.lacks_window(&self.tenancy().lease.realm);
+        }
         self.tenancy().rest().interrupt();
         if self.tenancy().lease.kept {
             // If the thread cannot be started, the next call tries again.
@@ -65,6 +72,28 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             // sooner would not help.
             if self.health().is_good() {
                 self.tenancy().wake();
+            }
+        }
+        tried
+    }
+
+    /// Tries the reserve after the usual generator has stalled. Returns that stall if there is none.
+    fn try_reserve<R>(
+        &self,
+        stall: Stall,
+        mut attempt: impl FnMut(&G) -> Result<R, Stall>,
+    ) -> Result<R, Stall> {
+        for _ in 0..RESERVE_TRIES {
+            let mut tried = None;
+            self.cursor.move_to(|tenancy| {
+                let generator = tenancy.stand_in();
+                tried = generator.map(&mut attempt);
+                generator.unwrap_or_else(|| tenancy.usual())
+            });
+            match tried {
+                Some(Err(Stall::WindowEnded { .. })) => {}
+                Some(tried) => return tried,
+                None => break,
             }
         }
         Err(stall)
@@ -90,7 +119,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         {
             self.never_rest();
             self.tenancy().rest().wait_until_awake(lease.max_wait());
-            return attempt(&self.tenancy().last().generator);
+            return attempt(self.tenancy().usual());
         }
         tried
     }

@@ -9,7 +9,7 @@ use idgen_core::{UnixTime, Window};
 use super::{key_of_move, key_of_source};
 use crate::fleet::{Door, Records};
 use crate::remote::{Client, LOOK_EVERY, LOOKS_AT_START};
-use crate::{Ask, Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
+use crate::{Ask, Block, Event, Hold, NodeState, Realm, ReserveStore, Store, StoreError, Wanted};
 
 /// A store that uses one store until the fleet has moved to the next, and the next from then on.
 ///
@@ -154,6 +154,10 @@ impl Store for Following {
 
     fn longest_start(&self) -> Duration {
         self.present().longest_start().max(self.0.from.longest_start())
+    }
+
+    fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {
+        self.present().reserve(realm)
     }
 }
 

@@ -3,8 +3,9 @@
 use super::copy::{Arrival, Copied, begin_other};
 use super::{key_of_move, key_of_source};
 use crate::StoreError;
-use crate::fleet::{Door, Fleet, LONGEST_ADDRESS, Records, amend, put_note};
+use crate::fleet::{Door, Fleet, Records, amend, put_note};
 use crate::remote::Client;
+use crate::shell::flag_for;
 
 /// The key of a note that shows whether two addresses lead to one store.
 const PROBE: &str = "probe";
@@ -26,7 +27,8 @@ pub struct Moved {
 /// `copy_more` runs while neither store grants anything. It seals and copies what else the stores
 /// keep, such as sequences, and must be safe to repeat.
 ///
-/// The target takes over the source's identity and range, unless it has its own.
+/// The target takes over the source's identity and range, unless it has its own. It also takes over
+/// the source's reserve, and must then have the source's range.
 ///
 /// # Errors
 /// If a store cannot be reached, takes part in another move, or belongs to another fleet than its
@@ -42,6 +44,7 @@ pub fn run<E: From<StoreError>>(
     let Some(seal) = seal_to_use(from, &source, to, &target)? else {
         return Ok(Moved { fleet: target, was_complete: true, namespaces: Vec::new() });
     };
+    check_reserve(from, &source, to, &target)?;
     check(from, to)?;
     let servers = || Ok::<_, StoreError>((from.identity()?, to.identity()?));
     let before = servers()?;
@@ -118,6 +121,36 @@ fn check_target(
     }
 }
 
+/// The target's record with the identity, the range and the reserve that it has after the move.
+fn merged(source: &Fleet, to: &Client, target: &Fleet) -> Fleet {
+    let named =
+        target.or_named(to.terms.nodes, to.terms.reserve.filter(|_| source.reserve.is_none()));
+    let nodes = target.nodes.or(to.terms.nodes).or(source.nodes).or(named.nodes);
+    Fleet { id: target.id.or(source.id), nodes, reserve: source.reserve.or(named.reserve), ..named }
+}
+
+/// Fails if the source has a reserve, and the target would grant its node ids in another way.
+/// Windows of the reserve last far longer than the target's wait.
+fn check_reserve(
+    from: &dyn Records,
+    source: &Fleet,
+    to: &Client,
+    target: &Fleet,
+) -> Result<(), StoreError> {
+    let Some(reserve) = source.reserve() else { return Ok(()) };
+    let is_same = target.reserve().or(to.terms.reserve).is_none_or(|other| other == reserve);
+    if is_same && merged(source, to, target).nodes == source.nodes {
+        return Ok(());
+    }
+    let why = format!(
+        "has a reserve, so {} needs the same range and the same reserve; use a new store, or end the \
+         reserve first with `idgen store reserve off {}`",
+        to.place(),
+        flag_for(&from.place())
+    );
+    Err(StoreError::fleet(&from.place(), why))
+}
+
 /// Finds what would fail later, while the source still grants.
 fn check(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
     let probe = to.server().random()?.to_string();
@@ -132,13 +165,14 @@ fn check(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
 /// Step 1.
 fn seal_source(from: &dyn Records, to: &Client, ours: u64) -> Result<Fleet, StoreError> {
     let is_plain = |letter: &char| letter.is_ascii_graphic() && !"\"\\".contains(*letter);
-    let to: String = to.label().chars().filter(is_plain).take(LONGEST_ADDRESS).collect();
+    let to: String = to.label().chars().filter(is_plain).collect();
     amend(from, |fleet| match fleet.door {
         Door::Sealed { seal, arrival: Some(_), .. } if seal == ours => Ok(fleet.clone()),
         Door::Sealed { seal, .. } if seal != ours => Err(overtaken(from)),
         Door::Arriving { .. } => Err(overtaken(from)),
         _ => {
-            let door = Door::Sealed { seal: ours, to: to.clone(), arrival: None };
+            let to = to.chars().take(fleet.room_for_address()).collect();
+            let door = Door::Sealed { seal: ours, to, arrival: None };
             Ok(Fleet { door, ..fleet.clone() })
         }
     })
@@ -161,12 +195,9 @@ fn close_target(
         if matches!(from.fleet()?.door, Door::Sealed { arrival: Some(_), .. }) {
             return Err(overtaken(from));
         }
-        Ok(Fleet {
-            id: fleet.id.or(sealed.id),
-            nodes: fleet.nodes.or(to.terms.nodes).or(sealed.nodes),
-            set_at: fleet.set_at,
-            door: Door::Arriving { seal, arrival, source: source.clone() },
-        })
+        check_reserve(from, sealed, to, fleet)?;
+        let door = Door::Arriving { seal, arrival, source: source.clone() };
+        Ok(Fleet { door, ..merged(sealed, to, fleet) })
     })?;
     Ok(if let Door::Arriving { arrival, .. } = fleet.door { arrival } else { arrival })
 }

@@ -8,9 +8,9 @@ use idgen_core::{Name, UnixTime};
 
 use super::namespaces::{Namespaces, TRIES, Timed};
 use super::server::{Namespace, Reading, Rewrite, Server};
-use super::{Incarnation, Margins, Node, before};
+use super::{Incarnation, Margins, Node, after, before};
 use crate::charter::{is_same_space, is_short_counter};
-use crate::fleet::{Door, Fleet, FleetId, Granted, Nodes, PLAIN, Records, amend};
+use crate::fleet::{Door, Fleet, FleetId, Granted, Nodes, PLAIN, Records, Reserve, amend};
 use crate::shell::flag_for;
 use crate::{Block, PerProcess, Realm, StoreError};
 
@@ -32,6 +32,10 @@ pub struct Terms {
     pub fleet: Option<FleetId>,
     /// The range that the server must have when the process starts. An unused server records it.
     pub nodes: Option<Nodes>,
+    /// The reserve that the server must have when the process starts. An unused server records it.
+    pub reserve: Option<Reserve>,
+    /// Whether a namespace must have the `longest_window` of [`margins`](Self::margins).
+    pub requires_window: bool,
 }
 
 impl Default for Terms {
@@ -44,6 +48,8 @@ impl Default for Terms {
             may_rest: true,
             fleet: None,
             nodes: None,
+            reserve: None,
+            requires_window: false,
         }
     }
 }
@@ -54,6 +60,8 @@ pub struct Client {
     /// The settings.
     pub terms: Terms,
     pub(crate) namespaces: Namespaces,
+    /// Set in a client that leases the node ids of this reserve instead of the usual ones.
+    pub(super) leases: Option<Reserve>,
     shared: Arc<Shared>,
 }
 
@@ -68,12 +76,14 @@ struct Shared {
 
 /// What a running process knows that the server may forget.
 #[derive(Debug, Default)]
-struct Memory {
+pub(super) struct Memory {
     /// The fleet's record as it was last accepted, or the seal that ended the process's use of it.
-    fleet: Fleet,
-    /// Whether the recorded range has matched [`Terms::nodes`]. A running process follows later
-    /// changes of the range.
+    pub(super) fleet: Fleet,
+    /// Whether the recorded range and reserve have matched the [`Terms`]. A running process follows
+    /// later changes.
     is_range_checked: bool,
+    /// Whether the process has been allowed to take a node id.
+    pub(super) has_started: bool,
 }
 
 /// A namespace that is ready for writes, with the requested records of its blocks.
@@ -96,7 +106,7 @@ impl Opened {
 impl Client {
     /// Creates a client. Sends nothing yet.
     pub fn new(server: Arc<dyn Server>, terms: Terms) -> Self {
-        Self { terms, namespaces: Namespaces(server), shared: Arc::default() }
+        Self { terms, namespaces: Namespaces(server), leases: None, shared: Arc::default() }
     }
 
     pub(crate) fn server(&self) -> &dyn Server {
@@ -155,7 +165,13 @@ impl Client {
             return Ok(fleet);
         }
         self.namespaces.record_loss_in(&read)?;
-        let fleet = amend(self, |fleet| Ok(fleet.restored(known)))?;
+        // Without the record, such a namespace may have granted node ids of the reserve.
+        let settled = read.iter().filter_map(|(_, Timed { reading, .. })| {
+            let usual = reading.namespace.as_ref().filter(|it| it.format == PLAIN)?;
+            Some(after(reading.now, usual.margins.wait()))
+        });
+        let settled = settled.max();
+        let fleet = amend(self, |fleet| Ok(fleet.restored(known).with_reserve_after(settled)))?;
         // Processes that know no range may have opened namespaces while the record was missing.
         for name in if fleet.restricts() { self.likely_namespaces()? } else { Vec::new() } {
             self.fence(name, &fleet)?;
@@ -163,20 +179,23 @@ impl Client {
         Ok(fleet)
     }
 
-    /// Like `admit`, and at the start of a process also checks the range that its address names.
-    /// `reading` is of the namespace that the process is about to use.
+    /// Like `admit`, and at the start of a process also checks the range and the reserve that its
+    /// address names. `reading` is of the namespace that the process is about to use.
     pub(super) fn admit_with_range(&self, reading: &Reading) -> Result<Fleet, StoreError> {
         let mut fleet = self.admit()?;
-        let wanted = self.terms.nodes.filter(|_| !self.memory().is_range_checked);
-        let Some(wanted) = wanted else { return Ok(fleet) };
+        let Terms { nodes, reserve, .. } = self.terms;
+        if (nodes, reserve) == (None, None) || self.memory().is_range_checked {
+            return Ok(fleet);
+        }
         if fleet.nodes.is_none() {
-            let is_unused = reading.namespace.is_none() && self.likely_namespaces()?.is_empty();
-            let first = Some(wanted).filter(|_| is_unused);
-            amend(self, |fleet| Ok(Fleet { nodes: fleet.nodes.or(first), ..fleet.clone() }))?;
+            if reading.namespace.is_none() && self.likely_namespaces()?.is_empty() {
+                amend(self, |fleet| Ok(fleet.or_named(nodes, reserve)))?;
+            }
             fleet = self.admit()?;
         }
+        self.check_named_reserve(&fleet)?;
         let recorded = fleet.nodes.unwrap_or(Nodes::All);
-        if recorded != wanted {
+        if let Some(wanted) = nodes.filter(|&wanted| wanted != recorded) {
             let why = format!(
                 "has {}, but the address says {}; correct the address, or change the store's range \
                  with `idgen store range {wanted} {}`",
@@ -190,6 +209,38 @@ impl Client {
         Ok(fleet)
     }
 
+    /// Fails if the terms name a reserve, and the fleet has another one or none.
+    fn check_named_reserve(&self, fleet: &Fleet) -> Result<(), StoreError> {
+        let Some(named) = self.terms.reserve.filter(|&it| Some(it) != fleet.reserve()) else {
+            return Ok(());
+        };
+        let place = self.server().place();
+        let why = match fleet.reserve() {
+            Some(recorded) => {
+                format!("has {recorded}, but the address says {named}; correct the address")
+            }
+            None => format!(
+                "has no reserve, but the address says {named}; correct the address, or set the \
+                 reserve aside with `idgen store reserve {} {}`",
+                named.arguments(),
+                flag_for(place),
+            ),
+        };
+        Err(StoreError::fleet(place, why))
+    }
+
+    /// The node ids that this client may take: the usual ones, or those of its reserve.
+    pub(super) fn granted(&self, realm: &Realm, fleet: &Fleet) -> Result<Granted, StoreError> {
+        let place = self.server().place();
+        let all = Granted::new(fleet.nodes, &realm.scheme().layout, place)?;
+        let (usual, reserved) = all.split(realm, fleet.reserve());
+        let Some(leased) = self.leases else { return Ok(usual) };
+        let is_open = fleet.open_reserve().is_some_and(|(open, _)| open == leased);
+        reserved
+            .filter(|_| is_open)
+            .ok_or_else(|| StoreError::fleet(place, "has ended its reserve"))
+    }
+
     /// Reads a namespace's record, and the records that overlap `block` (all if `None`). First
     /// begins a new incarnation if there is no record, or if the server may have lost writes.
     pub(super) fn open(&self, realm: &Realm, block: Option<Block>) -> Result<Opened, StoreError> {
@@ -198,7 +249,7 @@ impl Client {
         for _ in 0..TRIES {
             let read = self.read(realm, block)?;
             let fleet = self.admit_with_range(&read.reading)?;
-            let granted = Granted::new(fleet.nodes, &realm.scheme().layout, place)?;
+            let granted = self.granted(realm, &fleet)?;
             let known = read.reading.namespace.as_ref();
             if let Some(known) = known
                 && let Err(lost) = fleet.check_explains(known.format, place)
@@ -264,10 +315,21 @@ impl Client {
                 `idgen store init` before a namespace's first use";
             return Err(self.namespaces.failed("read node ids", why));
         }
+        let (named, recorded) = (self.terms.margins.longest_window, margins.longest_window);
+        if self.terms.requires_window && named != recorded {
+            let why = format!(
+                "has windows of {recorded:?} for {}, but the address says {named:?}; correct the \
+                 address, because the windows of a namespace cannot change",
+                realm.namespace()
+            );
+            return Err(StoreError::fleet(self.server().place(), why));
+        }
         let longest = u64::try_from(margins.longest_window.as_nanos()).unwrap_or(u64::MAX);
         // If namespaces have different limits, the shortest is safe for all of them.
         let shortest = |known| Some(if known == 0 { longest } else { longest.min(known) });
-        let _ = self.shared.longest.fetch_update(Ordering::Relaxed, Ordering::Relaxed, shortest);
+        if self.leases.is_none() {
+            _ = self.shared.longest.fetch_update(Ordering::Relaxed, Ordering::Relaxed, shortest);
+        }
         Ok(Opened { margins, incarnation, now: reading.now, nodes: reading.nodes, granted })
     }
 
@@ -277,7 +339,11 @@ impl Client {
     /// # Errors
     /// As for [`admit`](Self::admit), and if the namespace belongs to another scheme.
     pub fn declare_unused(&self, realm: &Realm) -> Result<bool, StoreError> {
-        self.create(realm, None)
+        let is_new = self.create(realm, None)?;
+        if is_new {
+            self.create_unused_reserve(realm, None)?;
+        }
+        Ok(is_new)
     }
 
     /// Creates a namespace that was first seen at this time, unless it exists. A counter that is too
@@ -290,7 +356,7 @@ impl Client {
         for _ in 0..TRIES {
             let reading = self.read(realm, Some(Block::FIRST))?.reading;
             let fleet = self.admit_with_range(&reading)?;
-            Granted::new(fleet.nodes, &realm.scheme().layout, self.server().place())?;
+            self.granted(realm, &fleet)?;
             if reading.namespace.is_some() {
                 return Ok(false);
             }
@@ -326,7 +392,7 @@ impl Client {
         }
     }
 
-    fn memory(&self) -> MutexGuard<'_, Memory> {
+    pub(super) fn memory(&self) -> MutexGuard<'_, Memory> {
         self.shared.memory.here().lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

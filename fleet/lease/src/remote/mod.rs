@@ -79,6 +79,7 @@ mod hold;
 mod holding;
 mod namespaces;
 mod operator;
+mod reserve;
 mod server;
 mod step;
 mod store;

@@ -44,12 +44,15 @@ impl Client {
         let pinned = self.terms.fleet;
         let is_restored = found.id.is_none() && pinned.is_some();
         if is_restored {
-            self.admit_knowing(&Fleet { id: pinned, nodes: self.terms.nodes, ..Fleet::default() })?;
+            let named = Fleet { id: pinned, ..Fleet::default() };
+            self.admit_knowing(&named.or_named(self.terms.nodes, self.terms.reserve))?;
         }
-        if pinned.is_none() {
-            self.create(realm, others.iter().filter_map(|(_, it)| it.reading.last_loss()).max())?;
-        }
+        let last_loss = others.iter().filter_map(|(_, it)| it.reading.last_loss()).max();
+        let is_unused = pinned.is_none() && self.create(realm, last_loss)?;
         let opened = self.open(realm, Some(Block::FIRST))?;
+        if is_unused {
+            self.create_unused_reserve(realm, last_loss)?;
+        }
         let id = Some(FleetId(self.server().random()?));
         let fleet = amend(self, |fleet| Ok(Fleet { id: fleet.id.or(id), ..fleet.clone() }))?;
         let begins = realm.dated(opened.incarnation.begins(realm, &opened.margins)).time;

@@ -12,7 +12,7 @@ use crate::choice::{Order, take_any};
 use crate::fleet::{Door, Records};
 use crate::holder::Holder;
 use crate::shell::flag_for;
-use crate::{Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
+use crate::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, StoreError, Wanted};
 
 /// How long to keep trying to take a node id. The limit is generous, because a thousand clients may
 /// start at once and queue up behind each other.
@@ -123,7 +123,9 @@ impl Client {
                 let due = realm.tick_at(opened.now).unwrap_or(u64::MAX).max(begins);
                 let mark = |block: Block| {
                     let overlapping = opened.nodes.iter().filter(|it| it.block().overlaps(block));
-                    Some(overlapping.map(|node| node.record.mark).max().unwrap_or(0))
+                    let mark = overlapping.map(|node| node.record.mark).max().unwrap_or(0);
+                    // A window of the reserve is too long to wait for.
+                    Some(mark).filter(|&mark| mark <= due || self.leases.is_none())
                 };
                 // A random order, so that clients which start at the same time rarely choose the
                 // same block.
@@ -187,6 +189,7 @@ impl Store for Client {
             Wanted::Any { .. } => None,
         };
         let mut opened = self.open_patiently(realm, only)?;
+        self.check_reserve_is_named()?;
         for _ in 0..ATTEMPTS {
             let begins = opened.incarnation.begins(realm, &opened.margins);
             if realm.tick_at(opened.now).is_some_and(|now| now < begins) {
@@ -242,5 +245,9 @@ impl Store for Client {
         // because this machine waits by its own clock, which can be that much behind the server's.
         // The client that recorded the loss may have had a clock that is ahead, too.
         self.longest() + 2 * max_skew + server_skew + CLOCKS_AGREE_WITHIN
+    }
+
+    fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {
+        self.known_reserve(realm)
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use idgen_core::{Name, UnixTime};
 use idgen_lease::StoreError;
-use idgen_lease::fleet::{Door, Fleet, Nodes, Records};
+use idgen_lease::fleet::{Door, Fleet, Nodes, Records, Reserve};
 use idgen_lease::remote::{CLOCKS_AGREE_WITHIN, Terms};
 use idgen_range::moving::survey;
 use idgen_range::{Options, SequenceStore, Sequences, State};
@@ -37,6 +37,7 @@ pub(crate) fn record(fleet: &Fleet, terms: Option<&Terms>, is_unused: bool) -> V
         .map(|terms| identity(fleet, terms, is_unused))
         .into_iter()
         .chain([range, door(&fleet.door)])
+        .chain(terms.map(|terms| reserve(fleet, terms, is_unused)))
         .collect()
 }
 
@@ -110,6 +111,39 @@ fn range(fleet: &Fleet, wanted: Option<Nodes>, is_unused: bool) -> Finding {
     }
 }
 
+fn reserve(fleet: &Fleet, terms: &Terms, is_unused: bool) -> Finding {
+    const TOPIC: &str = "reserve";
+    match (fleet.reserve(), terms.reserve) {
+        (None, None) => {
+            Finding::ok(TOPIC, "none, so ids stop within a window if the server is away")
+        }
+        (None, Some(named)) if is_unused && fleet.nodes.is_none() => {
+            Finding::ok(TOPIC, format!("none yet; the first process records {named}"))
+        }
+        (None, Some(named)) => Finding::fault(
+            TOPIC,
+            format!("none, but the address says {named}"),
+            format!("run `idgen store reserve {}`, or correct the address", named.arguments()),
+        ),
+        (Some(recorded), Some(named)) if recorded != named => Finding::fault(
+            TOPIC,
+            format!("the store has {recorded}, but the address says {named}"),
+            "correct the address",
+        ),
+        (Some(recorded), _) if fleet.open_reserve().is_none() => Finding::warning(
+            TOPIC,
+            format!("{recorded} is not open, and its node ids are still set aside"),
+            "run the last `idgen store reserve` again",
+        ),
+        (Some(recorded), None) => {
+            let finding = if terms.fleet.is_some() { Finding::warning } else { Finding::fault };
+            let fact = format!("{recorded}, which the address does not name");
+            finding(TOPIC, fact, format!("add {recorded} to the address"))
+        }
+        (Some(recorded), Some(_)) => Finding::ok(TOPIC, recorded.to_string()),
+    }
+}
+
 fn door(door: &Door) -> Finding {
     let again = "wait for `idgen store move`, or run it again if it was interrupted";
     match door {
@@ -134,13 +168,16 @@ fn namespaces(
 ) -> Result<Vec<Finding>, StoreError> {
     const TOPIC: &str = "namespaces";
     let (mut listed, mut findings) = (Vec::new(), Vec::new());
-    for &name in names {
+    for &name in names.iter().filter(|&&name| !Reserve::is_namespace(name)) {
         let Some(contents) = store.contents(name)? else { continue };
         let held = contents.nodes.iter().filter(|node| node.record.stamp != 0);
         let held: u64 = held.map(|node| node.last() - node.first + 1).sum();
         let layout = contents.layout();
         match layout.map(|layout| fleet.nodes.unwrap_or(Nodes::All).of(&layout)) {
             Some(Ok(range)) => {
+                let reserve = fleet.reserve().filter(|_| contents.has_time());
+                let range =
+                    reserve.and_then(|it| it.split(&range)).map_or(range, |(usual, _)| usual);
                 let all = u128::from(range.end() - range.start()) + 1;
                 listed.push(format!("{name} ({held} of {all} node ids held)"));
                 if u128::from(held) >= all {

@@ -16,9 +16,9 @@ use idgen_core::clock::SystemClock;
 use idgen_core::generator::{Builder, Generator};
 use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
-use idgen_core::{Id, IdScheme, Timebase, UnixTime};
-use idgen_lease::Lease;
+use idgen_core::{Id, IdScheme, Scheme, Timebase, UnixTime};
 use idgen_lease::remote::Margins;
+use idgen_lease::{Idle, Lease, Realm};
 use idgen_store::RemoteStore;
 use rustix::process::Signal;
 use tempfile::TempDir;
@@ -39,6 +39,9 @@ const TIME_TO_LIVE_MILLIS: u64 = 4_000;
 /// The environment variable that makes the test program run as a member of a fleet. Its value is
 /// the store's address.
 const MEMBER_OF: &str = "IDGEN_TEST_MEMBER_OF";
+
+/// The line with which a process says that it has a reserve.
+const HAS_RESERVE: &str = "has a reserve";
 
 /// A scheme with 6 bits for the node. The sequence starts at 0 in each tick, so a shared node id
 /// quickly leads to duplicate ids.
@@ -100,6 +103,39 @@ pub(crate) fn survives_within(enter: &[String], address: &str, fault: impl FnOnc
     fleet.running.extend(paused);
     fleet.wait_for_progress();
     fleet.compare_ids();
+}
+
+/// Runs twenty processes with a reserve through a fault. No call may fail, and no id may come twice.
+pub(crate) fn outlasts(address: &str, fault: impl FnOnce()) {
+    let address = format!("{address}?outage=1h");
+    let store = RemoteStore::connect(&address).unwrap().margins(MARGINS);
+    assert!((0..20).any(|_| store.declare_unused(&Realm::of(Scheme::of::<Few>())).is_ok()));
+    let folder = tempfile::tempdir().unwrap();
+    let mut fleet = Fleet { enter: Vec::new(), address, running: Vec::new(), started: 0, folder };
+    fleet.start(20);
+    let logs = |fleet: &Fleet| Vec::from_iter(fleet.running.iter().map(|it| read(&it.log)));
+    fleet.wait_until("have a reserve", || logs(&fleet).iter().all(|it| it.contains(HAS_RESERVE)));
+    fault();
+    // These may take the node ids that the store has forgotten.
+    fleet.start(FEW);
+    let is_reserved = |id: Id<Few>| id.node() >= 32;
+    let is_back = |log: &String| {
+        let mut after_reserve = ids(log).skip_while(|&id| !is_reserved(id));
+        after_reserve.any(|id| !is_reserved(id))
+    };
+    fleet.wait_until("return from the reserve", || logs(&fleet)[..20].iter().all(is_back));
+    fleet.wait_for_progress();
+    for log in &logs(&fleet)[..20] {
+        let mut running = log.split_once(HAS_RESERVE).unwrap().1.lines().skip(1);
+        assert_eq!(running.find(|line| line.parse::<u64>().is_err()), None);
+        assert!(ids(log).is_sorted(), "{log}");
+    }
+    fleet.compare_ids();
+}
+
+/// Waits for the length of an outage: `IDGEN_TEST_OUTAGE_SECONDS`, or until all windows have ended.
+pub(crate) fn wait_out_an_outage() {
+    pause(env::var("IDGEN_TEST_OUTAGE_SECONDS").map_or(5, |it| it.parse().unwrap()) * 1_000);
 }
 
 pub(crate) struct Fleet {
@@ -216,13 +252,19 @@ fn be_a_member(address: &str) -> ! {
     let build = |settings: &_| Builder::<Few>::on(SystemClock).settings(settings).shared();
     let generator = loop {
         // Retry, because the server may be unreachable.
-        match Lease::of::<Few>(store.clone()).start(build) {
+        match Lease::of::<Few>(store.clone()).when_idle(Idle::Renew).start(build) {
             Ok(generator) => break generator,
             Err(error) => report(error.to_string()),
         }
     };
-    loop {
+    while generator.reserve().is_none_or(|reserve| reserve.left.is_zero()) {
         report(generator.generate().map_or_else(|error| error.to_string(), |id| id.to_string()));
+    }
+    report(HAS_RESERVE.into());
+    loop {
+        // This call never waits, so a wait for the store would show as an error.
+        let id = generator.try_generate();
+        report(id.map_or_else(|stall| stall.to_string(), |id| id.to_string()));
     }
 }
 

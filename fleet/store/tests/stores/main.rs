@@ -18,6 +18,8 @@ mod fleet;
 mod losses;
 #[cfg(target_os = "linux")]
 mod network;
+#[cfg(unix)]
+mod outages;
 mod proxy;
 mod redirects;
 mod rest;

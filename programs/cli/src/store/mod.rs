@@ -3,6 +3,7 @@
 mod check;
 mod moving;
 mod node_range;
+mod reserve;
 
 use std::io::Write as _;
 use std::sync::Arc;
@@ -26,6 +27,7 @@ Examples:
   idgen store init twitter --store postgres://app@db/shop
   idgen store check --store redis://cache
   idgen store range 32-511 --store redis://cache
+  idgen store reserve 1h --store redis://cache
   idgen store move redis://cache postgres://app@db/shop
   idgen store sql --store mysql://app@db/shop
 
@@ -62,6 +64,11 @@ enum Action {
     /// Stores with disjoint ranges never grant the same node id. The range applies to all
     /// namespaces of the store.
     Range(node_range::Arguments),
+    /// Show, open or end the reserve, from which ids go on while the server is away
+    ///
+    /// A reserve sets aside half of the node ids. Each process holds one of them, with a window as
+    /// long as the outage. A new server needs only outage=1h in its address.
+    Reserve(reserve::Arguments),
     /// Move all node ids and sequences to another server, and seal their old store
     ///
     /// Processes may keep running. Those with IDGEN_NEXT_STORE follow, and the others stop. Ids
@@ -87,6 +94,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Action::Init(arguments) => init(arguments),
         Action::Check(arguments) => check::run(arguments),
         Action::Range(arguments) => node_range::run(arguments),
+        Action::Reserve(arguments) => reserve::run(arguments),
         Action::Move(arguments) => moving::run(arguments),
         Action::Sql(ids) => sql(ids),
     }
@@ -116,10 +124,18 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
         ));
     }
     if done.was_empty {
-        note(
+        let wait = done.fleet.reserve().map_or(12, |reserve| reserve.outage().as_secs() + 2);
+        note(&format!(
             "this declared that no fleet has used the server; if it has lost its data instead, \
-             start no process for 12 s, and set each sequence first",
-        );
+             start no process for {wait} s, and set each sequence first"
+        ));
+    }
+    if done.is_identity_new && done.fleet.reserve().is_none() {
+        note(&format!(
+            "ids stop within 10 s if the server is away; to go on for an hour, run `idgen store \
+             reserve 1h {}`",
+            flag_for(&deployed(&store, &done.fleet))
+        ));
     }
     if done.is_identity_new {
         note_folder(&store);
@@ -163,7 +179,8 @@ fn note_folder(store: &RemoteStore) {
 /// The address with which a process accepts only this fleet, without its password.
 fn deployed(store: &RemoteStore, fleet: &Fleet) -> String {
     let pinned = fleet.id.into_iter().fold(store.clone(), RemoteStore::in_fleet);
-    fleet.nodes.into_iter().fold(pinned, RemoteStore::granting).address_with_options()
+    let granting = fleet.nodes.into_iter().fold(pinned, RemoteStore::granting);
+    fleet.reserve().into_iter().fold(granting, RemoteStore::reserving).address_with_options()
 }
 
 /// Tells the operator which address to deploy.

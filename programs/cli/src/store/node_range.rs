@@ -43,7 +43,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         return print(&format!("{place} grants {}\n", present.option()));
     };
     let effects = fleet::effects(records, nodes).map_err(failed)?;
-    let consequences = consequences(&effects, nodes);
+    let consequences = consequences(&effects, nodes != Nodes::All);
     if !yes && !consequences.is_empty() {
         let lines = consequences.join("\n");
         return Err(Failure::Usage(format!(
@@ -64,8 +64,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Names the namespaces and the holders that the range stops.
-fn consequences(effects: &[Effect], nodes: Nodes) -> Vec<String> {
+/// Names the namespaces and the holders that a change stops. `restricts` says whether it leaves fewer
+/// than all node ids.
+pub(super) fn consequences(effects: &[Effect], restricts: bool) -> Vec<String> {
     let mut lines = Vec::new();
     for Effect { namespace, refusal, holders, outside, .. } in effects {
         lines.extend(refusal.iter().map(|why| format!("{namespace}: all ids stop, because {why}")));
@@ -79,7 +80,7 @@ fn consequences(effects: &[Effect], nodes: Nodes) -> Vec<String> {
                 node.holder
             )
         }));
-        if nodes != Nodes::All && *holders > 0 {
+        if restricts && *holders > 0 {
             let holders = counted(*holders as u64, "holder");
             lines.push(format!(
                 "{namespace}: has {holders}; an older idgen that knows no ranges would stop"

@@ -158,6 +158,11 @@ impl Replica {
     pub(crate) fn numbers(&self) -> Option<Vec<u64>> {
         numbers(&self.address)
     }
+
+    /// The body of a page, or `None` unless its status is 200.
+    pub(crate) fn page(&self, path: &str) -> Option<String> {
+        request(&self.address, "GET", path)
+    }
 }
 
 /// Asks a server for ids. Returns `None` if it refuses or is gone.
@@ -171,13 +176,16 @@ pub(crate) fn numbers(address: &str) -> Option<Vec<u64>> {
 }
 
 fn post(address: &str, path: &str) -> Option<Vec<u64>> {
+    request(address, "POST", path).filter(|body| body.ends_with('\n')).map(|body| parsed(&body))
+}
+
+fn request(address: &str, method: &str, path: &str) -> Option<String> {
     let (mut connection, mut answer) = (TcpStream::connect(address).ok()?, String::new());
     let head = "Host: localhost\r\nConnection: close\r\nContent-Length: 0";
-    connection.write_all(format!("POST {path} HTTP/1.1\r\n{head}\r\n\r\n").as_bytes()).ok()?;
+    connection.write_all(format!("{method} {path} HTTP/1.1\r\n{head}\r\n\r\n").as_bytes()).ok()?;
     connection.read_to_string(&mut answer).ok()?;
     let (head, body) = answer.split_once("\r\n\r\n")?;
-    let is_whole = head.starts_with("HTTP/1.1 200") && body.ends_with('\n');
-    is_whole.then(|| body.lines().map(|line| line.parse().unwrap()).collect())
+    head.starts_with("HTTP/1.1 200").then(|| body.into())
 }
 
 /// The node id in a snowflake id.

@@ -11,4 +11,5 @@ mod machine;
 mod moves;
 mod ranges;
 mod released;
+mod reserves;
 mod servers;

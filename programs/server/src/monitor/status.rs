@@ -57,6 +57,9 @@ fn generator(generator: &GeneratorSnapshot, service: &Service) -> Value {
         "overflows_last_minute": generator.history.last(MINUTE_SECONDS).overflows,
         "collisions": generator.collisions,
         "lease_left_seconds": lease_left.map(|left| left.as_secs_f64()),
+        "reserve": generator.reserve().map(|reserve| {
+            json!({ "left_seconds": reserve.left.as_secs_f64(), "is_in_use": reserve.is_in_use })
+        }),
         "space_used": generator.space_used,
         "layout_end": generator.layout_end.map(|end| end.to_string()),
         "sample": sample::describe(&generator.scheme, &generator.recent),

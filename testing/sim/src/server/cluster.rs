@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use idgen_core::{Name, UnixTime};
-use idgen_lease::fleet::{Door, Fleet};
+use idgen_lease::fleet::{Door, Fleet, Reserve};
 use idgen_lease::remote::{
     Acquisition, Margins, Namespace, Node, Present, Reading, Record, Rewrite, Update,
 };
@@ -22,21 +22,28 @@ const MOST_LACKED: usize = 64;
 /// The key of the note that holds the fleet's record.
 pub(super) const FLEET: &str = "fleet";
 
-/// What a server stores: one namespace, a record for each of its blocks, and notes.
+/// What a server stores: one namespace, the namespace of its reserve, and notes.
 #[derive(Clone, Debug, Default)]
 struct Data {
+    usual: Space,
+    reserve: Space,
+    notes: Arc<BTreeMap<String, String>>,
+}
+
+/// A namespace, and a record for each of its blocks.
+#[derive(Clone, Debug, Default)]
+struct Space {
     namespace: Option<Arc<(Name, Namespace)>>,
     /// Each record has the name of its last holder beside it.
     records: BTreeMap<Block, (Record, Arc<str>)>,
-    notes: Arc<BTreeMap<String, String>>,
 }
 
 /// A conditional write.
 #[derive(Clone, Debug)]
 pub(super) enum Write {
     Rewrite(Name, Rewrite),
-    Acquire(Acquisition, Arc<str>),
-    Update(Update),
+    Acquire(Name, Acquisition, Arc<str>),
+    Update(Name, Update),
     Note { key: String, old: Option<String>, new: String },
 }
 
@@ -108,8 +115,9 @@ impl Cluster {
     }
 
     /// Reads the namespace, and the records that overlap `block` (all if `None`).
-    pub(super) fn read(&self, block: Option<Block>) -> Reading {
-        let records = self.data.records.iter();
+    pub(super) fn read(&self, name: Name, block: Option<Block>) -> Reading {
+        let space = self.data.space(name);
+        let records = space.records.iter();
         let records = records.filter(|(other, _)| block.is_none_or(|it| it.overlaps(**other)));
         let nodes = records.map(|(block, (record, holder))| Node {
             first: block.first(),
@@ -120,7 +128,7 @@ impl Cluster {
         Reading {
             server: self.is_prepared.then(|| self.server.to_string()),
             now: self.clock(),
-            namespace: self.data.namespace().cloned(),
+            namespace: space.namespace().cloned(),
             nodes: nodes.collect(),
         }
     }
@@ -129,9 +137,15 @@ impl Cluster {
         self.is_prepared = true;
     }
 
-    /// The namespace's name, if it has a record.
-    pub(super) fn name(&self) -> Option<Name> {
-        self.data.namespace.as_ref().map(|namespace| namespace.0)
+    /// The names of the namespaces that have a record.
+    pub(super) fn names(&self) -> Vec<Name> {
+        let spaces = [&self.data.usual, &self.data.reserve];
+        spaces.iter().filter_map(|space| Some(space.namespace.as_ref()?.0)).collect()
+    }
+
+    /// The reserve that the fleet's record has open.
+    pub(crate) fn open_reserve(&self) -> Option<Reserve> {
+        Some(serde_json::from_str::<Fleet>(&self.note(FLEET)?).ok()?.open_reserve()?.0)
     }
 
     pub(super) fn note(&self, key: &str) -> Option<String> {
@@ -142,8 +156,8 @@ impl Cluster {
     pub(super) fn carry_out(&mut self, write: Write) -> bool {
         let written = match write {
             Write::Rewrite(name, rewrite) => self.rewrite(name, rewrite),
-            Write::Acquire(acquisition, holder) => self.acquire(acquisition, &holder),
-            Write::Update(update) => self.update(update),
+            Write::Acquire(name, acquisition, holder) => self.acquire(name, acquisition, &holder),
+            Write::Update(name, update) => self.update(name, update),
             Write::Note { key, old, new } => self.replace_note(key, old.as_deref(), new),
         };
         if written.is_some() {
@@ -156,25 +170,37 @@ impl Cluster {
     }
 
     fn rewrite(&mut self, name: Name, rewrite: Rewrite) -> Option<()> {
-        let known = self.data.namespace();
+        let known = self.data.space(name).namespace();
         let mut record = rewrite.decide(self.clock(), known)?;
         let is_same_server =
             known.is_some_and(|known| known.incarnation.server == record.incarnation.server);
         match self.mutation {
             Some(Mutation::NoWitness) if rewrite.is_loss && is_same_server => return Some(()),
             Some(Mutation::NoWait) => record.incarnation.first_seen = None,
+            Some(Mutation::NoReserveWait) if rewrite.is_loss => {
+                let longer = nanos(record.margins.wait()) - nanos(self.margins.wait());
+                let earlier = |seen: UnixTime| UnixTime::from_nanos(seen.as_nanos() - longer);
+                record.incarnation.first_seen = record.incarnation.first_seen.map(earlier);
+            }
             // The clients' random numbers are all equal, but only their stamps are meant to be.
             Some(Mutation::OneStamp) => record.incarnation.token = self.number(),
             _ => {}
         }
-        self.data.namespace = Some(Arc::new((name, record)));
+        self.data.space_mut(name).namespace = Some(Arc::new((name, record)));
         Some(())
     }
 
-    fn acquire(&mut self, mut acquisition: Acquisition, holder: &Arc<str>) -> Option<()> {
-        let (known, server) = (&self.data.namespace()?.incarnation, self.server.to_string());
+    fn acquire(
+        &mut self,
+        name: Name,
+        mut acquisition: Acquisition,
+        holder: &Arc<str>,
+    ) -> Option<()> {
+        let (known, server) =
+            (&self.data.space(name).namespace()?.incarnation, self.server.to_string());
         let present = Present { server: &server, now: self.clock(), incarnation: Some(known) };
-        let records = self.data.records.iter().map(|(block, (record, _))| (*block, *record));
+        let records =
+            self.data.space(name).records.iter().map(|(block, (record, _))| (*block, *record));
         let overlapping: Vec<_> =
             records.filter(|(block, _)| block.overlaps(acquisition.block)).collect();
         if self.mutation == Some(Mutation::UnnamedIncarnation) {
@@ -185,21 +211,22 @@ impl Cluster {
             written.retain(|(block, _)| *block == acquisition.block);
         }
         let written = written.into_iter().map(|(block, it)| (block, (it, Arc::clone(holder))));
-        self.data.records.extend(written);
+        self.data.space_mut(name).records.extend(written);
         Some(())
     }
 
-    fn update(&mut self, mut update: Update) -> Option<()> {
-        let (known, server) = (&self.data.namespace()?.incarnation, self.server.to_string());
+    fn update(&mut self, name: Name, mut update: Update) -> Option<()> {
+        let (known, server) =
+            (&self.data.space(name).namespace()?.incarnation, self.server.to_string());
         let present = Present { server: &server, now: self.clock(), incarnation: Some(known) };
         match self.mutation {
             Some(Mutation::UnnamedIncarnation) => update.incarnation = known.token,
             Some(Mutation::UnboundedWindow) => update.not_before = UnixTime::EPOCH,
             _ => {}
         }
-        let (record, _) = self.data.records.get(&update.block)?;
+        let (record, _) = self.data.space(name).records.get(&update.block)?;
         let written = update.decide(&present, Some(record)).ok()?;
-        self.data.records.get_mut(&update.block)?.0 = written;
+        self.data.space_mut(name).records.get_mut(&update.block)?.0 = written;
         Some(())
     }
 
@@ -262,8 +289,10 @@ impl Cluster {
         (block, end): (Block, u64),
     ) -> bool {
         let backup = &self.past[pick(random, self.past.len())];
-        let mark = |data: &Data| data.records.get(&block).map_or(0, |(record, _)| record.mark);
-        let begins = backup.namespace().map_or(0, |it| it.incarnation.begins(realm, &it.margins));
+        let mark =
+            |data: &Data| data.usual.records.get(&block).map_or(0, |(record, _)| record.mark);
+        let begins =
+            backup.usual.namespace().map_or(0, |it| it.incarnation.begins(realm, &it.margins));
         let is_witnessed = mark(&self.data) == end && mark(backup).max(begins) < end;
         if !is_witnessed || self.is_down || self.is_clock_far_off() {
             return false;
@@ -306,6 +335,16 @@ impl Cluster {
 }
 
 impl Data {
+    fn space(&self, name: Name) -> &Space {
+        if Reserve::is_namespace(name) { &self.reserve } else { &self.usual }
+    }
+
+    fn space_mut(&mut self, name: Name) -> &mut Space {
+        if Reserve::is_namespace(name) { &mut self.reserve } else { &mut self.usual }
+    }
+}
+
+impl Space {
     fn namespace(&self) -> Option<&Namespace> {
         self.namespace.as_ref().map(|namespace| &namespace.1)
     }

@@ -113,8 +113,8 @@ impl Server for Connection {
         Ok(if self.mutation == Some(Mutation::OneStamp) { 1 } else { number })
     }
 
-    fn read(&self, _: Name, block: Option<Block>) -> Result<Reading, StoreError> {
-        self.call(|cluster| cluster.read(block))
+    fn read(&self, name: Name, block: Option<Block>) -> Result<Reading, StoreError> {
+        self.call(|cluster| cluster.read(name, block))
     }
 
     fn prepare(&self) -> Result<(), StoreError> {
@@ -127,19 +127,19 @@ impl Server for Connection {
 
     fn acquire(
         &self,
-        _: Name,
+        name: Name,
         acquisition: Acquisition,
         holder: String,
     ) -> Result<Option<UnixTime>, StoreError> {
-        self.write(Write::Acquire(acquisition, holder.into()))
+        self.write(Write::Acquire(name, acquisition, holder.into()))
     }
 
-    fn update(&self, _: Name, update: Update) -> Result<Option<UnixTime>, StoreError> {
-        self.write(Write::Update(update))
+    fn update(&self, name: Name, update: Update) -> Result<Option<UnixTime>, StoreError> {
+        self.write(Write::Update(name, update))
     }
 
     fn namespaces(&self) -> Result<Vec<Name>, StoreError> {
-        self.call(|cluster| cluster.name().into_iter().collect())
+        self.call(|cluster| cluster.names())
     }
 
     fn note(&self, key: &str) -> Result<Option<String>, StoreError> {

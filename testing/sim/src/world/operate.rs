@@ -1,4 +1,4 @@
-//! The operator of a simulated fleet: moves it, shifts its ranges, and deploys its processes.
+//! The operator of a simulated fleet: moves it, shifts its ranges and its reserve, and deploys its processes.
 //!
 //! The commands are the real ones. They are killed and paused at random calls, and then run again.
 
@@ -38,6 +38,8 @@ pub(super) struct Progress {
     settled: Duration,
     /// Whether the second region has a range, so that its processes may start.
     has_second_region: bool,
+    /// Whether the last complete command opened the reserve, so that the next one ends it.
+    has_reserve: bool,
 }
 
 impl World {
@@ -94,6 +96,9 @@ impl World {
     }
 
     fn run_command(&mut self, disk: &SimDisk) -> Result<(), StoreError> {
+        if self.env.story == Story::ShiftingReserve {
+            return self.shift_reserve(disk);
+        }
         if let Some(&(site, nodes)) = self.progress.ranges.last() {
             if self.now() < self.progress.settled {
                 return Ok(());
@@ -109,6 +114,24 @@ impl World {
             self.move_on(disk, from)?;
         }
         self.progress.site = self.progress.goal;
+        Ok(())
+    }
+
+    /// Opens the reserve, or takes the next step to end it.
+    fn shift_reserve(&mut self, disk: &SimDisk) -> Result<(), StoreError> {
+        let client = self.operator().client(0, disk, &self.right_time(), false);
+        let (Some(client), Some(reserve)) = (client, self.env.reserve()) else { return Ok(()) };
+        let has_reserve = self.progress.has_reserve;
+        self.log(if has_reserve {
+            "an operator ends the reserve"
+        } else {
+            "an operator opens a reserve"
+        });
+        self.progress.has_reserve = if has_reserve {
+            client.end_reserve()?.is_some()
+        } else {
+            client.open_reserve(reserve).map(|_| true)?
+        };
         Ok(())
     }
 

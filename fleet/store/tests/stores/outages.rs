@@ -1,0 +1,42 @@
+//! Tests a fleet with a reserve while its store is away. `fleet::outlasts` checks the ids.
+
+use crate::faults::{Postgres, Redis};
+use crate::fleet::{outlasts, wait_out_an_outage};
+use crate::pause;
+use crate::proxy::Proxy;
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn redis_is_away_and_returns_empty() {
+    let mut redis = Redis::start(&[]);
+    outlasts(&redis.address(), || {
+        redis.server.kill();
+        wait_out_an_outage();
+        redis.server.restart();
+    });
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn redis_hangs() {
+    let redis = Redis::start(&[]);
+    outlasts(&redis.address(), || redis.server.frozen(wait_out_an_outage));
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn a_lagging_standby_of_postgres_is_promoted() {
+    let mut primary = Postgres::start(None);
+    primary.run("SELECT 1");
+    let replication = Proxy::in_front_of(&primary.address());
+    let standby = Postgres::start(Some(replication.address()));
+    let proxy = Proxy::in_front_of(&primary.address());
+    outlasts(proxy.address(), || {
+        replication.silence();
+        pause(1_500);
+        primary.server.kill();
+        wait_out_an_outage();
+        standby.run("SELECT pg_promote()");
+        proxy.redirect_to(&standby.address());
+    });
+}

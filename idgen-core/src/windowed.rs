@@ -54,6 +54,12 @@ pub trait Windowed: Send + Sync {
     /// is far behind, a `Disciplined` clock continues from `tick` instead of from wall time.
     fn go_on_from(&self, tick: u64);
 
+    /// Tells the clock that the store's clock shows this tick. A `Disciplined` clock that is far
+    /// ahead goes back to wall time, if wall time agrees with the store.
+    fn fall_back_to(&self, tick: u64) {
+        let _ = tick;
+    }
+
     /// From now on, a jump of wall time revokes the window, because the process may be a restored
     /// snapshot. The caller must then grant a new window.
     ///
@@ -101,6 +107,10 @@ impl<T: Ticks, O: Observer> Windowed for Line<T, O> {
 
     fn go_on_from(&self, tick: u64) {
         self.ticks().go_on_from(tick);
+    }
+
+    fn fall_back_to(&self, tick: u64) {
+        self.ticks().fall_back_to(tick);
     }
 
     fn watch_for_restore(&self) {

@@ -4,10 +4,14 @@
 step_stores() {
     start_postgres
     start_mariadb
+    start_logging_mariadb
     start_redis
     start_etcd
     start_zookeeper
     need_debian kubernetes-client kubectl
+    without_service pgbouncer /usr/sbin/pgbouncer
+    need_debian openssl openssl
+    need_debian curl curl
     need_debian iproute2 ip
     need_debian mariadb-client mariadb-dump
     # Run the fleet tests separately. Their load could make the requests of other tests time out.
@@ -16,7 +20,7 @@ step_stores() {
     tests --test stores -- --ignored --test-threads 2 faults:: fleet:: network:: restores:: \
         --skip oracles_mysql
     export IDGEN_TEST_OUTAGE_SECONDS=${IDGEN_TEST_OUTAGE_SECONDS:-$(form 5 600)}
-    tests --test stores -- --ignored --test-threads 3 outages::
+    tests --test stores -- --ignored --test-threads 4 outages::
     ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 \
         tests --test stores -- --include-ignored --test-threads 1 many_clients
     tests --test sequence -- --ignored
@@ -120,7 +124,6 @@ without_service() {
 # checks that their ids and node ids are distinct.
 three_replicas() {
     local port ports=() ids=$scratch/orders
-    need_debian curl curl
     for _ in 1 2 3; do
         port=$(free_port)
         IDGEN_STORE=$IDGEN_TEST_REDIS start "orders-$port" "$target_dir/debug/examples/orders" "$port"

@@ -28,6 +28,9 @@ const LAST_WAIT: Duration = Duration::from_secs(1);
 /// are never freed, and a clock that keeps jumping must not fill the memory with them.
 const MOST_LINKS: usize = 8;
 
+/// How often a lease begins its start if the node id is lost before the first window.
+const STARTS: u32 = 3;
+
 /// The state of a running lease, shared by the program's threads and the keeper thread.
 ///
 /// It has a chain of [`Link`]s, each of which is a generator with its own node id. A new link is
@@ -68,7 +71,14 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         make: Make<G>,
         is_cancelled: &AtomicBool,
     ) -> Result<Arc<Self>, LeaseError> {
-        let first = Link::acquire(&lease, &make, 0, false, is_cancelled)?;
+        let mut tries = 1..STARTS;
+        let first = loop {
+            match Link::acquire(&lease, &make, 0, false, is_cancelled) {
+                // The store has lost its records while this process waited for its first window.
+                Err(LeaseError::Store(error)) if error.is_lost() && tries.next().is_some() => {}
+                acquired => break acquired?,
+            }
+        };
         first.open(0)?;
         let tenancy = Arc::new(Self::new(lease, make, first));
         if tenancy.lease.kept {

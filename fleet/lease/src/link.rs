@@ -11,7 +11,7 @@ use idgen_fork::generation;
 use once_cell::race::OnceBox;
 
 use crate::first_window::wait_for_start;
-use crate::grant::Reach;
+use crate::grant::{Reach, Refusal};
 use crate::granting::{Make, build, grant_in_era, line_of, within_layout};
 use crate::interval::Progress;
 use crate::reserve::Reserve;
@@ -129,7 +129,7 @@ impl<G: ErasedGenerator> Link<G> {
             let (end, last) = (start.saturating_add(length), line.last_tick());
             WindowError::PastEnd { start, end, last }
         })?;
-        let window = hold.grant(ask)?;
+        let window = hold.grant(ask).inspect_err(|error| fall_back(line, ask, error))?;
         let first = Window::new(window.start().max(from), window.end())?.start();
         lease.report(&Event::Granted { start: window.start(), end: window.end() });
         Ok(Self {
@@ -364,6 +364,18 @@ fn catch_up_with_store(line: &dyn Windowed, hold: &dyn Hold, reach: Reach) {
         && shown > reach.end(line.now())
     {
         line.go_on_from(shown);
+    }
+}
+
+/// Moves the generator's clock back if the store has refused `ask` because that clock is far ahead.
+/// A disciplined clock does not follow a large correction of wall time, but the store's clock
+/// confirms it.
+fn fall_back(line: &dyn Windowed, ask: Ask, error: &StoreError) {
+    if let StoreError::Refused { refusal: Refusal::TooFarAhead { start, now }, .. } = *error
+        && start == ask.from
+        && start <= line.now()
+    {
+        line.fall_back_to(now);
     }
 }
 

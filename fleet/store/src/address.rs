@@ -38,7 +38,11 @@ impl Address {
             );
         }
         let mut options = Options::read(path.split(':').next().unwrap_or_default(), query)?;
-        let passwords = passwords(text);
+        let with_password =
+            options.password_file.as_deref().map(|file| with_password(path, file)).transpose()?;
+        let path = with_password.as_deref().unwrap_or(path);
+        let mut passwords = passwords(text);
+        passwords.extend(with_password.iter().flat_map(|path| self::passwords(path)));
         // After an unescaped `&`, the rest of a password looks like the name of an option.
         for name in &mut options.ignored {
             if passwords.iter().any(|it| it.split('&').skip(1).any(|part| part == name)) {
@@ -55,7 +59,8 @@ impl Address {
         };
         let address = Self {
             url: with_options(path, theirs.clone()),
-            shown: without_password(&with_options(&with_user, theirs)),
+            // A second look at the login would take the user of Redis for a password.
+            shown: without_password(&with_options("x", theirs)).replacen('x', &with_user, 1),
             bare,
             passwords: passwords.iter().flat_map(|&it| [it.into(), decoded(it)]).collect(),
             prefix: String::new(),
@@ -98,6 +103,7 @@ impl Address {
     #[cfg(any(feature = "etcd", feature = "kubernetes", feature = "zookeeper"))]
     pub(crate) fn parts(&self) -> Parts<'_> {
         let (_, rest) = self.url.split_once(':').unwrap_or_default();
+        let rest = rest.split_once('?').map_or(rest, |(rest, _)| rest);
         let Some(rest) = rest.strip_prefix("//") else {
             return Parts { login: None, hosts: "", path: rest };
         };
@@ -108,6 +114,13 @@ impl Address {
         let (hosts, path) = rest.split_once('/').unwrap_or((rest, ""));
         let login = login.map(|(user, password)| (decoded(user), decoded(password)));
         Parts { login, hosts, path }
+    }
+
+    /// The decoded value of an option for the client library.
+    #[cfg(any(feature = "etcd", feature = "postgres", feature = "redis"))]
+    pub(crate) fn option(&self, name: &str) -> Option<String> {
+        let mut theirs = self.options.theirs.iter();
+        theirs.find_map(|option| option.strip_prefix(name)?.strip_prefix('=')).map(decoded)
     }
 
     /// The address for errors and lists, without the password.
@@ -122,7 +135,7 @@ impl Address {
 
     /// The address without login, and with only the options that select the records.
     pub(crate) fn label(&self) -> String {
-        let selects = ["host", "port", "dbname", "options", "socket"];
+        let selects = ["host", "port", "dbname", "options", "socket", "db="];
         let theirs = self.options.theirs.iter().map(String::as_str);
         let theirs = theirs.filter(|option| selects.iter().any(|name| option.starts_with(name)));
         with_options(&self.bare, theirs.chain(self.prefix_option().as_deref()))
@@ -176,6 +189,35 @@ pub(crate) fn with_options<'a>(
     })
 }
 
+/// Appends a port to a host, unless it has one.
+#[cfg(any(feature = "etcd", feature = "redis"))]
+pub(crate) fn with_port(host: &str, default: u16) -> String {
+    match host.rsplit_once(':') {
+        Some((_, port)) if port.parse::<u16>().is_ok() => host.into(),
+        _ => format!("{host}:{default}"),
+    }
+}
+
+/// Puts the password from a file into an address without options.
+fn with_password(address: &str, file: &str) -> Result<String, String> {
+    let file = decoded(file);
+    let text = std::fs::read_to_string(&file)
+        .map_err(|error| format!("password-file is {file}, which cannot be read: {error}"))?;
+    // Editors and `echo` add these.
+    let password = text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
+    if password.is_empty() {
+        return Err(format!("password-file is {file}, which is empty"));
+    }
+    let (scheme, rest) =
+        address.split_once("://").ok_or("this address has no place for a password")?;
+    let (user, host) = rest.rsplit_once('@').unwrap_or(("", rest));
+    if user.contains(':') {
+        return Err("the address has both a password and password-file; remove one".into());
+    }
+    let encoded: String = password.bytes().map(|byte| format!("%{byte:02X}")).collect();
+    Ok(format!("{scheme}://{user}:{encoded}@{host}"))
+}
+
 /// Whether the login contains an unescaped `/`, `?` or `#`. A client library would end the login at
 /// that character, and mistake part of the password for the host, the path or an option. That part
 /// could then leak into an error message.
@@ -211,6 +253,7 @@ mod tests {
         for (address, shown) in [
             ("postgres://me:secret@host:5432/db", "postgres://me@host:5432/db"),
             ("redis://:secret@host", "redis://host"),
+            ("redis://app:secret@host", "redis://app@host"),
             (
                 "mysql://me:sec%40ret@host/db?ssl-mode=REQUIRED",
                 "mysql://me@host/db?ssl-mode=REQUIRED",

@@ -3,7 +3,7 @@
 use idgen_lease::StoreError;
 
 use crate::address::Address;
-#[cfg(any(feature = "etcd", feature = "kubernetes", feature = "zookeeper"))]
+#[cfg(any(feature = "kubernetes", feature = "zookeeper"))]
 use crate::address::Parts;
 use crate::{Fault, RemoteStore};
 
@@ -25,7 +25,8 @@ impl RemoteStore {
         store.and_then(|address| Self::of_scheme(scheme, address)).map_err(|source| {
             // Keep passwords out of the error. For a URL, show only the scheme. If the text is not
             // a URL, show none of it, because a password could be anywhere.
-            let is_url = scheme != address && scheme.chars().all(char::is_alphanumeric);
+            let is_url =
+                scheme != address && scheme.chars().all(|c| c.is_alphanumeric() || c == '+');
             let place = if is_url { format!("{scheme}:…") } else { "this address".into() };
             StoreError::Server { doing: "use the store", place, source }
         })
@@ -36,7 +37,7 @@ impl RemoteStore {
             "postgres" | "postgresql" => "postgres",
             "mysql" | "mariadb" => "mysql",
             "sqlite" => "sqlite",
-            "redis" | "rediss" | "valkey" | "valkeys" => "redis",
+            _ if is_redis(scheme) => "redis",
             "etcd" | "etcds" => "etcd",
             "zookeeper" => "zookeeper",
             "kubernetes" | "kubernetess" => "kubernetes",
@@ -49,14 +50,16 @@ impl RemoteStore {
         match feature {
             #[cfg(feature = "postgres")]
             "postgres" => {
-                let options: sqlx::postgres::PgConnectOptions = address.url().parse()?;
-                Ok(Self::of_database::<sqlx::Postgres>(address, options))
+                let hosts = crate::sql::postgres_hosts(&address)?;
+                Ok(Self::of_database::<sqlx::Postgres>(address, hosts))
             }
             #[cfg(feature = "mysql")]
             "mysql" => {
                 let url = address.url().replacen(scheme, "mysql", 1);
                 let options: sqlx::mysql::MySqlConnectOptions = url.parse()?;
-                Ok(Self::of_database::<sqlx::MySql>(address, options))
+                // sqlx keeps the brackets of an IPv6 address, and then cannot resolve it.
+                let host = options.get_host().trim_matches(['[', ']']).to_owned();
+                Ok(Self::of_database::<sqlx::MySql>(address, vec![options.host(&host)]))
             }
             #[cfg(feature = "sqlite")]
             "sqlite" => {
@@ -68,35 +71,33 @@ impl RemoteStore {
                     // How long SQLite waits for another process's lock. A long wait does no harm,
                     // because each request also has its own timeout.
                     .busy_timeout(core::time::Duration::from_secs(60));
-                Ok(Self::of_database::<sqlx::Sqlite>(address, options))
+                Ok(Self::of_database::<sqlx::Sqlite>(address, vec![options]))
             }
             #[cfg(feature = "redis")]
-            "redis" => {
-                let url = address.url().replacen(scheme, &scheme.replace("valkey", "redis"), 1);
-                Ok(Self::new(address, move |prefix| {
-                    crate::redis::RedisClient::connect(&url, prefix)
-                }))
-            }
+            "redis" => Ok(Self::new(address, crate::redis::RedisClient::connect)),
             #[cfg(feature = "etcd")]
             "etcd" => {
                 let http = http(scheme, "etcds");
-                Ok(Self::new(address.clone(), move |prefix| {
-                    let Parts { login, hosts, .. } = address.parts();
-                    crate::etcd::Etcd::connect(http, hosts, login, prefix)
-                }))
+                Ok(Self::new(address, move |address| crate::etcd::Etcd::connect(http, address)))
             }
             #[cfg(feature = "zookeeper")]
-            "zookeeper" => Ok(Self::new(address.clone(), move |prefix| {
+            "zookeeper" => Ok(Self::new(address, |address| {
                 let Parts { login, hosts, path } = address.parts();
-                crate::zookeeper::ZooKeeper::connect(hosts, path, login, prefix)
+                crate::zookeeper::ZooKeeper::connect(hosts, path, login, address.prefix())
             })),
             #[cfg(feature = "kubernetes")]
             "kubernetes" => {
                 let http = http(scheme, "kubernetess");
-                Ok(Self::new(address.clone(), move |prefix| {
+                Ok(Self::new(address, move |address| {
                     let Parts { login, hosts, path } = address.parts();
                     let token = login.map(|(_, token)| token);
-                    crate::kubernetes::Kubernetes::connect(http, hosts, path, token, prefix)
+                    crate::kubernetes::Kubernetes::connect(
+                        http,
+                        hosts,
+                        path,
+                        token,
+                        address.prefix(),
+                    )
                 }))
             }
             _ => {
@@ -105,6 +106,13 @@ impl RemoteStore {
             }
         }
     }
+}
+
+/// Whether this is `redis` or `valkey`, perhaps with `s` for TLS and a suffix such as `+sentinel`.
+fn is_redis(scheme: &str) -> bool {
+    let (server, suffix) = scheme.split_once(['+', '-']).unwrap_or((scheme, ""));
+    let is_server = ["redis", "rediss", "valkey", "valkeys"].contains(&server);
+    scheme == "unix" || (is_server && ["", "sentinel", "cluster", "unix"].contains(&suffix))
 }
 
 /// Returns `https` if `scheme` equals `encrypted`, and `http` otherwise.
@@ -174,24 +182,24 @@ mod databases {
             let address = Address::named(&format!("{} (a pool of the program)", DB::NAME));
             let options = pool.connect_options();
             let pool = PerProcess::of(Some(pool.clone()));
-            Self::new(address, move |prefix| {
+            Self::new(address, move |address| {
                 let connections = match pool.try_here(|| Ok::<_, crate::Fault>(None))? {
                     Some(pool) => Connections::ProgramPool(pool.clone()),
-                    None => Connections::new((*options).clone()), // a child of fork
+                    None => Connections::new(&[(*options).clone()]), // a child of fork
                 };
-                Ok(SqlClient::on(connections, prefix))
+                Ok(SqlClient::on(connections, address.prefix()))
             })
         }
 
         pub(super) fn of_database<DB: Engine>(
             address: Address,
-            options: <DB::Connection as Connection>::Options,
+            hosts: Vec<<DB::Connection as Connection>::Options>,
         ) -> Self
         where
             <DB::Connection as Connection>::Options: Clone,
         {
-            Self::new(address, move |prefix| {
-                Ok(SqlClient::<DB>::on(Connections::new(options.clone()), prefix))
+            Self::new(address, move |address| {
+                Ok(SqlClient::<DB>::on(Connections::new(&hosts), address.prefix()))
             })
         }
     }

@@ -13,7 +13,7 @@ use idgen_range::{Entry, Error, SequenceStore, moving};
 
 use crate::address::Address;
 use crate::client::{Answer, Client, Fault, Refusal, Search, Shelf};
-use crate::runtime;
+use crate::{advice, runtime};
 
 /// How long to wait for the server to answer a request. A lease begins each renewal early, so that
 /// more than one request can time out before its reserved ticks run out.
@@ -30,11 +30,8 @@ const TAKE_WITHIN: Duration = Duration::from_secs(30);
 /// How long the search for all namespaces may take. On Redis it goes through all keys.
 const SEARCH_WITHIN: Duration = Duration::from_secs(600);
 
-const CHECK_THE_SERVER: &str = "check the server and the network";
-
-/// Creates a client. The argument is the prefix of all table and key names on the server. The
-/// calling thread must have entered the async runtime.
-pub(crate) type Connect = dyn Fn(&str) -> Result<Arc<dyn Client>, Fault> + Send + Sync;
+/// Creates a client for an address. The calling thread must have entered the async runtime.
+pub(crate) type Connect = dyn Fn(&Address) -> Result<Arc<dyn Client>, Fault> + Send + Sync;
 
 /// A server. It is connected at the first request, and again in a forked child.
 pub(crate) struct Connection {
@@ -63,7 +60,10 @@ impl Connection {
         self.answers.fetch_add(answer.is_ok().into(), Ordering::Relaxed);
         answer.map_err(|fault| match fault.is::<Refusal>() {
             true => self.failed(doing, fault),
-            false => self.failed(doing, format!("{fault}; {CHECK_THE_SERVER}").into()),
+            false => self.failed(
+                doing,
+                format!("{fault}; {}", advice::for_failure(&fault.to_string())).into(),
+            ),
         })
     }
 
@@ -99,7 +99,7 @@ impl Connection {
     pub(crate) fn client(&self) -> Result<Arc<dyn Client>, Fault> {
         let client = self.clients.try_here(|| {
             let _entered = runtime::enter()?;
-            (self.connect)(self.address.prefix())
+            (self.connect)(&self.address)
         });
         client.map(Arc::clone)
     }
@@ -248,6 +248,7 @@ impl SequenceStore for StoredSequences<'_> {
 
     fn may_come_back_empty(&self) -> bool {
         let address = self.connection.address.shown();
-        !self.is_durable && ["redis", "valkey"].iter().any(|scheme| address.starts_with(scheme))
+        !self.is_durable
+            && ["redis", "valkey", "unix"].iter().any(|scheme| address.starts_with(scheme))
     }
 }

@@ -13,14 +13,16 @@ use base64::engine::general_purpose::STANDARD;
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
 use idgen_range::Entry as SequenceEntry;
-use reqwest::{Method, StatusCode};
+use reqwest::{ClientBuilder, Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
+use crate::address::{Address, Parts, with_port};
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
 use crate::check::consensus::Cluster;
 use crate::client::{Client, Fault, Pending, Shelf, Shelves};
 use crate::http::{Http, Reply};
+use crate::tls::Certificates;
 
 pub(crate) struct Etcd {
     http: Http,
@@ -32,19 +34,15 @@ pub(crate) struct Etcd {
 }
 
 impl Etcd {
-    /// Creates the client. `hosts` can name several servers: `a:2379,b:2379`.
-    pub(crate) fn connect(
-        scheme: &str,
-        hosts: &str,
-        login: Option<(String, String)>,
-        prefix: &str,
-    ) -> Result<Arc<dyn Client>, Fault> {
-        let servers = hosts.split(',').map(|host| match host.rsplit_once(':') {
-            Some((_, port)) if port.parse::<u16>().is_ok() => format!("{scheme}://{host}"),
-            _ => format!("{scheme}://{host}:2379"),
-        });
-        let http = Http::new(servers.collect(), |client| client)?;
-        let (prefix, token) = (prefix.into(), Mutex::new(None));
+    /// Creates the client. The address can name several servers: `a:2379,b:2379`.
+    pub(crate) fn connect(scheme: &str, address: &Address) -> Result<Arc<dyn Client>, Fault> {
+        let Parts { login, hosts, .. } = address.parts();
+        let servers = hosts.split(',').map(|host| format!("{scheme}://{}", with_port(host, 2_379)));
+        let http = Http::new(
+            servers.collect(),
+            presenting(Certificates::of(address, scheme == "https")?)?,
+        )?;
+        let (prefix, token) = (address.prefix().into(), Mutex::new(None));
         Ok(Arc::new(ByVersion(Self { http, prefix, login, token })))
     }
 
@@ -66,8 +64,10 @@ impl Etcd {
                 None => None,
             };
             let reply = self.http.send(Method::POST, path, token.as_deref(), Some(body)).await?;
-            if reply.status == StatusCode::UNAUTHORIZED && token.is_some() && !is_new {
-                // Tokens expire after some minutes. Discard this one and log in again.
+            // Tokens expire after some minutes, and a JWT also with each change of users or roles.
+            let is_outdated = reply.status == StatusCode::UNAUTHORIZED
+                || (!reply.status.is_success() && reply.body.to_string().contains(" is old"));
+            if is_outdated && token.is_some() && !is_new {
                 *self.token.lock().await = None;
                 continue;
             }
@@ -86,6 +86,25 @@ impl Etcd {
     fn block(&self, namespace: Name, key: Key) -> String {
         format!("{}/{namespace}/{}", self.prefix, key.name())
     }
+}
+
+/// Returns a function that gives an HTTP client these certificates.
+#[cfg(feature = "tls")]
+fn presenting(
+    Certificates { authority, own }: Certificates,
+) -> Result<impl FnOnce(ClientBuilder) -> ClientBuilder, Fault> {
+    let authority = authority.map(|pem| reqwest::Certificate::from_pem_bundle(&pem)).transpose()?;
+    let own = own.map(|(certificate, key)| [certificate, key].join(&b'\n'));
+    let own = own.map(|pem| reqwest::Identity::from_pem(&pem)).transpose()?;
+    Ok(|client| {
+        let client = authority.into_iter().fold(client, ClientBuilder::tls_certs_only);
+        own.into_iter().fold(client, ClientBuilder::identity)
+    })
+}
+
+#[cfg(not(feature = "tls"))]
+fn presenting(_: Certificates) -> Result<impl FnOnce(ClientBuilder) -> ClientBuilder, Fault> {
+    Ok(|client| client)
 }
 
 fn success(reply: Reply) -> Result<Reply, Fault> {

@@ -19,7 +19,7 @@
 //! | `postgres` | `postgres://user:password@host/database` | `idgen_namespaces`, `idgen_nodes`, `idgen_server` |
 //! | `mysql` | `mysql://user:password@host/database`, MariaDB too | `idgen_namespaces`, `idgen_nodes`, `idgen_server` |
 //! | `sqlite` | `sqlite:FILE?mode=rwc` | `idgen_namespaces`, `idgen_nodes` |
-//! | `redis` | `redis://:password@host/0`, Valkey too | a hash `idgen:NAMESPACE` |
+//! | `redis` | `redis://:password@host/0`, also with `redis+sentinel`, `redis+cluster` or `redis+unix`; Valkey too | a hash `idgen:NAMESPACE` |
 //! | `etcd` | `etcd://user:password@host1,host2` | keys below `idgen/` |
 //! | `zookeeper` | `zookeeper://user:password@host1,host2` | nodes below `/idgen` |
 //! | `kubernetes` | in a pod, just `kubernetes:`; through `kubectl proxy`, `kubernetes://127.0.0.1:8001/shop` | `Lease` objects named `idgen.…` |
@@ -70,6 +70,7 @@
 pub struct Readme;
 
 mod address;
+mod advice;
 #[cfg(any(feature = "etcd", feature = "kubernetes", feature = "zookeeper"))]
 mod by_version;
 pub mod check;
@@ -94,6 +95,8 @@ mod sql;
 mod store;
 #[cfg(all(feature = "postgres", feature = "mysql", feature = "redis"))]
 pub mod takeover;
+#[cfg(any(feature = "etcd", feature = "redis"))]
+mod tls;
 #[cfg(feature = "zookeeper")]
 mod zookeeper;
 

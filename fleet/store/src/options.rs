@@ -8,17 +8,29 @@ use core::time::Duration;
 use idgen_lease::fleet::{FleetId, Nodes, Reserve};
 
 /// The options that idgen reads itself.
-const OURS: [&str; 8] =
-    ["idgen", "durable", "fleet", "nodes", "datacenter", "outage", "reserve", "window"];
+const OURS: [&str; 10] = [
+    "idgen",
+    "durable",
+    "fleet",
+    "nodes",
+    "datacenter",
+    "outage",
+    "reserve",
+    "window",
+    "take-over",
+    "password-file",
+];
 
 /// An unknown option that contains one of these is taken for a mistaken one of ours.
-const STEMS: [(&str, &str); 6] = [
+const STEMS: [(&str, &str); 8] = [
     ("idgen", "idgen"),
     ("prefix", "idgen"),
     ("durab", "durable"),
     ("fleet", "fleet"),
     ("nodeid", "nodes"),
     ("datacent", "datacenter"),
+    ("takeover", "take-over"),
+    ("passfile", "password-file"),
 ];
 
 /// An unknown option that contains one of these concerns TLS.
@@ -40,8 +52,15 @@ fn library(scheme: &str) -> (&'static str, &'static str) {
             "the options for TLS are ssl-mode (such as VERIFY_IDENTITY), ssl-ca, ssl-cert and ssl-key",
         ),
         "sqlite" => ("mode cache immutable vfs", "a file needs no TLS"),
-        "redis" | "rediss" | "valkey" | "valkeys" => ("protocol", "for TLS, begin with rediss://"),
-        "etcd" | "etcds" => ("", "for TLS, begin with etcds://"),
+        "redis+unix" | "valkey+unix" | "unix" => ("protocol db user pass", "a socket needs no TLS"),
+        _ if scheme.starts_with("redis") || scheme.starts_with("valkey") => (
+            "protocol ssl-ca ssl-cert ssl-key",
+            "for TLS, begin with rediss://; its options are ssl-ca, ssl-cert and ssl-key",
+        ),
+        "etcd" | "etcds" => (
+            "ssl-ca ssl-cert ssl-key",
+            "for TLS, begin with etcds://; its options are ssl-ca, ssl-cert and ssl-key",
+        ),
         "kubernetes" | "kubernetess" => ("", "for TLS, begin with kubernetess://"),
         _ => ("", "this kind of server has no TLS here"),
     }
@@ -58,6 +77,9 @@ pub(crate) struct Options {
     pub(crate) reserve: Option<Reserve>,
     /// The longest window.
     pub(crate) window: Option<Duration>,
+    pub(crate) takes_over: bool,
+    /// The path of the file with the password, as it was written.
+    pub(crate) password_file: Option<String>,
     /// The options for the client library, as they were written.
     pub(crate) theirs: Vec<String>,
     /// The names of the options that nothing reads.
@@ -85,6 +107,13 @@ impl Options {
                     options.is_durable =
                         value.parse().or(Err("write durable=true or durable=false"))?;
                 }
+                "take-over" => {
+                    options.takes_over =
+                        value.parse().or(Err("write take-over=true or take-over=false"))?;
+                }
+                "password-file" => options.password_file = Some(value.into()),
+                // This is what idgen does anyway.
+                "target_session_attrs" if ["read-write", "primary"].contains(&value) => {}
                 "fleet" => set_once(&mut options.fleet, value.parse()?, "fleet")?,
                 "nodes" | "datacenter" => set_once(&mut options.nodes, option.parse()?, "range")?,
                 "outage" => {

@@ -5,6 +5,7 @@
 //! unnoticed.
 
 mod check;
+mod endpoint;
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -16,20 +17,13 @@ use idgen_lease::remote::{
 };
 use idgen_range::Entry;
 use redis::aio::MultiplexedConnection;
-use redis::{AsyncConnectionConfig, Client as Server, Script, ScriptInvocation};
+use redis::{Script, ScriptInvocation};
 use tokio::sync::Mutex;
 
+use self::endpoint::Endpoint;
+use crate::address::Address;
 use crate::check::Finding;
-use crate::client::{Answer, Client, Fault, Pending, Search, Shelf, Shelves};
-
-const CONNECT_WITHIN: Duration = Duration::from_secs(2);
-
-/// How long to wait for an answer before the connection counts as dead.
-///
-/// This must be shorter than every caller's timeout. The connection is discarded only if the
-/// request fails here. If the caller gave up first, the next request would use the dead connection
-/// again.
-const ANSWER_WITHIN: Duration = Duration::from_millis(1_500);
+use crate::client::{Answer, Client, Fault, Pending, Refusal, Search, Shelf, Shelves};
 
 /// How many keys Redis looks at in one `SCAN`, and how many of these a quick search sends.
 const KEYS_PER_SCAN: u64 = 2_000;
@@ -37,7 +31,7 @@ const QUICK_SCANS: u64 = 10;
 
 /// A client with one connection, which it opens when it needs it.
 pub(crate) struct RedisClient {
-    server: Server,
+    endpoint: Endpoint,
     connection: Mutex<Option<MultiplexedConnection>>,
     prefix: String,
     scripts: Scripts,
@@ -56,12 +50,13 @@ struct Scripts {
 const PRESENT: &str = include_str!("redis/present.lua");
 
 impl RedisClient {
-    pub(crate) fn connect(url: &str, prefix: &str) -> Result<Arc<dyn Client>, Fault> {
+    pub(crate) fn connect(address: &Address) -> Result<Arc<dyn Client>, Fault> {
         let script = |text: &str| Script::new(&format!("{PRESENT}{text}"));
+        let endpoint = Endpoint::new(address)?;
         Ok(Arc::new(Self {
-            server: Server::open(url)?,
+            prefix: endpoint.key_prefix(address.prefix()),
+            endpoint,
             connection: Mutex::new(None),
-            prefix: prefix.into(),
             scripts: Scripts {
                 read: script(include_str!("redis/read.lua")),
                 rewrite: script(include_str!("redis/rewrite.lua")),
@@ -129,11 +124,37 @@ impl RedisClient {
         if let Some(connection) = &*connection {
             return Ok(connection.clone());
         }
-        let settings = AsyncConnectionConfig::new()
-            .set_connection_timeout(Some(CONNECT_WITHIN))
-            .set_response_timeout(Some(ANSWER_WITHIN));
-        let new = self.server.get_multiplexed_async_connection_with_config(&settings).await?;
+        let mut new = self.endpoint.connect().await?;
+        self.refuse_untagged_records(&mut new).await?;
         Ok(connection.insert(new).clone())
+    }
+
+    /// A cluster with one shard also works with `redis://`, whose keys have no braces. Fails if it
+    /// has such keys, because this client would begin a second set of records.
+    async fn refuse_untagged_records(
+        &self,
+        server: &mut MultiplexedConnection,
+    ) -> Result<(), Fault> {
+        let plain = self.prefix.trim_matches(['{', '}']);
+        if plain == self.prefix {
+            return Ok(());
+        }
+        let mut scan = redis::cmd("SCAN");
+        scan.arg(0)
+            .arg("MATCH")
+            .arg(format!("{plain}:*"))
+            .arg("COUNT")
+            .arg(KEYS_PER_SCAN * QUICK_SCANS);
+        match scan.query_async::<(u64, Vec<Vec<u8>>)>(server).await {
+            Ok((_, keys)) if !keys.is_empty() => {
+                let why = format!(
+                    "the cluster has keys {plain}:* from an address with redis://; keep that \
+                     address, or use `idgen store move` to an address with another idgen=NAME"
+                );
+                Err(Refusal(why).into())
+            }
+            _ => Ok(()),
+        }
     }
 }
 
@@ -146,6 +167,10 @@ impl Client for RedisClient {
         Box::pin(async move {
             check::findings(self.connection().await?, &self.prefix, is_durable).await
         })
+    }
+
+    fn warnings(self: Arc<Self>) -> Answer<Vec<String>> {
+        Box::pin(async move { check::warnings(self.connection().await?).await })
     }
 
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading> {

@@ -42,12 +42,13 @@ pub struct RemoteStore {
 impl RemoteStore {
     pub(crate) fn new(
         address: Address,
-        connect: impl Fn(&str) -> Result<Arc<dyn Client>, Fault> + Send + Sync + 'static,
+        connect: impl Fn(&Address) -> Result<Arc<dyn Client>, Fault> + Send + Sync + 'static,
     ) -> Self {
         let (mut terms, options) = (Terms::default(), &address.options);
         (terms.is_durable, terms.fleet, terms.nodes) =
             (options.is_durable, options.fleet, options.nodes);
         (terms.reserve, terms.requires_window) = (options.reserve, options.window.is_some());
+        terms.takes_over = options.takes_over;
         terms.margins.longest_window = options.window.unwrap_or(terms.margins.longest_window);
         // If the store uses the program's own connection pool, keep renewing even while idle.
         // Otherwise, the first call after an idle period would have to wait for a new window. That
@@ -89,7 +90,8 @@ impl RemoteStore {
     ///
     /// Use this if each process always asks for the same node id, and no other process asks for it.
     /// For example, a pod of a `StatefulSet` can use its ordinal. If the last holder is in fact
-    /// still running, it loses the node id, and no id is issued twice.
+    /// still running, it loses the node id for good, and no id is issued twice. `?take-over=true` in
+    /// the address does the same.
     #[must_use]
     pub const fn take_over(mut self) -> Self {
         self.client.terms.takes_over = true;
@@ -241,14 +243,22 @@ impl RemoteStore {
     /// added, it selects the same records under the same conditions.
     #[must_use]
     pub fn address_with_options(&self) -> String {
-        let Terms { is_durable, fleet, nodes, reserve, requires_window, margins, .. } =
-            self.client.terms;
+        let Terms {
+            is_durable, takes_over, fleet, nodes, reserve, requires_window, margins, ..
+        } = self.client.terms;
         let options = [
             fleet.map(|id| format!("fleet={id}")),
             nodes.filter(|&it| it != Nodes::All || reserve.is_none()).map(Nodes::option),
             reserve.map(|reserve| reserve.to_string()),
             requires_window.then(|| format!("window={}s", margins.longest_window.as_secs())),
             is_durable.then(|| "durable=true".into()),
+            takes_over.then(|| "take-over=true".into()),
+            self.connection
+                .address
+                .options
+                .password_file
+                .as_ref()
+                .map(|it| format!("password-file={it}")),
         ];
         with_options(self.connection.place(), options.iter().flatten().map(String::as_str))
     }
@@ -257,6 +267,7 @@ impl RemoteStore {
     #[must_use]
     pub fn has_password(&self) -> bool {
         self.connection.address.has_password()
+            && self.connection.address.options.password_file.is_none()
     }
 
     /// What an operator should know at the start of a process: options of the address that have no

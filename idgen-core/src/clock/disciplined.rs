@@ -28,8 +28,8 @@ const UPDATE_CHECKS: u32 = if cfg!(loom) { 1 } else { 100 };
 const NEVER: u64 = u64::MAX;
 
 /// The unlocked and locked values of `Disciplined::guard`. The guard has a third value, 0, in a new
-/// clock and in the child of a fork. It means that the stored state cannot be trusted, and that the
-/// state machine must be restarted.
+/// clock, in the child of a fork, and in `fall_back_to`. It means that the stored state cannot be
+/// trusted, and that the state machine must be restarted.
 const FREE: u64 = 1;
 const TAKEN: u64 = 2;
 
@@ -397,6 +397,19 @@ impl<C: Clock, O: ClockObserver> Clock for Disciplined<C, O> {
 
     fn go_on_from(&self, issued: UnixTime) {
         self.go_on_from(issued);
+    }
+
+    fn fall_back_to(&self, confirmed: UnixTime) {
+        let (wall, skew) = (self.clock.wall().as_nanos(), self.settings.skew.as_nanos());
+        let own = self.wall().as_nanos();
+        // A smaller lead closes by slewing, which keeps ids in order.
+        let is_far_ahead = own > wall && own.abs_diff(wall) > self.settings.alert.as_nanos();
+        if is_far_ahead && wall.abs_diff(confirmed.as_nanos()) <= skew {
+            self.issued.store(0, Ordering::Relaxed);
+            // If another thread is updating the clock, nothing happens, and the caller tries again.
+            _ = self.guard.compare_exchange(FREE, 0, Ordering::Relaxed, Ordering::Relaxed);
+            self.step();
+        }
     }
 
     fn ntp(&self) -> NtpState {

@@ -80,6 +80,14 @@ pub trait Clock: Send + Sync {
         let _ = issued;
     }
 
+    /// Tells the clock that a trusted source, such as a server, shows the time `confirmed`.
+    ///
+    /// A [`Disciplined`] clock that is far ahead of wall time then goes back to wall time, if that
+    /// agrees with the source. By default, this method does nothing.
+    fn fall_back_to(&self, confirmed: UnixTime) {
+        let _ = confirmed;
+    }
+
     /// Returns what the operating system reports about the accuracy of its clock.
     fn ntp(&self) -> NtpState {
         NtpState::Unknown
@@ -107,6 +115,10 @@ impl<C: Clock + ?Sized> Clock for &C {
         (**self).go_on_from(issued);
     }
 
+    fn fall_back_to(&self, confirmed: UnixTime) {
+        (**self).fall_back_to(confirmed);
+    }
+
     fn ntp(&self) -> NtpState {
         (**self).ntp()
     }
@@ -132,6 +144,10 @@ impl<C: Clock + ?Sized> Clock for alloc::sync::Arc<C> {
 
     fn go_on_from(&self, issued: UnixTime) {
         (**self).go_on_from(issued);
+    }
+
+    fn fall_back_to(&self, confirmed: UnixTime) {
+        (**self).fall_back_to(confirmed);
     }
 
     fn ntp(&self) -> NtpState {

@@ -298,6 +298,11 @@ impl Ticks for CachedTicks {
         self.cell.clock.go_on_from(self.cell.timebase.time_of(tick));
         self.read();
     }
+
+    fn fall_back_to(&self, tick: u64) {
+        self.cell.clock.fall_back_to(self.cell.timebase.time_of(tick));
+        self.read();
+    }
 }
 
 impl fmt::Debug for Ticker {

@@ -45,6 +45,11 @@ pub trait Ticks: Send + Sync {
         let _ = tick;
     }
 
+    /// Tells the clock that a trusted source shows this tick: see [`Clock::fall_back_to`].
+    fn fall_back_to(&self, tick: u64) {
+        let _ = tick;
+    }
+
     /// Returns how many sequence numbers to skip at the start of a tick. The default is 0. Override
     /// it to make independent generators start each tick at different sequence numbers.
     #[inline]
@@ -81,6 +86,10 @@ impl<T: Ticks + ?Sized> Ticks for &T {
         (**self).go_on_from(tick);
     }
 
+    fn fall_back_to(&self, tick: u64) {
+        (**self).fall_back_to(tick);
+    }
+
     #[inline]
     fn skip(&self, tick: u64) -> u64 {
         (**self).skip(tick)
@@ -114,6 +123,10 @@ impl<T: Ticks + ?Sized> Ticks for alloc::sync::Arc<T> {
 
     fn go_on_from(&self, tick: u64) {
         (**self).go_on_from(tick);
+    }
+
+    fn fall_back_to(&self, tick: u64) {
+        (**self).fall_back_to(tick);
     }
 
     #[inline]
@@ -172,6 +185,10 @@ impl<C: Clock> Ticks for ClockTicks<C> {
 
     fn go_on_from(&self, tick: u64) {
         self.clock.go_on_from(self.timebase.time_of(tick));
+    }
+
+    fn fall_back_to(&self, tick: u64) {
+        self.clock.fall_back_to(self.timebase.time_of(tick));
     }
 }
 

@@ -112,6 +112,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     } else {
         crate::namespace::lease(recipe, original, &arguments.state)?
     };
+    #[cfg(all(unix, feature = "stores"))]
+    let _ending = arguments.state.address().map(|_| crate::signals::close_on_signal(&ids));
     let mut line = Line::new(&scheme, form(&arguments.form), arguments.json);
     line.prefix = prefix;
     let progress = progress(arguments.count);

@@ -29,6 +29,8 @@ mod schemes;
 #[cfg(feature = "stores")]
 mod sequence;
 mod serve;
+#[cfg(all(unix, feature = "stores"))]
+mod signals;
 mod sql;
 mod state;
 mod stdout;

@@ -49,6 +49,9 @@ pub struct Arguments {
     /// Answer clients that have no token, even on an address that other machines can reach
     #[arg(long)]
     pub(crate) allow_anonymous: bool,
+    /// Node id of all generators, such as the index of a StatefulSet's pod [default: a free one]
+    #[arg(long, value_name = "N")]
+    pub(crate) node: Option<u64>,
     /// Renew all leases even while the server is idle, so that no request has to wait for the store
     #[arg(long)]
     pub(crate) always_renew: bool,

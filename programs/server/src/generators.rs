@@ -60,8 +60,16 @@ impl Generators {
             metrics,
             always_renew: arguments.always_renew,
         };
+        let with_node = |mut recipe: Recipe| {
+            recipe.settings.node =
+                arguments.node.filter(|_| recipe.needs_node()).or(recipe.settings.node);
+            recipe
+        };
         for value in arguments.generators.iter().map(String::as_str).chain(default) {
-            let recipe = recipe(value)?;
+            let recipe = with_node(recipe(value)?);
+            if arguments.node.is_some() {
+                recipe.check().map_err(|error| Error::usage(format!("--node: {error}")))?;
+            }
             if !generators.add(recipe) {
                 let name = recipe.scheme.name;
                 let message =
@@ -70,7 +78,7 @@ impl Generators {
             }
         }
         for recipe in Recipe::built_in() {
-            generators.add(recipe);
+            generators.add(with_node(recipe));
         }
         Ok(generators)
     }

@@ -87,6 +87,8 @@ pub fn set_range(store: &dyn Records, nodes: Nodes) -> Result<(), StoreError> {
     let check = |fleet: &Fleet| {
         fleet.check_id(store.pinned(), &place)?;
         fleet.check_door(&place)?;
+        // If the store has lost its reserve, a new range would make processes forget it too.
+        fleet.check_reserve(store.named_reserve(), &place)?;
         // The reserve is a share of the range, so its border would move under its windows.
         if fleet.reserve.is_some() && fleet.nodes != Some(nodes) {
             let flag = flag_for(&place);

@@ -212,6 +212,27 @@ impl Fleet {
         }
     }
 
+    /// Fails if the address names a reserve, and the store at `place` has another one or none.
+    pub(crate) fn check_reserve(
+        &self,
+        named: Option<Reserve>,
+        place: &str,
+    ) -> Result<(), StoreError> {
+        let Some(named) = named.filter(|&it| Some(it) != self.reserve()) else { return Ok(()) };
+        let why = match self.reserve() {
+            Some(recorded) => {
+                format!("has {recorded}, but the address says {named}; correct the address")
+            }
+            None => format!(
+                "has no reserve, but the address says {named}; correct the address, or set the \
+                 reserve aside with `idgen store reserve {} {}`",
+                named.arguments(),
+                flag_for(place),
+            ),
+        };
+        Err(StoreError::fleet(place, why))
+    }
+
     /// Fails if a namespace has a format that calls for a range or a seal, and this record has
     /// neither. The store must then have lost the record.
     pub(crate) fn check_explains(&self, format: u64, place: &str) -> Result<(), StoreError> {

@@ -6,6 +6,7 @@ use idgen_core::layout::Layout;
 use idgen_core::{Name, UnixTime};
 
 use super::record::{Fleet, FleetId};
+use super::reserve::Reserve;
 use crate::charter::{has_time_in, layout_in};
 use crate::margins::Margins;
 use crate::node::Node;
@@ -30,6 +31,11 @@ pub trait Records: Store {
 
     /// The fleet that the store's address names, if it names one.
     fn pinned(&self) -> Option<FleetId> {
+        None
+    }
+
+    /// The reserve that the store's address names, if it names one.
+    fn named_reserve(&self) -> Option<Reserve> {
         None
     }
 

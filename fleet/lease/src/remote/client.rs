@@ -22,7 +22,8 @@ pub struct Terms {
     pub margins: Margins,
     /// How long a silent holder keeps its node id: 60 s by default.
     pub time_to_live: Duration,
-    /// Whether the client takes a requested node id even if it is held.
+    /// Whether the client takes a requested node id even if it is held, unless that holder has taken
+    /// it from this process.
     pub takes_over: bool,
     /// Whether the operator declares that the server keeps every acknowledged write.
     pub is_durable: bool,
@@ -84,6 +85,9 @@ pub(super) struct Memory {
     is_range_checked: bool,
     /// Whether the process has been allowed to take a node id.
     pub(super) has_started: bool,
+    /// The namespaces in which a later holder has taken this process's node id. Taking it back would
+    /// let the two processes starve each other.
+    pub(super) replaced_in: Vec<Name>,
 }
 
 /// A namespace that is ready for writes, with the requested records of its blocks.
@@ -193,7 +197,7 @@ impl Client {
             }
             fleet = self.admit()?;
         }
-        self.check_named_reserve(&fleet)?;
+        fleet.check_reserve(reserve, self.server().place())?;
         let recorded = fleet.nodes.unwrap_or(Nodes::All);
         if let Some(wanted) = nodes.filter(|&wanted| wanted != recorded) {
             let why = format!(
@@ -207,26 +211,6 @@ impl Client {
         }
         self.memory().is_range_checked = true;
         Ok(fleet)
-    }
-
-    /// Fails if the terms name a reserve, and the fleet has another one or none.
-    fn check_named_reserve(&self, fleet: &Fleet) -> Result<(), StoreError> {
-        let Some(named) = self.terms.reserve.filter(|&it| Some(it) != fleet.reserve()) else {
-            return Ok(());
-        };
-        let place = self.server().place();
-        let why = match fleet.reserve() {
-            Some(recorded) => {
-                format!("has {recorded}, but the address says {named}; correct the address")
-            }
-            None => format!(
-                "has no reserve, but the address says {named}; correct the address, or set the \
-                 reserve aside with `idgen store reserve {} {}`",
-                named.arguments(),
-                flag_for(place),
-            ),
-        };
-        Err(StoreError::fleet(place, why))
     }
 
     /// The node ids that this client may take: the usual ones, or those of its reserve.

@@ -10,7 +10,7 @@ use idgen_fork::generation;
 use super::client::{Client, Opened};
 use super::clock::ServerClock;
 use super::server::Namespace;
-use super::{Holding, Seen, Update, after};
+use super::{Holding, Node, Seen, Update, after};
 use crate::grant::Refusal;
 use crate::{Ask, Block, Hold, Realm, StoreError};
 
@@ -146,6 +146,10 @@ impl RemoteHold {
         let place = self.client.server().place();
         let why = match self.holding.look(&opened.incarnation, own) {
             Seen::Lost => {
+                let is_later = |node: &Node| node.record.term > self.term;
+                if self.client.terms.takes_over && opened.nodes.iter().any(is_later) {
+                    self.client.memory().replaced_in.push(self.realm.namespace());
+                }
                 format!("another process took it on {place}, or its record was removed there")
             }
             _ if !opened.granted.contains(self.block) => {

@@ -7,7 +7,7 @@ use super::client::Client;
 use super::namespaces::TRIES;
 use super::server::Namespace;
 use crate::charter::is_short_counter;
-use crate::fleet::{Contents, Fleet, FleetId, Records, amend};
+use crate::fleet::{Contents, Fleet, FleetId, Records, Reserve, amend};
 use crate::{Block, Realm, StoreError};
 
 /// The result of [`Client::init`].
@@ -99,6 +99,10 @@ impl Records for Client {
 
     fn pinned(&self) -> Option<FleetId> {
         self.terms.fleet
+    }
+
+    fn named_reserve(&self) -> Option<Reserve> {
+        self.terms.reserve
     }
 
     fn wall(&self) -> UnixTime {

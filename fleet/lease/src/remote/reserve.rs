@@ -148,8 +148,10 @@ impl Client {
                 let why = "was changed by another process meanwhile; run the command again";
                 return Err(StoreError::fleet(self.server().place(), why));
             }
-            let (nodes, set_at) =
-                (fleet.nodes.or(Some(Nodes::All)), fleet.next_set_at(self.wall()));
+            let (nodes, set_at) = (
+                fleet.nodes.or(self.terms.nodes).or(Some(Nodes::All)),
+                fleet.next_set_at(self.wall()),
+            );
             Ok(Fleet { nodes, reserve, set_at, ..fleet.clone() })
         })
     }

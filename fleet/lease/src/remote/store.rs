@@ -27,6 +27,9 @@ pub(crate) const LOOK_EVERY: Duration = Duration::from_millis(200);
 /// How many looks a starting lease spends on such a move: about ten seconds.
 pub(crate) const LOOKS_AT_START: u32 = 50;
 
+/// Holders are spread over at least this many blocks.
+const SMALLEST_STRETCH: u64 = 32;
+
 impl Client {
     /// Frees a block of node ids, and returns whether a process held it. This is safe even if that
     /// process is still running: it moves to another block, and no id is issued twice.
@@ -100,18 +103,48 @@ impl Client {
 
     /// The record of a live holder that overlaps `block`.
     fn holder<'a>(&self, opened: &'a Opened, block: Block) -> Option<&'a Node> {
-        let is_held = |node: &Node| !node.record.is_free(opened.now, self.terms.time_to_live);
-        opened.nodes.iter().find(|node| node.block().overlaps(block) && is_held(node))
+        opened.nodes.iter().find(|node| node.block().overlaps(block) && self.is_held(opened, node))
     }
 
-    /// Chooses the block to take.
-    fn choose(&self, realm: &Realm, opened: &Opened, wanted: Wanted) -> Result<Block, StoreError> {
+    fn is_held(&self, opened: &Opened, node: &Node) -> bool {
+        !node.record.is_free(opened.now, self.terms.time_to_live)
+    }
+
+    /// The node id at which the search for a free block begins.
+    ///
+    /// It is random, so that clients that start together rarely choose the same block. But it lies
+    /// in an aligned stretch around the present holders, so that large blocks stay free. The stretch
+    /// grows with the number of holders, and with each attempt that was lost to another client.
+    fn first_to_try(&self, opened: &Opened, bits: u32, lost: u32) -> Result<u64, StoreError> {
+        let (random, nodes) = (self.server().random()?, &opened.granted.nodes);
+        let held = opened.nodes.iter().filter(|node| self.is_held(opened, node));
+        let blocks = (2 * held.clone().count() as u64).max(SMALLEST_STRETCH).next_power_of_two();
+        let stretch = blocks.checked_mul(1 << (bits + lost).min(63)).unwrap_or(u64::MAX);
+        let last = nodes.end() - nodes.start();
+        if stretch > last {
+            return Ok(random);
+        }
+        // Without a holder, all clients agree on a place by the namespace's random token.
+        let by_token = nodes.start() + opened.incarnation.token % last;
+        let anchor = held.map(|node| node.first).min().unwrap_or(by_token);
+        Ok(anchor - anchor % stretch + random % stretch)
+    }
+
+    /// Chooses the block to take, after `lost` attempts that other clients have won.
+    fn choose(
+        &self,
+        realm: &Realm,
+        opened: &Opened,
+        wanted: Wanted,
+        lost: u32,
+    ) -> Result<Block, StoreError> {
         let (namespace, place) = (realm.namespace(), self.server().place());
         match wanted {
             Wanted::This(block) => {
                 opened.granted.check(block)?;
-                let Some(node) = self.holder(opened, block).filter(|_| !self.terms.takes_over)
-                else {
+                let takes_over =
+                    self.terms.takes_over && !self.memory().replaced_in.contains(&namespace);
+                let Some(node) = self.holder(opened, block).filter(|_| !takes_over) else {
                     return Ok(block);
                 };
                 let Holder { host, process } = Holder::read(&node.holder);
@@ -127,14 +160,21 @@ impl Client {
                     // A window of the reserve is too long to wait for.
                     Some(mark).filter(|&mark| mark <= due || self.leases.is_none())
                 };
-                // A random order, so that clients which start at the same time rarely choose the
-                // same block.
-                let order =
-                    Order::within(realm, bits, self.server().random()?, &opened.granted.nodes);
-                let free = take_any(order, due, mark, |block| {
-                    let holder = self.holder(opened, block).map(Node::block);
-                    Ok::<_, StoreError>(holder.map_or(Ok(block), Err))
-                })?;
+                let first = self.first_to_try(opened, bits, lost)?;
+                let order = Order::within(realm, bits, first, &opened.granted.nodes);
+                let search = |is_in_the_way: &dyn Fn(&Node) -> bool| {
+                    take_any(order.clone(), due, mark, |block| {
+                        let mut others =
+                            opened.nodes.iter().filter(|it| it.block().overlaps(block));
+                        let holder =
+                            others.find(|it| self.is_held(opened, it) && is_in_the_way(it));
+                        Ok::<_, StoreError>(holder.map_or(Ok(block), |it| Err(it.block())))
+                    })
+                };
+                let free = match search(&|_| true)? {
+                    None => search(&|node| !has_lapsed(realm, node, opened.now))?,
+                    free => free,
+                };
                 free.ok_or_else(|| opened.granted.none_free(realm, bits, 0, place))
             }
         }
@@ -175,6 +215,12 @@ impl Client {
     }
 }
 
+/// Whether a holder has let its window end, and has been silent since before that. It has probably
+/// ended without a release. If it is alive, it takes another node id.
+fn has_lapsed(realm: &Realm, node: &Node, now: UnixTime) -> bool {
+    realm.dated(node.record.mark).time.is_some_and(|end| node.record.written < end && end < now)
+}
+
 impl Store for Client {
     fn acquire(
         &self,
@@ -190,12 +236,12 @@ impl Store for Client {
         };
         let mut opened = self.open_patiently(realm, only)?;
         self.check_reserve_is_named()?;
-        for _ in 0..ATTEMPTS {
+        for lost in 0..ATTEMPTS {
             let begins = opened.incarnation.begins(realm, &opened.margins);
             if realm.tick_at(opened.now).is_some_and(|now| now < begins) {
                 events(Event::NewStore { begins: realm.dated(begins).time });
             }
-            let block = self.choose(realm, &opened, wanted)?;
+            let block = self.choose(realm, &opened, wanted, lost)?;
             if let Some(hold) = self.take(realm, &opened, block)? {
                 events(Event::Acquired { block, term: hold.term() });
                 return Ok(Box::new(hold));

@@ -4,7 +4,7 @@ use redis::aio::MultiplexedConnection;
 
 use crate::Fault;
 use crate::check::durability::Durability;
-use crate::check::{Finding, SPLIT};
+use crate::check::{Finding, Level, SPLIT};
 
 /// Returns the commands that the user may not run on the key. Needs Redis 7 or later.
 const DENIED: &str = "local denied = {}
@@ -44,9 +44,9 @@ pub(crate) async fn findings(
     };
     let server = if field("role") == Some("slave") {
         Finding::fault("server", format!("{product}, a replica"), "use the primary's address")
-    } else if field("cluster_enabled") == Some("1") {
-        let fact = format!("{product} in cluster mode; idgen follows no key to another server");
-        Finding::warning("server", fact, "use a server without cluster mode, or a proxy")
+    } else if field("cluster_enabled") == Some("1") && !prefix.starts_with('{') {
+        let fact = format!("{product} in cluster mode, where redis:// works only with one shard");
+        Finding::warning("server", fact, "move the fleet to an address with redis+cluster://")
     } else {
         Finding::ok("server", product)
     };
@@ -59,6 +59,16 @@ pub(crate) async fn findings(
         durability.finding(is_durable),
         Finding::ok("losses", "a restart, a failover and an emptied server are noticed"),
     ])
+}
+
+/// Warns if the server can evict idgen's records.
+pub(crate) async fn warnings(mut connection: MultiplexedConnection) -> Result<Vec<String>, Fault> {
+    let info: String = redis::cmd("INFO").arg("memory").query_async(&mut connection).await?;
+    let field = |name: &str| info.lines().find_map(|it| it.strip_prefix(name)?.strip_prefix(':'));
+    let Finding { level, fact, remedy, .. } =
+        eviction(field("maxmemory_policy"), field("maxmemory"));
+    let warning = remedy.filter(|_| level == Level::Fault);
+    Ok(Vec::from_iter(warning.map(|remedy| format!("{fact}, which stalls ids; {remedy}"))))
 }
 
 /// Reads a setting. Managed services often forbid or rename `CONFIG`.

@@ -18,34 +18,73 @@ pub(crate) enum Connections<DB: Engine> {
     /// A single connection, kept between requests. Each process uses only one connection, because a
     /// fleet has many processes and servers usually allow only 100 to 151 connections.
     Own {
-        pool: Pool<DB>,
-        idle: Mutex<Option<DB::Connection>>,
+        /// One for each host of the address.
+        pools: Vec<Pool<DB>>,
+        idle: Mutex<Idle<DB>>,
     },
     ProgramPool(Pool<DB>),
 }
 
+pub(crate) struct Idle<DB: Engine> {
+    connection: Option<DB::Connection>,
+    /// The index of the host to try first, modulo their number.
+    host: usize,
+}
+
 impl<DB: Engine> Connections<DB> {
-    /// A connection that is opened when it is first used.
-    pub(crate) fn new(options: <DB::Connection as Connection>::Options) -> Self {
-        let pool = PoolOptions::new().max_connections(1).connect_lazy_with(options);
-        Self::Own { pool, idle: Mutex::new(None) }
+    /// A connection that is opened when it is first used, to the first of these hosts that accepts
+    /// writes.
+    pub(crate) fn new(hosts: &[<DB::Connection as Connection>::Options]) -> Self {
+        let pool = |options| PoolOptions::new().max_connections(1).connect_lazy_with(options);
+        let pools = hosts.iter().cloned().map(pool).collect();
+        Self::Own { pools, idle: Mutex::new(Idle { connection: None, host: 0 }) }
     }
 
     /// Lends a connection for one request. If the request fails or is cancelled, the connection is
     /// closed, because its server may be gone.
     pub(super) async fn lend(&self) -> sqlx::Result<Lent<'_, DB>> {
         match self {
-            Self::Own { pool, idle } => {
+            Self::Own { pools, idle } => {
                 let mut idle = idle.lock().await;
-                let connection = match idle.take() {
+                let connection = match idle.connection.take() {
                     Some(connection) => connection,
-                    None => open(pool).await?.detach(),
+                    None => open_own(pools, &mut idle.host).await?,
                 };
                 Ok(Lent::Own(connection, idle))
             }
             Self::ProgramPool(pool) => open(pool).await.map(Lent::ProgramPool),
         }
     }
+}
+
+/// Opens and prepares a connection. Of several hosts, it skips those that accept no writes.
+async fn open_own<DB: Engine>(
+    pools: &[Pool<DB>],
+    host: &mut usize,
+) -> sqlx::Result<DB::Connection> {
+    let mut failure = sqlx::Error::Protocol("each host is read-only".into());
+    for _ in pools {
+        // Move on first, because the caller may give up on a host that hangs.
+        let index = core::mem::replace(host, (*host + 1) % pools.len());
+        let opened = match pools {
+            [only] => open(only).await.map(PoolConnection::detach),
+            // A pool would retry a refused connection for a long time.
+            _ => DB::Connection::connect_with(&pools[index].connect_options()).await,
+        };
+        match opened {
+            Ok(mut connection) => {
+                DB::configure(&mut connection).await?;
+                if pools.len() == 1
+                    || DB::rows(&mut connection, DB::IS_STANDBY, &[]).await?.is_empty()
+                {
+                    *host = index;
+                    return Ok(connection);
+                }
+            }
+            Err(error) => failure = error,
+        }
+    }
+    Err(failure)
 }
 
 /// Opens a connection. Retries if the server is at its limit, as when many processes start at once.
@@ -70,7 +109,7 @@ fn is_at_limit(error: &dyn sqlx::error::DatabaseError) -> bool {
 
 /// A connection for one request.
 pub(super) enum Lent<'a, DB: Engine> {
-    Own(DB::Connection, MutexGuard<'a, Option<DB::Connection>>),
+    Own(DB::Connection, MutexGuard<'a, Idle<DB>>),
     ProgramPool(PoolConnection<DB>),
 }
 
@@ -78,7 +117,7 @@ impl<DB: Engine> Lent<'_, DB> {
     /// Keeps the connection for reuse after a successful request.
     pub(super) fn give_back(self) {
         if let Self::Own(connection, mut idle) = self {
-            *idle = Some(connection);
+            idle.connection = Some(connection);
         }
     }
 }

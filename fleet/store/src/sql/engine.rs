@@ -17,6 +17,10 @@ pub(crate) trait Engine: Database + Testimony {
     /// Begins a transaction that writes.
     const BEGIN: &'static str = "BEGIN";
 
+    /// A query that returns a row if the server accepts no writes. It is used only if an address has
+    /// several hosts.
+    const IS_STANDBY: &'static str = "SELECT 1 WHERE 1 = 0";
+
     /// The suffix of a query that locks its rows until the transaction ends.
     const LOCK: &'static str = " FOR UPDATE";
 
@@ -60,6 +64,12 @@ pub(crate) trait Engine: Database + Testimony {
         _prefix: &'a str,
     ) -> Pending<'a, Option<OtherTables>> {
         Box::pin(async { Ok(None) })
+    }
+
+    /// Changes the settings of a new connection, if the server's defaults may not suit idgen.
+    fn configure(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
+        let _ = connection;
+        Box::pin(async { Ok(()) })
     }
 
     /// Sets the isolation level of the next transaction. On some databases, the default level would
@@ -205,15 +215,21 @@ impl Row {
 /// `$numbers` is the name of the database's integer type.
 macro_rules! rows {
     ($connection:ident, $sql:ident, $values:ident, $numbers:pat) => {
-        Box::pin(async move {
-            use sqlx::{Column as _, Row as _, TypeInfo as _, ValueRef as _};
-
-            let query = $values.iter().fold(sqlx::query($sql), |query, value| match value {
+        rows!(
+            $connection,
+            $values.iter().fold(sqlx::query($sql), |query, value| match value {
                 Value::Null => query.bind(None::<i64>),
                 Value::Number(number) => query.bind(*number),
                 Value::Text(text) => query.bind(text.clone()),
-            });
-            let rows = query.fetch_all($connection).await?;
+            }),
+            $numbers
+        )
+    };
+    ($connection:ident, $query:expr, $numbers:pat) => {
+        Box::pin(async move {
+            use sqlx::{Column as _, Executor as _, Row as _, TypeInfo as _, ValueRef as _};
+
+            let rows = $connection.fetch_all($query).await?;
             let read = |row: &<Self as sqlx::Database>::Row| {
                 let fields = row.columns().iter().map(|column| {
                     let raw = row.try_get_raw(column.ordinal())?;

@@ -41,6 +41,8 @@ pub(crate) use evidence::Mishap;
 use identity::Examined;
 use identity::Identity;
 pub(crate) use identity::Verdict;
+#[cfg(feature = "postgres")]
+pub(crate) use postgres::hosts as postgres_hosts;
 use records::{micros, read_found, read_node, time};
 use statements::Statements;
 

@@ -27,14 +27,24 @@ impl Engine for MySql {
         )
     }
 
+    /// Without `autocommit`, a write would never become durable, and a read would stay in the past.
+    fn configure(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
+        Box::pin(async { Self::rows(connection, "SET autocommit = 1", &[]).await.map(drop) })
+    }
+
     /// Uses `READ COMMITTED` to avoid deadlocks.
     ///
     /// A client that renews a lease updates the block's record, and only reads the namespace's
     /// record. At the default isolation level, that read would take a lock too. A client that
     /// acquires a block locks the same two records in the opposite order, so the two clients could
-    /// deadlock.
+    /// deadlock. A server that logs statements refuses writes at this level. There the default level
+    /// stays, and the loser of a deadlock tries again.
     fn isolate(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
         Box::pin(async {
+            let logs = "SELECT 1 FROM DUAL WHERE @@log_bin AND @@binlog_format = 'STATEMENT'";
+            if sqlx::query(logs).fetch_optional(&mut *connection).await?.is_some() {
+                return Ok(());
+            }
             let sql = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
             sqlx::query(sql).execute(connection).await.map(drop)
         })

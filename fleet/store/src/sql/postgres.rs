@@ -2,10 +2,12 @@
 
 use futures_util::future::BoxFuture;
 use sqlx::Postgres;
+use sqlx::postgres::{PgConnectOptions, PgSslMode};
 
 use super::engine::{Engine, OtherTables, Row, Value, rows};
 use super::schemas::{self, Schemas};
-use crate::client::Pending;
+use crate::address::Address;
+use crate::client::{Fault, Pending};
 
 impl Engine for Postgres {
     const NOW: &'static str = "CAST(extract(epoch FROM clock_timestamp()) * 1000000 AS bigint)";
@@ -14,6 +16,9 @@ impl Engine for Postgres {
     // stricter `remote_apply`.
     const DURABLE: &'static str = "(current_setting('synchronous_commit') IN ('on', 'remote_apply') \
         OR set_config('synchronous_commit', 'on', true) = 'on')";
+
+    const IS_STANDBY: &'static str =
+        "SELECT CAST(1 AS bigint) WHERE current_setting('transaction_read_only') = 'on'";
 
     fn server(prefix: &str) -> String {
         format!("(SELECT CAST(token AS text) FROM {prefix}_server)")
@@ -45,6 +50,56 @@ impl Engine for Postgres {
         sql: &'a str,
         values: &'a [Value],
     ) -> BoxFuture<'a, sqlx::Result<Vec<Row>>> {
-        rows!(connection, sql, values, "INT8")
+        // A pooler may run each message on another connection to the server. A prepared statement
+        // takes several messages, and a plain query only one.
+        let sql = with_values(sql, values);
+        rows!(connection, sql.as_str(), "INT8")
     }
+}
+
+/// Replaces `$1`, `$2` and so on by the values. Text is written in hexadecimal, so no character of it
+/// can end its literal, whatever the server's settings are.
+fn with_values(sql: &str, values: &[Value]) -> String {
+    let mut parts = sql.split('$');
+    let start = parts.next().unwrap_or_default().to_owned();
+    parts.fold(start, |sql, part| {
+        let rest = part.trim_start_matches(|c: char| c.is_ascii_digit());
+        let number = part[..part.len() - rest.len()].parse::<usize>().ok();
+        match number.and_then(|number| values.get(number.checked_sub(1)?)) {
+            None => format!("{sql}${part}"),
+            Some(Value::Null) => format!("{sql}CAST(NULL AS bigint){rest}"),
+            Some(Value::Number(number)) => format!("{sql}CAST('{number}' AS bigint){rest}"),
+            Some(Value::Text(text)) => {
+                let hex: String = text.bytes().map(|byte| format!("{byte:02x}")).collect();
+                format!("{sql}convert_from(decode('{hex}', 'hex'), 'UTF8'){rest}")
+            }
+        }
+    })
+}
+
+/// The settings for each host of an address. This accepts the forms of libpq that sqlx does not.
+pub(crate) fn hosts(address: &Address) -> Result<Vec<PgConnectOptions>, Fault> {
+    let (path, query) = address.url().split_once('?').unwrap_or((address.url(), ""));
+    let (scheme, rest) = path.split_once("://").ok_or("write :// after postgres")?;
+    let (login, rest) = rest.split_at(rest.rfind('@').map_or(0, |at| at + 1));
+    let (hosts, database) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+    // sqlx always trusts the system's authorities, and would take `system` for a file.
+    let trusts_system = address.option("sslrootcert").as_deref() == Some("system");
+    let query = match trusts_system {
+        true => format!("sslmode=verify-full&{}", query.replace("sslrootcert=system", "")),
+        false => query.into(),
+    };
+    let options = |host: &str| {
+        // With `?host=/folder` there is no host, but a URL with a login needs one.
+        let host = if host.is_empty() && !login.is_empty() { "localhost" } else { host };
+        let options: PgConnectOptions =
+            format!("{scheme}://{login}{host}{database}?{query}").parse()?;
+        if trusts_system && !matches!(options.get_ssl_mode(), PgSslMode::VerifyFull) {
+            return Err("sslrootcert=system needs sslmode=verify-full".into());
+        }
+        let host = options.get_host().trim_matches(['[', ']']).to_owned();
+        // PgBouncer refuses a connection that sets the precision of floats.
+        Ok(options.host(&host).extra_float_digits(None))
+    };
+    hosts.split(',').map(options).collect()
 }

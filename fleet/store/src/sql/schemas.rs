@@ -75,10 +75,8 @@ pub(super) async fn make_tables(connection: &mut PgConnection, prefix: &str) -> 
     let may_lock = "SELECT CAST(1 AS bigint) FROM pg_proc WHERE proname = 'pg_advisory_xact_lock' \
         AND pronargs = 1 AND has_function_privilege(oid, 'EXECUTE')";
     if !Postgres::rows(&mut transaction, may_lock, &[]).await?.is_empty() {
-        sqlx::query("SELECT pg_advisory_xact_lock($1)")
-            .bind(LOCK)
-            .execute(&mut *transaction)
-            .await?;
+        let lock = "SELECT CAST(1 AS bigint) FROM pg_advisory_xact_lock($1)";
+        Postgres::rows(&mut transaction, lock, &[LOCK.into()]).await?;
     }
     let schemas = Schemas::read(&mut transaction, prefix).await?;
     let qualified = match (&schemas.own, schemas.conflict(prefix)) {

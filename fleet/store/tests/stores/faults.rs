@@ -1,7 +1,8 @@
 //! Tests a fleet of generator processes while their store's server is killed, frozen, emptied, or
 //! replaced by a replica.
 
-use std::fs;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
 use idgen_lease::{Store, Wanted};
@@ -37,8 +38,8 @@ fn survives_a_loss(address: &str, fault: impl FnOnce(&Fleet)) {
 }
 
 pub(crate) struct Redis {
-    folder: TempDir,
-    port: u16,
+    pub(crate) folder: TempDir,
+    pub(crate) port: u16,
     pub(crate) server: Daemon,
 }
 
@@ -56,6 +57,23 @@ impl Redis {
         let own = port.to_string();
         let command = [program, "--bind", "127.0.0.1", "--port", &own, "--dir", data, "--save", ""];
         let server = Daemon::start(port, &[&command[..], settings].concat());
+        Self { folder, port, server }
+    }
+
+    /// Starts a Sentinel that knows `primary` as `ids`, and replaces it after half a second.
+    pub(crate) fn sentinel_of(primary: &Self) -> Self {
+        let (folder, port) = (tempfile::tempdir().unwrap(), free_port());
+        folder_of_server(folder.path());
+        let (program, file) = (folder.path().join("redis-sentinel"), folder.path().join("conf"));
+        std::os::unix::fs::symlink("/usr/bin/redis-check-rdb", &program).unwrap();
+        let settings = format!(
+            "bind 127.0.0.1\nport {port}\nsentinel monitor ids 127.0.0.1 {} 1\n\
+             sentinel down-after-milliseconds ids 500\nsentinel failover-timeout ids 3000\n",
+            primary.port
+        );
+        fs::write(&file, settings).unwrap();
+        fs::set_permissions(&file, Permissions::from_mode(0o666)).unwrap();
+        let server = Daemon::start(port, &[program.to_str().unwrap(), file.to_str().unwrap()]);
         Self { folder, port, server }
     }
 
@@ -121,8 +139,8 @@ fn a_replica_of_redis_takes_over() {
 }
 
 pub(crate) struct Postgres {
-    _folder: TempDir,
-    port: u16,
+    pub(crate) folder: TempDir,
+    pub(crate) port: u16,
     pub(crate) server: Daemon,
 }
 
@@ -160,7 +178,7 @@ impl Postgres {
             "dynamic_shared_memory_type=mmap",
         ];
         let server = Daemon::start(port, &command);
-        Self { _folder: folder, port, server }
+        Self { folder, port, server }
     }
 
     pub(crate) fn address(&self) -> String {

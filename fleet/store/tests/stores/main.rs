@@ -21,6 +21,10 @@ mod network;
 #[cfg(unix)]
 mod outages;
 mod proxy;
+#[cfg(unix)]
+mod real_databases;
+#[cfg(unix)]
+mod real_servers;
 mod redirects;
 mod rest;
 #[cfg(unix)]
@@ -33,7 +37,7 @@ mod takeover;
 
 use core::time::Duration;
 use std::collections::HashSet;
-use std::sync::Barrier;
+use std::sync::{Arc, Barrier};
 use std::thread;
 
 use idgen_core::clock::{Clock, SystemClock};
@@ -46,6 +50,27 @@ use idgen_store::RemoteStore;
 use proxy::Proxy;
 use rest::a_resting_lease_sends_only_heartbeats;
 use server::Server;
+
+/// Checks that a new store grants a node id and keeps a sequence.
+#[track_caller]
+fn works(address: &str) -> RemoteStore {
+    let store = RemoteStore::connect(address).unwrap();
+    store.init(&realm()).unwrap();
+    let build = |settings: &_| Builder::<Snowflake>::new().settings(settings).shared();
+    Lease::of::<Snowflake>(store.clone()).start(build).unwrap().generate().unwrap();
+    let sequences =
+        idgen_range::Sequences::new(Arc::new(store.clone()), idgen_range::Options::new());
+    sequences.create("orders", 1).unwrap();
+    store
+}
+
+/// The error with which this address refuses a node id.
+#[track_caller]
+fn failure(address: &str) -> String {
+    let store = RemoteStore::connect(address);
+    let taken = store.and_then(|it| it.acquire(&realm(), Wanted::Any { bits: 0 }, &|_| ()));
+    taken.expect_err(address).to_string()
+}
 
 /// Makes a test of each function for each kind of store.
 macro_rules! every_store {

@@ -1,5 +1,6 @@
 //! Tests a fleet with a reserve while its store is away. `fleet::outlasts` checks the ids.
 
+use crate::daemon::free_port;
 use crate::faults::{Postgres, Redis};
 use crate::fleet::{outlasts, wait_out_an_outage};
 use crate::pause;
@@ -21,6 +22,21 @@ fn redis_is_away_and_returns_empty() {
 fn redis_hangs() {
     let redis = Redis::start(&[]);
     outlasts(&redis.address(), || redis.server.frozen(wait_out_an_outage));
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn a_sentinel_promotes_a_replica() {
+    let mut primary = Redis::start(&["--repl-diskless-sync-delay", "0"]);
+    let replica = Redis::start(&["--replicaof", "127.0.0.1", &primary.port.to_string()]);
+    while !format!("{:?}", replica.ask(&["ROLE"])).contains("\"connected\"") {
+        pause(100);
+    }
+    let sentinel = Redis::sentinel_of(&primary);
+    // The first Sentinel of the address is down.
+    let address =
+        format!("redis+sentinel://127.0.0.1:{},127.0.0.1:{}/ids", free_port(), sentinel.port);
+    outlasts(&address, || primary.server.kill());
 }
 
 #[test]

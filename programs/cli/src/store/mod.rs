@@ -71,8 +71,8 @@ enum Action {
     Reserve(reserve::Arguments),
     /// Move all node ids and sequences to another server, and seal their old store
     ///
-    /// Processes may keep running. Those with IDGEN_NEXT_STORE follow, and the others stop. Ids
-    /// pause for about 12 s at most. If the command is interrupted, run it again.
+    /// Processes may keep running. Those with IDGEN_NEXT_STORE follow, and the others stop. Without a
+    /// reserve, ids pause for about 12 s at most. If the command is interrupted, run it again.
     Move(moving::Arguments),
     /// Print the SQL that creates the tables, for an administrator to run
     ///

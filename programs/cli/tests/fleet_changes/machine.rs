@@ -6,11 +6,12 @@ use std::fs;
 use std::io::{BufRead, BufReader, Lines, Read, Write};
 use std::net::TcpStream;
 use std::path::PathBuf;
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
 use assert_cmd::cargo::cargo_bin;
 use idgen::clock::{Clock, SystemClock};
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::{TempDir, tempdir};
 
@@ -122,6 +123,12 @@ impl Stream {
     /// ids that have waited in the pipe.
     pub(crate) fn next(&mut self) -> Option<u64> {
         self.lines.nth(20_000).map(|line| line.unwrap().parse().unwrap())
+    }
+
+    /// Sends SIGTERM, and returns how the process has ended.
+    pub(crate) fn terminate(mut self) -> ExitStatus {
+        kill_process(Pid::from_child(&self.process.0), Signal::TERM).unwrap();
+        self.process.0.wait().unwrap()
     }
 
     /// Reads ids until the process ends. Returns the last that was looked at, and the error.

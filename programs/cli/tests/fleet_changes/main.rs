@@ -13,3 +13,4 @@ mod ranges;
 mod released;
 mod reserves;
 mod servers;
+mod stalls;

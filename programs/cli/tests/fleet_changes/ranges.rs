@@ -11,7 +11,7 @@ fn two_regions_share_no_node_id() {
     let machine = Machine::new();
     let mut holders = Vec::new();
     for (name, range) in [("east", "datacenter=1"), ("west", "nodes=64-80")] {
-        let store = machine.init(&format!("{}&{range}", machine.sqlite(name)));
+        let store = machine.init(&format!("{}&{range}&window=10m", machine.sqlite(name)));
         holders.extend((0..17).map(|_| machine.stream(&format!("--store {store}"))));
     }
     let nodes: Vec<_> = holders.iter_mut().map(|it| node_of(it.next().unwrap())).collect();

@@ -111,16 +111,3 @@ fn replicas_stay_ready_while_redis_is_away_and_after_it_returns_empty() {
     assert_unique(&ids);
     assert_unique(&numbers);
 }
-
-#[test]
-#[ignore = "needs a Redis: scripts/test stores"]
-fn an_idle_replica_has_a_window_when_its_store_goes_away() {
-    let (machine, mut redis) = (Machine::new(), Redis::start());
-    let store = machine.init(&redis.address());
-    let replica = Replica::start(&mut machine.serve(&format!("--store {store}")));
-    wait_until("it has started", || replica.ids().is_some());
-    // A lease that rests has no window after this time.
-    SystemClock.wait(Duration::from_secs(17));
-    redis.kill();
-    assert!(replica.ids().is_some());
-}

@@ -135,6 +135,15 @@ impl World {
         Ok(())
     }
 
+    /// Opens the reserve that the addresses name, as the error about a lost one advises.
+    fn restore_reserve(&self, disk: &SimDisk, site: usize) -> Result<(), StoreError> {
+        let client = self.operator().client(site, disk, &self.right_time(), false);
+        let reserve = self.env.reserve().filter(|_| self.env.names_reserve);
+        client
+            .zip(reserve)
+            .map_or(Ok(()), |(client, reserve)| client.open_reserve(reserve).map(drop))
+    }
+
     fn set_range(&self, disk: &SimDisk, site: usize, nodes: Nodes) -> Result<(), StoreError> {
         self.log(format_args!("an operator gives store {site} the range {nodes}"));
         set_range(&*self.operator().records(site, disk, &self.right_time(), false), nodes)
@@ -205,6 +214,7 @@ impl World {
         for site in 0..self.env.sites.len() {
             // A store that has lost its range, and has no process that knows it, waits for this.
             if let Some(nodes) = self.env.story.named_range(site) {
+                self.restore_reserve(&disk, site)?;
                 self.set_range(&disk, site, nodes)?;
             }
         }
@@ -216,6 +226,7 @@ impl World {
         let target = self.operator().records(last + 1, &disk, &self.right_time(), false);
         let taken = target.acquire(&self.env.realm(), Wanted::Any { bits: 0 }, &|_| ());
         if taken.is_err_and(|error| error.to_string().contains("set the range again")) {
+            self.restore_reserve(&disk, last + 1)?;
             self.set_range(&disk, last + 1, Nodes::All)?;
         }
         for process in &mut self.processes {

@@ -1,0 +1,71 @@
+//! Tells the operator what to do about a failed request.
+//!
+//! Each client library has its own errors, and several pass on only the server's text. So the kind
+//! of a failure is found by phrases. The tests provoke them on real servers.
+
+/// Phrases in lower case, and the advice for a failure that contains one. The first match counts.
+const ADVICE: [(&[&str], &str); 8] = [
+    (
+        &["'info'", "can't run this command or subcommand script"],
+        "allow the user INFO and the other commands that `idgen store check` lists; INFO shows \
+         idgen whether the server has restarted, and so may have lost writes",
+    ),
+    (
+        &["moved: ", "crossslot"],
+        "the server belongs to a cluster; begin the address with redis+cluster://",
+    ),
+    (
+        &["readonly", "read only", "read-only", "during recovery"],
+        "the server accepts no writes; use the address of the primary",
+    ),
+    (
+        &[
+            "authentication failed",
+            "authenticationfailed",
+            "wrongpass",
+            "noauth:",
+            "(using password",
+            "401 unauthorized",
+            "user name is empty",
+            "auth failed",
+            "role \"",
+        ],
+        "check the user and the password",
+    ),
+    (
+        &[
+            "permission denied",
+            "noperm",
+            "403 forbidden",
+            "denied to user",
+            "access denied",
+            "not authorized",
+        ],
+        "give the user the rights that `idgen store check` lists",
+    ),
+    (
+        &["unknownissuer", "certificate", "badsignature"],
+        "check the certificates: ssl-ca names a private authority, and ssl-cert and ssl-key are \
+         the client's own",
+    ),
+    (&["does not exist", "unknown database"], "correct the name in the address"),
+    (
+        &[
+            "returned from database",
+            "400 bad request",
+            "422 unprocessable",
+            "oom command",
+            "misconf",
+        ],
+        "the server has refused the request; see `idgen store check`",
+    ),
+];
+
+const UNREACHED: &str = "check the server and the network";
+
+/// The advice for a failure with this text.
+pub(crate) fn for_failure(text: &str) -> &'static str {
+    let text = text.to_lowercase();
+    let matches = |(phrases, _): &&(&[&str], _)| phrases.iter().any(|phrase| text.contains(phrase));
+    ADVICE.iter().find(matches).map_or(UNREACHED, |(_, advice)| advice)
+}

@@ -1,0 +1,39 @@
+//! Reads the certificates that an address names, for client libraries that take no such options.
+
+use crate::address::Address;
+use crate::client::Fault;
+
+/// The contents of PEM files.
+#[derive(Clone)]
+#[cfg_attr(not(feature = "tls"), expect(dead_code, reason = "it is then always empty"))]
+pub(crate) struct Certificates {
+    /// The authorities to trust instead of the system's: `ssl-ca`.
+    pub(crate) authority: Option<Vec<u8>>,
+    /// The client's certificate and its key: `ssl-cert` and `ssl-key`.
+    pub(crate) own: Option<(Vec<u8>, Vec<u8>)>,
+}
+
+impl Certificates {
+    /// Reads the files. `is_encrypted` says whether the address asks for TLS.
+    pub(crate) fn of(address: &Address, is_encrypted: bool) -> Result<Self, Fault> {
+        let read = |option: &str| match address.option(option) {
+            None => Ok(None),
+            Some(_) if !is_encrypted => {
+                Err(format!("{option} needs TLS; begin the address with rediss or etcds"))
+            }
+            Some(_) if !cfg!(feature = "tls") => {
+                Err(format!("{option} needs the feature store-tls"))
+            }
+            Some(path) => match std::fs::read(&path) {
+                Ok(pem) if pem.windows(10).any(|it| it == b"-----BEGIN") => Ok(Some(pem)),
+                Ok(_) => Err(format!("{option} is {path}, which is not a PEM file")),
+                Err(error) => Err(format!("{option} is {path}, which cannot be read: {error}")),
+            },
+        };
+        let (authority, certificate, key) = (read("ssl-ca")?, read("ssl-cert")?, read("ssl-key")?);
+        if certificate.is_some() != key.is_some() {
+            return Err("a client's certificate needs both ssl-cert and ssl-key".into());
+        }
+        Ok(Self { authority, own: certificate.zip(key) })
+    }
+}

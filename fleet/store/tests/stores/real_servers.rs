@@ -1,0 +1,173 @@
+//! Redis and etcd as companies run them: in a cluster, with their own certificates, with logins.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use idgen_lease::Store;
+use idgen_store::RemoteStore;
+use tempfile::TempDir;
+
+use crate::daemon::{Daemon, as_server, folder_of_server, free_port};
+use crate::faults::Redis;
+use crate::{failure, pause, realm, works};
+
+/// A folder with a private authority `ca.pem`, and `own.pem` with `own.key` for 127.0.0.1.
+fn certificates() -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    folder_of_server(folder.path());
+    let key = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2";
+    let own = "-CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1";
+    for line in [
+        format!("{key} -subj /CN=authority -keyout ca.key -out ca.pem"),
+        format!("{key} -subj / -keyout own.key -out own.pem {own}"),
+        "pkey -in own.key -pubout -out own.pub".into(),
+    ] {
+        let made = as_server("openssl").current_dir(&folder).args(line.split(' ')).status();
+        assert!(made.unwrap().success(), "{line}");
+    }
+    folder
+}
+
+/// Checks that the server at `address` needs both the authority and the client's certificate.
+fn needs_certificates(address: &str, folder: &Path) {
+    let folder = folder.display();
+    assert!(failure(address).contains("ssl-ca names a private authority"), "{}", failure(address));
+    let trusting = format!("{address}?ssl-ca={folder}/ca.pem");
+    failure(&trusting);
+    assert!(failure(&format!("{trusting}&ssl-cert={folder}/own.pem")).contains("needs both"));
+    assert!(failure(&trusting.replace("s://", "://")).contains("needs TLS"));
+    works(&format!("{trusting}&ssl-cert={folder}/own.pem&ssl-key={folder}/own.key"));
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn redis_with_a_private_authority_and_client_certificates() {
+    let (folder, port) = (certificates(), free_port());
+    let settings = format!(
+        "--tls-port {port} --tls-ca-cert-file {0}/ca.pem --tls-cert-file {0}/own.pem --tls-key-file {0}/own.key",
+        folder.path().display()
+    );
+    let _redis = Redis::start(&Vec::from_iter(settings.split(' ')));
+    needs_certificates(&format!("rediss://127.0.0.1:{port}"), folder.path());
+}
+
+/// Starts an etcd in `folder`, and returns it with its port.
+fn etcd(folder: &Path, scheme: &str, settings: &str) -> (Daemon, u16) {
+    let (port, peer) = (free_port(), format!("http://127.0.0.1:{}", free_port()));
+    let line = format!(
+        "etcd --data-dir {}/data --unsafe-no-fsync --listen-client-urls {scheme}://127.0.0.1:{port} \
+         --advertise-client-urls {scheme}://127.0.0.1:{port} --listen-peer-urls {peer} \
+         --initial-advertise-peer-urls {peer} --initial-cluster default={peer} {settings}",
+        folder.display()
+    );
+    (Daemon::start(port, &Vec::from_iter(line.split(' '))), port)
+}
+
+#[test]
+#[ignore = "needs etcd: scripts/test stores"]
+fn etcd_with_a_private_authority_and_client_certificates() {
+    let folder = certificates();
+    let settings = format!(
+        "--client-cert-auth --trusted-ca-file {0}/ca.pem --cert-file {0}/own.pem --key-file {0}/own.key",
+        folder.path().display()
+    );
+    let (_etcd, port) = etcd(folder.path(), "https", &settings);
+    needs_certificates(&format!("etcds://127.0.0.1:{port}"), folder.path());
+}
+
+#[test]
+#[ignore = "needs etcd: scripts/test stores"]
+fn a_change_of_users_outdates_a_jwt_of_etcd() {
+    let folder = certificates();
+    let settings = format!(
+        "--bcrypt-cost 4 --auth-token jwt,pub-key={0}/own.pub,priv-key={0}/own.key,sign-method=ES256",
+        folder.path().display()
+    );
+    let (_etcd, port) = etcd(folder.path(), "http", &settings);
+    let post = |path: &str, body: &str, token: &str| {
+        let mut curl = Command::new("curl");
+        curl.args([
+            "-sS",
+            "--fail",
+            "--retry",
+            "5",
+            "-d",
+            body,
+            "-H",
+            &format!("Authorization: {token}"),
+        ]);
+        let answer = curl.arg(format!("http://127.0.0.1:{port}/v3/auth/{path}")).output().unwrap();
+        serde_json::from_slice::<serde_json::Value>(&answer.stdout).expect(path)
+    };
+    let root = r#"{"name":"root","password":"secret"}"#;
+    post("user/add", root, "");
+    post("user/grant", r#"{"user":"root","role":"root"}"#, "");
+    post("enable", "{}", "");
+    let store = works(&format!("etcd://root:secret@127.0.0.1:{port}"));
+    let login = post("authenticate", root, "");
+    post("user/add", r#"{"name":"other","password":"x"}"#, login["token"].as_str().unwrap());
+    assert_eq!(store.nodes(&realm()).unwrap().len(), 1);
+    let wrong = failure(&format!("etcd://root:wrong@127.0.0.1:{port}"));
+    assert!(wrong.contains("check the user and the password"), "{wrong}");
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn a_cluster_of_redis_is_reached_through_any_of_its_servers() {
+    let buses = [free_port(), free_port()].map(|port| port.to_string());
+    let servers = buses
+        .each_ref()
+        .map(|bus| Redis::start(&["--cluster-enabled", "yes", "--cluster-port", bus]));
+    servers[0].ask(&["CLUSTER", "ADDSLOTSRANGE", "0", "8191"]);
+    servers[1].ask(&["CLUSTER", "ADDSLOTSRANGE", "8192", "16383"]);
+    servers[0].ask(&["CLUSTER", "MEET", "127.0.0.1", &servers[1].port.to_string(), &buses[1]]);
+    let is_up = |it: &Redis| format!("{:?}", it.ask(&["CLUSTER", "INFO"])).contains("state:ok");
+    while !servers.iter().all(is_up) {
+        pause(100);
+    }
+    let [one, other] =
+        servers.each_ref().map(|it| it.address().replace("redis:", "redis+cluster:"));
+    works(&one);
+    let store = RemoteStore::connect(&other).unwrap();
+    assert_eq!(store.nodes(&realm()).unwrap().len(), 1);
+    assert_eq!(store.records().namespaces().unwrap(), [realm().namespace()]);
+    let plain =
+        servers.each_ref().map(|it| RemoteStore::connect(&it.address()).unwrap().nodes(&realm()));
+    assert!(
+        plain
+            .iter()
+            .any(|it| it.as_ref().is_err_and(|it| it.to_string().contains("redis+cluster://")))
+    );
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn one_server_of_redis_never_gets_two_sets_of_records() {
+    let redis = Redis::start(&[]);
+    works(&redis.address());
+    let error = failure(&redis.address().replace("redis:", "redis+cluster:"));
+    assert!(error.contains("keep that address"), "{error}");
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn redis_with_a_socket_logins_and_eviction() {
+    let redis = Redis::start(&["--unixsocket", "socket", "--maxmemory", "1gb"]);
+    let store = works(&format!("redis+unix://{}/data/socket?db=1", redis.folder.path().display()));
+    assert_eq!(store.warnings(), [""; 0]);
+    redis.ask(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]);
+    assert!(store.warnings()[0].contains("can evict idgen's records"));
+
+    redis.ask(&["ACL", "SETUSER", "app", "on", ">p@ss/w?rd", "~*", "+@all"]);
+    let file = redis.folder.path().join("password");
+    fs::write(&file, "p@ss/w?rd\r\n").unwrap();
+    let login = |login: &str| redis.address().replace("//", &format!("//{login}@"));
+    let address = format!("{}?password-file={}", login("app"), file.display());
+    assert_eq!(works(&address).address_with_options(), address);
+    assert!(failure(&login("app:wrong")).contains("check the user and the password"));
+    for (denied, advice) in [("-hget", "give the user the rights"), ("-info", "INFO shows")] {
+        redis.ask(&["ACL", "SETUSER", "app", "+@all", denied]);
+        assert!(failure(&address).contains(advice), "{}", failure(&address));
+    }
+}

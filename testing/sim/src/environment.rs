@@ -149,9 +149,9 @@ impl Environment {
         Margins { longest_window: self.longest, max_skew: skew, server_skew: skew }
     }
 
-    /// A quarter of the node ids, for an outage as long as four usual windows.
+    /// A quarter of the node ids, for an outage as long as eight usual windows.
     pub(crate) fn reserve(&self) -> Option<Reserve> {
-        Reserve::new(self.longest * 4).and_then(|it| it.with_percent(25)).ok()
+        Reserve::new(self.longest * 8).and_then(|it| it.with_percent(25)).ok()
     }
 
     pub(crate) fn realm(&self) -> Realm {

@@ -104,11 +104,13 @@ pub enum Fault {
     /// An operator takes the next step in shifting node ids from one store's range to the other's.
     /// The command is often killed.
     Range,
+    /// A process cannot reach the server for a while, and the server may lose its data meanwhile.
+    CutOff,
 }
 
 impl Fault {
     /// All faults.
-    pub const ALL: [Self; 33] = [
+    pub const ALL: [Self; 34] = [
         Self::ClockJump,
         Self::ClockDrift,
         Self::ClockFreeze,
@@ -142,6 +144,7 @@ impl Fault {
         Self::RestoredServer,
         Self::Move,
         Self::Range,
+        Self::CutOff,
     ];
 
     /// Whether the fault can happen to processes that keep their node ids in this kind of store.
@@ -172,6 +175,7 @@ impl Fault {
                 | Self::RestoredServer
                 | Self::Move
                 | Self::Range
+                | Self::CutOff
         );
         match place {
             Place::Folder => !of_servers,

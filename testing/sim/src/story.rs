@@ -39,8 +39,8 @@ pub(crate) enum Story {
 
 impl Story {
     /// The faults that happen only in some stories.
-    pub(crate) const OWN_FAULTS: [Fault; 4] =
-        [Fault::FarOffServer, Fault::RestoredServer, Fault::Move, Fault::Range];
+    pub(crate) const OWN_FAULTS: [Fault; 5] =
+        [Fault::FarOffServer, Fault::RestoredServer, Fault::Move, Fault::Range, Fault::CutOff];
 
     /// Draws a story for this kind of store.
     pub(crate) fn any(random: &mut SplitMix64, place: Place) -> Self {
@@ -131,7 +131,7 @@ impl Fault {
     /// the world's clocks may be wrong, and `has_second_folder` whether it has two folders.
     pub(crate) fn any(
         random: &mut SplitMix64,
-        story: Story,
+        (story, has_reserve): (Story, bool),
         clocks_can_fail: bool,
         has_second_folder: bool,
     ) -> Self {
@@ -139,6 +139,11 @@ impl Fault {
         let mut faults: Vec<_> = Self::ALL.into_iter().filter(is_in).collect();
         faults.retain(|fault| !Story::OWN_FAULTS.contains(fault));
         faults.extend(story.faults());
+        if has_reserve || story == Story::ShiftingReserve {
+            // After a loss, a reserve is away for long. With frequent losses it would never be used.
+            faults.retain(|fault| *fault != Self::PromotedReplica || random.below(4) == 0);
+            faults.extend([Self::CutOff; 4]);
+        }
         loop {
             let fault = faults[pick(random, faults.len())];
             let clocks = matches!(fault, Self::ClockJump | Self::ClockDrift | Self::ClockFreeze);

@@ -224,7 +224,7 @@ impl World {
         if self.random.below(5) < 2 {
             let fault = Fault::any(
                 &mut self.random,
-                self.env.story,
+                (self.env.story, self.env.names_reserve),
                 self.clocks_can_fail,
                 self.env.has_second_folder,
             );

@@ -119,7 +119,7 @@ impl Client {
         let (random, nodes) = (self.server().random()?, &opened.granted.nodes);
         let held = opened.nodes.iter().filter(|node| self.is_held(opened, node));
         let blocks = (2 * held.clone().count() as u64).max(SMALLEST_STRETCH).next_power_of_two();
-        let stretch = blocks.checked_mul(1 << (bits + lost).min(63)).unwrap_or(u64::MAX);
+        let stretch = blocks.saturating_mul(1 << (bits + lost).min(63));
         let last = nodes.end() - nodes.start();
         if stretch > last {
             return Ok(random);

@@ -69,7 +69,7 @@ fn works(address: &str) -> RemoteStore {
 fn failure(address: &str) -> String {
     let store = RemoteStore::connect(address);
     let taken = store.and_then(|it| it.acquire(&realm(), Wanted::Any { bits: 0 }, &|_| ()));
-    taken.expect_err(address).to_string()
+    taken.unwrap_err().to_string()
 }
 
 /// Makes a test of each function for each kind of store.

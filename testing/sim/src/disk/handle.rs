@@ -34,6 +34,8 @@ pub(crate) struct Faults {
     pub(crate) interlude: Option<(u64, Interlude)>,
     /// The request reaches the server after this delay. The sender is told that the request failed.
     pub(crate) late_in: Option<(u64, Duration)>,
+    /// Every call fails until this time.
+    pub(crate) cut_off_until: Duration,
     /// How long each call takes.
     pub(crate) latency: Duration,
 }
@@ -152,6 +154,9 @@ impl SimDisk {
         if count_down(&mut faults.crash_in) {
             faults.dead = true;
             return Ok(Fate::Crashes);
+        }
+        if self.true_time.now() < faults.cut_off_until {
+            return Err(io::ErrorKind::NetworkUnreachable.into());
         }
         if count_down(&mut faults.fail_in) {
             return Err(io::Error::other("the disk failed"));

@@ -99,6 +99,7 @@ impl World {
             | Fault::ServerClock
             | Fault::FarOffServer => self.server_fault(fault, number),
             Fault::RestoredServer => self.restore_server(number),
+            Fault::CutOff => self.cut_off(number),
             Fault::Move | Fault::Range => self.operate(number),
         }
     }
@@ -242,6 +243,18 @@ impl World {
         }
         drop(cluster);
         self.log(format_args!("{fault}: store {site}"));
+    }
+
+    /// Cuts a process off for up to ten windows, so that it turns to its reserve. If it has one, the
+    /// server may forget that at the same moment.
+    fn cut_off(&mut self, number: usize) {
+        let time = self.env.longest * u32::try_from(1 + self.random.below(10)).unwrap_or(1);
+        let Some(life) = &self.processes[number].life else { return };
+        life.disk.faults().cut_off_until = self.now() + time;
+        self.log(format_args!("process {number} is cut off for {time:?}"));
+        if life.ids.reserve().is_some_and(|it| it.block.is_some()) && self.random.below(2) == 0 {
+            self.server_fault(Fault::LostStore, number);
+        }
     }
 
     /// Restores a backup of the server, if process `number` can be its witness. All other processes

@@ -113,6 +113,22 @@ fn autoscaling_uses_up_the_node_ids_of_snowflake() {
     assert_eq!(plan["fleet"]["store_writes_per_second"], 140.0);
 }
 
+/// A reserve has 512 of the 1,024 node ids. 100 machines and 25 more for deployments need one each.
+/// A kill every second blocks 3,600 more.
+#[test]
+fn a_reserve_is_recommended_if_its_node_ids_suffice() {
+    for (load, advice) in [
+        ("--machines 100", "needs 130 of the 512 node ids"),
+        ("--machines 100 --restarts 1/s", "it needs 3,725 node ids, and has 512"),
+        ("--machines 500", "it would leave only 512 usual node ids"),
+    ] {
+        let plan =
+            stdout(&std::env::temp_dir(), &format!("plan --scheme snowflake --rate 50k/s {load}"));
+        let plan = Vec::from_iter(plan.split_whitespace()).join(" ");
+        assert!(plan.contains(advice), "{plan}");
+    }
+}
+
 /// The machine needs 100,000 ids in each tick, and one node id provides 4,096. That takes 24.4 node
 /// ids, which is rounded up to a block of 32.
 #[test]

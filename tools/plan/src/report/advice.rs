@@ -70,11 +70,20 @@ pub(super) fn setup(plan: &Plan) -> Option<Section> {
 }
 
 /// Returns a warning if the plan assumes lease windows of another length than the default. The
-/// `idgen` command cannot set that length; only a Rust program can.
+/// address of a server can set whole seconds; any other length needs a Rust program.
 fn window_note(plan: &Plan) -> Option<String> {
     let seconds = amount(plan.load.other_window()?.as_secs_f64());
     plan.capacity.node?;
     match plan.answer.architecture {
+        Architecture::Embedded | Architecture::TicketServer
+            if plan.setup.needs_store && plan.load.window_seconds.fract() == 0.0 =>
+        {
+            Some(format!(
+                "Add window={}s to the store's address in every process. The first id from a new \
+                 store can wait for a whole window.",
+                plan.load.window_seconds
+            ))
+        }
         Architecture::Embedded => Some(format!(
             "Only the Rust code sets windows of {seconds} s. All processes on a store must use the \
              same length, so do not run the command on that store. The first id from a new store \

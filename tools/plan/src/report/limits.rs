@@ -3,6 +3,7 @@
 use idgen_core::layout::Kind;
 
 use super::document::{Block, Role, Section, Span, fact, row};
+use crate::bits::round_up;
 use crate::capacity::Room;
 use crate::planner::Plan;
 use crate::spelling::{amount, chance, counted, rate, span, year};
@@ -106,7 +107,30 @@ pub(super) fn fleet(plan: &Plan) -> Option<Section> {
         let text = format!("if all are killed at once, {waiting} find no node id for up to {wait}");
         facts.push(fact("outage", text));
     }
+    if plan.capacity.time.is_some() && !plan.is_sharded() {
+        facts.push(fact("reserve", reserve(plan, room.available)));
+    }
     Some(Section::new("Fleet", vec![Block::Facts(facts)]))
+}
+
+/// Says whether a reserve for an outage of an hour fits. It takes half of the `available` node ids,
+/// and a killed process blocks one of them for the whole hour.
+fn reserve(plan: &Plan, available: f64) -> String {
+    let (fleet, half) = (&plan.fleet, (available / 2.0).floor());
+    let needed = fleet.generators + fleet.surge + round_up(fleet.restarts_per_second * 3_600.0);
+    let (need, have) = (amount(needed), amount(half));
+    if fleet.node_ids > available - half {
+        format!("outage=1h does not fit: it would leave only {have} usual node ids")
+    } else if needed > half {
+        format!(
+            "outage=1h would cover only some processes: it needs {need} node ids, and has {have}"
+        )
+    } else {
+        format!(
+            "add outage=1h to the store's address, and ids go on for an hour without the store; that \
+             needs {need} of the {have} node ids that it sets aside"
+        )
+    }
 }
 
 fn bursts(plan: &Plan) -> Vec<(String, String)> {

@@ -166,7 +166,7 @@ fn redis_with_a_socket_logins_and_eviction() {
     let address = format!("{}?password-file={}", login("app"), file.display());
     assert_eq!(works(&address).address_with_options(), address);
     assert!(failure(&login("app:wrong")).contains("check the user and the password"));
-    for (denied, advice) in [("-hget", "give the user the rights"), ("-info", "INFO shows")] {
+    for (denied, advice) in [("-evalsha", "give the user the rights"), ("-info", "INFO shows")] {
         redis.ask(&["ACL", "SETUSER", "app", "+@all", denied]);
         assert!(failure(&address).contains(advice), "{}", failure(&address));
     }

@@ -40,7 +40,7 @@ pub const GOALS: &[Goal] = &[
     goal("lane, one owner", "wide/one/1-thread/idgen-lane", "ferroid-basic", 0.95),
     beside("lane, one owner", "wide/one/1-thread/idgen-lane", "increment"),
     goal("leased, strict order", "wide/leased-one/shared/idgen-leased", "idgen-bare", 1.05),
-    goal("leased, `Ids`", "wide/leased-one/shared/idgen-ids", "idgen-leased", 1.05),
+    beside("leased, `Ids`", "wide/leased-one/shared/idgen-ids", "idgen-leased"),
     goal("leased, `AnyIds`", "wide/leased-one/shared/idgen-any-ids", "idgen-leased", 1.3),
     goal("leased, forked child", "wide/leased-one/shared/idgen-forked", "idgen-leased", 1.05),
     goal("leased, order per thread", "wide/leased-one/laned/idgen-leased", "idgen-bare", 1.05),

@@ -271,6 +271,15 @@ impl AnyIds {
         Ok(Self::leased(started.await?))
     }
 
+    #[cold]
+    #[inline(never)]
+    fn wait_for_word(&self) -> Result<u128, GenerateError> {
+        match &self.engine {
+            Engine::Leased(leased) => leased.generate_word(),
+            Engine::Unleased { generator, .. } => generator.generate_word(),
+        }
+    }
+
     fn lease(&self) -> Option<&Leased<AnyGenerator>> {
         match &self.engine {
             Engine::Leased(leased) => Some(leased),
@@ -314,9 +323,15 @@ impl ErasedGenerator for AnyIds {
 
     #[inline(always)]
     fn generate_word(&self) -> Result<u128, GenerateError> {
-        match &self.engine {
-            Engine::Leased(leased) => leased.generate_word(),
-            Engine::Unleased { generator, .. } => generator.generate_word(),
+        // The result of a single attempt stays in registers. If the two arms shared a `Result` with
+        // the large error, it would pass through memory, which costs half as much again as the id.
+        let word = match &self.engine {
+            Engine::Leased(leased) => leased.try_generate_word_now(),
+            Engine::Unleased { generator, .. } => generator.try_generate_word().ok(),
+        };
+        match word {
+            Some(word) => Ok(word),
+            None => self.wait_for_word(),
         }
     }
 }

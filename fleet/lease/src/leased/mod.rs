@@ -112,6 +112,14 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         self.tenancy().last().end()
     }
 
+    /// Returns an id if the generator that was used last has one. Unlike `try_generate_word`, this
+    /// tries no other generator and does not wake the lease, so call that method after `None`.
+    #[doc(hidden)]
+    #[inline(always)]
+    pub fn try_generate_word_now(&self) -> Option<u128> {
+        self.generator().try_generate_word().ok()
+    }
+
     /// Renews the window if half of it is used up.
     ///
     /// Normally a background thread, the keeper, does this each time it wakes. Call this method

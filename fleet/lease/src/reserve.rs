@@ -171,10 +171,12 @@ impl<G: ErasedGenerator> Reserve<G> {
         if (now < due && !is_set_back) || ended.load(Ordering::Relaxed) {
             return false;
         }
-        let extended = self.extend(&mut keeping, (lease, make), &store, now);
-        // Only a server's failure leaves the block with this process.
-        if extended.as_ref().is_err_and(|error| !matches!(error, StoreError::Server { .. })) {
-            keeping.hold = None;
+        let mut extended = self.extend(&mut keeping, (lease, make), &store, now);
+        // Only a server's failure leaves the block with this process. Otherwise it takes another.
+        if extended.as_ref().is_err_and(|error| !matches!(error, StoreError::Server { .. }))
+            && keeping.hold.take().is_some()
+        {
+            extended = self.extend(&mut keeping, (lease, make), &store, now);
         }
         // Without a block, each attempt reads all records of the reserve.
         let pause = if keeping.hold.is_some() { period / 2 } else { period };
@@ -203,16 +205,9 @@ impl<G: ErasedGenerator> Reserve<G> {
         let (hold, _) = keeping.hold.insert((hold, era));
         let (block, begins) = (hold.block(), hold.begins());
         let old = self.turn().stock.filter(|it| (it.block, it.end, it.era) == (block, begins, era));
-        if old.is_none() && begins > now {
+        if old.is_none() {
+            // After a loss, the store grants no window for long.
             hold.keep()?;
-            let when = realm.dated(begins).time.unwrap_or_default();
-            let why =
-                format!("the store is new or may have lost writes; its reserve begins at {when}");
-            return Err(StoreError::Server {
-                doing: "renew the reserve",
-                place: realm.namespace().to_string(),
-                source: why.into(),
-            });
         }
         let line = line_of(&self.spare_or_build(block, lease, make)?.generator);
         let reach = Reach::of(realm.scheme().timebase, *outage);

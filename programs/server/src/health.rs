@@ -78,7 +78,7 @@ fn minor_problems(service: &Service, advice: &Advice) -> Vec<String> {
     let reserves = service.generators.started().filter_map(|served| {
         let reserve = served.reserve()?;
         let is_needed = reserve.is_in_use && !served.health().is_good();
-        (is_needed || reserve.error.is_some())
+        (is_needed || (reserve.error.is_some() && reserve.left < reserve.outage / 2))
             .then(|| format!("{}: {reserve}", served.scheme().name))
     });
     let sequences = service.sequences().in_use().into_iter().filter_map(|sequence| {

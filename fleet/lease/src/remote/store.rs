@@ -239,7 +239,14 @@ impl Store for Client {
         for lost in 0..ATTEMPTS {
             let begins = opened.incarnation.begins(realm, &opened.margins);
             if realm.tick_at(opened.now).is_some_and(|now| now < begins) {
-                events(Event::NewStore { begins: realm.dated(begins).time });
+                let begins = realm.dated(begins).time;
+                if let (Some(_), Some(begins)) = (self.leases, begins) {
+                    let why = format!(
+                        "is new or may have lost writes, so its reserve begins at {begins}"
+                    );
+                    return Err(StoreError::fleet(self.server().place(), why));
+                }
+                events(Event::NewStore { begins });
             }
             let block = self.choose(realm, &opened, wanted, lost)?;
             if let Some(hold) = self.take(realm, &opened, block)? {

@@ -133,7 +133,11 @@ fn reserve(fleet: &Fleet, terms: &Terms, is_unused: bool) -> Finding {
         (Some(recorded), _) if fleet.open_reserve().is_none() => Finding::warning(
             TOPIC,
             format!("{recorded} is not open, and its node ids are still set aside"),
-            "run the last `idgen store reserve` again",
+            format!(
+                "run `idgen store reserve off` to finish ending it, or `idgen store reserve {}` to \
+                 open it",
+                recorded.arguments()
+            ),
         ),
         (Some(recorded), None) => {
             let finding = if terms.fleet.is_some() { Finding::warning } else { Finding::fault };
@@ -234,7 +238,7 @@ pub(crate) fn sequences(store: Arc<dyn SequenceStore>) -> Vec<Finding> {
         [None, None] if survey.loss.is_some() && !survey.is_sealed => vec![Finding::warning(
             TOPIC,
             format!("{} ready; new names are refused, because sequences may be missing", all.len()),
-            "set each missing sequence, and then run `idgen sequence confirm --none-missing`",
+            "set each missing sequence, with its --stride if it had one, and then run `idgen sequence confirm --none-missing`",
         )],
         [None, None] if all.is_empty() => vec![Finding::ok(TOPIC, "none yet")],
         [None, None] => vec![Finding::ok(TOPIC, format!("{} ready", all.len()))],

@@ -178,7 +178,8 @@ fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
 fn may_lack(site: &Site) -> String {
     format!(
         "{} may have lost whole sequences; continue each missing one above its issued numbers with \
-         `idgen sequence set`, and only then run `idgen sequence confirm --none-missing`",
+         `idgen sequence set`, repeating any --stride and --limit that it had, and only then run \
+         `idgen sequence confirm --none-missing`",
         site.place
     )
 }
@@ -276,6 +277,12 @@ fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<
         (true, true) => return Err(Failure::Data(site.completed(&may_lack(site)))),
         (true, false) => note(&format!("no sequence in {place} was stopped")),
         (false, _) => site.note_write(),
+    }
+    if !resumed.is_empty() && !nothing_was_lost {
+        note(
+            "this declared that the store has lost no write; if it was restored from a snapshot or a \
+             backup, numbers now repeat, so set each sequence above its issued numbers at once",
+        );
     }
     if may_lack_any {
         site.advise(&may_lack(site));

@@ -118,8 +118,8 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
     }
     if survey(&store)?.loss.is_some() {
         note(&format!(
-            "the server may have lost sequences; set those that are stopped or missing, and then \
-             run `idgen sequence confirm --none-missing {}`",
+            "the server may have lost sequences; set those that are stopped or missing, each with \
+             its --stride if it had one, and then run `idgen sequence confirm --none-missing {}`",
             flag_for(&store.address_with_options())
         ));
     }

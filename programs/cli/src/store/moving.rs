@@ -6,6 +6,7 @@ use clap::Args;
 use idgen::clock::{Clock, SystemClock};
 use idgen::input::escaped;
 use idgen::lease::FileStore;
+use idgen::lease::fleet::Reserve;
 use idgen::lease::shell::flag_for;
 use idgen::sequence::moving::Copied;
 use idgen::store::{Moved, RemoteStore, Source};
@@ -87,10 +88,15 @@ fn report(from: &Source, to: &RemoteStore, moved: &Moved) -> String {
     for copied in &moved.node_ids.namespaces {
         let left = (copied.begins.as_millis() - SystemClock.wall().as_millis() + 999) / 1_000;
         text += &format!(
-            "  {}: {}, {} held; ids go on {}\n",
+            "  {}: {}, {} held; {} {}\n",
             copied.namespace,
             counted(copied.records as u64, "record"),
             copied.holders,
+            if Reserve::is_namespace(copied.namespace) {
+                "this reserve returns"
+            } else {
+                "ids go on"
+            },
             if left > 0 { format!("in {left} s") } else { "at once".into() }
         );
     }

@@ -82,9 +82,7 @@ pub(super) fn consequences(effects: &[Effect], restricts: bool) -> Vec<String> {
         }));
         if restricts && *holders > 0 {
             let holders = counted(*holders as u64, "holder");
-            lines.push(format!(
-                "{namespace}: has {holders}; an older idgen that knows no ranges would stop"
-            ));
+            lines.push(format!("{namespace}: has {holders}; an older idgen would stop"));
         }
     }
     lines

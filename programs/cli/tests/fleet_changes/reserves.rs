@@ -108,6 +108,8 @@ fn replicas_stay_ready_while_redis_is_away_and_after_it_returns_empty() {
     wait_until("the sequence stops", || {
         replicas[0].numbers().map(|it| numbers.extend(it)).is_none()
     });
+    // The store grants no reserve for an hour, and lists none.
+    assert!(!machine.ok(&format!("node list --store {store}")).contains(", reserve"));
     assert_unique(&ids);
     assert_unique(&numbers);
 }

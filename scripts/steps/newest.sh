@@ -28,8 +28,9 @@ newest_diesel() (
 # rusqlite beside `sqlx-postgres`, which must not bring a libsqlite3-sys of its own.
 newest_rusqlite() (
     new_program rusqlite rusqlite,sqlx-postgres testing/databases/tests/rusqlite.rs
-    # The newest rusqlite needs a newer SQLite than Debian has.
-    run cargo add -q rusqlite --features bundled
+    # 0.43 is the newest version with the trait that we implement. It needs a newer SQLite than
+    # Debian has.
+    run cargo add -q rusqlite@0.43 --features bundled
     run cargo add -q sqlx@0.8 --no-default-features
     cat >src/lib.rs <<'RUST'
 //! The feature `sqlx-postgres` also enables sqlx's driver and its UUIDs.

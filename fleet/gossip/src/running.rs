@@ -84,9 +84,8 @@ impl Running {
         let news = core::mem::take(&mut protocol.ledger.news);
         drop(protocol);
         for news in news {
-            let realm = &news.conflict.realm;
             if let Some(metrics) = self.settings.metrics.as_ref().filter(|_| news.is_collision) {
-                metrics.meter(realm.namespace().as_str(), realm.scheme()).doubled();
+                metrics.meter_of(&news.conflict.realm).doubled();
             }
             self.log(&news.conflict.to_string());
         }

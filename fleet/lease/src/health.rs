@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::fmt;
 use std::sync::Arc;
 
-use idgen_core::{Scheme, UnixTime};
+use idgen_core::{Name, Scheme, UnixTime};
 
 use crate::{Block, StoreError};
 
@@ -194,6 +194,8 @@ pub enum Event {
     Configured {
         /// The number of the configuration.
         number: u32,
+        /// The namespace that has its node ids.
+        namespace: Name,
         /// The scheme of the ids.
         scheme: Box<Scheme>,
         /// What the process's own settings lack, if they do not name this configuration yet. The

@@ -5,7 +5,7 @@ use core::time::Duration;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
-use idgen_core::{Scheme, Stall, UnixTime};
+use idgen_core::{Name, Scheme, Stall, UnixTime};
 use idgen_lease::{Block, Event, ReserveHealth, StoreError, Watch};
 
 use crate::clock::SampledClock;
@@ -100,6 +100,8 @@ struct State {
     /// The scheme after a change of configuration, under the meter's own name.
     later_scheme: Option<Box<Scheme>>,
     is_unsettled: bool,
+    /// The namespace of the lease, if the meter has another name.
+    leased_in: Option<Name>,
 }
 
 impl Meter {
@@ -184,6 +186,17 @@ impl Meter {
         }
     }
 
+    /// Names the namespace of the lease, if the meter has another name. Gossip finds the meter by
+    /// it. A meter that watches the lease learns the namespace of a later configuration by itself.
+    pub fn set_leased_in(&self, namespace: Name) {
+        lock(&self.0.state).leased_in = Some(namespace);
+    }
+
+    /// The namespace in which the ids are made now.
+    pub(crate) fn leased_in(&self) -> String {
+        lock(&self.0.state).leased_in.map_or_else(|| self.0.namespace.clone(), |it| it.to_string())
+    }
+
     pub(crate) fn rate(&self) -> f64 {
         let second = self.0.clock.second();
         let history = &mut lock(&self.0.state).history;
@@ -234,7 +247,8 @@ impl Watch for Meter {
             Event::Reserve { health } => {
                 (lease.reserve, state.reserve_at) = (health.clone(), self.now())
             }
-            Event::Configured { scheme, unsettled, .. } => {
+            Event::Configured { namespace, scheme, unsettled, .. } => {
+                state.leased_in = Some(*namespace);
                 let scheme = Scheme { name: self.0.scheme.name, ..**scheme };
                 // Earlier ids and ticks would be read by the wrong layout.
                 state.recent.clear();

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex};
 use idgen_core::Scheme;
 use idgen_core::clock::{Clock, ClockObserver, Disciplined, ProcessClock};
 use idgen_core::generator::ErasedGenerator;
+use idgen_lease::Realm;
 use idgen_range::Sequences;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, text};
@@ -106,7 +107,16 @@ impl Metrics {
     #[must_use]
     pub fn rates(&self) -> Vec<(String, f64)> {
         let meters = lock(&self.sources).meters.clone();
-        meters.into_iter().map(|(namespace, meter)| (namespace, meter.rate())).collect()
+        meters.values().map(|meter| (meter.leased_in(), meter.rate())).collect()
+    }
+
+    /// The meter whose lease is in this realm's namespace now. If there is none, the call returns the
+    /// [`meter`](Self::meter) with the name of the namespace.
+    #[must_use]
+    pub fn meter_of(&self, realm: &Realm) -> Meter {
+        let (meters, namespace) = (lock(&self.sources).meters.clone(), realm.namespace());
+        let found = meters.into_values().find(|meter| meter.leased_in() == namespace.as_str());
+        found.unwrap_or_else(|| self.meter(namespace.as_str(), realm.scheme()))
     }
 
     /// Returns a copy of the current measurements. This reads only from memory, so it does not

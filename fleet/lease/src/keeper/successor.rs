@@ -261,6 +261,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         let (Some(origin), link) = (self.lease.origin(), self.last()) else { return };
         self.lease.report(&Event::Configured {
             number: origin.configuration.number,
+            namespace: origin.configuration.namespace,
             scheme: Box::new(*self.lease.realm.scheme()),
             unsettled: self.lease.check_settings().err(),
         });

@@ -26,6 +26,8 @@ step_mysql() {
     # The tests that every store passes. They are named after MariaDB.
     IDGEN_TEST_MYSQL=mysql://root@127.0.0.1:$port/idgen tests --test stores -- --ignored \
         --test-threads 6 mariadb:: mariadb_answer mariadb_connection
+    ((!thorough)) || IDGEN_TEST_MYSQL=mysql://root@127.0.0.1:$port/idgen \
+        tests --test fleet_changes -- --ignored oracles_mysql
 }
 
 step_kubernetes() {
@@ -42,6 +44,7 @@ step_kubernetes() {
     tests --test stores -- --ignored --test-threads 6 kubernetes --skip faults::
     tests --test stores -- --ignored faults::the_kubernetes
     ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 tests --test stores -- --ignored kubernetes::many_clients
+    ((!thorough)) || tests --test fleet_changes -- --ignored kubernetes
     build_with_tests
     in_a_pod "$data" "$port"
 }

@@ -24,7 +24,7 @@ step_stores() {
     tests --test sequence -- --ignored
     need_debian faketime faketime
     ((!thorough)) || export IDGEN_TEST_EVERY_REQUEST=1
-    tests --test fleet_changes -- --ignored --test-threads 4 --skip released::
+    tests --test fleet_changes -- --ignored --test-threads 4 --skip released:: "${debian[@]}"
     build_with_tests
     three_replicas
     torture_over_servers

@@ -37,6 +37,8 @@ mod read;
 mod value;
 
 pub use error::{ConfigError, Fault};
+#[cfg(feature = "lease")]
+pub use value::parse_window;
 pub use value::{parse_duration, parse_epoch, parse_instant};
 
 use idgen_core::Timebase;

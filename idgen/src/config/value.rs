@@ -182,3 +182,12 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
     Duration::try_from(duration)
         .map_err(|_| format!("'{text}' is negative; write a positive duration"))
 }
+
+/// Parses the length of a namespace's longest window, such as `60s`.
+///
+/// # Errors
+/// If the text is not a duration from 1 s to 1 h.
+#[cfg(feature = "lease")]
+pub fn parse_window(text: &str) -> Result<Duration, String> {
+    parse_duration(text).and_then(idgen_lease::change::Proposal::check_window)
+}

@@ -2,6 +2,9 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
+use std::time::Duration;
+
+use idgen::config::parse_window;
 
 /// The text that follows the flags in `--help`.
 pub const EXAMPLES: &str = "\
@@ -39,6 +42,10 @@ pub struct Arguments {
     /// ~/.local/state/idgen]
     #[arg(long, value_name = "DIR")]
     pub(crate) state: Option<PathBuf>,
+    /// Longest window in the folder of --state, from 1s to 1h. A store has window= in its address
+    /// [default: 2s]
+    #[arg(long, value_name = "DURATION", value_parser = parse_window, requires = "state")]
+    pub(crate) window: Option<Duration>,
     /// TOML file with limits, tokens and TLS certificates
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,

@@ -8,7 +8,7 @@ use idgen::config::validate_config;
 use idgen::gossip::Gossip;
 use idgen::input::excerpt;
 use idgen::lease::Store;
-use idgen::{Place, Recipe};
+use idgen::{Name, Place, Recipe};
 use idgen_metrics::Metrics;
 use tokio::sync::{OnceCell, watch};
 use tokio::time::{Instant, sleep, timeout};
@@ -17,6 +17,7 @@ use crate::arguments::Arguments;
 use crate::config::text;
 use crate::error::Error;
 use crate::log::log;
+use crate::names::{first_name, renamed};
 use crate::refusal::{Reason, Refusal};
 use crate::served::Served;
 
@@ -38,7 +39,10 @@ pub(crate) struct Generators {
 }
 
 struct Slot {
+    /// The generator under the name that clients use.
     recipe: Recipe,
+    /// Its own name, which is its namespace in the store. Clients may use it too.
+    namespace: Name,
     served: OnceCell<Arc<Served>>,
     attempt: watch::Sender<Attempt>,
 }
@@ -71,12 +75,18 @@ impl Generators {
                 arguments.node.filter(|_| recipe.needs_node()).or(recipe.settings.node);
             recipe
         };
-        for value in arguments.generators.iter().map(String::as_str).chain(default) {
-            let recipe = with_node(recipe(value)?);
+        let values = arguments.generators.iter().map(String::as_str).chain(default);
+        let named = values.map(|value| Ok((value, with_node(recipe(value)?))));
+        let named: Vec<_> = named.collect::<Result<_, Error>>()?;
+        for &(value, recipe) in &named {
             if arguments.node.is_some() {
                 recipe.check().map_err(|error| Error::usage(format!("--node: {error}")))?;
             }
-            if !generators.add(recipe) {
+            // The operator may serve an old layout beside its successor.
+            let first = first_name(&recipe);
+            let is_taken = named.iter().any(|(_, other)| other.scheme.name == first)
+                || generators.slot(first.as_str()).is_ok();
+            if !generators.add(if is_taken { recipe.scheme.name } else { first }, recipe) {
                 let name = recipe.scheme.name;
                 let message =
                     format!("two generators are named {name}; set scheme.name in {value}");
@@ -84,7 +94,7 @@ impl Generators {
             }
         }
         for recipe in Recipe::built_in() {
-            generators.add(with_node(recipe));
+            generators.add(recipe.scheme.name, with_node(recipe));
         }
         Ok(generators)
     }
@@ -105,6 +115,11 @@ impl Generators {
     pub(crate) fn present(&self, namespace: &str) -> Result<Recipe, Refusal> {
         let slot = self.slot(namespace)?;
         Ok(slot.served.get().map_or(slot.recipe, |served| served.present()))
+    }
+
+    /// The recipe as the store knows it, for one of the [`recipes`](Self::recipes).
+    pub(crate) fn leased(&self, recipe: &Recipe) -> Recipe {
+        self.slot(recipe.scheme.name.as_str()).map_or(*recipe, |slot| slot.leased())
     }
 
     /// The generators that run.
@@ -132,7 +147,8 @@ impl Generators {
         }
         slot.outcome().inspect_err(|refusal| {
             if refusal.reason == Reason::Unavailable {
-                self.metrics.meter(namespace, &slot.recipe.scheme).failed();
+                let scheme = &slot.recipe.scheme;
+                self.metrics.meter(scheme.name.as_str(), scheme).failed();
             }
         })
     }
@@ -162,24 +178,30 @@ impl Generators {
 
     /// Adds a generator that has not started yet. Returns `false` and adds nothing if its namespace
     /// is already taken.
-    fn add(&mut self, recipe: Recipe) -> bool {
-        let is_new = self.recipes().all(|other| other.scheme.name != recipe.scheme.name);
+    fn add(&mut self, name: Name, recipe: Recipe) -> bool {
+        let namespace = recipe.scheme.name;
+        let is_new = self.slot(namespace.as_str()).is_err();
         if is_new {
             let (served, attempt) = Default::default();
-            self.slots.push(Arc::new(Slot { recipe, served, attempt }));
+            self.slots.push(Arc::new(Slot {
+                recipe: renamed(recipe, name),
+                namespace,
+                served,
+                attempt,
+            }));
         }
         is_new
     }
 
     fn slot(&self, namespace: &str) -> Result<&Arc<Slot>, Refusal> {
-        self.slots.iter().find(|slot| slot.recipe.scheme.name.as_str() == namespace).ok_or_else(
-            || {
-                let name = excerpt(namespace);
-                let message =
-                    format!("there is no generator '{name}'; /v1/generators lists them all");
-                Reason::NotFound.because(message)
-            },
-        )
+        let is_it = |slot: &&Arc<Slot>| {
+            slot.recipe.scheme.name.as_str() == namespace || slot.namespace.as_str() == namespace
+        };
+        self.slots.iter().find(is_it).ok_or_else(|| {
+            let name = excerpt(namespace);
+            let message = format!("there is no generator '{name}'; /v1/generators lists them all");
+            Reason::NotFound.because(message)
+        })
     }
 
     /// Tries to start the generator on another thread. The attempt continues even if the request
@@ -204,7 +226,8 @@ impl Generators {
             let (place, metrics) = (self.place.clone(), self.metrics.clone());
             let store = Arc::clone(&self.store);
             tokio::task::spawn_blocking(move || {
-                slot.settle(Served::start(slot.recipe, &place, store, &metrics, always_renew));
+                let (name, recipe) = (slot.recipe.scheme.name, slot.leased());
+                slot.settle(Served::start(name, recipe, &place, store, &metrics, always_renew));
             });
         }
     }
@@ -226,6 +249,10 @@ fn recipe(value: &str) -> Result<Recipe, Error> {
 }
 
 impl Slot {
+    const fn leased(&self) -> Recipe {
+        renamed(self.recipe, self.namespace)
+    }
+
     /// Ends the running attempt. A failure is logged unless it repeats the last failure.
     fn settle(&self, started: Result<Served, Refusal>) {
         let failure = started.map(|served| self.served.set(Arc::new(served))).err();

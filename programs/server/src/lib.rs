@@ -41,6 +41,7 @@ mod listener;
 mod log;
 mod memory;
 mod monitor;
+mod names;
 mod numbers;
 mod rate;
 mod redis;

@@ -8,11 +8,12 @@ use idgen::lease::fleet::overlaps;
 use idgen::lease::{
     Event, Health, Idle, Lease, LeaseError, Realm, ReserveHealth, StoreError, Watch,
 };
-use idgen::{AnyIds, Place, Recipe, Scheme, Stall};
+use idgen::{AnyIds, Name, Place, Recipe, Scheme, Stall};
 use idgen_metrics::{Meter, Metrics};
 use tokio::time::{Instant, sleep};
 
 use crate::log::{log, log_event};
+use crate::names::renamed;
 use crate::refusal::{Reason, Refusal};
 
 /// Ids are generated and written in chunks of this many, so that a chunk fits in the processor's L1
@@ -27,7 +28,7 @@ const PIECE: usize = 1_024;
 const MAX_PAUSE: Duration = Duration::from_millis(5);
 
 pub(crate) struct Served {
-    /// The generator as the operator has named it. Its fleet may have changed the layout since.
+    /// The generator under the name that clients use. Its fleet may have changed the layout since.
     recipe: Recipe,
     ids: AnyIds,
     meter: Meter,
@@ -41,27 +42,28 @@ pub(crate) struct Order<'a> {
 }
 
 impl Served {
-    /// Starts the generator. Blocks until its first id can be made.
+    /// Starts the generator that clients know by `name`. Blocks until its first id can be made.
     pub(crate) fn start(
+        name: Name,
         recipe: Recipe,
         place: &Place,
         store: impl idgen::lease::Store + 'static,
         metrics: &Metrics,
         always_renew: bool,
     ) -> Result<Self, Refusal> {
-        let name = recipe.scheme.name.as_str();
         if recipe.scheme.has_ended(SystemClock.wall()) {
             let message = format!("the layout of {name} has ended; see `idgen schemes`");
             return Err(Reason::Exhausted.because(message));
         }
-        let meter = metrics.meter(name, &recipe.scheme);
+        let meter = metrics.meter(name.as_str(), &renamed(recipe, name).scheme);
+        meter.set_leased_in(recipe.scheme.name);
         let watching = meter.clone();
         let lease = Lease::new(Realm::of(recipe.scheme), store)
             .settings(recipe.settings)
             .when_idle(if always_renew { Idle::Renew } else { Idle::Rest })
             .watch(move |event: &Event| {
                 watching.event(event);
-                log_event(recipe.scheme.name.as_str(), event);
+                log_event(name.as_str(), event);
             });
         let ids = AnyIds::start(recipe, lease).map_err(|error| failed_start(name, &error))?;
         if recipe.needs_node() {
@@ -71,7 +73,7 @@ impl Served {
             let warnings = overlaps(place.records(), Some(recipe.scheme.name), &is_built_in);
             warnings.unwrap_or_default().iter().for_each(|warning| log(warning));
         }
-        Ok(Self { recipe, ids, meter })
+        Ok(Self { recipe: renamed(recipe, name), ids, meter })
     }
 
     /// The name, width and text form of the ids. No change of configuration alters these.
@@ -176,7 +178,7 @@ impl Order<'_> {
 
 /// The refusal for a generator that could not start: `Unavailable` if a retry may succeed, and
 /// `Conflict` if an operator has to fix the cause.
-fn failed_start(name: &str, error: &LeaseError) -> Refusal {
+fn failed_start(name: Name, error: &LeaseError) -> Refusal {
     let is_temporary = match error {
         LeaseError::Store(error) => !matches!(**error, StoreError::Foreign { .. }),
         LeaseError::Early { .. } | LeaseError::Keeper(_) => true,

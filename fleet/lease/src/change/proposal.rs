@@ -72,14 +72,21 @@ impl Present<'_> {
 }
 
 impl Proposal {
+    /// Returns the window if a proposal may name it.
+    ///
+    /// # Errors
+    /// If it is shorter than 1 s or longer than 1 h.
+    pub fn check_window(window: Duration) -> Result<Duration, String> {
+        let is_allowed = (WINDOWS.0..=WINDOWS.1).contains(&window);
+        is_allowed.then_some(window).ok_or_else(|| "a window lasts from 1s to 1h".into())
+    }
+
     /// Returns the configuration, or why the proposal cannot work.
     pub(super) fn configuration(&self, present: &Present<'_>) -> Result<Configuration, String> {
         let (realm, old) = (present.realm, present.realm.scheme());
         let base = old.timebase.ok_or("its ids contain no time, so no fence can separate them")?;
         let window = whole_millis(self.window.unwrap_or_else(|| present.window()));
-        if self.window.is_some() && !(WINDOWS.0..=WINDOWS.1).contains(&window) {
-            return Err("a window lasts from 1s to 1h".into());
-        }
+        self.window.map(Self::check_window).transpose()?;
         let at = self.time(present, window)?;
         let (layout, tick) = (self.layout.unwrap_or(old.layout), self.tick.unwrap_or(base.tick()));
         if self.layout.is_some_and(|new| new.width() != 64) {

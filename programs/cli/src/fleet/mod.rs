@@ -62,10 +62,16 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             ids.state.refuse_blank_variable()?;
             let (place, realm) = (ids.state.place()?, ids.realm()?);
             let status = change::status(place.records(), &realm).map_err(|it| failure(&it))?;
+            if status.contents.is_none() && status.configuration.is_none() {
+                return Err(Failure::Data(format!(
+                    "{place} has no records of {}; check the scheme and the store",
+                    status.realm.namespace()
+                )));
+            }
             if let Some(path) = write {
                 write_file(ids, &status, path)?;
             }
-            print(&if *json { show::json(&status) } else { show::status(&status, &place) })
+            print(&if *json { show::json(&status) } else { show::status(&status) })
         }
         Action::Abort(ids) => {
             ids.state.refuse_blank_variable()?;

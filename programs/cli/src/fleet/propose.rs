@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args};
 use idgen::clock::{Clock, SystemClock};
-use idgen::config::{parse_duration, parse_instant};
+use idgen::config::{parse_duration, parse_instant, parse_window};
 use idgen::input::escaped;
 use idgen::layout::Layout;
 use idgen::lease::StoreError;
@@ -36,7 +36,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "RANGE", group = "what")]
     nodes: Option<Nodes>,
     /// The new longest window, from 1s to 1h: the grace in an outage, and the wait after a loss
-    #[arg(long, value_name = "DURATION", value_parser = parse_duration, group = "what")]
+    #[arg(long, value_name = "DURATION", value_parser = parse_window, group = "what")]
     window: Option<Duration>,
     /// When the change takes effect [default: about a minute from now, plus the reserve's outage]
     #[arg(long, value_name = "TIME", value_parser = parse_instant)]

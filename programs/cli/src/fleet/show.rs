@@ -1,9 +1,9 @@
 //! Configurations and ballots, as text and as JSON.
 
+use idgen::Scheme;
 use idgen::input::escaped;
 use idgen::lease::Realm;
 use idgen::lease::change::{Configuration, Stage, Status, Voter};
-use idgen::{Place, Scheme};
 use serde_json::{Value, json};
 
 use crate::table::aligned;
@@ -79,11 +79,13 @@ fn has_votes(status: &Status) -> bool {
     status.change.as_ref().is_some_and(|change| is_open(change.stage))
 }
 
-pub(super) fn status(status: &Status, place: &Place) -> String {
+/// Splits the holders of the previous configuration into those that voted for the change, and the others.
+fn idle_and_stopped(voters: &[Voter]) -> (Vec<Voter>, Vec<Voter>) {
+    voters.iter().cloned().partition(|voter| voter.ballot.as_ref().is_some_and(|it| it.is_yes))
+}
+
+pub(super) fn status(status: &Status) -> String {
     let Status { realm, configuration, contents, change, holders, left_behind, .. } = status;
-    if contents.is_none() && configuration.is_none() {
-        return format!("{place} has no records of {}\n", realm.namespace());
-    }
     let mut rows = details(configuration.as_ref(), realm);
     let mut text = match configuration {
         Some(it) => format!("configuration {}, in force since {}\n", it.number, it.at),
@@ -104,9 +106,14 @@ pub(super) fn status(status: &Status, place: &Place) -> String {
     } else if configuration.is_some() {
         text += &table(holders, "applied", |voter| answer(voter, ["yes", "follows"]));
     }
-    if !left_behind.is_empty() {
-        text += "\nThese holders have not applied it, and issue no ids:";
-        text += &ballots(left_behind);
+    let (idle, stopped) = idle_and_stopped(left_behind);
+    for (voters, heading) in [
+        (idle, "These holders are idle or paused, and follow before their next id:"),
+        (stopped, "These holders have not applied it, and issue no ids:"),
+    ] {
+        if !voters.is_empty() {
+            text += &format!("\n{heading}{}", ballots(&voters));
+        }
     }
     format!("{}\n", text.trim_end().replace("\n\n\n", "\n\n"))
 }
@@ -138,11 +145,13 @@ pub(super) fn json(status: &Status) -> String {
         next["stage"] = stage_name(change.stage).into();
         next
     });
+    let (idle, stopped) = idle_and_stopped(&status.left_behind);
     let all = json!({
         "configuration": configuration(status.configuration.as_ref(), &status.realm),
         "next": next,
         "holders": voters(&status.holders, if has_votes(status) { "vote" } else { "settled" }),
-        "left_behind": voters(&status.left_behind, "vote"),
+        "idle": voters(&idle, "vote"),
+        "left_behind": voters(&stopped, "vote"),
     });
     format!("{all:#}\n")
 }

@@ -51,6 +51,26 @@ impl Redis {
         format!("redis://127.0.0.1:{}", self.port)
     }
 
+    /// Starts a replica, and cuts it off when it has the present data.
+    pub(crate) fn lagging_replica(&self) -> Self {
+        let replica = Self::start();
+        self.send("CONFIG SET repl-diskless-sync-delay 0");
+        replica.send(&format!("REPLICAOF 127.0.0.1 {}", self.port));
+        wait_until("the replica has the data", || replica.send("INFO").contains("link_status:up"));
+        replica.send("CONFIG SET masterauth wrong");
+        replica.send("CLIENT KILL TYPE master");
+        replica
+    }
+
+    /// Kills the server, promotes the replica, and moves that to this server's address.
+    pub(crate) fn fail_over(&mut self, mut replica: Self) {
+        assert!(replica.send("INFO").contains("link_status:down"));
+        self.kill();
+        assert_eq!(replica.send("REPLICAOF NO ONE"), "OK");
+        assert_eq!(replica.send(&format!("CONFIG SET port {}", self.port)), "OK");
+        self.process = replica.process.take();
+    }
+
     pub(crate) fn kill(&mut self) {
         self.process = None;
     }

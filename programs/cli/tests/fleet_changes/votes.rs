@@ -1,5 +1,6 @@
 //! Fleets that change their configuration by vote.
 
+use std::net::UdpSocket;
 use std::process::Stdio;
 use std::sync::Mutex;
 use std::sync::atomic::AtomicBool;
@@ -13,7 +14,7 @@ use serde_json::Value;
 
 use crate::load::{EndsLoad, Member, load};
 use crate::machine::{Machine, Replica, assert_unique, millis_of, now, parsed, wait_until};
-use crate::servers::{Redis, every_shared};
+use crate::servers::{Redis, every_shared, shared};
 
 fn status(machine: &Machine, store: &str) -> Value {
     machine.ok(&format!("fleet status --json {store}")).parse().unwrap()
@@ -65,7 +66,7 @@ fn all_follow(store: &str) {
     }
     wait_until("both have applied it", || count(&status(&machine, store), "settled", false) == 2);
     assert!(machine.ok(&format!("node list {store}")).matches("process").count() >= 2);
-    let inspected = replica.page(&format!("/v1/inspect?id={id}&namespace=snowflake")).unwrap();
+    let inspected = replica.page(&format!("/v1/inspect?id={id}")).unwrap();
     assert!(inspected.contains(&id.time().unwrap().to_string()), "{inspected}");
     let gauge = "idgen_configuration_unsettled{generator=\"snowflake\"} 1";
     assert!(replica.page("/metrics").unwrap().contains(gauge));
@@ -89,9 +90,64 @@ fn a_change_works_on_every_store() {
 }
 
 #[test]
+#[ignore = "needs a server: scripts/test mysql"]
+fn a_change_works_on_oracles_mysql() {
+    all_follow(&format!("--store {}", shared("IDGEN_TEST_MYSQL")));
+}
+
+#[test]
+#[ignore = "needs a server: scripts/test kubernetes"]
+fn a_change_works_on_kubernetes() {
+    all_follow(&format!("--store {}", shared("IDGEN_TEST_KUBERNETES")));
+}
+
+#[test]
+#[ignore = "waits for a fence: scripts/test stores"]
+fn gossip_and_the_old_name_work_through_a_change_and_its_deployment() {
+    let (machine, elsewhere) = (Machine::new(), Machine::new());
+    let seed = UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let (store, gossip) = (format!("--state {}", machine.folder()), format!("--gossip {seed}"));
+    let serve = |machine: &Machine, flags: &str| {
+        let replica =
+            Replica::start(&mut machine.serve(&format!("--always-renew {gossip} {flags}")));
+        wait_until("the replica is ready", || replica.ids().is_some());
+        replica
+    };
+    let witness = serve(&machine, &format!("--gossip-listen {seed} --node 7 {store}"));
+    let follower = serve(&machine, &format!("--gossip-listen 0 {store}"));
+    machine.ok(&format!("fleet propose --new-layout 43:10:10 --window 3s --in 20s {store}"));
+    let both = layouts(&machine, &store);
+    wait_until("the other member's rate is known in the new namespace", || {
+        follower.ids();
+        let status: Value = witness.page("/v1/status").unwrap().parse().unwrap();
+        let members = status["gossip"]["members"].as_array().unwrap().clone();
+        members.iter().flat_map(|it| it["holdings"].as_array().unwrap()).any(|holding| {
+            holding["namespace"] == both.successor().name.as_str()
+                && holding["rate"].as_u64() > Some(0)
+        })
+    });
+    let has = |replica: &Replica, line: &str| replica.page("/metrics").unwrap().contains(line);
+    assert!(has(&witness, "idgen_gossip_conflicts_total 0"));
+
+    drop(follower);
+    let file = format!("--gossip-listen 0 --generator {}", machine.path("next.toml").display());
+    let deployed = serve(&machine, &format!("{file} --window 3s {store}"));
+    let id = deployed.page("/v1/ids/snowflake?format=text").unwrap();
+    assert!(is_new(&both, parsed(&id)[0]));
+    assert!(has(&deployed, "idgen_configuration_unsettled{generator=\"snowflake\"} 0"));
+    elsewhere.refuses(&format!("serve --listen 0 {gossip} {file} --node 7"), "node id 7");
+    wait_until("the witness reports it", || has(&witness, "idgen_gossip_conflicts_total 1"));
+}
+
+#[test]
 fn a_holder_that_cannot_follow_is_named_and_nothing_changes() {
     let machine = Machine::new();
     machine.refuses("fleet propose --nodes 0-9", "no records");
+    machine.refuses("fleet status", "no records");
+    assert_eq!(
+        machine.command("fleet propose --window 2h").output().unwrap().status.code(),
+        Some(2)
+    );
     let replica = Replica::start(&mut machine.serve("--always-renew --node 700"));
     wait_until("the replica is ready", || replica.ids().is_some());
     let line = "fleet propose --new-layout 43:8:12 --leave-behind";
@@ -129,8 +185,8 @@ fn twenty_processes_change_their_layout_through_kills_a_pause_and_a_failover() {
         members.iter().for_each(|member| drop(scope.spawn(|| load(member, &is_over, false))));
         members.iter().for_each(restart);
         all_issue(&members, &|_| true);
-        // The server that takes over has this state, without the proposal and the ballots.
-        redis.send("SAVE");
+        // The replica gets neither the proposal nor the ballots.
+        let replica = redis.lagging_replica();
         signal(Signal::STOP);
         let _continues = Continues(&signal);
         let line = format!(
@@ -138,7 +194,7 @@ fn twenty_processes_change_their_layout_through_kills_a_pause_and_a_failover() {
         );
         let operator = machine.command(&line).stdout(Stdio::piped()).spawn().unwrap();
         wait_until("a majority has voted", || count(&status(&machine, &store), "vote", true) > 10);
-        redis.restart();
+        redis.fail_over(replica);
         members[1..3].iter().for_each(restart);
         let result = String::from_utf8(operator.wait_with_output().unwrap().stdout).unwrap();
         println!("{result}");

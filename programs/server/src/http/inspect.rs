@@ -2,6 +2,8 @@
 
 use idgen::clock::{Clock, SystemClock};
 use idgen::input::{MAX_ID_BYTES, bare, excerpt};
+use idgen::succession::Succession;
+use idgen::{Recipe, Scheme, UnixTime};
 use idgen_guess::{Certainty, Format, Guesser, Reading, Text};
 use serde_json::{Value, json};
 
@@ -12,6 +14,9 @@ use crate::refusal::Reason;
 /// The most candidate formats in an answer. They are listed with the likeliest first.
 const MAX_READINGS: usize = 5;
 
+/// How far ahead of this server's clock an id of another replica may be.
+const CLOCKS_APART_MILLIS: i128 = 60_000;
+
 pub(super) async fn inspect(call: Call) -> Answer {
     let caller = call.caller()?;
     let [id, namespace] = call.parameters(["id", "namespace"])?;
@@ -21,21 +26,26 @@ pub(super) async fn inspect(call: Call) -> Answer {
     let (bare, now) = (bare(&id), SystemClock.wall());
     let text = Text { id: bare.text, form: bare.form };
 
-    let format;
-    let readings = match &namespace {
+    let generators = &call.service.generators;
+    let may_see = |name: &str| caller.check_monitor().or_else(|_| caller.check_namespace(name));
+    let scheme = match &namespace {
         Some(namespace) => {
-            caller.check_monitor().or_else(|_| caller.check_namespace(namespace))?;
-            let recipe = call.service.generators.present(namespace)?;
-            let scheme = match recipe.succession {
-                None => Some(recipe.scheme),
-                // The id may be one of the layout that this generator's has replaced.
-                Some(both) => idgen_guess::read(&Format::of(both.any_word()), text, now)
-                    .and_then(|reading| both.scheme_of(reading.word?)),
-            };
-            format = scheme.map(Format::of);
-            format.iter().filter_map(|format| idgen_guess::read(format, text, now)).collect()
+            may_see(namespace)?;
+            scheme_of(&generators.present(namespace)?, text, now)
         }
-        None => Guesser::at(now).rank(text),
+        // The guesser knows no successor, and would read its ids by the old layout.
+        None => {
+            let names = generators.recipes().map(|recipe| recipe.scheme.name.as_str());
+            let visible = names.filter(|name| may_see(name).is_ok());
+            let recipes = visible.flat_map(|name| generators.present(name));
+            let mut successions = recipes.filter_map(|recipe| recipe.succession);
+            successions.find(|both| is_from_successor(both, text, now)).map(|it| *it.successor())
+        }
+    };
+    let format = scheme.map(Format::of);
+    let readings = match (&format, &namespace) {
+        (None, None) => Guesser::at(now).rank(text),
+        _ => format.iter().filter_map(|format| idgen_guess::read(format, text, now)).collect(),
     };
     if readings.is_empty() {
         let (id, kind) = (excerpt(&id), namespace.as_deref().unwrap_or("any known format"));
@@ -46,6 +56,22 @@ pub(super) async fn inspect(call: Call) -> Answer {
         "certainty": namespace.is_none().then(|| Certainty::of(&readings).label()),
         "readings": readings.iter().take(MAX_READINGS).map(description).collect::<Vec<_>>(),
     })))
+}
+
+/// The recipe's scheme, or the one that it has replaced if the id is that old.
+fn scheme_of(recipe: &Recipe, text: Text<'_>, now: UnixTime) -> Option<Scheme> {
+    recipe.succession.map_or(Some(recipe.scheme), |both| both.scheme_of(word(&both, text, now)?))
+}
+
+/// Whether the successor can have made this id by now.
+fn is_from_successor(both: &Succession, text: Text<'_>, now: UnixTime) -> bool {
+    let word = word(both, text, now).filter(|word| both.successor_ids().contains(word));
+    let time = word.and_then(|word| both.time(word));
+    time.is_some_and(|time| time.as_millis() <= now.as_millis() + CLOCKS_APART_MILLIS)
+}
+
+fn word(both: &Succession, text: Text<'_>, now: UnixTime) -> Option<u128> {
+    idgen_guess::read(&Format::of(both.any_word()), text, now)?.word
 }
 
 fn description(reading: &Reading<'_>) -> Value {

@@ -96,7 +96,12 @@ impl<'a> Plain<'a> {
         let request = request.body(Body::empty()).ok()?;
         let namespace = match request.uri().path().strip_prefix("/v1/ids")? {
             "" => service.generators.default_namespace(),
-            rest => service.generators.recipe(rest.strip_prefix('/')?).ok()?.scheme.name.as_str(),
+            rest => {
+                let asked = rest.strip_prefix('/')?;
+                // A token's rights concern the name in the request.
+                let name = service.generators.recipe(asked).ok()?.scheme.name.as_str();
+                (name == asked).then_some(name)?
+            }
         };
         Some(Self { bytes: bytes.into(), namespace, call: Call::new(service, request) })
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
 use idgen::lease::{NodeState, Realm, StoreError, change};
-use idgen::{Scheme, UnixTime};
+use idgen::{Name, Recipe, Scheme, UnixTime};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
@@ -20,6 +20,9 @@ const MAX_WAIT: Duration = Duration::from_millis(250);
 
 /// A survey that takes longer than this is reported as a failure of the store.
 const OVERDUE: Duration = Duration::from_secs(3);
+
+/// A realm, and the name that clients use for it.
+type Named = (Name, Realm);
 
 /// Runs at most one survey at a time.
 #[derive(Clone, Default)]
@@ -64,9 +67,9 @@ impl Surveyor {
     fn spawn(&self, service: &Service) {
         let (state, place) = (self.0.clone(), service.place.clone());
         let (served, others) = schemes(service);
-        let read = move |named: Scheme| {
-            let realm = change::present(place.records(), &Realm::of(named))?;
-            let scheme = Scheme { name: named.name, ..*realm.scheme() };
+        let read = move |(name, realm): Named| {
+            let realm = change::present(place.records(), &realm)?;
+            let scheme = Scheme { name, ..*realm.scheme() };
             let nodes = place.node_store().nodes(&realm)?;
             let newest = nodes.iter().filter_map(|node| node.written).max();
             Ok::<_, StoreError>(Records { scheme, nodes, newest, read_at: SystemClock.wall() })
@@ -109,14 +112,14 @@ impl Survey {
 ///
 /// `served` has the schemes that this replica serves, and `others` has the rest. With a remote
 /// store, `others` is empty, because reading an unused namespace would create it there.
-fn schemes(service: &Service) -> (Vec<Scheme>, Vec<Scheme>) {
+fn schemes(service: &Service) -> (Vec<Named>, Vec<Named>) {
     let generators = &service.generators;
     let leased = generators.recipes().filter(|recipe| recipe.needs_node());
     let required =
         generators.recipes().zip(generators.required()).map(|(recipe, _)| &recipe.scheme);
     let started = generators.started().map(|served| served.scheme());
     let names: Vec<_> = required.chain(started).map(|scheme| scheme.name).collect();
-    let is_served = |scheme: &Scheme| names.contains(&scheme.name);
-    let (served, others) = leased.map(|recipe| recipe.scheme).partition(is_served);
+    let named = |it: &Recipe| (it.scheme.name, Realm::of(generators.leased(it).scheme));
+    let (served, others) = leased.map(named).partition(|(name, _)| names.contains(name));
     (served, if service.place.folder().is_some() { others } else { Vec::new() })
 }

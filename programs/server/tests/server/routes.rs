@@ -59,7 +59,24 @@ fn a_successor_inspects_each_id_by_its_own_layout() {
     };
     assert_eq!(inspect("924618943298441216")["time"].as_str().unwrap()[..10], *"2026-12-26");
     let new = server.get("/v1/ids?format=text");
-    assert_eq!(inspect(new.text().trim())["scheme"], "snowflake-next");
+    let unnamed = server.get(&format!("/v1/inspect?id={}", new.text().trim())).json();
+    assert_eq!(inspect(new.text().trim()), unnamed["readings"][0]);
+}
+
+#[test]
+fn a_successor_answers_under_the_old_name_unless_the_old_layout_is_named_too() {
+    let is_new_under_each_name = |flags: &[&str]| {
+        let folder = TempDir::new().unwrap();
+        fs::write(folder.path().join("next.toml"), include_str!("successor.toml")).unwrap();
+        let server = Server::start_in(folder, "", flags);
+        ["snowflake", "snowflake-next"].map(|name| {
+            let id = server.get(&format!("/v1/ids/{name}?format=text"));
+            id.text().trim().parse::<u64>().unwrap() > 1_156_742_066_995_199_999
+        })
+    };
+    assert_eq!(is_new_under_each_name(&["--generator", "next.toml"]), [true, true]);
+    let both = ["--generator", "next.toml", "--generator", "snowflake"];
+    assert_eq!(is_new_under_each_name(&both), [false, true]);
 }
 
 #[test]

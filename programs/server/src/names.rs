@@ -1,0 +1,50 @@
+//! The names by which clients know the generators.
+//!
+//! A successor layout has a namespace of its own, such as `snowflake-next`. The server serves it under
+//! the name of the layout that it replaces. Otherwise a client that keeps the old name would start a
+//! generator of the old layout, whose ids reach the successor's when the gap ends.
+
+use idgen::{Name, Recipe};
+
+/// The name that a generator had before its first change of layout.
+pub(crate) fn first_name(recipe: &Recipe) -> Name {
+    let own = recipe.scheme.name;
+    // If the operator has named the successor, that name stays.
+    let both = recipe.succession.filter(|_| stem(own) != own);
+    both.map_or(own, |both| stem(both.predecessor().scheme.name))
+}
+
+/// The recipe under another name. It must not start a lease, because the name selects the namespace.
+pub(crate) const fn renamed(mut recipe: Recipe, name: Name) -> Recipe {
+    recipe.scheme.name = name;
+    recipe
+}
+
+/// The name without the endings that a plan (`-next`, `-next2`) and a vote (`-c1a2b3c4d`) add.
+fn stem(name: Name) -> Name {
+    let is_added = |end: &str| match (end.strip_prefix("next"), end.strip_prefix('c')) {
+        (Some(number), _) => number.bytes().all(|byte| byte.is_ascii_digit()),
+        (_, Some(hash)) => hash.len() == 8 && hash.bytes().all(|byte| byte.is_ascii_hexdigit()),
+        _ => false,
+    };
+    let shorter = name.as_str().rsplit_once('-').filter(|(_, end)| is_added(end));
+    shorter.and_then(|(start, _)| Name::try_new(start).ok()).map_or(name, stem)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_endings_of_successors_are_removed() {
+        for (name, first) in [
+            ("orders-next", "orders"),
+            ("orders-next2-c0123abcd", "orders"),
+            ("uuid-v7-c0123abcd", "uuid-v7"),
+            ("orders-cafe", "orders-cafe"),
+            ("orders-nextday", "orders-nextday"),
+        ] {
+            assert_eq!(stem(Name::new(name)).as_str(), first);
+        }
+    }
+}

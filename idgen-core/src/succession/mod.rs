@@ -125,6 +125,13 @@ impl Succession {
         (low_bits + 1..64).filter_map(block).max_by_key(ticks).ok_or(SuccessionError::NoRoom)
     }
 
+    /// Sets [when the old scheme began](Predecessor::since).
+    #[must_use]
+    pub const fn after(mut self, since: Option<UnixTime>) -> Self {
+        self.predecessor.since = since;
+        self
+    }
+
     /// The old scheme, and the range of its ids.
     #[must_use]
     pub const fn predecessor(&self) -> &Predecessor {
@@ -166,7 +173,9 @@ impl Succession {
     /// The scheme that decodes this id. `None` if neither scheme may have issued it.
     #[must_use]
     pub fn scheme_of(&self, word: u128) -> Option<Scheme> {
-        let fits = |scheme: &Scheme| scheme.layout.check(word).is_ok();
+        let fits = |scheme: &Scheme| {
+            scheme.layout.check(word).is_ok() && scheme.time(word) >= self.predecessor.since
+        };
         self.parts().find(|(_, ids)| ids.contains(&word)).map(|(scheme, _)| scheme).filter(fits)
     }
 

@@ -32,13 +32,16 @@ pub struct Predecessor {
     pub last_id: u64,
     /// Whether programs store ids from 2^63 on as negative numbers.
     pub is_signed: bool,
+    /// When the scheme replaced a still older one, if it did. The range then includes the ids of that
+    /// one, which this scheme cannot decode.
+    pub since: Option<UnixTime>,
 }
 
 impl Predecessor {
     /// The ids from `first_id` to `last_id`, both included.
     #[must_use]
     pub const fn new(scheme: Scheme, first_id: u64, last_id: u64) -> Self {
-        Self { scheme, first_id, last_id, is_signed: false }
+        Self { scheme, first_id, last_id, is_signed: false, since: None }
     }
 
     /// All ids from the tick of `first_id` on whose tick begins before `end`, of any node.
@@ -73,7 +76,7 @@ impl Predecessor {
         let first_id = id(scheme.words(first, first).start());
         let last_id = id(scheme.words(last, last).end());
         let has_top_bit = last_id < first_id || last_id.cast_signed() < 0;
-        Ok(Self { scheme, first_id, last_id, is_signed: overflows && has_top_bit })
+        Ok(Self { scheme, first_id, last_id, is_signed: overflows && has_top_bit, since: None })
     }
 
     /// Whether the tick has wrapped.

@@ -8,11 +8,12 @@ use super::read::{self, Key, Section};
 use super::{Fault, parse_instant};
 
 /// The keys that the table has besides those of `[scheme]`.
-pub(super) const KEYS: [Key; 4] = [FIRST_ID, LAST_ID, SIGNED, CHANGE];
+pub(super) const KEYS: [Key; 5] = [FIRST_ID, LAST_ID, SIGNED, SINCE, CHANGE];
 
 const FIRST_ID: Key = ("first-id", "first-id = \"0\"");
 const LAST_ID: Key = ("last-id", "last-id = \"937497408307199999\"");
 const SIGNED: Key = ("signed", "signed = true");
+const SINCE: Key = ("since", "since = \"2025-01-01T00:00:00Z\"");
 const CHANGE: Key = ("change", "change = \"2027-01-01T00:00:00Z\"");
 
 /// Reads the table, and checks that the ids of `successor` cannot equal old ones. Returns `None` if
@@ -35,12 +36,13 @@ pub(super) fn succession(
     });
     let change = section.text(CHANGE.0, CHANGE.1, faults, parse_instant);
     section.require(change.is_some(), CHANGE.0, CHANGE.1, faults);
+    let since = section.text(SINCE.0, SINCE.1, faults, parse_instant);
     let signed = section.get(SIGNED.0).map_or(Some(false), Value::as_bool);
     if signed.is_none() {
         faults.push(Fault::new("predecessor.signed", "true or false is needed", SIGNED.1));
     }
     let mut old = Predecessor::new(scheme?, first_id?, last_id?);
-    old.is_signed = signed?;
+    (old.is_signed, old.since) = (signed?, since);
     let succession = Succession::new(old, successor?, change?);
     succession.map_err(|error| faults.push(Fault::new("predecessor", error, CHANGE.1))).ok()
 }

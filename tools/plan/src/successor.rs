@@ -29,6 +29,8 @@ pub struct Change {
     pub settings: Settings,
     /// The earliest id that was ever issued. The default is 0, which leaves no room below.
     pub first_id: Option<u64>,
+    /// When the old scheme replaced a still older one, if it did.
+    pub since: Option<UnixTime>,
     /// The greatest id so far. It matters if the old generators run ahead of the clock.
     pub last_id: Option<u64>,
     /// When the successor may begin. The default is now.
@@ -51,6 +53,7 @@ impl Change {
             old,
             settings: Settings::default(),
             first_id: None,
+            since: None,
             last_id: None,
             at: None,
             gap: Duration::from_secs(30 * 86_400),
@@ -81,7 +84,7 @@ impl Change {
         let longest =
             || found.iter().rev().max_by(|one, other| years(one).total_cmp(&years(other)));
         let best = found.iter().find(lasts).or_else(longest);
-        Ok((*best.ok_or_else(|| self.no_room(load))?, stop))
+        Ok((best.ok_or_else(|| self.no_room(load))?.after(self.since), stop))
     }
 
     /// The ids that the old generators can issue until they stop.

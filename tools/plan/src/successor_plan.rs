@@ -98,13 +98,14 @@ impl SuccessorPlan {
 pub fn successor_configuration(both: &Succession, settings: &Settings) -> String {
     let (old, new) = (both.predecessor(), both.successor());
     format!(
-        "[scheme]\n{}{}[predecessor]\n{}first-id = \"{}\"\nlast-id = \"{}\"\n{}change = \"{}\"\n",
+        "[scheme]\n{}{}[predecessor]\n{}first-id = \"{}\"\nlast-id = \"{}\"\n{}{}change = \"{}\"\n",
         scheme_keys(new),
         generator_table(settings),
         scheme_keys(&old.scheme),
         old.first_id,
         old.last_id,
         if old.is_signed { "signed = true\n" } else { "" },
+        old.since.map(|since| format!("since = \"{since}\"\n")).unwrap_or_default(),
         both.change(),
     )
 }

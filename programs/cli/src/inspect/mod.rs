@@ -170,9 +170,11 @@ impl Inspector {
         let scheme = word.and_then(|word| both.scheme_of(word)).ok_or_else(|| {
             let (old, new) = (both.predecessor().scheme.name, both.successor().name);
             let shown = excerpt(text.id);
-            format!(
-                "'{shown}' is outside the ids of both {old} and {new}; check the id and the file"
-            )
+            let way = match both.predecessor().since {
+                Some(since) => format!("for an id from before {since}, give the earlier file"),
+                None => "check the id and the file".into(),
+            };
+            format!("'{shown}' is outside the ids of both {old} and {new}; {way}")
         })?;
         let format = Format::of(scheme);
         let mut reading = self.read(&format, Text { form, ..text })?;

@@ -98,6 +98,7 @@ impl Successor {
             let least = earlier.parts().map(|(_, ids)| *ids.start()).min();
             let least = least.and_then(|id| u64::try_from(id).ok()).unwrap_or(0);
             change.first_id = Some(self.first_id.map_or(least, |id| id.min(least)));
+            change.since = Some(earlier.change());
             note(&format!(
                 "the new ids also avoid those of {oldest}, but only the old file gives {oldest} \
                  ids their right time"

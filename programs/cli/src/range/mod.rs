@@ -160,6 +160,12 @@ fn ranges_of_both(both: &Succession, arguments: &Arguments) -> Result<Vec<[u128;
             None => Ok(arguments.at.and_then(|at| scheme.words_at(at).ok())),
         }
     };
+    let begin = arguments.from.or(arguments.at);
+    if let Some(since) = both.predecessor().since.filter(|&since| begin < Some(since)) {
+        return Err(Failure::Data(format!(
+            "ids from before {since} have an older layout; for that time, give the earlier file"
+        )));
+    }
     let ranges = layouts::ranges(both, words).map_err(|error| Failure::Usage(error.to_string()))?;
     if ranges.is_empty() {
         let (old, new) = (both.predecessor().scheme.name, both.successor().name);

@@ -219,3 +219,17 @@ fn a_file_has_a_successor_even_if_it_has_ended_or_is_one() {
     assert_eq!(plan("ended")["predecessor"]["last_id"], ((1_u64 << 52) - 1).to_string());
     assert_eq!(plan("next.toml")["successor"]["name"], "custom-next2");
 }
+
+#[test]
+fn a_second_successor_refuses_the_oldest_ids_instead_of_misreading_them() {
+    let planned = Planned::of(EXAMPLE);
+    let line = "plan --write next2.toml --successor-of next.toml --new-layout 44:10:9 \
+                --change-at 2030-01-01 --today 2029-12-01";
+    stdout(planned.folder.path(), line);
+    let (oldest, middle) = (planned.both.predecessor().last_id, planned.both.successor_ids());
+    planned.refuses(&format!("inspect --config next2.toml {oldest}"), 1, "give the earlier file");
+    let line = "range --config next2.toml --from 2026-06-01 --to 2028-01-01";
+    planned.refuses(line, 1, "give the earlier file");
+    let line = format!("inspect --config next2.toml {}", middle.start());
+    assert!(stdout(planned.folder.path(), &line).contains("2027-01-01T00:00:00"));
+}

@@ -6,7 +6,7 @@ groups:
         expr: idgen_collisions_detected_total > 0
         labels: { severity: critical }
         annotations:
-          summary: An id was issued twice
+          summary: An id was issued twice, or two processes issued ids with one node id
           description: >-
             Stop the generators of this namespace, and look for a shared node id or a restored state
             folder. Find the affected rows with idgen verify.
@@ -50,8 +50,8 @@ groups:
         annotations:
           summary: A lease cannot be renewed
           description: >-
-            Restore the store or free its disk. Ids stop when the window and any reserve end, and
-            resume without a restart.
+            The log names the cause, often a store that is down or full. Ids stop when the window
+            and any reserve end, and resume without a restart.
 
       - alert: IdgenClockSkew
         expr: histogram_quantile(0.99, rate(idgen_clock_skew_seconds_bucket[2m])) > 1

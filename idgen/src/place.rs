@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 use std::{env, fmt};
 
 use idgen_lease::fleet::Records;
@@ -123,6 +124,20 @@ impl Place {
         return Ok(Self { following: Following::from_env(&self.present())?, ..self });
         #[cfg(not(feature = "store"))]
         Ok(self)
+    }
+
+    /// Sets the folder's [longest window](FileStore::longest_window). Call it before
+    /// [`following`](Self::following).
+    ///
+    /// # Errors
+    /// If the place is a server, which takes the window from its address.
+    pub fn with_window(self, window: Duration) -> Result<Self, OpenError> {
+        let folder = self.folder().ok_or_else(|| {
+            OpenError::Setting(
+                "a server takes its window from its address; add window= there".into(),
+            )
+        })?;
+        Ok(folder.clone().longest_window(window).into())
     }
 
     /// The store in the folder, if the records are in a folder now.

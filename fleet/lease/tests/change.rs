@@ -164,6 +164,9 @@ fn a_compiled_layout_follows_a_range_and_a_window_but_a_fixed_node_id_must_fit()
     assert_eq!([&free, &inside].map(|ids| ids.held().unwrap().0.first()), [8, 9]);
     let now = realm().tick_at(fleet.clock.wall()).unwrap();
     assert!(free.window_end() > now + 9_000 && outside.try_generate_word().is_err());
+    assert!(outside.health().error().unwrap().to_string().contains("idgen fleet status"));
+    let stopped = status(&fleet.store(), &realm()).unwrap().left_behind;
+    assert_eq!(stopped.iter().map(|it| it.node.first).collect::<Vec<_>>(), [99]);
 }
 
 #[test]

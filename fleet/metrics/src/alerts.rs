@@ -85,7 +85,7 @@ const RULES: &[Rule] = &[
     Rule {
         name: "IdgenCollisionDetected",
         severity: Severity::Critical,
-        summary: "An id was issued twice",
+        summary: "An id was issued twice, or two processes issued ids with one node id",
         advice: "Stop the generators of this namespace, and look for a shared node id or a \
                  restored state folder. Find the affected rows with idgen verify.",
         check: |all| generators(all, |generator| generator.collisions > 0),
@@ -117,8 +117,8 @@ const RULES: &[Rule] = &[
         name: "IdgenLeaseFailing",
         severity: Severity::Critical,
         summary: "A lease cannot be renewed",
-        advice: "Restore the store or free its disk. Ids stop when the window and any reserve \
-                 end, and resume without a restart.",
+        advice: "The log names the cause, often a store that is down or full. Ids stop when the \
+                 window and any reserve end, and resume without a restart.",
         check: |all| {
             generators(all, |generator| {
                 generator.lease.as_ref().is_some_and(|lease| lease.error.is_some())

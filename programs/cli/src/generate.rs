@@ -81,11 +81,14 @@ pub(crate) struct Arguments {
     /// How long to wait for an id, such as 1s
     #[arg(long, value_name = "DURATION", value_parser = idgen::config::parse_duration)]
     pub(crate) max_wait: Option<Duration>,
+    /// Longest window in a state folder, from 1s to 1h [default: 2s]
+    #[arg(long, value_name = "DURATION", value_parser = idgen::config::parse_window)]
+    pub(crate) window: Option<Duration>,
     #[command(flatten)]
     pub(crate) state: state::State,
     /// Record nothing. The ids are then unique only if no other process uses the same node id, and
     /// if the clock is never set back between runs
-    #[arg(long, conflicts_with_all = ["store", "state", "replica", "namespace"])]
+    #[arg(long, conflicts_with_all = ["store", "state", "replica", "namespace", "window"])]
     pub(crate) stateless: bool,
 }
 
@@ -110,7 +113,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         AnyIds::without_lease(recipe).map_err(|error| state::failed_start(&scheme, error))?
     } else {
-        crate::namespace::lease(recipe, original, &arguments.state)?
+        crate::namespace::lease(recipe, original, &arguments.state, arguments.window)?
     };
     #[cfg(all(unix, feature = "stores"))]
     let _ending = arguments.state.address().map(|_| crate::signals::close_on_signal(&ids));

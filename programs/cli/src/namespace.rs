@@ -1,5 +1,7 @@
 //! Chooses the namespace of a scheme, so that all spellings of one scheme share their records.
 
+use std::time::Duration;
+
 use idgen::lease::Realm;
 use idgen::lease::fleet::overlaps;
 use idgen::{AnyIds, Recipe, Scheme};
@@ -42,9 +44,10 @@ pub(crate) fn lease(
     recipe: Recipe,
     original: Option<Scheme>,
     state: &State,
+    window: Option<Duration>,
 ) -> Result<AnyIds, Failure> {
     let realm = realm(recipe.scheme, original, state)?;
-    let ids = state.lease(recipe, realm)?;
+    let ids = state.lease(recipe, realm, window)?;
     if state.namespace.is_none() {
         // The lease has started, so a store that cannot list its namespaces is no reason to fail.
         let found = overlaps(state.place()?.records(), Some(realm.namespace()), &is_built_in);

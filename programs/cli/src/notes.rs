@@ -69,6 +69,9 @@ impl Notes {
             )],
             Event::Failed { error } => vec![format!("windows cannot be renewed: {error}")],
             Event::Recovered => vec!["windows are renewed again".into()],
+            Event::Lost { error } if self.is_chosen => {
+                vec![format!("{error}"), "waiting until it is free again".into()]
+            }
             Event::Lost { error } => vec![format!("{error}"), "taking another node id".into()],
             Event::Restored => {
                 vec![

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::Duration;
 
 use clap::Args;
 use idgen::lease::{Event, FileStore, Lease, LeaseError, Realm, StoreError};
@@ -130,8 +131,14 @@ impl State {
     }
 
     /// Leases a node id from the store, and returns a generator that uses it.
-    pub(crate) fn lease(&self, recipe: Recipe, realm: Realm) -> Result<AnyIds, Failure> {
-        let place = following(self.place_or(STATELESS)?)?;
+    pub(crate) fn lease(
+        &self,
+        recipe: Recipe,
+        realm: Realm,
+        window: Option<Duration>,
+    ) -> Result<AnyIds, Failure> {
+        let place = window.into_iter().try_fold(self.place_or(STATELESS)?, Place::with_window);
+        let place = following(place.map_err(|error| Failure::Usage(error.to_string()))?)?;
         let notes = Notes::new(realm, &place, recipe.settings.node.is_some());
         let lease = Lease::new(realm, place.node_store()).settings(recipe.settings);
         let ids = AnyIds::start(recipe, lease.watch(move |event: &Event| notes.print(event)));

@@ -42,9 +42,8 @@ pub struct Arguments {
     /// ~/.local/state/idgen]
     #[arg(long, value_name = "DIR")]
     pub(crate) state: Option<PathBuf>,
-    /// Longest window in the folder of --state, from 1s to 1h. A store has window= in its address
-    /// [default: 2s]
-    #[arg(long, value_name = "DURATION", value_parser = parse_window, requires = "state")]
+    /// Longest window in a state folder, from 1s to 1h [default: 2s]
+    #[arg(long, value_name = "DURATION", value_parser = parse_window)]
     pub(crate) window: Option<Duration>,
     /// TOML file with limits, tokens and TLS certificates
     #[arg(long, value_name = "FILE")]

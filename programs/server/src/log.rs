@@ -25,7 +25,7 @@ pub(crate) fn log_event(namespace: &str, event: &Event) {
         Event::ClockBehind { seconds } => format!("the clock was set back by {seconds:.0} s"),
         Event::Failed { error } => format!("windows cannot be renewed: {error}"),
         Event::Recovered => "windows are renewed again".into(),
-        Event::Lost { error } => format!("{error}; taking another node id"),
+        Event::Lost { error } => format!("{error}; ids resume when a node id is granted"),
         Event::Restored => {
             "the clock jumped ahead, as in a restored snapshot: taking a new window".into()
         }

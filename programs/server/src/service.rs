@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use arc_swap::{ArcSwap, Guard};
 use idgen::gossip::Gossip;
-use idgen::lease::FileStore;
 use idgen::{Place, STORE_VARIABLE};
 use idgen_metrics::Metrics;
 use idgen_range::{Sequence, Sequences};
@@ -224,10 +223,7 @@ fn place(arguments: &Arguments) -> Result<Place, Error> {
              use a folder, remove it or give --state DIR",
         )),
         (Some(address), _) => Place::server(address).map_err(Error::usage),
-        (None, Some(folder)) => {
-            let store = FileStore::new(folder).random_first_node();
-            Ok(arguments.window.into_iter().fold(store, FileStore::longest_window).into())
-        }
+        (None, Some(folder)) => Ok(Place::in_folder(folder)),
         (None, None) if std::env::var(STORE_VARIABLE).is_ok_and(|it| !it.trim().is_empty()) => {
             Place::from_env().map_err(Error::usage)
         }
@@ -235,5 +231,6 @@ fn place(arguments: &Arguments) -> Result<Place, Error> {
             Place::from_env().map_err(|error| Error::usage(format!("{error} or give --state DIR")))
         }
     };
-    place?.following().map_err(Error::usage)
+    let place = arguments.window.into_iter().try_fold(place?, Place::with_window);
+    place.map_err(Error::usage)?.following().map_err(Error::usage)
 }

@@ -36,7 +36,8 @@ pub struct Status {
     /// Its holders. Their ballots are about `change` if that is open, and otherwise about their own
     /// settings.
     pub holders: Vec<Voter>,
-    /// The holders of the previous namespace. They have not followed.
+    /// The holders of the previous namespace that have not followed, also those that voted against the
+    /// change and have given back their node ids.
     pub left_behind: Vec<Voter>,
 }
 
@@ -70,7 +71,9 @@ pub fn status(store: &dyn Records, realm: &Realm) -> Result<Status, StoreError> 
     let change = loop {
         let change = stored(store, realm.namespace())?;
         let Some(binding) = change.as_ref().filter(|it| it.is_binding()) else { break change };
-        succession = binding.configuration.succession(realm.scheme()).ok().flatten().or(succession);
+        if let Ok(Some(both)) = binding.configuration.succession(realm.scheme()) {
+            succession = Some(both.after(succession.map(|it: Succession| it.change())));
+        }
         if !is_in_force(store, binding) {
             break change;
         }
@@ -82,11 +85,19 @@ pub fn status(store: &dyn Records, realm: &Realm) -> Result<Status, StoreError> 
     let origin = previous.map(|previous| stored(store, previous)).transpose()?.flatten();
     let about = change.as_ref().filter(|it| it.stage != Stage::Aborted || origin.is_none());
     let holders = holders(store, namespace, contents.as_ref(), about.or(origin.as_ref()))?;
-    let left_behind = match previous {
-        Some(old) => self::holders(store, old, store.contents(old)?.as_ref(), origin.as_ref())?,
-        None => Vec::new(),
-    };
+    let left_behind = origin.map(|it| left_behind(store, &it)).transpose()?.unwrap_or_default();
     Ok(Status { realm, configuration, succession, contents, change, holders, left_behind })
+}
+
+fn left_behind(store: &dyn Records, change: &Change) -> Result<Vec<Voter>, StoreError> {
+    let (old, mut voters) = (change.configuration.replaces, Vec::new());
+    for node in store.contents(old)?.into_iter().flat_map(|it| it.nodes) {
+        let ballot = ballot(store, old, &node, change)?;
+        if node.record.stamp != 0 || ballot.as_ref().is_some_and(|it| !it.is_yes) {
+            voters.push(Voter { node, ballot });
+        }
+    }
+    Ok(voters)
 }
 
 /// The live holders of a namespace, with their ballots about this change.

@@ -238,6 +238,12 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         match Self::begin_latest(lease, maker, &self.ended, true) {
             Ok(tenancy) => self.adopt(tenancy, old_fence),
             Err(_) if !is_over => {}
+            Err(_) if self.check(store, new).is_ok_and(|verdict| verdict.is_err()) => {
+                let error = Arc::new(change.replaced());
+                if self.set_health(Health::Homeless { error: Arc::clone(&error) }).is_good() {
+                    self.lease.report(&Event::Failed { error });
+                }
+            }
             Err(error) => self.report_homeless(error),
         }
     }
@@ -283,7 +289,7 @@ fn following<G: 'static>(
     let Some(both) = new.succession(old.realm.scheme()).map_err(|it| it.to_string())? else {
         return Ok((lease, maker.clone()));
     };
-    lease.succession = Some(both);
+    lease.succession = Some(both.after(old.succession.map(|it| it.change())));
     Ok((lease, maker.of(*both.successor()).ok_or("its layout is compiled in")?))
 }
 

@@ -109,7 +109,7 @@ pub(super) fn status(status: &Status) -> String {
     let (idle, stopped) = idle_and_stopped(left_behind);
     for (voters, heading) in [
         (idle, "These holders are idle or paused, and follow before their next id:"),
-        (stopped, "These holders have not applied it, and issue no ids:"),
+        (stopped, "These holders stopped at the change:"),
     ] {
         if !voters.is_empty() {
             text += &format!("\n{heading}{}", ballots(&voters));

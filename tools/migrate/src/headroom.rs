@@ -136,7 +136,7 @@ async fn key(
 
 /// The integer columns that refer to a key, directly or through other foreign keys.
 fn referring<'a>(catalog: &'a Catalog, table: usize, key: &str) -> Vec<(&'a Table, &'a Column)> {
-    let found = catalog.with_referring(vec![(table, key.to_owned())]);
+    let found = catalog.with_referring(vec![(table, key.to_owned())], &[]);
     let columns = catalog.columns.iter().filter(|(table, column)| {
         column.kind == Kind::Integer
             && found[1..].iter().any(|(t, name)| t == table && *name == column.name)

@@ -224,6 +224,19 @@ async fn in_transaction(
 /// Runs the statements of a step. If the step is interrupted and is not a transaction, the
 /// statements that already ran stay in effect.
 async fn statements(session: &mut Session, step: &Step, options: &Options) -> Result<(), Error> {
+    if let Some(query) = step.generator() {
+        let mut last = None;
+        while let Some(row) = session.row(query, &[]).await? {
+            let statement = row.text(0)?;
+            if last.as_ref() == Some(&statement) {
+                return Err(Error::Schema(format!("`{statement}` had no effect; try again")));
+            }
+            session.run(&statement).await?;
+            options.pass(format!("within: {}", step.title))?;
+            last = Some(statement);
+        }
+        return Ok(());
+    }
     for (number, statement) in step.sql.iter().enumerate() {
         if number > 0 && !step.transaction {
             options.pass(format!("within: {}, {number}", step.title))?;

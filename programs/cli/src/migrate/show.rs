@@ -59,7 +59,8 @@ pub(super) fn steps(from: &str, to: &str, steps: &[Step]) -> Result<(), Failure>
         text += &before;
         text += begin;
         for statement in &step.sql {
-            let _ = writeln!(text, "{statement};");
+            let semicolon = if statement.ends_with("\\gexec") { "" } else { ";" };
+            let _ = writeln!(text, "{statement}{semicolon}");
         }
         text += end;
         text += &after;

@@ -2,6 +2,9 @@
 
 use serde::Serialize;
 
+/// Ends a query whose rows are statements to run, as it does in psql.
+const GENERATES: &str = " \\gexec";
+
 /// One change of the schema.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Step {
@@ -15,7 +18,7 @@ pub struct Step {
     pub work: Work,
     /// What the step locks.
     pub lock: Lock,
-    /// The statements, in order.
+    /// The statements, in order. If a query ends in psql's `\gexec`, its rows are the statements.
     pub sql: Vec<String>,
     /// Whether the statements run in one transaction.
     pub transaction: bool,
@@ -97,6 +100,18 @@ impl Step {
     #[cfg(any(feature = "postgres", feature = "mysql"))]
     pub(crate) fn beside(title: impl Into<String>, sql: Vec<String>) -> Self {
         Self { lock: Lock::Beside, transaction: false, ..Self::moment(title, sql) }
+    }
+
+    /// Creates a step that does not block other clients, and destroys nothing. It runs the statement
+    /// in the first row of `query`, again and again, until the query returns no row.
+    #[cfg(feature = "postgres")]
+    pub(crate) fn generated(title: impl Into<String>, query: &str) -> Self {
+        Self::beside(title, vec![format!("{query}{GENERATES}")])
+    }
+
+    /// The query of a step that generates its statements.
+    pub(crate) fn generator(&self) -> Option<&str> {
+        self.sql.first()?.strip_suffix(GENERATES)
     }
 
     /// Sets the tables that the step works on.

@@ -11,7 +11,9 @@ pub(crate) use verdict::{accepted, check_accepted_names, is_closed, pass, requir
 use idgen_core::UnixTime;
 
 use crate::backfill::{missing, missing_ids_check};
-use crate::check::{Check, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES, SCHEMA, SHADOW, UNLINKED};
+use crate::check::{
+    Check, DUPLICATES, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES, SCHEMA, SHADOW, UNLINKED,
+};
 use crate::engine::{dialect, made_by_trigger, trigger_of};
 use crate::options::Options;
 use crate::schema::{self, Catalog, Plan};
@@ -111,6 +113,10 @@ pub(crate) async fn rows(
             );
             checks.push(Check::new(REFERENCES, mismatched == 0, found));
         }
+    }
+    if asks(REFERENCES) {
+        let repeated = survey::repeated_keys(session, &state.plan).await?;
+        checks.extend(repeated.map(|what| Check::new(DUPLICATES, false, what)));
     }
     if asks(UNLINKED) {
         checks.push(objects::unlinked(session, &state.plan).await?);

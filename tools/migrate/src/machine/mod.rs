@@ -217,7 +217,9 @@ impl Migration {
             let plan = self.state.plan.clone();
             self.store_under_way(Some(to), &plan, &format!("under way to {to}")).await?;
         }
-        let (first, others) = steps.split_at(1);
+        // Steps that generate their statements only prepare the first real step.
+        let real = steps.iter().position(|step| step.generator().is_none()).unwrap_or(0);
+        let (first, others) = steps.split_at(real + 1);
         let mut done = match runner::carry_out(&mut self.session, first, &self.options).await {
             Ok(done) => done,
             Err(error) => {
@@ -225,7 +227,7 @@ impl Migration {
                 // phase has begun. But if its first step fails and is atomic, nothing has been
                 // dropped yet. In that case, clear `under_way` to allow a rollback again. Skip this
                 // if a test is simulating a crash.
-                let nothing_dropped = first[0].is_whole() && !error.is_failpoint();
+                let nothing_dropped = first[real].is_whole() && !error.is_failpoint();
                 if begins && to.is_destructive() && nothing_dropped {
                     let plan = self.state.plan.clone();
                     let _ = self.store_under_way(None, &plan, "nothing was dropped").await;

@@ -13,8 +13,10 @@ pub(crate) struct Catalog {
     pub(crate) references: Vec<Reference>,
     pub(crate) definitions: Vec<Definition>,
     pub(crate) odd: Vec<Odd>,
-    /// The columns of each foreign key that a partition inherits.
-    pub(crate) inherited: Vec<(usize, Vec<String>)>,
+    /// Each partition, with the partitioned table at the top of its tree.
+    pub(crate) partitions: Vec<(usize, usize)>,
+    /// The columns by which such a table is partitioned, at any level.
+    pub(crate) partition_keys: Vec<(usize, String)>,
     /// The columns of the tables that hold rows, but are not in `tables`.
     pub(crate) unmigratable: Vec<(Table, Column)>,
 }
@@ -39,15 +41,20 @@ pub(crate) struct Odd {
 
 impl Catalog {
     /// Appends to these columns every column that refers to one of them, directly or through other
-    /// foreign keys. A column is given as its table's number and its name.
-    pub(crate) fn with_referring(&self, mut found: Vec<(usize, String)>) -> Vec<(usize, String)> {
+    /// foreign keys. A column is given as its table's number and its name. The search leaves out
+    /// the columns in `except`.
+    pub(crate) fn with_referring(
+        &self,
+        mut found: Vec<(usize, String)>,
+        except: &[(usize, String)],
+    ) -> Vec<(usize, String)> {
         let mut i = 0;
         while i < found.len() {
             let (table, column) = found[i].clone();
             for reference in self.references.iter().filter(|reference| reference.to == table) {
                 for (from, to) in reference.columns.iter().zip(&reference.to_columns) {
                     let carrier = (reference.table, from.clone());
-                    if *to == column && !found.contains(&carrier) {
+                    if *to == column && !found.contains(&carrier) && !except.contains(&carrier) {
                         found.push(carrier);
                     }
                 }
@@ -57,9 +64,20 @@ impl Catalog {
         found
     }
 
-    /// Every column that holds values, with its table.
+    /// Returns the partitioned table at the top if `table` is a partition, and otherwise `table`.
+    pub(crate) fn whole(&self, table: usize) -> usize {
+        self.partitions.iter().find(|(part, _)| *part == table).map_or(table, |(_, whole)| *whole)
+    }
+
+    /// Whether a table is at the top of a tree of partitions.
+    pub(crate) fn is_partitioned(&self, table: usize) -> bool {
+        self.partition_keys.iter().any(|(whole, _)| *whole == table)
+    }
+
+    /// Every column that holds values, with its table. A partitioned table stands for its partitions.
     pub(crate) fn all_columns(&self) -> impl Iterator<Item = (&Table, &Column)> {
-        let known = self.columns.iter().map(|(table, column)| (&self.tables[*table], column));
+        let known = self.columns.iter().filter(|(table, _)| self.whole(*table) == *table);
+        let known = known.map(|(table, column)| (&self.tables[*table], column));
         known.chain(self.unmigratable.iter().map(|(table, column)| (table, column)))
     }
 

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::fingerprint::{column_fact, full_name, index_fact, reference_fact};
-use super::{Catalog, Fingerprint, Plan, Table};
+use super::{Catalog, Fingerprint, Plan, Reference, Table};
+use crate::Phase;
 use crate::check::OUTSIDE;
 
 /// Lists the schema changes since the plan was made. Ignores the columns and the index that the
@@ -25,22 +26,12 @@ pub(crate) fn changes(plan: &Plan, catalog: &Catalog) -> Vec<String> {
 /// The migration does not know them, so it makes no copies for the new columns. They would be lost
 /// when the old columns are dropped.
 pub(crate) fn left_behind(plan: &Plan, catalog: &Catalog) -> Vec<String> {
-    let place = |table: usize| {
-        let found = &catalog.tables[table];
-        plan.tables.iter().position(|t| t.schema == found.schema && t.name == found.name)
-    };
-    let holds = |place: Option<usize>, columns: &[String]| {
-        let mut carriers = plan.carriers.iter().filter(|carrier| Some(carrier.table) == place);
-        carriers.any(|carrier| columns.contains(&carrier.column.name))
-    };
+    let place = |table: usize| place(plan, catalog, table);
+    let holds = |place, columns: &[String]| holds(plan, place, columns);
     let mut found = Vec::new();
-    for reference in &catalog.references {
-        let (from, to) = (place(reference.table), place(reference.to));
-        let mut planned = plan.references.iter().filter(|planned| Some(planned.table) == from);
-        if holds(to, &reference.to_columns) && !planned.any(|p| p.columns == reference.columns) {
-            let table = &catalog.tables[reference.table];
-            found.push(format!("{} was added", reference_fact(&reference.name, table)));
-        }
+    for reference in unplanned(plan, catalog).filter(|it| !catalog.is_partitioned(it.table)) {
+        let table = &catalog.tables[reference.table];
+        found.push(format!("{} was added", reference_fact(&reference.name, table)));
     }
     for index in catalog.indexes.iter().map(|found| &found.index) {
         let table = &catalog.tables[index.table];
@@ -54,8 +45,49 @@ pub(crate) fn left_behind(plan: &Plan, catalog: &Catalog) -> Vec<String> {
     found
 }
 
+/// Converts a table's number in the catalog to its number in the plan.
+fn place(plan: &Plan, catalog: &Catalog, table: usize) -> Option<usize> {
+    let found = &catalog.tables[table];
+    plan.tables.iter().position(|t| t.schema == found.schema && t.name == found.name)
+}
+
+/// Whether one of these columns holds old ids.
+fn holds(plan: &Plan, place: Option<usize>, columns: &[String]) -> bool {
+    let mut carriers = plan.carriers.iter().filter(|carrier| Some(carrier.table) == place);
+    carriers.any(|carrier| columns.contains(&carrier.column.name))
+}
+
+/// The foreign keys that point to old ids, but are not in the plan.
+fn unplanned<'a>(plan: &Plan, catalog: &'a Catalog) -> impl Iterator<Item = &'a Reference> {
+    catalog.references.iter().filter(|reference| {
+        let from = place(plan, catalog, catalog.whole(reference.table));
+        let mut planned = plan.references.iter().filter(|planned| Some(planned.table) == from);
+        holds(plan, place(plan, catalog, reference.to), &reference.to_columns)
+            && !planned.any(|planned| planned.columns == reference.columns)
+    })
+}
+
+/// Describes the foreign keys of partitioned tables that point to old ids, but are not in the plan.
+pub(crate) fn outside_partitioned(plan: &Plan, catalog: &Catalog) -> Vec<String> {
+    let found = unplanned(plan, catalog).filter(|it| catalog.is_partitioned(it.table));
+    let describe = |Reference { table, name, columns, .. }: &Reference| {
+        let mut keys = catalog.partition_keys.iter();
+        let why = match keys.find(|(whole, key)| whole == table && columns.contains(key)) {
+            Some((_, key)) => format!("the partition key {key} cannot be replaced"),
+            None => "is not in the plan".into(),
+        };
+        format!(
+            "{name} of the partitioned table {} refers to old ids, but {why}: drop this foreign key \
+             before the phase {}",
+            full_name(&catalog.tables[*table]),
+            if plan.widens() { Phase::Contracted } else { Phase::Swapped }
+        )
+    };
+    found.map(describe).collect()
+}
+
 /// Describes the foreign keys that point to old ids from tables that the migration cannot change.
-pub(crate) fn outside<'a>(plan: &Plan, catalog: &'a Catalog) -> Vec<&'a str> {
+pub(crate) fn outside(plan: &Plan, catalog: &Catalog) -> Vec<String> {
     let found = catalog.odd.iter().filter(|odd| {
         let table = &catalog.tables[odd.table];
         odd.name == OUTSIDE
@@ -65,7 +97,7 @@ pub(crate) fn outside<'a>(plan: &Plan, catalog: &'a Catalog) -> Vec<&'a str> {
                     && odd.columns.contains(&carrier.column.name)
             })
     });
-    found.map(|odd| odd.what.as_str()).collect()
+    found.map(|odd| odd.what.clone()).chain(outside_partitioned(plan, catalog)).collect()
 }
 
 /// Lists the tables, columns and foreign keys that the migration still needs, but that have been
@@ -102,7 +134,7 @@ pub(crate) fn gone(plan: &Plan, catalog: &Catalog, old_ids: bool, new_ids: bool)
     {
         let (from, to) = (&plan.tables[reference.table], &plan.tables[reference.to]);
         let twins = plan.twins(reference.table, &reference.columns);
-        let mut left = catalog.references.iter().filter(|found| is_at(found.table, from));
+        let mut left = catalog.references.iter().filter(|it| is_at(catalog.whole(it.table), from));
         let is_left = left.any(|found| {
             is_at(found.to, to) && (found.columns == reference.columns || found.columns == twins)
         });

@@ -39,7 +39,11 @@ impl Fingerprint {
             let fact = index_fact(&index.name, table(index.table));
             facts.insert(fact, format!("{unique}({columns}){odd}"));
         }
-        for reference in catalog.references.iter().filter(|r| planned(r.table) || planned(r.to)) {
+        // The plans of the first release have no foreign keys from or to partitioned tables.
+        let counts =
+            |own, other| planned(own) && (planned(other) || !catalog.is_partitioned(other));
+        let references = catalog.references.iter();
+        for reference in references.filter(|r| counts(r.table, r.to) || counts(r.to, r.table)) {
             let (columns, to_columns) =
                 (reference.columns.join(", "), reference.to_columns.join(", "));
             let to = full_name(table(reference.to));

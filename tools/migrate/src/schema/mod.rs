@@ -20,7 +20,7 @@ pub use breakage::Breakage;
 #[cfg(any(feature = "postgres", feature = "mysql"))]
 pub(crate) use catalog::Odd;
 pub(crate) use catalog::{Catalog, FoundIndex};
-pub(crate) use changes::{changes, gone, left_behind, outside};
+pub(crate) use changes::{changes, gone, left_behind, outside, outside_partitioned};
 pub(crate) use declared::Declared;
 #[cfg(test)]
 pub(crate) use example::example;

@@ -208,6 +208,10 @@ impl Plan {
         self.text_of(property).is_some()
     }
 
+    pub(crate) fn is_partitioned(&self, table: usize) -> bool {
+        self.has(Property::Partitioned(table))
+    }
+
     pub(crate) fn text_of(&self, property: Property<'_>) -> Option<&str> {
         self.fingerprint.property(&property.name())
     }

@@ -44,6 +44,11 @@ pub(crate) enum Property<'a> {
     Replicated(usize),
     /// This table has `REPLICA IDENTITY USING INDEX`.
     IdentityIndex(usize),
+    /// This table is partitioned. The stored text is an SQL array with the object ids of the
+    /// partitions that hold its rows.
+    Partitioned(usize),
+    /// The foreign key with this name belongs to a partitioned table. The stored text is its comment.
+    Comment(usize, &'a str),
     /// A subscription writes this table.
     Subscribed(usize),
     /// The rows' creation time is in a generated column. The stored text is a JSON list of the
@@ -85,6 +90,8 @@ impl Property<'_> {
             Self::SnapshotIsolation => "snapshot-isolation".into(),
             Self::Replicated(table) => format!("replicated {table}"),
             Self::IdentityIndex(table) => format!("identity-index {table}"),
+            Self::Partitioned(table) => format!("partitioned {table}"),
+            Self::Comment(table, name) => format!("comment {table} {name}"),
             Self::Subscribed(table) => format!("subscribed {table}"),
             Self::TimeInputs => "time-inputs".into(),
             Self::Utf16 => "utf-16".into(),

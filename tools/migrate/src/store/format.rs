@@ -3,7 +3,7 @@
 //! | format | stored as | used for |
 //! |---|---|---|
 //! | 1 | the plan's JSON | every plan that all releases can follow |
-//! | 2 | an object with `format` and `plan` | plans with declared references, and widenings |
+//! | 2 | an object with `format` and `plan` | plans with declared references or partitioned tables, and widenings |
 //!
 //! **Invariant:** a release that would follow a plan wrongly cannot parse it.
 
@@ -28,7 +28,8 @@ struct Wrapped {
 
 pub(super) fn write(plan: &Plan) -> Result<String, Error> {
     let text = json(plan)?;
-    if !plan.has_declared() && !plan.widens() {
+    let has_partitions = (0..plan.tables.len()).any(|table| plan.is_partitioned(table));
+    if !plan.has_declared() && !plan.widens() && !has_partitions {
         return Ok(text);
     }
     // A release that knows only format 1 fails at `engine`, and quotes its value in the error.

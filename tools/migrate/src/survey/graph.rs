@@ -6,10 +6,11 @@ use std::collections::BTreeSet;
 use super::losses::{compares_differently, untwinned, without_twin};
 use super::{Wish, columns_of};
 use crate::Error;
+use crate::check::OUTSIDE;
 use crate::engine::{Twin, dialect};
 use crate::schema::{
     Carrier, Catalog, Column, Definition, Finding, Fingerprint, FoundIndex, Index, LONGEST_SUFFIX,
-    Order, Plan, Property, Reference, Table, suffixed,
+    Order, Plan, Property, Reference, Table, outside_partitioned, suffixed,
 };
 use crate::session::Engine;
 
@@ -48,6 +49,8 @@ pub(super) fn graph(
         definitions: graph.definitions(),
     };
     graph.add_indexes(&mut plan);
+    let outside = outside_partitioned(&plan, catalog);
+    plan.findings.extend(outside.into_iter().map(|what| Finding::stop(OUTSIDE, what)));
     plan.findings.extend(dialect(engine).findings(&plan));
     let room = super::losses::room(&plan);
     plan.findings.extend(room);
@@ -81,7 +84,8 @@ impl<'a> Graph<'a> {
                 found.push(column);
             }
         }
-        let found = catalog.with_referring(found);
+        // A partition key cannot be replaced, so its foreign key stays outside the migration.
+        let found = catalog.with_referring(found, &catalog.partition_keys);
         let mut order = Vec::new();
         for (table, _) in &found {
             if !order.contains(table) {

@@ -14,7 +14,7 @@ mod widening;
 pub(crate) use dangling::dangling_indirectly;
 pub use links::Links;
 pub(crate) use links::dismiss;
-pub(crate) use rows::have_keys;
+pub(crate) use rows::{have_keys, repeated_keys};
 pub(crate) use unlinked::suspects;
 
 use idgen_core::clock::Clock;
@@ -158,6 +158,10 @@ pub(crate) async fn locate(
 ) -> Result<(Table, Column), Error> {
     let catalog = dialect(session.engine()).catalog(session).await?;
     let root = find_table(&catalog, table)?;
+    if catalog.is_partitioned(root) {
+        let what = "is partitioned, and segments do not support that; keep its sequence";
+        return Err(Error::Schema(format!("{table} {what}")));
+    }
     Ok((catalog.tables[root].clone(), find_key(&catalog, root, key)?))
 }
 
@@ -177,8 +181,8 @@ fn find_table(catalog: &Catalog, name: &str) -> Result<usize, Error> {
             "there are several tables named {name}; choose one by writing schema.{name}"
         ))),
         None => Err(Error::Schema(format!(
-            "there is no table {name} that can be migrated; views, partitioned tables and \
-             system-versioned tables are not supported"
+            "there is no table {name} that can be migrated; views and system-versioned tables are \
+             not supported, and partitioned tables only on PostgreSQL"
         ))),
     }
 }
@@ -230,28 +234,34 @@ fn columns_of(catalog: &Catalog, table: usize) -> impl Iterator<Item = &Column> 
 }
 
 fn find_key(catalog: &Catalog, root: usize, name: Option<&str>) -> Result<Column, Error> {
-    let unique = catalog.indexes.iter().filter(|found| {
-        let index = &found.index;
-        index.table == root && index.unique && index.columns.len() == 1 && found.odd.is_none()
-    });
-    let mut candidates: Vec<_> = unique.map(|found| &found.index).collect();
-    candidates.sort_by_key(|index| !index.primary);
-    let chosen = candidates.iter().find(|index| match name {
-        Some(name) => index.columns[0] == name,
-        None => index.primary,
-    });
+    let is_partition_key =
+        |name: &&String| catalog.partition_keys.contains(&(root, (*name).clone()));
+    let unique = catalog.indexes.iter().filter(|found| found.odd.is_none());
+    let unique = unique.map(|found| &found.index).filter(|it| it.table == root && it.unique);
+    // A unique index of a partitioned table must include the partition key, so that does not count.
+    let mut candidates = Vec::new();
+    for index in unique {
+        let others: Vec<_> = index.columns.iter().filter(|it| !is_partition_key(it)).collect();
+        let keys = match others[..] {
+            [] if name.is_some() || index.columns.len() == 1 => index.columns.iter().collect(),
+            [_] => others,
+            _ => Vec::new(),
+        };
+        candidates.extend(keys.into_iter().map(|key| (index.primary, key)));
+    }
+    let chosen =
+        candidates.into_iter().find(|(primary, key)| name.map_or(*primary, |it| *key == it));
     let table = &catalog.tables[root].name;
-    let chosen = chosen.ok_or_else(|| {
+    let (_, chosen) = chosen.ok_or_else(|| {
         let what = name
             .map_or("a single-column primary key".into(), |name| format!("a unique column {name}"));
+        let besides = if catalog.is_partitioned(root) { " besides the partition key" } else { "" };
         Error::Schema(format!(
-            "{table} does not have {what}; choose a column that has a unique index of its own"
+            "{table} does not have {what}{besides}; choose a column that has a unique index of its own"
         ))
     })?;
-    let column = columns_of(catalog, root).find(|column| column.name == chosen.columns[0]);
-    column
-        .cloned()
-        .ok_or_else(|| Error::Schema(format!("{table} has no column {}", chosen.columns[0])))
+    let column = columns_of(catalog, root).find(|column| column.name == *chosen);
+    column.cloned().ok_or_else(|| Error::Schema(format!("{table} has no column {chosen}")))
 }
 
 #[cfg(test)]

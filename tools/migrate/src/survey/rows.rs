@@ -137,6 +137,9 @@ fn has_times(plan: &Plan, column: &Column) -> Result<(), Error> {
 
 /// Checks that every row has an old id. A UNIQUE column, unlike a primary key, can contain NULL.
 pub(crate) async fn have_keys(session: &mut Session, plan: &Plan) -> Result<(), Error> {
+    if let Some(what) = repeated_keys(session, plan).await? {
+        return Err(Error::Schema(what));
+    }
     let sql = dialect(plan.engine);
     let key = &plan.key().column.name;
     let query =
@@ -150,6 +153,32 @@ pub(crate) async fn have_keys(session: &mut Session, plan: &Plan) -> Result<(), 
             have = plural::form(count, "has", "have")
         ))),
     }
+}
+
+/// Says so if rows of a partitioned table share an old id. No index can prevent that, and the
+/// triggers would not know which row a reference means.
+pub(crate) async fn repeated_keys(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Option<String>, Error> {
+    if !plan.is_partitioned(0) || plan.widens() {
+        return Ok(None);
+    }
+    let (sql, key) = (dialect(plan.engine), &plan.key().column);
+    let (table, quoted) = (sql.table(plan, 0), sql.quote(&key.name));
+    let query = format!(
+        "SELECT {} FROM {table} GROUP BY {quoted} HAVING count({quoted}) > 1 LIMIT 1",
+        sql.read(&quoted, key.kind)
+    );
+    let id = session.row(&query, &[]).await?.and_then(|row| row.optional(0));
+    Ok(id.map(|id| {
+        format!(
+            "several rows of {} have the {} {id}, but an old id must be unique in all partitions \
+             together; give these rows different ids",
+            plan.root().name,
+            key.name
+        )
+    }))
 }
 
 /// Counts old ids with an implausible time.

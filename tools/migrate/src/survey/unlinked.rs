@@ -108,9 +108,7 @@ fn is_candidate(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) 
         })
     };
     let is_linked = || {
-        let own = catalog.references.iter().map(|found| (found.table, &found.columns));
-        let inherited = catalog.inherited.iter().map(|(table, columns)| (*table, columns));
-        let mut all = own.chain(inherited);
+        let mut all = catalog.references.iter().map(|it| (catalog.whole(it.table), &it.columns));
         all.any(|(at, columns)| columns.contains(name) && is_same(&catalog.tables[at], table))
     };
     fits && !is_carrier()

@@ -44,6 +44,7 @@ mod obstacles;
 mod odd;
 mod odd_sqlite;
 mod outlying;
+mod partitions;
 mod programs;
 mod races;
 mod record;

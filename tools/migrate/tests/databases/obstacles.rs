@@ -53,9 +53,9 @@ async fn sqlite_a_trigger_that_copies_all_columns_closes_the_first_gate() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test migrate"]
-async fn postgres_a_foreign_key_of_a_partitioned_table_closes_the_gate_of_the_swap() {
+async fn postgres_a_foreign_key_on_a_partition_key_closes_the_gate_of_the_swap() {
     let schema = "CREATE TABLE p (id serial PRIMARY KEY); INSERT INTO p DEFAULT VALUES; \
-        CREATE TABLE ev (p_id int NOT NULL CONSTRAINT ev_p REFERENCES p, kind int) PARTITION BY LIST (kind); \
+        CREATE TABLE ev (p_id int NOT NULL CONSTRAINT ev_p REFERENCES p, kind int) PARTITION BY LIST (p_id); \
         CREATE TABLE ev_1 PARTITION OF ev DEFAULT; INSERT INTO ev VALUES (1, 1)";
     let mut trial = Trial::new(Engine::Postgres, schema).await;
     let mut migration = trial.begin(&["outside"]).await;
@@ -64,7 +64,7 @@ async fn postgres_a_foreign_key_of_a_partitioned_table_closes_the_gate_of_the_sw
     assert!(format!("{:?}", migration.plan().findings).contains("before the phase swapped"));
     trial.run("ALTER TABLE ev DROP CONSTRAINT ev_p").await;
     advance_to(&mut migration, Phase::OldWritesStopped).await;
-    assert!(closed(&mut migration).await.contains("ev_1.p_id"), "its ids are still old ones");
+    assert!(closed(&mut migration).await.contains("ev.p_id"), "its ids are still old ones");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -81,7 +81,7 @@ async fn postgres_objects_without_a_twin_stop_the_migration() {
         stops(engine, &[made], "lost", expected).await;
     }
     let made =
-        ["CREATE TABLE parts (a BIGINT, c_id BIGINT REFERENCES c (id)) PARTITION BY RANGE (a)"];
+        ["CREATE TABLE parts (a BIGINT, c_id BIGINT REFERENCES c (id)) PARTITION BY RANGE (c_id)"];
     stops(engine, &made, "outside", "partitioned table public.parts").await;
 }
 
@@ -96,7 +96,7 @@ async fn postgres_inheriting_tables_stop_the_migration_even_if_accepted() {
                 "CREATE TABLE part PARTITION OF parts DEFAULT",
                 "ALTER TABLE part ADD FOREIGN KEY (c_id) REFERENCES c (id)",
             ],
-            "part is a child table of public.parts",
+            "part is a partition of parts",
         ),
     ] {
         let database = shop(Engine::Postgres).await;

@@ -7,10 +7,10 @@ use crate::schema::{Catalog, Column, FoundIndex, Index, Kind, Odd, Reference, Ta
 use crate::session::{Row, Session};
 
 const TABLES: &str = "
-SELECT c.oid::bigint, n.nspname::text, c.relname::text, greatest(c.reltuples, 0)::bigint,
+SELECT c.oid::bigint, n.nspname::text, c.relname::text, CASE c.relkind WHEN 'r' THEN greatest(c.reltuples, 0) ELSE 0 END::bigint,
     pg_total_relation_size(c.oid)::bigint
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-WHERE c.relkind = 'r' AND n.nspname NOT LIKE 'pg\\_%' AND n.nspname NOT IN ('information_schema', 'idgen_migrate')
+WHERE c.relkind IN ('r', 'p') AND n.nspname NOT LIKE 'pg\\_%' AND n.nspname NOT IN ('information_schema', 'idgen_migrate')
 ORDER BY 2, 3";
 
 /// Lists all columns. The last two fields of a result row are usually NULL:
@@ -81,25 +81,26 @@ SELECT k.conrelid::bigint, k.conname::text, k.confrelid::bigint,
         JOIN pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = u.attnum::int)::text
 FROM pg_constraint k WHERE k.contype = 'f' AND k.conparentid = 0 ORDER BY k.conrelid, k.conname";
 
-const PARTITIONED: &str = "
-SELECT k.conname::text, k.conrelid::regclass::text, k.confrelid::bigint,
-    (SELECT json_agg(a.attname ORDER BY u.n) FROM unnest(k.confkey) WITH ORDINALITY AS u (attnum, n)
-        JOIN pg_attribute a ON a.attrelid = k.confrelid AND a.attnum = u.attnum)::text
-FROM pg_constraint k JOIN pg_class c ON c.oid = k.conrelid
-WHERE k.contype = 'f' AND k.conparentid = 0 AND c.relkind <> 'r' ORDER BY 2, 1";
+/// Lists the partitioned tables and partitions of all levels. Each comes with the table at the top,
+/// and with the columns that its own partition key uses.
+const PARTITIONS: &str = "
+SELECT c.oid::bigint, pg_partition_root(c.oid)::oid::bigint, c.oid::regclass::text,
+    (SELECT json_agg(a.attname) FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.objid AND a.attnum = d.objsubid
+        WHERE d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.refobjid = c.oid AND d.refobjsubid = 0)::text
+FROM pg_class c WHERE c.relkind = 'p' OR c.relispartition AND c.relkind IN ('r', 'f') ORDER BY 3";
 
-/// Lists the foreign keys that a partition inherits, and those that have a PERIOD.
-const SPECIAL_REFERENCES: &str = "
-SELECT k.conrelid::bigint, k.conname::text, (k.conparentid <> 0)::int,
+/// Lists the foreign keys that have a PERIOD.
+const PERIODS: &str = "
+SELECT k.conrelid::bigint, k.conname::text,
     (SELECT json_agg(a.attname) FROM pg_attribute a WHERE a.attrelid = k.conrelid AND a.attnum = ANY (k.conkey))::text
-FROM pg_constraint k WHERE k.contype = 'f' AND (k.conparentid <> 0 OR to_jsonb(k) ->> 'conperiod' = 'true')";
+FROM pg_constraint k WHERE k.contype = 'f' AND k.conparentid = 0 AND to_jsonb(k) ->> 'conperiod' = 'true'";
 
 /// Lists the tables that take part in inheritance, as a child or as a parent, with all their
 /// columns.
 const FAMILIES: &str = "
 SELECT c.oid::bigint, o.oid::regclass::text, (i.inhrelid = c.oid)::int,
     (SELECT json_agg(a.attname) FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped)::text
-FROM pg_inherits i JOIN pg_class c ON c.oid IN (i.inhrelid, i.inhparent) AND c.relkind = 'r'
+FROM pg_inherits i JOIN pg_class c ON c.oid IN (i.inhrelid, i.inhparent) AND c.relkind = 'r' AND NOT c.relispartition
 JOIN pg_class o ON o.oid IN (i.inhrelid, i.inhparent) AND o.oid <> c.oid ORDER BY 1, 2";
 
 /// Reads the catalog, with the search path temporarily set to `pg_catalog` alone.
@@ -125,24 +126,10 @@ async fn read_as_is(session: &mut Session) -> Result<Catalog, Error> {
     columns(session, &mut catalog, &known).await?;
     indexes(session, &mut catalog, &known).await?;
     references(session, &mut catalog, &known).await?;
-    for row in session.rows(PARTITIONED, &[]).await? {
-        let Some(table) = known.number(&row, 2)? else { continue };
-        let what = format!(
-            "{} of the partitioned table {} refers to old ids, but partitioned tables cannot be \
-             migrated: drop this foreign key before the phase swapped",
-            row.text(0)?,
-            row.text(1)?
-        );
-        let columns = row.texts(3)?;
-        catalog.odd.push(Odd { table, columns, name: OUTSIDE, what });
-    }
-    for row in session.rows(SPECIAL_REFERENCES, &[]).await? {
+    partitions(session, &mut catalog, &known).await?;
+    for row in session.rows(PERIODS, &[]).await? {
         let Some(table) = known.number(&row, 0)? else { continue };
-        let columns = row.texts(3)?;
-        if row.integer(2)? == 1 {
-            catalog.inherited.push((table, columns));
-            continue;
-        }
+        let columns = row.texts(2)?;
         let what = format!(
             "{} of {} has a PERIOD, so it cannot be copied to the new ids: drop it until the \
              migration has ended",
@@ -290,6 +277,65 @@ async fn references(
             clauses: row.text(5)?,
             cleared: row.texts(6)?,
         });
+    }
+    Ok(())
+}
+
+/// Reads how tables are partitioned. A partitioned table gets the rows and bytes of its partitions.
+async fn partitions(
+    session: &mut Session,
+    catalog: &mut Catalog,
+    known: &Known,
+) -> Result<(), Error> {
+    for row in session.rows(PARTITIONS, &[]).await? {
+        let Some(root) = known.number(&row, 1)? else { continue };
+        let (name, whole, key) = (row.text(2)?, catalog.tables[root].name.clone(), row.texts(3)?);
+        let mut refuse = |table: usize, columns: Option<Vec<String>>, what: String| {
+            let all = catalog.columns.iter().filter(|(of, _)| *of == table);
+            let columns = columns.unwrap_or_else(|| all.map(|(_, it)| it.name.clone()).collect());
+            catalog.odd.push(Odd { table, columns, name: DEPENDENTS, what });
+        };
+        let Some(table) = known.number(&row, 0)? else {
+            let what = "is a foreign table, which cannot get the new columns: detach it first";
+            refuse(root, None, format!("the partition {name} of {whole} {what}"));
+            continue;
+        };
+        if table != root {
+            let what = format!(
+                "{name} is a partition of {whole}, so it cannot have columns of its own: move its \
+                 keys and foreign keys to {whole}, and name that table instead"
+            );
+            refuse(table, None, what);
+            catalog.partitions.push((table, root));
+        }
+        for column in &key {
+            let what = format!(
+                "{name} is partitioned by {column}, which the server can neither replace nor drop: \
+                 copy the rows to a table that is partitioned by another column first"
+            );
+            refuse(root, Some(vec![column.clone()]), what);
+        }
+        if table != root {
+            catalog.tables[root].rows += catalog.tables[table].rows;
+            catalog.tables[root].bytes += catalog.tables[table].bytes;
+        }
+        catalog.partition_keys.extend(key.into_iter().map(|column| (root, column)));
+    }
+    for reference in &catalog.references {
+        let (table, from) = (catalog.whole(reference.to), &catalog.tables[reference.table].name);
+        if table != reference.to {
+            let what = format!(
+                "{} of {from} refers to the partition {}: make it refer to {} before you start, or \
+                 drop it before the phase swapped",
+                reference.name, catalog.tables[reference.to].name, catalog.tables[table].name
+            );
+            catalog.odd.push(Odd {
+                table,
+                columns: reference.to_columns.clone(),
+                name: OUTSIDE,
+                what,
+            });
+        }
     }
     Ok(())
 }

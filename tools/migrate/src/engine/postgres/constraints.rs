@@ -1,10 +1,11 @@
-//! Adds foreign keys and NOT NULL to the new columns. They are added without reading the rows, and
-//! validated later without blocking other clients.
+//! Adds NOT NULL to the new columns, and keeps the comments of constraints. A constraint is added
+//! without reading the rows, and validated later without blocking other clients.
 
 use super::names::block;
+use super::partitions::tree_of;
 use super::{Dialect, Postgres};
 use crate::engine::{Step, Work};
-use crate::schema::{Carrier, Plan, Reference, suffixed};
+use crate::schema::{Carrier, Plan, suffixed};
 
 pub(super) fn constraint_exists(plan: &Plan, table: usize, name: &str, and: &str) -> String {
     format!(
@@ -14,63 +15,17 @@ pub(super) fn constraint_exists(plan: &Plan, table: usize, name: &str, and: &str
     )
 }
 
-pub(super) fn add_reference(plan: &Plan, reference: &Reference, twin: bool) -> String {
-    let Reference { table, name, columns, to, to_columns, clauses, cleared } = reference;
-    let name = if twin { plan.twin_name(name) } else { name.clone() };
-    let list = |table: usize, columns: &[String]| match twin {
-        true => Postgres.quote_all(&plan.twins(table, columns)),
-        false => Postgres.quote_all(&columns.iter().map(String::as_str).collect::<Vec<_>>()),
-    };
-    let mut clauses = clauses.clone();
-    if !cleared.is_empty() {
-        let actions = ["ON DELETE SET NULL", "ON DELETE SET DEFAULT"];
-        if let Some(action) = actions.iter().find(|action| clauses.contains(*action)) {
-            clauses = clauses.replace(action, &format!("{action} ({})", list(*table, cleared)));
-        }
-    }
-    format!(
-        "ALTER TABLE {} ADD CONSTRAINT {} FOREIGN KEY ({}) REFERENCES {} ({}){clauses} NOT VALID",
-        Postgres.table(plan, *table),
-        Postgres.quote(&name),
-        list(*table, columns),
-        Postgres.table(plan, *to),
-        list(*to, to_columns)
-    )
-}
-
-/// Makes the actions of a new foreign key run after the actions of the old foreign key. If `after`
-/// is false, restores the usual order.
-///
-/// PostgreSQL runs actions such as ON DELETE SET NULL as internal triggers, in the order of their
-/// names. Each name is `RI_ConstraintTrigger_a_` plus a number. The numbers are sorted as text, so
-/// the new foreign key may act first. If it clears a column that both foreign keys share, the old
-/// foreign key cannot find the row, and leaves the old id in place. To prevent this, we rename the
-/// new triggers from `_a_` to `_b_`.
-pub(super) fn act_after(plan: &Plan, reference: &Reference, after: bool) -> String {
-    let names = ["RI_ConstraintTrigger_a_", "RI_ConstraintTrigger_b_"];
-    let [from, to] = if after { names } else { [names[1], names[0]] };
-    block(&format!(
-        "DECLARE
-    of record;
-BEGIN
-    FOR of IN SELECT t.tgname, t.tgrelid::regclass AS on_table FROM pg_trigger t JOIN pg_constraint k ON k.oid = t.tgconstraint
-        WHERE k.conrelid = {}::regclass AND k.conname = {} AND t.tgisinternal AND starts_with(t.tgname, '{from}') LOOP
-        EXECUTE format('ALTER TRIGGER %I ON %s RENAME TO %I', of.tgname, of.on_table, replace(of.tgname, '{from}', '{to}'));
-    END LOOP;
-END",
-        Postgres.literal(&Postgres.table(plan, reference.table)),
-        Postgres.literal(&plan.twin_name(&reference.name))
-    ))
-}
-
 /// Lists the foreign keys and primary keys that are recreated in the *swap*, the step that makes
 /// the new id the primary key. Each item has three parts:
 ///
 /// - the item's index in this list;
 /// - the index of the constraint's table in `plan.tables`;
 /// - the constraint's names before and after the swap.
+///
+/// The foreign keys of partitioned tables are left out, because the plan keeps their comments.
 fn replaced_constraints(plan: &Plan) -> impl Iterator<Item = (usize, usize, [String; 2])> {
-    let references = plan.references.iter().map(|reference| {
+    let references = plan.references.iter().filter(|it| !plan.is_partitioned(it.table));
+    let references = references.map(|reference| {
         (reference.table, [reference.name.clone(), plan.twin_name(&reference.name)])
     });
     let primaries = plan
@@ -111,20 +66,6 @@ pub(super) fn restore_comments(plan: &Plan, twins: bool) -> Vec<String> {
         ))
     });
     given.collect()
-}
-
-pub(super) fn drop_reference(plan: &Plan, reference: &Reference, twin: bool) -> String {
-    let name = if twin { plan.twin_name(&reference.name) } else { reference.name.clone() };
-    format!(
-        "ALTER TABLE {} DROP CONSTRAINT IF EXISTS {}",
-        Postgres.table(plan, reference.table),
-        Postgres.quote(&name)
-    )
-}
-
-/// Whether the server enforces a foreign key. A NOT ENFORCED foreign key cannot be validated.
-pub(super) fn is_enforced(reference: &Reference) -> bool {
-    !reference.clauses.contains("NOT ENFORCED")
 }
 
 pub(super) fn validate(plan: &Plan, table: usize, name: &str) -> Step {
@@ -201,15 +142,18 @@ pub(super) fn allow_null(plan: &Plan, carrier: &Carrier) -> Step {
 }
 
 /// PostgreSQL 18 names a NOT NULL constraint after its column. Returns SQL that gives this
-/// constraint the default name again, once the new column has the name of the old one.
+/// constraint the default name again, once the new column has the name of the old one. The
+/// server can rename it only if every partition uses the same name.
 pub(super) fn rename_not_null(plan: &Plan, carrier: &Carrier) -> String {
     let table = Postgres.table(plan, carrier.table);
     let [old, new] = [&carrier.column.name, &carrier.new]
         .map(|column| format!("{}_{column}_not_null", plan.tables[carrier.table].name));
     block(&format!(
-        "BEGIN IF EXISTS ({}) AND NOT EXISTS ({}) THEN \
-         ALTER TABLE {table} RENAME CONSTRAINT {} TO {}; END IF; END",
-        constraint_exists(plan, carrier.table, &new, "AND contype = 'n'"),
+        "BEGIN IF NOT EXISTS ({0} EXCEPT SELECT conrelid::regclass FROM pg_constraint WHERE conname = {1} AND contype = 'n') \
+         AND NOT EXISTS ({2}) THEN \
+         ALTER TABLE {table} RENAME CONSTRAINT {3} TO {4}; END IF; END",
+        tree_of(plan, carrier.table),
+        Postgres.literal(&new),
         constraint_exists(plan, carrier.table, &old, ""),
         Postgres.quote(&new),
         Postgres.quote(&old)

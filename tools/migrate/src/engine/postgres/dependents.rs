@@ -1,5 +1,6 @@
 //! Finds the app's database objects that depend on the old columns.
 
+use super::partitions::tree_of;
 use super::{Dialect, Postgres, SCHEMA, checks, names, steps};
 use crate::Error;
 use crate::check::{DEPENDENTS, LOST};
@@ -25,7 +26,7 @@ pub(super) fn is_ours() -> String {
 pub(super) fn query(plan: &Plan) -> String {
     let ours = is_ours();
     let each = plan.carriers.iter().map(|carrier| {
-        let table = Postgres.literal(&Postgres.table(plan, carrier.table));
+        let tree = tree_of(plan, carrier.table);
         let column = Postgres.literal(&carrier.column.name);
         let twinned = checks::of(plan, carrier.table).into_iter().map(|check| check.name);
         let twinned: Vec<_> = twinned.map(|name| Postgres.literal(&name)).collect();
@@ -40,8 +41,9 @@ pub(super) fn query(plan: &Plan) -> String {
              LEFT JOIN pg_rewrite w ON d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid \
              LEFT JOIN pg_trigger g ON d.classid = 'pg_trigger'::regclass AND g.oid = d.objid \
              LEFT JOIN pg_attrdef f ON d.classid = 'pg_attrdef'::regclass AND f.oid = d.objid \
-             WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid = {table}::regclass AND a.attname = {column} \
-             AND (d.classid <> 'pg_class'::regclass OR d.objsubid > 0) AND (k.oid IS NULL OR k.contype = 'c') \
+             WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid IN {tree} AND a.attname = {column} \
+             AND (d.classid <> 'pg_class'::regclass OR d.objsubid > 0) AND (k.oid IS NULL OR k.contype = 'c' AND k.coninhcount = 0) \
+             AND coalesce(g.tgparentid, 0) = 0 \
              AND (g.oid IS NULL OR NOT {ours}) AND d.classid <> 'pg_policy'::regclass \
              AND (k.oid IS NULL OR k.conname <> ALL (ARRAY[{twinned}]::name[])) \
              AND (f.oid IS NULL OR f.adrelid <> d.refobjid OR f.adnum <> d.refobjsubid) \
@@ -52,19 +54,41 @@ pub(super) fn query(plan: &Plan) -> String {
              JOIN pg_class s ON own.classid = 'pg_class'::regclass AND s.oid = own.objid AND s.relkind = 'S' \
              JOIN pg_depend d ON d.refclassid = 'pg_class'::regclass AND d.refobjid = s.oid AND d.deptype = 'n' \
              LEFT JOIN pg_attrdef f ON d.classid = 'pg_attrdef'::regclass AND f.oid = d.objid \
-             WHERE own.refclassid = 'pg_class'::regclass AND own.refobjid = {table}::regclass AND a.attname = {column} \
+             WHERE own.refclassid = 'pg_class'::regclass AND own.refobjid IN {tree} AND a.attname = {column} \
              AND own.deptype IN ('a', 'i') \
-             AND (f.oid IS NULL OR f.adrelid <> own.refobjid OR f.adnum <> own.refobjsubid) \
+             AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = f.adrelid AND attnum = f.adnum \
+             AND attrelid IN {tree} AND attname = {column}) \
              UNION ALL SELECT '{DEPENDENTS}', 'primary key ' || i.indexrelid::regclass::text \
              || CASE WHEN i.indisexclusion THEN ' WITHOUT OVERLAPS' ELSE ' with INCLUDE' END \
              FROM pg_index i JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = ANY (i.indkey) \
-             WHERE i.indrelid = {table}::regclass AND a.attname = {column} AND i.indisprimary \
+             WHERE i.indrelid IN {tree} AND a.attname = {column} AND i.indisprimary \
              AND (i.indnatts > i.indnkeyatts OR i.indisexclusion) \
              UNION ALL SELECT '{DEPENDENTS}', 'subscription ' || s.subname FROM pg_subscription_rel r \
-             JOIN pg_stat_subscription s ON s.subid = r.srsubid WHERE r.srrelid = {table}::regclass"
+             JOIN pg_stat_subscription s ON s.subid = r.srsubid WHERE r.srrelid IN {tree} UNION ALL {}",
+            of_partitions(&tree, &column)
         )
     });
     each.collect::<Vec<_>>().join(" UNION ALL ")
+}
+
+/// Like `query`, for what only partitions have: their own indexes and foreign keys, and partition
+/// keys. `tree` lists a table with its partitions, and `column` is a literal.
+fn of_partitions(tree: &str, column: &str) -> String {
+    let columns = format!(
+        "(SELECT attrelid, attnum FROM pg_attribute JOIN pg_class ON oid = attrelid \
+         WHERE relispartition AND attrelid IN {tree} AND attname = {column})"
+    );
+    format!(
+        "SELECT CASE k.contype WHEN 'p' THEN '{DEPENDENTS}' ELSE '{LOST}' END, \
+         pg_describe_object(d.classid, d.objid, 0) || ' (which only a partition has)' FROM pg_depend d \
+         LEFT JOIN pg_class i ON d.classid = 'pg_class'::regclass AND i.oid = d.objid AND i.relkind IN ('i', 'I') \
+         LEFT JOIN pg_constraint k ON d.classid = 'pg_constraint'::regclass AND k.oid = d.objid \
+         AND k.contype IN ('p', 'u', 'x', 'f') AND k.conrelid = d.refobjid \
+         WHERE d.refclassid = 'pg_class'::regclass AND (d.refobjid, d.refobjsubid) IN {columns} \
+         AND (NOT i.relispartition OR k.conparentid = 0) \
+         UNION ALL SELECT '{DEPENDENTS}', 'the partition key of ' || objid::regclass::text FROM pg_depend \
+         WHERE classid = 'pg_class'::regclass AND refobjid = objid AND refobjsubid = 0 AND (objid, objsubid) IN {columns}"
+    )
 }
 
 /// Returns SQL that selects the source text of the app's triggers, functions and procedures.
@@ -75,8 +99,8 @@ pub(super) fn programs() -> String {
     format!(
         "SELECT 'trigger ' || g.tgname || ' on table ' || g.tgrelid::regclass::text, \
          replace(encode(g.tgargs, 'escape'), '\\000', ' ') || p.prosrc, c.relname::text, NULL \
-         FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid JOIN pg_class c ON c.oid = g.tgrelid \
-         WHERE NOT g.tgisinternal AND NOT {} \
+         FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid JOIN pg_class c ON c.oid = coalesce(pg_partition_root(g.tgrelid), g.tgrelid) \
+         WHERE NOT g.tgisinternal AND g.tgparentid = 0 AND NOT {} \
          UNION ALL SELECT CASE p.prokind WHEN 'p' THEN 'procedure ' ELSE 'function ' END || p.oid::regprocedure::text, \
          oidvectortypes(p.proargtypes) || ' ' || p.prosrc, NULL, p.proname::text \
          FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace \
@@ -103,8 +127,8 @@ pub(super) async fn of_keys(
              WHERE d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid AND w.rulename = '_RETURN'), \
              pg_describe_object(d.classid, d.objid, d.objsubid)) || ' on ' || k.conname \
              FROM pg_constraint k JOIN pg_depend d ON d.refclassid = 'pg_constraint'::regclass AND d.refobjid = k.oid \
-             WHERE k.contype = 'p' AND k.conrelid = {}::regclass AND d.deptype <> 'i' AND EXISTS ({})",
-            Postgres.literal(&Postgres.table(plan, primary.table)),
+             WHERE k.contype = 'p' AND k.conrelid IN {} AND d.deptype NOT IN ('i', 'P', 'S') AND EXISTS ({})",
+            tree_of(plan, primary.table),
             steps::primary_has(plan, primary, new)
         )
     });

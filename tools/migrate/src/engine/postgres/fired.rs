@@ -1,6 +1,6 @@
 //! The app's own triggers and rules that fire on updates.
 
-use super::{Dialect, Postgres, dependents};
+use super::{Dialect, Postgres, dependents, partitions};
 use crate::Error;
 use crate::engine::fired::{self, Fired};
 use crate::schema::Plan;
@@ -23,11 +23,12 @@ fn query(plan: &Plan) -> String {
     let ours = dependents::is_ours();
     let each = (0..plan.tables.len()).map(|table| {
         let name = Postgres.literal(&Postgres.table(plan, table));
+        let tree = partitions::tree_of(plan, table);
         format!(
             "SELECT {table}::bigint, 'trigger ' || g.tgname, \
              (SELECT json_agg(a.attname) FROM unnest(g.tgattr::smallint[]) AS k (attnum) \
              JOIN pg_attribute a ON a.attrelid = g.tgrelid AND a.attnum = k.attnum)::text, (g.tgtype & 1)::bigint \
-             FROM pg_trigger g WHERE g.tgrelid = {name}::regclass AND g.tgtype & 16 <> 0 AND NOT g.tgisinternal \
+             FROM pg_trigger g WHERE g.tgrelid IN {tree} AND g.tgparentid = 0 AND g.tgtype & 16 <> 0 AND NOT g.tgisinternal \
              AND g.tgenabled IN ('O', 'A') AND NOT {ours} \
              UNION ALL SELECT {table}::bigint, 'rule ' || r.rulename, NULL, 0 FROM pg_rewrite r \
              WHERE r.ev_class = {name}::regclass AND r.ev_type = '2' AND r.ev_enabled IN ('O', 'A')"

@@ -1,6 +1,7 @@
 //! Steps that create and drop indexes concurrently, without blocking other clients.
 
-use super::{Dialect, Postgres};
+use super::locks::lock;
+use super::{Dialect, Postgres, partition_indexes};
 use crate::engine::{Step, Work};
 use crate::schema::{Index, Plan};
 
@@ -28,28 +29,42 @@ fn is_ours(plan: &Plan, table: usize, name: &str, columns: &[&str], and: &str) -
 
 /// Creates an index. A failed attempt leaves an invalid index behind, so the step first drops any
 /// such index.
-pub(super) fn index(plan: &Plan, table: usize, name: &str, columns: &[&str], unique: bool) -> Step {
+pub(super) fn index(
+    plan: &Plan,
+    table: usize,
+    name: &str,
+    columns: &[&str],
+    unique: bool,
+) -> Vec<Step> {
     let schema = plan.tables[table].schema.as_deref().unwrap_or("public");
     let quoted = Postgres.quote(name);
-    let (unique, is_unique) = if unique { ("UNIQUE ", "AND i.indisunique") } else { ("", "") };
+    let (kind, is_unique) = if unique { ("UNIQUE ", "AND i.indisunique") } else { ("", "") };
     let listed = format!("({})", Postgres.quote_all(columns));
     let shape = plan.shape_of_twin(table, name).unwrap_or(&listed);
-    let make = format!(
-        "CREATE {unique}INDEX CONCURRENTLY {quoted} ON {} {shape}",
-        Postgres.table(plan, table)
-    );
-    let remove = format!("DROP INDEX CONCURRENTLY IF EXISTS {}.{quoted}", Postgres.quote(schema));
+    let (on, title) = (Postgres.table(plan, table), format!("create index {name}"));
     let state = |and: &str| is_ours(plan, table, name, columns, and);
-    let mut step = Step::beside(format!("create index {name}"), vec![make])
-        .on([table])
-        .doing(Work::Index)
-        .unless(state(&format!("AND i.indisvalid {is_unique}")));
+    let done = state(&format!("AND i.indisvalid {is_unique}"));
+    if plan.is_partitioned(table) {
+        let is_constraint = plan.indexes.iter().any(|it| {
+            it.table == table && it.constraint && !it.primary && plan.twin_name(&it.name) == name
+        });
+        let mut sql = lock(plan, &[table]);
+        sql.extend(match is_constraint {
+            true => partition_indexes::adopt_as_constraint(plan, table, name, shape),
+            false => vec![format!("CREATE {kind}INDEX {quoted} ON {on} {shape}")],
+        });
+        let pieces = partition_indexes::create_pieces(plan, table, name, shape, unique);
+        return vec![pieces.unless(&done), Step::moment(title, sql).on([table]).unless(done)];
+    }
+    let make = format!("CREATE {kind}INDEX CONCURRENTLY {quoted} ON {on} {shape}");
+    let remove = format!("DROP INDEX CONCURRENTLY IF EXISTS {}.{quoted}", Postgres.quote(schema));
+    let mut step = Step::beside(title, vec![make]).on([table]).doing(Work::Index).unless(done);
     step.ruin = Some((state("AND NOT i.indisvalid"), remove));
-    step
+    vec![step]
 }
 
 /// Creates the index that keeps the old ids unique once they are no longer the primary key.
-pub(super) fn keep_index(plan: &Plan, primary: &Index) -> Step {
+pub(super) fn keep_index(plan: &Plan, primary: &Index) -> Vec<Step> {
     let columns: Vec<_> = primary.columns.iter().map(String::as_str).collect();
     index(plan, primary.table, &plan.kept_name(&primary.name), &columns, true)
 }
@@ -62,22 +77,29 @@ pub(super) fn drop_index(plan: &Plan, table: usize, name: &str, columns: &[&str]
         Postgres.quote(name)
     );
     let ours = is_ours(plan, table, name, columns, "");
+    if plan.is_partitioned(table) {
+        return partition_indexes::drop(plan, table, name, &ours);
+    }
     Step::beside(format!("drop index {name}"), vec![sql])
         .on([table])
         .unless(format!("SELECT 1 WHERE NOT EXISTS ({ours})"))
 }
 
-/// Returns the statement that gives a twin the name and the constraint of its dropped original.
-pub(super) fn succeed(plan: &Plan, original: &Index) -> String {
+/// Returns the statement that gives a twin the name and the constraint of its dropped original. On a
+/// partitioned table, the twin has both already.
+pub(super) fn succeed(plan: &Plan, original: &Index) -> Option<String> {
+    if plan.is_partitioned(original.table) {
+        return None;
+    }
     let (old, new) = (Postgres.quote(&original.name), plan.twin_name(&original.name));
     if !original.constraint {
-        let schema = plan.tables[original.table].schema.as_deref().unwrap_or("public");
-        return format!("ALTER INDEX {} RENAME TO {old}", Postgres.full_name(Some(schema), &new));
+        let twin = partition_indexes::full_name(plan, original.table, &new);
+        return Some(format!("ALTER INDEX {twin} RENAME TO {old}"));
     }
-    format!(
+    Some(format!(
         "ALTER TABLE {} ADD CONSTRAINT {old} {} USING INDEX {}",
         Postgres.table(plan, original.table),
         if original.primary { "PRIMARY KEY" } else { "UNIQUE" },
         Postgres.quote(&new)
-    )
+    ))
 }

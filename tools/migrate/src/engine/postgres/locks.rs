@@ -24,7 +24,7 @@ const WAIT: &str = "SELECT set_config('lock_timeout', greatest(30, least(500, \
 /// The wait for the first lock may last the whole `lock_timeout`, because we hold no other lock
 /// yet. Each later lock gets only the time that is left until the deadline (see `UNTIL`). So the
 /// waits do not add up: in total, clients are blocked for little more than one `lock_timeout`.
-fn lock(plan: &Plan, tables: &[usize]) -> Vec<String> {
+pub(super) fn lock(plan: &Plan, tables: &[usize]) -> Vec<String> {
     let mut sql = vec![UNTIL.to_owned()];
     for table in tables {
         let name = Postgres.table(plan, *table);

@@ -5,19 +5,24 @@
 //! ids. And a publication's column lists and row filters, which may name old ids, must agree with
 //! the replica identity.
 
-use super::names::block;
-use super::{Dialect, Postgres};
+use super::names::for_each;
+use super::partition_indexes::full_name;
+use super::partitions::{tree, tree_of};
 use crate::Error;
 use crate::check::RIGHTS;
 use crate::schema::{Finding, Index, Plan, Property};
 use crate::session::Session;
 
-/// A query that returns more than 0 if the server refuses to update a table. That happens if the
-/// table's updates are published, but the table has no replica identity.
-const REFUSES_UPDATES: &str = "
-SELECT count(*) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-JOIN pg_publication_tables t ON t.schemaname = n.nspname AND t.tablename = c.relname JOIN pg_publication p USING (pubname)
-WHERE c.oid = (?::text)::regclass AND p.pubupdate AND c.relreplident <> 'f' AND pg_get_replica_identity_index(c.oid) IS NULL";
+/// Returns a query that yields more than 0 if the server refuses to update a table. That happens if
+/// the table's updates are published, but the table or a partition has no replica identity.
+fn refuses_updates(plan: &Plan, table: usize) -> String {
+    format!(
+        "SELECT count(*) FROM {} AS tree (part) JOIN pg_class c ON c.oid = part JOIN pg_namespace n ON n.oid = c.relnamespace \
+         JOIN pg_publication_tables t ON t.schemaname = n.nspname AND t.tablename = c.relname JOIN pg_publication p USING (pubname) \
+         WHERE p.pubupdate AND c.relreplident <> 'f' AND pg_get_replica_identity_index(part) IS NULL",
+        tree_of(plan, table)
+    )
+}
 
 /// How a table takes part in logical replication.
 struct Part {
@@ -29,14 +34,17 @@ struct Part {
 /// Reads a table's publications and subscriptions. Subscription names come from
 /// `pg_stat_subscription`, because on PostgreSQL 13 an ordinary role cannot join `pg_subscription`.
 async fn part(session: &mut Session, plan: &Plan, table: usize) -> Result<Option<Part>, Error> {
-    let query = "SELECT (SELECT string_agg(pubname, ', ' ORDER BY pubname) FROM pg_publication_tables \
-        WHERE schemaname = n.nspname AND tablename = c.relname), \
-        (SELECT string_agg(DISTINCT s.subname, ', ') FROM pg_subscription_rel r \
-        JOIN pg_stat_subscription s ON s.subid = r.srsubid WHERE r.srrelid = c.oid), c.relreplident = 'i' \
-        FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = to_regclass(?::text)";
-    let Some(row) = session.row(query, &[Postgres.table(plan, table).into()]).await? else {
-        return Ok(None);
-    };
+    let query = format!(
+        "WITH c AS (SELECT c.oid, nspname, relname, relreplident FROM pg_class c \
+         JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid IN {}) \
+         SELECT (SELECT string_agg(DISTINCT pubname, ', ' ORDER BY pubname) FROM pg_publication_tables \
+         JOIN c ON schemaname = nspname AND tablename = relname), \
+         (SELECT string_agg(DISTINCT s.subname, ', ') FROM pg_subscription_rel r \
+         JOIN pg_stat_subscription s ON s.subid = r.srsubid JOIN c ON r.srrelid = c.oid), \
+         bool_or(relreplident = 'i') FROM c HAVING count(*) > 0",
+        tree_of(plan, table)
+    );
+    let Some(row) = session.row(&query, &[]).await? else { return Ok(None) };
     let has_identity_index = row.integer(2)? == 1;
     Ok(Some(Part {
         publications: row.optional(0),
@@ -63,7 +71,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
         let Some(part) = part(session, plan, table).await? else { continue };
         plan.set(Property::IdentityIndex(table), part.has_identity_index);
         let name = &plan.tables[table].name;
-        if session.number(REFUSES_UPDATES, &[Postgres.table(plan, table).into()]).await? > 0 {
+        if session.number(&refuses_updates(plan, table), &[]).await? > 0 {
             let what = "publishes updates and has no replica identity, so the server refuses the backfill: set REPLICA IDENTITY FULL first";
             plan.findings.push(Finding::stop(RIGHTS, format!("{name} {what}")));
         }
@@ -90,37 +98,38 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
 /// Returns SQL that sets a table's replica identity to `index`, or to DEFAULT if `index` is `None`.
 /// Returns `None` if the table takes no part in replication and has no explicit identity index.
 ///
-/// The SQL changes the identity only if `condition` is true. In `condition`, `c` is the table and
-/// `i` is its current identity index. `i` is NULL if there is no such index, or it was dropped.
+/// The SQL changes the identity only if `condition` is true. In `condition`, `c` is the table or
+/// a partition, and `i` is its current identity index. `i` is NULL if there is no such index, or it
+/// was dropped.
 fn set_identity(plan: &Plan, table: usize, condition: &str, index: Option<&str>) -> Option<String> {
-    let name = Postgres.table(plan, table);
-    let to =
-        index.map_or("DEFAULT".into(), |index| format!("USING INDEX {}", Postgres.quote(index)));
-    let code = format!(
-        "BEGIN
-    IF (SELECT {condition} FROM pg_class c
-        LEFT JOIN pg_index x ON x.indrelid = c.oid AND x.indisreplident
-        LEFT JOIN pg_class i ON i.oid = x.indexrelid WHERE c.oid = {}::regclass) THEN
-        ALTER TABLE {name} REPLICA IDENTITY {to};
-    END IF;
-END",
-        Postgres.literal(&name)
+    let tables = format!(
+        "SELECT c.oid::regclass FROM pg_class c LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisreplident \
+         WHERE c.oid IN {} AND {condition}",
+        tree_of(plan, table)
     );
-    plan.has(Property::Replicated(table)).then(|| block(&code))
+    let to = index.map_or("'DEFAULT'".into(), |index| {
+        format!(
+            "(SELECT format('USING INDEX %I', relname) FROM pg_index JOIN pg_class ON oid = indexrelid \
+             WHERE indrelid = it.oid AND indexrelid IN {})",
+            tree(&full_name(plan, table, index))
+        )
+    });
+    let set = format!("format('ALTER TABLE %s REPLICA IDENTITY %s', it.oid, {to})");
+    plan.has(Property::Replicated(table)).then(|| for_each(&tables, &set))
 }
 
 /// Returns SQL that keeps the replica identity on the old ids when the primary key moves to the new
 /// ids. If the identity was the primary key, the SQL sets it to the unique index that remains on
 /// the old ids.
 pub(super) fn keep_identity(plan: &Plan, primary: &Index) -> Option<String> {
-    let was_key = "c.relreplident IN ('d', 'i') AND i.oid IS NULL";
+    let was_key = "c.relreplident IN ('d', 'i') AND i.indexrelid IS NULL";
     set_identity(plan, primary.table, was_key, Some(&plan.kept_name(&primary.name)))
 }
 
 /// Returns SQL that makes the primary key the replica identity again, after a rollback has moved
 /// the key back to the old ids.
 pub(super) fn restore_identity(plan: &Plan, primary: &Index) -> Option<String> {
-    let is_key = "c.relreplident = 'i' AND (i.oid IS NULL OR x.indisprimary)";
+    let is_key = "c.relreplident = 'i' AND (i.indexrelid IS NULL OR i.indisprimary)";
     set_identity(plan, primary.table, is_key, key_as_identity(plan, primary))
 }
 
@@ -132,7 +141,7 @@ pub(super) fn move_identity(plan: &Plan, index: &Index) -> Option<String> {
         true => (plan.kept_name(&index.name), key_as_identity(plan, index)),
         false => (index.name.clone(), Some(twin.as_str())),
     };
-    let is_identity = format!("i.relname = {}", Postgres.literal(&from));
+    let is_identity = format!("i.indexrelid IN {}", tree(&full_name(plan, index.table, &from)));
     set_identity(plan, index.table, &is_identity, to).filter(|_| index.unique)
 }
 

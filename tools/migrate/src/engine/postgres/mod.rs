@@ -17,8 +17,11 @@ mod names;
 mod next;
 mod numbers;
 mod old_ids;
+mod partition_indexes;
+mod partitions;
 mod policies;
 mod reader;
+mod references;
 mod rekey;
 mod replicas;
 mod rights;
@@ -153,7 +156,8 @@ impl Dialect for Postgres {
 
     /// Splits the table into ranges of disk pages, which hold about `chunk_rows` rows on average.
     /// Counting off exactly `chunk_rows` rows would be slow, because finding the end of each chunk
-    /// would read all remaining rows.
+    /// would read all remaining rows. In a partitioned table, a chunk has the same range of each
+    /// partition.
     fn row_places(&self, table: &str, chunk_rows: i64) -> Option<(Column, String)> {
         let place = Column {
             name: "ctid".into(),
@@ -165,10 +169,10 @@ impl Dialect for Postgres {
         };
         let ends = format!(
             "SELECT format('(%s,0)', page) FROM (SELECT (SELECT count(*) FROM {table}) AS rows, \
-             pg_relation_size({}) / current_setting('block_size')::bigint AS pages) AS of, \
+             (SELECT max(pg_relation_size(part)) FROM {} AS tree (part)) / current_setting('block_size')::bigint AS pages) AS of, \
              LATERAL (SELECT greatest(1, {chunk_rows} * pages / greatest(1, rows)) AS each) AS chunk, \
              generate_series(each, pages - 1, each) AS page",
-            self.literal(table)
+            partitions::tree(table)
         );
         Some((place, ends))
     }

@@ -78,6 +78,13 @@ pub(super) fn block(code: &str) -> String {
     format!("DO {}", dollar_quoted(code))
 }
 
+/// Returns SQL that runs `statement`, an expression of text, for each row `it` of `query`.
+pub(super) fn for_each(query: &str, statement: &str) -> String {
+    block(&format!(
+        "DECLARE\n    it record;\nBEGIN\n    FOR it IN {query} LOOP\n        EXECUTE {statement};\n    END LOOP;\nEND"
+    ))
+}
+
 /// Dollar-quotes the code, with a tag that does not occur in it.
 pub(super) fn dollar_quoted(code: &str) -> String {
     let mut tag = "$idgen$".to_owned();

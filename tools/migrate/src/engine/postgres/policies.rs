@@ -20,12 +20,13 @@ pub(super) async fn describe(
         format!("(to_regclass({table}), {})", Postgres.literal(&carrier.column.name))
     });
     let query = format!(
-        "SELECT quote_ident(p.polname), format('%I.%I', n.nspname, c.relname), n.nspname::text, c.relname::text, \
+        "SELECT quote_ident(p.polname), format('%I.%I', n.nspname, c.relname), m.nspname::text, r.relname::text, \
          pg_get_expr(p.polqual, p.polrelid), pg_get_expr(p.polwithcheck, p.polrelid) \
          FROM pg_policy p JOIN pg_class c ON c.oid = p.polrelid JOIN pg_namespace n ON n.oid = c.relnamespace \
+         JOIN pg_class r ON r.oid = coalesce(pg_partition_root(c.oid), c.oid) JOIN pg_namespace m ON m.oid = r.relnamespace \
          WHERE EXISTS (SELECT FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \
          WHERE d.classid = 'pg_policy'::regclass AND d.objid = p.oid AND d.refclassid = 'pg_class'::regclass \
-         AND (a.attrelid::regclass, a.attname::text) IN ({})) ORDER BY 2, 1",
+         AND (coalesce(pg_partition_root(a.attrelid), a.attrelid::regclass), a.attname::text) IN ({})) ORDER BY 2, 1",
         columns.collect::<Vec<_>>().join(", ")
     );
     let mut found = Vec::new();

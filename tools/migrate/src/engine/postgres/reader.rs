@@ -1,8 +1,8 @@
 //! How PostgreSQL's schema is read.
 
 use super::{
-    Postgres, catalog, checks, dependents, domains, fired, generated, late, logical, policies,
-    replicas, server, wrapping,
+    Postgres, catalog, checks, dependents, domains, fired, generated, late, logical, partitions,
+    policies, replicas, server, wrapping,
 };
 use crate::engine::programs;
 use crate::engine::reader::{self, Answer, Reader};
@@ -32,6 +32,7 @@ impl Reader for Postgres {
             generated::inspect(session, plan).await?;
             domains::inspect(session, plan).await?;
             Self.refresh(session, plan).await?;
+            partitions::inspect(plan);
             plan.findings.extend(super::widening::findings(plan));
             Ok(())
         })
@@ -39,6 +40,7 @@ impl Reader for Postgres {
 
     fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
         Box::pin(async {
+            partitions::refresh(session, plan).await?;
             logical::refresh(session, plan).await?;
             checks::refresh(session, plan).await?;
             wrapping::refresh(session, plan).await?;

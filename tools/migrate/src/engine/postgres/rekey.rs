@@ -18,9 +18,28 @@ fn function(plan: &Plan, event: &str) -> String {
     own(plan, &format!("_{event}"))
 }
 
-/// The names of the two triggers that handle a changed old id.
-pub(super) fn trigger_names(plan: &Plan) -> [String; 2] {
-    EVENTS.map(|event| trigger(plan, 0, event))
+/// The setting that holds the new id of the row whose old id the transaction has changed last.
+const CHANGED: &str = "idgen_migrate.rekeyed";
+
+/// The names of the triggers that handle a changed old id.
+pub(super) fn trigger_names(plan: &Plan) -> Vec<String> {
+    let moved = EVENTS.iter().filter(|_| plan.is_partitioned(0)).map(|it| format!("{it}_moved"));
+    EVENTS
+        .map(String::from)
+        .into_iter()
+        .chain(moved)
+        .map(|event| trigger(plan, 0, &event))
+        .collect()
+}
+
+/// Returns SQL with which the key's BEFORE trigger notes that an update changes the old id.
+///
+/// If the update also moves the row to another partition, the server fires AFTER INSERT triggers
+/// instead of AFTER UPDATE triggers. The note tells such a row from a new one.
+pub(super) fn announce(plan: &Plan) -> String {
+    let new = Postgres.quote(&plan.key().new);
+    let note = format!("\n        PERFORM set_config('{CHANGED}', NEW.{new}::text, true);");
+    if plan.is_partitioned(0) { note } else { String::new() }
 }
 
 /// The statements that create the functions.
@@ -48,19 +67,25 @@ pub(super) fn drop_functions(plan: &Plan) -> impl Iterator<Item = String> {
 /// The statements that create the triggers of the migrated table.
 pub(super) fn triggers(plan: &Plan) -> Vec<String> {
     let root = Postgres.table(plan, 0);
-    let changed = changed(&plan.key().column.name);
+    let new = Postgres.quote(&plan.key().new);
+    let writes = [
+        ("UPDATE", changed(&plan.key().column.name)),
+        ("INSERT", format!("NEW.{new}::text = current_setting('{CHANGED}', true)")),
+    ];
     let kinds = [("", ""), ("CONSTRAINT ", " DEFERRABLE INITIALLY DEFERRED")];
     let count = if plan.references.iter().any(is_late) { 2 } else { 1 };
-    let triggers = trigger_names(plan).into_iter().zip(kinds).zip(EVENTS).take(count);
-    let create = |((name, (kind, when)), event): ((String, (&str, &str)), &str)| {
-        format!(
-            "CREATE {kind}TRIGGER {} AFTER UPDATE ON {root}{when} FOR EACH ROW WHEN ({changed}) \
-             EXECUTE FUNCTION {}()",
-            Postgres.quote(&name),
-            function(plan, event)
-        )
-    };
-    triggers.map(create).collect()
+    let mut sql = Vec::new();
+    for (names, (write, condition)) in trigger_names(plan).chunks(EVENTS.len()).zip(writes) {
+        for ((name, (kind, when)), event) in names.iter().zip(kinds).zip(EVENTS).take(count) {
+            sql.push(format!(
+                "CREATE {kind}TRIGGER {} AFTER {write} ON {root}{when} FOR EACH ROW WHEN ({condition}) \
+                 EXECUTE FUNCTION {}()",
+                Postgres.quote(name),
+                function(plan, event)
+            ));
+        }
+    }
+    sql
 }
 
 /// Whether this foreign key can postpone its check of a changed key until commit. This is true for

@@ -1,7 +1,7 @@
 //! Checks the server's version and the operator's rights.
 
-use super::constraints::is_enforced;
-use super::{Dialect, Postgres};
+use super::partitions::tree_of;
+use super::references::is_enforced;
 use crate::Error;
 use crate::check::{LATE, RIGHTS};
 use crate::schema::{Finding, Plan};
@@ -13,11 +13,13 @@ const SCANS_PAGE_RANGES: i64 = 140_000;
 
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let version = session.number("SELECT current_setting('server_version_num')", &[]).await?;
-    let owns =
-        "SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = (?::text)::regclass";
     for (number, table) in plan.tables.iter().enumerate() {
         let name = &table.name;
-        if session.number(owns, &[Postgres.table(plan, number).into()]).await? == 0 {
+        let owns = format!(
+            "SELECT bool_and(pg_has_role(relowner, 'USAGE')) FROM pg_class WHERE oid IN {}",
+            tree_of(plan, number)
+        );
+        if session.number(&owns, &[]).await? == 0 {
             let what = format!(
                 "this role does not own {name}, so it cannot alter the table: migrate as the \
                  table's owner"

@@ -68,6 +68,23 @@ pub(super) fn trigger(plan: &Plan, i: usize, stage: Stage) -> Option<String> {
     ))
 }
 
+/// Returns `AND` and an SQL condition: an inserted reference's new id is not a stand-in. If `new` is
+/// false, the condition is about the old id.
+///
+/// Only a partitioned table needs this. A row that moves to another partition is inserted there with
+/// the ids that our triggers have given it.
+pub(super) fn and_is_real(plan: &Plan, carrier: &Carrier, new: bool) -> String {
+    if carrier.column.nullable || !plan.is_partitioned(carrier.table) {
+        return String::new();
+    }
+    let [old_id, new_id] =
+        [&carrier.column.name, &carrier.new].map(|it| format!("NEW.{}", Postgres.quote(it)));
+    match new {
+        true => format!(" AND ({new_id} = {}) IS NOT TRUE", new_stand_in(plan, &old_id)),
+        false => format!(" AND ({old_id} = {}) IS NOT TRUE", stand_in(&carrier.column, &new_id)),
+    }
+}
+
 /// Returns SQL for the placeholder of a missing new id, derived from the old id. The placeholder is
 /// a negative number, which no scheme generates, or a UUID that looks random.
 pub(super) fn new_stand_in(plan: &Plan, old: &str) -> String {

@@ -1,14 +1,14 @@
 //! Builds the steps that take a PostgreSQL migration into each phase, and the steps that undo them.
 
 use super::constraints::{
-    act_after, add_reference, allow_null, constraint_exists, drop_reference, is_enforced,
-    keep_comments, not_null, rename_not_null, restore_comments, validate,
+    allow_null, constraint_exists, keep_comments, not_null, rename_not_null, restore_comments,
 };
 use super::indexes::{drop_index, index, keep_index, succeed};
 use super::locks::{lock_all, lock_both};
+use super::references::{act_after, add_reference, drop_reference, rename_twin, validation};
 use super::{
-    Dialect, Postgres, checks, key_default, logical, names, rekey, rights, settle, triggers,
-    wrapping,
+    Dialect, Postgres, checks, key_default, logical, names, partition_indexes, partitions, rekey,
+    rights, settle, triggers, wrapping,
 };
 use crate::engine::conditions::Stage;
 use crate::engine::{Lock, Step, Work, mapping};
@@ -21,7 +21,7 @@ pub(super) fn enter(plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, 
         Phase::Expanded => expand(plan, lanes)?,
         Phase::Constrained => constrain(plan, lanes)?,
         Phase::ReadingNew if plan.keep_key => drop_order_index(plan),
-        Phase::Swapped => vec![swap(plan, lanes)?],
+        Phase::Swapped => swap(plan, lanes)?,
         Phase::Contracted => contract(plan, lanes)?,
         _ => Vec::new(),
     };
@@ -77,7 +77,7 @@ pub(super) fn add_columns(plan: &Plan, table: usize) -> Vec<String> {
 /// Creates the index by which the backfill reads old rows in order.
 fn create_order_index(plan: &Plan) -> Vec<Step> {
     let found = plan.order_index().into_iter();
-    found.map(|(name, columns)| index(plan, 0, &name, &columns, false)).collect()
+    found.flat_map(|(name, columns)| index(plan, 0, &name, &columns, false)).collect()
 }
 
 fn drop_order_index(plan: &Plan) -> Vec<Step> {
@@ -111,9 +111,9 @@ fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = Vec::new();
     for twin in &plan.indexes {
         let columns = plan.twins(twin.table, &twin.columns);
-        steps.push(index(plan, twin.table, &plan.twin_name(&twin.name), &columns, twin.unique));
+        steps.extend(index(plan, twin.table, &plan.twin_name(&twin.name), &columns, twin.unique));
     }
-    steps.extend(plan.replaced().map(|primary| keep_index(plan, primary)));
+    steps.extend(plan.replaced().flat_map(|primary| keep_index(plan, primary)));
     // A client can write a child row before its parent row. NOT NULL and the foreign keys on the
     // new ids would refuse the child row, unless the triggers are in the mode `Enforced`. So switch
     // the triggers first.
@@ -138,9 +138,7 @@ fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
                 "",
             )),
         );
-        if is_enforced(reference) {
-            steps.push(validate(plan, reference.table, &plan.twin_name(&reference.name)));
-        }
+        steps.extend(validation(plan, reference, true, true));
     }
     Ok(steps)
 }
@@ -198,30 +196,33 @@ fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 
 // ---- swapped -----------------------------------------------------------------------
 
-fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
+fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+    // The primary key of a partitioned table cannot take over the twin's index. So that index is
+    // dropped, and the foreign keys that need it are created again.
+    let recreated = plan.references.iter().filter(|reference| {
+        partition_indexes::primaries(plan).any(|primary| primary.table == reference.to)
+    });
     let mut sql = lock_all(plan);
     sql.extend(keep_comments(plan));
     sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, false)));
     sql.extend(plan.references.iter().map(|reference| act_after(plan, reference, false)));
-    sql.extend(
-        plan.primaries().map(|primary| primary_from(plan, primary, &plan.twin_name(&primary.name))),
-    );
+    sql.extend(recreated.clone().map(|reference| drop_reference(plan, reference, true)));
+    sql.extend(plan.primaries().flat_map(|primary| move_primary(plan, primary, true)));
+    sql.extend(recreated.clone().map(|reference| add_reference(plan, reference, true)));
     sql.extend(plan.primaries().filter_map(|primary| logical::keep_identity(plan, primary)));
     sql.extend(restore_comments(plan, true));
     sql.extend(switch_triggers_sql(plan, lanes, Stage::Swapped)?);
-    let step = Step::moment("make the new id the primary key, and point references to it", sql)
-        .on(0..plan.tables.len());
-    Ok(match plan.primaries().next() {
-        Some(primary) => step.unless(primary_has(plan, primary, true)),
-        None => step,
-    })
+    let title = "make the new id the primary key, and point references to it";
+    let mut steps = moving_primaries(plan, true, Step::moment(title, sql));
+    steps.extend(recreated.flat_map(|reference| validation(plan, reference, true, false)));
+    Ok(steps)
 }
 
 fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = Vec::new();
     for primary in plan.primaries() {
         let columns = plan.twins(primary.table, &primary.columns);
-        steps.push(index(plan, primary.table, &plan.twin_name(&primary.name), &columns, true));
+        steps.extend(index(plan, primary.table, &plan.twin_name(&primary.name), &columns, true));
     }
     let mut sql = lock_all(plan);
     sql.extend(keep_comments(plan));
@@ -230,9 +231,7 @@ fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     for twin in [false, true] {
         sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, twin)));
     }
-    sql.extend(
-        plan.primaries().map(|primary| primary_from(plan, primary, &plan.kept_name(&primary.name))),
-    );
+    sql.extend(plan.primaries().flat_map(|primary| move_primary(plan, primary, false)));
     for twin in [false, true] {
         sql.extend(plan.references.iter().map(|reference| add_reference(plan, reference, twin)));
     }
@@ -241,26 +240,44 @@ fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     sql.extend(restore_comments(plan, false));
     sql.extend(switch_triggers_sql(plan, lanes, Stage::Enforced)?);
     sql.extend(rekey::drop_functions(plan));
-    let step = Step::moment("make the old id the primary key again", sql).on(0..plan.tables.len());
-    steps.push(match plan.primaries().next() {
-        Some(primary) => step.unless(primary_has(plan, primary, false)),
-        None => step,
-    });
-    for reference in plan.references.iter().filter(|reference| is_enforced(reference)) {
-        steps.push(validate(plan, reference.table, &reference.name));
-        steps.push(validate(plan, reference.table, &plan.twin_name(&reference.name)));
+    let step = Step::moment("make the old id the primary key again", sql);
+    steps.extend(moving_primaries(plan, false, step));
+    for reference in &plan.references {
+        steps.extend(validation(plan, reference, false, false));
+        steps.extend(validation(plan, reference, true, true));
     }
-    steps.extend(plan.primaries().map(|primary| keep_index(plan, primary)));
+    steps.extend(plan.primaries().flat_map(|primary| keep_index(plan, primary)));
+    let prepared = partition_indexes::primaries(plan);
+    steps.extend(prepared.map(|primary| partition_indexes::unprepare_key(plan, primary)));
     Ok(steps)
 }
 
-fn primary_from(plan: &Plan, primary: &Index, index: &str) -> String {
+/// Returns `step`, which moves the primary keys, after the steps that prepare the partitions for it.
+/// All of them are skipped once the keys have moved.
+fn moving_primaries(plan: &Plan, new: bool, step: Step) -> Vec<Step> {
+    let prepared = partition_indexes::primaries(plan);
+    let prepared = prepared.map(|primary| partition_indexes::prepare_key(plan, primary, new));
+    let done = plan.primaries().next().map(|primary| primary_has(plan, primary, new));
+    let steps = prepared.chain([step.on(0..plan.tables.len())]);
+    steps.map(|step| Step { done: done.clone(), ..step }).collect()
+}
+
+/// Returns the statements that move a primary key to the new ids, or back to the old ids.
+fn move_primary(plan: &Plan, primary: &Index, new: bool) -> Vec<String> {
+    let index = if new { plan.twin_name(&primary.name) } else { plan.kept_name(&primary.name) };
+    if plan.is_partitioned(primary.table) {
+        let index = partition_indexes::full_name(plan, primary.table, &index);
+        return vec![
+            format!("DROP INDEX {index}"),
+            partition_indexes::replace_key(plan, primary, new),
+        ];
+    }
     let name = Postgres.quote(&primary.name);
-    format!(
+    vec![format!(
         "ALTER TABLE {} DROP CONSTRAINT {name}, ADD CONSTRAINT {name} PRIMARY KEY USING INDEX {}",
         Postgres.table(plan, primary.table),
-        Postgres.quote(index)
-    )
+        Postgres.quote(&index)
+    )]
 }
 
 /// A query that yields 1 if the primary key is on the new columns. If `new` is false, it tests for
@@ -289,6 +306,7 @@ fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         free.then(|| format!("ALTER TABLE {table} ALTER COLUMN {old} DROP NOT NULL"))
     };
     let mut off = lock_all(plan);
+    off.extend(partitions::check_latecomers(plan));
     off.extend(plan.indexes.iter().filter_map(|index| logical::move_identity(plan, index)));
     off.extend(plan.carriers.iter().filter_map(free));
     off.extend((0..plan.tables.len()).flat_map(|table| triggers::drop_triggers(plan, table)));
@@ -310,14 +328,12 @@ fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
                 format!("DROP COLUMN IF EXISTS {}", Postgres.quote(&carrier.column.name))
             })
             .collect();
-        let mut sql = vec![format!("ALTER TABLE {name} {}", columns.join(", "))];
+        let mut sql = partition_indexes::pass_names(plan, table);
+        sql.push(format!("ALTER TABLE {name} {}", columns.join(", ")));
         let twins = plan.indexes.iter().filter(|index| index.table == table && !index.primary);
-        sql.extend(twins.map(|original| succeed(plan, original)));
-        for reference in plan.references.iter().filter(|reference| reference.table == table) {
-            let (old, new) =
-                (Postgres.quote(&reference.name), Postgres.quote(&plan.twin_name(&reference.name)));
-            sql.push(format!("ALTER TABLE {name} RENAME CONSTRAINT {new} TO {old}"));
-        }
+        sql.extend(twins.filter_map(|original| succeed(plan, original)));
+        let references = plan.references.iter().filter(|reference| reference.table == table);
+        sql.extend(references.map(|reference| rename_twin(plan, reference)));
         let gone = old_is_gone(plan, table);
         let title = format!("drop the old ids of {} permanently", plan.tables[table].name);
         steps.push(Step::moment(title, sql).on([table]).unless(gone));
@@ -333,9 +349,11 @@ fn keep_mapping(plan: &Plan) -> Step {
     let table = mapping::table(plan);
     // The cast keeps the table from depending on a domain of the app.
     let select = mapping::select(plan, &format!("::{}", plan.key().column.stored_type()));
+    // No index keeps the ids of a partitioned table unique.
+    let key = if plan.is_partitioned(0) { "old_id, new_id" } else { "old_id" };
     let sql = vec![
         format!("CREATE TABLE {table} AS {select}"),
-        format!("ALTER TABLE {table} ADD PRIMARY KEY (old_id)"),
+        format!("ALTER TABLE {table} ADD PRIMARY KEY ({key})"),
     ];
     let done = format!(
         "SELECT 1 WHERE to_regclass({}) IS NOT NULL OR EXISTS ({})",

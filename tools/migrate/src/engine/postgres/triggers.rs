@@ -52,12 +52,16 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
             continue;
         }
         if i == 0 {
+            // An update that moves a row to another partition fires no AFTER UPDATE trigger.
+            let (when, moves) = match plan.is_partitioned(0) {
+                true => ("BEFORE", generated::may_move(plan)),
+                false => ("AFTER", conditions::changes_order(plan, changed)),
+            };
             sql.push(format!(
-                "CREATE TRIGGER {} AFTER UPDATE ON {name} FOR EACH ROW \
-                 WHEN (OLD.{} IS NOT NULL AND ({})) EXECUTE FUNCTION {}()",
+                "CREATE TRIGGER {} {when} UPDATE ON {name} FOR EACH ROW \
+                 WHEN (OLD.{} IS NOT NULL AND ({moves})) EXECUTE FUNCTION {}()",
                 Postgres.quote(&trigger(plan, i, "edited")),
                 Postgres.quote(&carrier.new),
-                conditions::changes_order(plan, changed),
                 edited_function(plan)
             ));
         }
@@ -175,12 +179,13 @@ fn complete_key(plan: &Plan, stage: Stage) -> String {
         NEW.{new} := {next}();
     END IF;
     IF TG_OP = 'UPDATE' AND OLD.{new} IS NOT NULL THEN
-        PERFORM {next}();
+        PERFORM {next}();{}
     END IF;
     IF NEW.{old} IS NULL THEN
         NEW.{old} := {};
     END IF;
 ",
+            rekey::announce(plan),
             old_ids::expression(plan)
         ),
     };
@@ -197,7 +202,7 @@ fn complete_reference(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) ->
     let new_changed = changed(&carrier.new);
     let body = match stage {
         Stage::Filling | Stage::Enforced => format!(
-            "    IF TG_OP = 'INSERT' THEN wins := {};
+            "    IF TG_OP = 'INSERT' THEN wins := {}{};
     ELSE wins := {};
     END IF;
     IF wins THEN
@@ -207,6 +212,7 @@ fn complete_reference(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) ->
     END IF;
 ",
             conditions::old_is_given(&Postgres, carrier),
+            settle::and_is_real(plan, carrier, false),
             conditions::old_wins(plan, carrier, changed),
             new_from_old(plan, carrier, stage),
             old_from_new(plan, carrier, stage)
@@ -215,7 +221,7 @@ fn complete_reference(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) ->
         // advances the id counter to the current time. From the counter, the check `old-writers`
         // can tell when a client last used old ids.
         Stage::Swapped => format!(
-            "    IF TG_OP = 'INSERT' THEN wins := NEW.{new} IS NOT NULL OR NEW.{old} IS NULL;
+            "    IF TG_OP = 'INSERT' THEN wins := NEW.{new} IS NOT NULL{is_real} OR NEW.{old} IS NULL;
     ELSE wins := {new_changed};
     END IF;
     IF wins THEN
@@ -230,6 +236,7 @@ fn complete_reference(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) ->
             old_from_new(plan, carrier, stage),
             new_from_old(plan, carrier, stage),
             next_function(plan),
+            is_real = settle::and_is_real(plan, carrier, true),
             not_default = conditions::and_not_default(&Postgres, carrier),
             old = Postgres.quote(&carrier.column.name),
             new = Postgres.quote(&carrier.new)

@@ -3,20 +3,20 @@
 //! Each column gets a 64-bit copy, which a trigger keeps equal. Clients never use the copies. One
 //! transaction then drops the originals, and gives the copies their names.
 //!
-//! **Invariant:** no statement of that transaction reads the rows.
+//! **Invariant:** no statement of that transaction reads the rows, except in a partition that
+//! has just arrived.
 
-use super::constraints::{
-    add_reference, allow_null, drop_reference, is_enforced, keep_comments, not_null,
-    rename_not_null, restore_comments, validate,
-};
+use super::constraints::{allow_null, keep_comments, not_null, rename_not_null, restore_comments};
 use super::indexes::{drop_index, index, succeed};
 use super::locks::lock_all;
 use super::names::{block, create_function, function, trigger};
-use super::{Dialect, Postgres, checks, steps, triggers};
+use super::partition_indexes::{pass_names, prepare_key, primaries, replace_key, unprepare_key};
+use super::references::{add_reference, drop_reference, validation};
+use super::{Dialect, Postgres, checks, partitions, steps, triggers};
 use crate::Phase;
 use crate::check::DEPENDENTS;
 use crate::engine::Step;
-use crate::schema::{Carrier, Finding, Plan, Property};
+use crate::schema::{Carrier, Finding, Index, Plan, Property};
 
 /// Returns a finding for each table that takes part in logical replication. The other side would
 /// have to add and rename its columns at the same moments.
@@ -32,21 +32,27 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
 
 pub(super) fn enter(plan: &Plan, to: Phase) -> Vec<Step> {
     let tables = 0..plan.tables.len();
+    // The last phase repeats these steps for the partitions that have arrived since `constrained`.
+    let keys = primaries(plan).map(|primary| prepare_key(plan, primary, true));
     match to {
         Phase::Expanded => tables.map(|table| expand(plan, table)).collect(),
         Phase::Constrained => {
-            let indexes = plan.indexes.iter().map(|it| {
+            let indexes = twinned(plan).flat_map(|it| {
                 let columns = plan.twins(it.table, &it.columns);
                 index(plan, it.table, &plan.twin_name(&it.name), &columns, it.unique)
             });
             let required = plan.carriers.iter().filter(|carrier| !carrier.column.nullable);
-            indexes.chain(required.flat_map(|carrier| not_null(plan, carrier))).collect()
+            indexes
+                .chain(keys)
+                .chain(required.flat_map(|carrier| not_null(plan, carrier)))
+                .collect()
         }
         Phase::Contracted => {
-            let references = plan.references.iter().filter(|reference| is_enforced(reference));
-            let references = references.map(|it| validate(plan, it.table, &it.name));
+            let references =
+                plan.references.iter().flat_map(|it| validation(plan, it, false, false));
             let checks = tables.flat_map(|table| checks::validations(plan, table));
-            [replace(plan)].into_iter().chain(references).chain(checks).collect()
+            let keys = keys.map(|step| step.unless(is_replaced(plan)));
+            keys.chain([replace(plan)]).chain(references).chain(checks).collect()
         }
         _ => Vec::new(),
     }
@@ -56,7 +62,7 @@ pub(super) fn leave(plan: &Plan, from: Phase) -> Vec<Step> {
     match from {
         Phase::Expanded => steps::undo_expand(plan),
         Phase::Constrained => {
-            let indexes = plan.indexes.iter().map(|it| {
+            let indexes = twinned(plan).map(|it| {
                 drop_index(
                     plan,
                     it.table,
@@ -64,10 +70,22 @@ pub(super) fn leave(plan: &Plan, from: Phase) -> Vec<Step> {
                     &plan.twins(it.table, &it.columns),
                 )
             });
+            let indexes =
+                indexes.chain(primaries(plan).map(|primary| unprepare_key(plan, primary)));
             plan.carriers.iter().map(|carrier| allow_null(plan, carrier)).chain(indexes).collect()
         }
         _ => Vec::new(),
     }
+}
+
+/// The indexes that get a twin. The primary key of a partitioned table only needs its pieces.
+fn twinned(plan: &Plan) -> impl Iterator<Item = &Index> {
+    plan.indexes.iter().filter(|index| !(index.primary && plan.is_partitioned(index.table)))
+}
+
+/// A query that yields 1 once the copies have replaced the columns.
+fn is_replaced(plan: &Plan) -> String {
+    steps::lacks(plan, 0, &plan.key().new)
 }
 
 fn expand(plan: &Plan, table: usize) -> Step {
@@ -92,10 +110,13 @@ fn expand(plan: &Plan, table: usize) -> Step {
 fn replace(plan: &Plan) -> Step {
     let tables = || 0..plan.tables.len();
     let mut sql = lock_all(plan);
+    sql.extend(partitions::check_latecomers(plan));
     sql.extend(keep_comments(plan));
     sql.extend(tables().flat_map(|table| triggers::drop_triggers(plan, table)));
     sql.extend(triggers::drop_functions(plan));
     sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, false)));
+    sql.extend(primaries(plan).map(|primary| replace_key(plan, primary, true)));
+    sql.extend(tables().flat_map(|table| pass_names(plan, table)));
     for carrier in &plan.carriers {
         let table = Postgres.table(plan, carrier.table);
         let (old, new) = (Postgres.quote(&carrier.column.name), Postgres.quote(&carrier.new));
@@ -104,12 +125,12 @@ fn replace(plan: &Plan) -> Step {
         sql.push(format!("ALTER TABLE {table} RENAME COLUMN {new} TO {old}"));
         sql.push(rename_not_null(plan, carrier));
     }
-    sql.extend(plan.indexes.iter().map(|original| succeed(plan, original)));
+    sql.extend(plan.indexes.iter().filter_map(|original| succeed(plan, original)));
     sql.extend(plan.references.iter().map(|reference| add_reference(plan, reference, false)));
     sql.extend(tables().flat_map(|table| checks::replace(plan, table)));
     sql.extend(restore_comments(plan, false));
     let title = "replace the columns with their 64-bit copies";
-    Step::moment(title, sql).on(tables()).unless(steps::lacks(plan, 0, &plan.key().new))
+    Step::moment(title, sql).on(tables()).unless(is_replaced(plan))
 }
 
 /// Returns SQL that moves a column's default or identity to its copy, and widens its sequence.

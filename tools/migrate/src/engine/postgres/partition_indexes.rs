@@ -1,0 +1,170 @@
+//! Indexes and primary keys of partitioned tables.
+//!
+//! The server can neither index a partitioned table concurrently, nor make its index a constraint.
+//! It can do both for a partition. So each partition first gets its own index, called a *piece*. The
+//! statement for the whole table then adopts the pieces, and reads only the partitions that have
+//! arrived in between.
+
+use super::locks::lock;
+use super::names::{block, for_each};
+use super::partitions::{leaves, tree, tree_of};
+use super::{Dialect, Postgres};
+use crate::engine::{Step, Work};
+use crate::schema::{Index, Plan, suffixed};
+
+/// Returns the quoted name of an index of `plan.tables[table]`, with its schema.
+pub(super) fn full_name(plan: &Plan, table: usize, name: &str) -> String {
+    Postgres.full_name(plan.tables[table].schema.as_deref(), name)
+}
+
+/// Returns SQL for the name of the piece that the partition `leaf` has of the index `name`. The name
+/// ends in the partition's object id, which has at most ten digits.
+fn piece_name(name: &str) -> String {
+    let longest = suffixed(name, "_0123456789");
+    format!("{} || leaf::oid", Postgres.literal(&longest[..longest.len() - 10]))
+}
+
+/// Returns a query that lists the pieces of an index that no index has adopted yet.
+pub(super) fn pieces(plan: &Plan, table: usize, name: &str) -> String {
+    format!(
+        "SELECT leaf, c.oid::regclass AS piece, c.relname, i.indisvalid FROM {} JOIN pg_index i ON i.indrelid = leaf \
+         JOIN pg_class c ON c.oid = i.indexrelid WHERE c.relname = {} AND NOT c.relispartition",
+        leaves(plan, table),
+        piece_name(name)
+    )
+}
+
+/// Creates the missing pieces of an index, and replaces those that a failed attempt left invalid.
+/// `shape` is the SQL that follows the table's name.
+pub(super) fn create_pieces(
+    plan: &Plan,
+    table: usize,
+    name: &str,
+    shape: &str,
+    unique: bool,
+) -> Step {
+    let query = format!(
+        "SELECT CASE WHEN piece IS NULL THEN format('CREATE {}INDEX CONCURRENTLY %I ON %s %s', {}, leaf, {}) \
+         ELSE format('DROP INDEX CONCURRENTLY %s', piece) END \
+         FROM {} LEFT JOIN ({}) AS pieces USING (leaf) WHERE indisvalid IS NOT TRUE ORDER BY leaf",
+        if unique { "UNIQUE " } else { "" },
+        piece_name(name),
+        Postgres.literal(shape),
+        leaves(plan, table),
+        pieces(plan, table, name)
+    );
+    Step::generated(format!("create index {name} on each partition"), &query)
+        .on([table])
+        .doing(Work::Index)
+}
+
+/// Returns statements that create a UNIQUE constraint from its pieces.
+pub(super) fn adopt_as_constraint(
+    plan: &Plan,
+    table: usize,
+    name: &str,
+    shape: &str,
+) -> Vec<String> {
+    // A constraint has no method, and names its treatment of NULL before its columns.
+    let columns = shape.trim_start_matches("USING btree ");
+    let columns = match columns.split_once(" NULLS NOT DISTINCT") {
+        Some((before, after)) => format!("NULLS NOT DISTINCT {before}{after}"),
+        None => columns.into(),
+    };
+    let constrain = "format('ALTER TABLE %s ADD UNIQUE USING INDEX %I', it.leaf, it.relname)";
+    let (on, quoted) = (Postgres.table(plan, table), Postgres.quote(name));
+    vec![
+        for_each(&pieces(plan, table, name), constrain),
+        format!("ALTER TABLE {on} ADD CONSTRAINT {quoted} UNIQUE {columns}"),
+    ]
+}
+
+/// Drops an index, or the pieces of an unfinished one. `ours` is a query that yields 1 if the index
+/// exists.
+pub(super) fn drop(plan: &Plan, table: usize, name: &str, ours: &str) -> Step {
+    let (on, index) = (Postgres.table(plan, table), full_name(plan, table, name));
+    let pieces = pieces(plan, table, name);
+    let mut sql = lock(plan, &[table]);
+    sql.push(block(&format!(
+        "BEGIN IF EXISTS ({ours}) THEN ALTER TABLE {on} DROP CONSTRAINT IF EXISTS {}; DROP INDEX IF EXISTS {index}; END IF; END",
+        Postgres.quote(name)
+    )));
+    sql.push(for_each(&pieces, "format('DROP INDEX %s', it.piece)"));
+    let done = format!("SELECT 1 WHERE NOT EXISTS ({ours}) AND NOT EXISTS ({pieces})");
+    Step::moment(format!("drop index {name}"), sql).on([table]).unless(done)
+}
+
+/// Returns the name and the columns of the pieces that will become a primary key: on the new ids if
+/// `new` is true, and on the old ids otherwise.
+fn key<'a>(plan: &'a Plan, primary: &'a Index, new: bool) -> (String, Vec<&'a str>) {
+    let (name, columns) = match new {
+        true => (plan.twin_name(&primary.name), plan.twins(primary.table, &primary.columns)),
+        false => {
+            (plan.kept_name(&primary.name), primary.columns.iter().map(String::as_str).collect())
+        }
+    };
+    (suffixed(&name, "_pk"), columns)
+}
+
+/// The primary keys of partitioned tables that the migration replaces.
+pub(super) fn primaries(plan: &Plan) -> impl Iterator<Item = &Index> {
+    plan.replaced().filter(|primary| plan.is_partitioned(primary.table))
+}
+
+/// Creates the pieces for `replace_key`. The pieces of the twin cannot serve, because an adopted
+/// index cannot be detached.
+pub(super) fn prepare_key(plan: &Plan, primary: &Index, new: bool) -> Step {
+    let (name, columns) = key(plan, primary, new);
+    create_pieces(plan, primary.table, &name, &format!("({})", Postgres.quote_all(&columns)), true)
+}
+
+/// Undoes `prepare_key` for the new ids.
+pub(super) fn unprepare_key(plan: &Plan, primary: &Index) -> Step {
+    drop(plan, primary.table, &key(plan, primary, true).0, "SELECT WHERE false")
+}
+
+/// Returns SQL that replaces a primary key with the pieces from `prepare_key`. The key of each
+/// partition keeps its name.
+pub(super) fn replace_key(plan: &Plan, primary: &Index, new: bool) -> String {
+    let (name, columns) = key(plan, primary, new);
+    let (on, quoted) = (Postgres.table(plan, primary.table), Postgres.quote(&primary.name));
+    let keys = format!(
+        "pg_constraint WHERE contype = 'p' AND conrelid IN {}",
+        tree_of(plan, primary.table)
+    );
+    block(&format!(
+        "DECLARE
+    it record;
+    names jsonb := (SELECT jsonb_object_agg(conrelid::text, conname) FROM {keys});
+BEGIN
+    ALTER TABLE {on} DROP CONSTRAINT {quoted};
+    FOR it IN {} LOOP
+        EXECUTE format('ALTER TABLE %s ADD PRIMARY KEY USING INDEX %I', it.leaf, it.relname);
+    END LOOP;
+    ALTER TABLE {on} ADD CONSTRAINT {quoted} PRIMARY KEY ({});
+    FOR it IN SELECT conindid::regclass AS key, names ->> conrelid::text AS name FROM {keys} AND conname <> names ->> conrelid::text LOOP
+        EXECUTE format('ALTER INDEX %s RENAME TO %I', it.key, it.name);
+    END LOOP;
+END",
+        pieces(plan, primary.table, &name),
+        Postgres.quote_all(&columns)
+    ))
+}
+
+/// Returns statements that pass the names of a table's indexes on to their twins, on the table and
+/// on each partition. They must run just before the old columns are dropped.
+pub(super) fn pass_names(plan: &Plan, table: usize) -> Vec<String> {
+    let originals = plan.indexes.iter().filter(|it| it.table == table && !it.primary);
+    let pass = |original: &Index| {
+        let [old, new] = [&original.name, &plan.twin_name(&original.name)]
+            .map(|name| tree(&full_name(plan, table, name)));
+        let pairs = format!(
+            "SELECT c.oid::regclass::text AS original, c.relname, c.oid, n.indexrelid::regclass AS twin \
+             FROM pg_index o JOIN pg_class c ON c.oid = o.indexrelid JOIN pg_index n USING (indrelid) \
+             WHERE o.indexrelid IN {old} AND n.indexrelid IN {new} ORDER BY c.oid"
+        );
+        let rename = "format('ALTER INDEX %s RENAME TO idgen_%s; ALTER INDEX %s RENAME TO %I', it.original, it.oid, it.twin, it.relname)";
+        for_each(&pairs, rename)
+    };
+    originals.filter(|_| plan.is_partitioned(table)).map(pass).collect()
+}

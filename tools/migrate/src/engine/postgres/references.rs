@@ -1,0 +1,199 @@
+//! Adds and drops foreign keys. They are added without reading the rows, and validated later without
+//! blocking other clients.
+//!
+//! Before version 18, a partitioned table cannot have a foreign key that is not validated. So each
+//! partition gets its own. Once these are valid, the foreign key of the whole table adopts them.
+
+use super::constraints::{constraint_exists, validate};
+use super::locks::lock_both;
+use super::names::{block, for_each};
+use super::partitions::{leaves, tree_of};
+use super::{Dialect, Postgres};
+use crate::engine::{Step, Work};
+use crate::schema::{Plan, Property, Reference};
+
+/// Whether the server enforces a foreign key. A NOT ENFORCED foreign key cannot be validated.
+pub(super) fn is_enforced(reference: &Reference) -> bool {
+    !reference.clauses.contains("NOT ENFORCED")
+}
+
+fn name_of(plan: &Plan, reference: &Reference, twin: bool) -> String {
+    if twin { plan.twin_name(&reference.name) } else { reference.name.clone() }
+}
+
+/// Returns the clause of ALTER TABLE that adds a foreign key or its twin.
+fn clause(plan: &Plan, reference: &Reference, twin: bool) -> String {
+    let Reference { table, columns, to, to_columns, clauses, cleared, .. } = reference;
+    let list = |table: usize, columns: &[String]| match twin {
+        true => Postgres.quote_all(&plan.twins(table, columns)),
+        false => Postgres.quote_all(&columns.iter().map(String::as_str).collect::<Vec<_>>()),
+    };
+    let mut clauses = clauses.clone();
+    if !cleared.is_empty() {
+        let actions = ["ON DELETE SET NULL", "ON DELETE SET DEFAULT"];
+        if let Some(action) = actions.iter().find(|action| clauses.contains(*action)) {
+            clauses = clauses.replace(action, &format!("{action} ({})", list(*table, cleared)));
+        }
+    }
+    format!(
+        "ADD CONSTRAINT {} FOREIGN KEY ({}) REFERENCES {} ({}){clauses}",
+        Postgres.quote(&name_of(plan, reference, twin)),
+        list(*table, columns),
+        Postgres.table(plan, *to),
+        list(*to, to_columns)
+    )
+}
+
+/// Returns SQL that adds a foreign key to a whole partitioned table, with its comment.
+fn add_to_whole(plan: &Plan, reference: &Reference, twin: bool) -> String {
+    let on = Postgres.table(plan, reference.table);
+    let comment = plan.text_of(Property::Comment(reference.table, &reference.name));
+    format!(
+        "ALTER TABLE {on} {}; COMMENT ON CONSTRAINT {} ON {on} IS {}",
+        clause(plan, reference, twin),
+        Postgres.quote(&name_of(plan, reference, twin)),
+        comment.map_or("NULL".into(), |comment| Postgres.literal(comment))
+    )
+}
+
+/// Returns a query that yields the foreign key of the partition `leaf`.
+fn of_leaf(name: &str) -> String {
+    let name = Postgres.literal(name);
+    format!(
+        "SELECT FROM pg_constraint WHERE conrelid = leaf AND conname = {name} AND conparentid = 0"
+    )
+}
+
+/// Returns SQL that adds a foreign key. The steps from `validation` must follow.
+pub(super) fn add_reference(plan: &Plan, reference: &Reference, twin: bool) -> String {
+    let clause = format!("{} NOT VALID", clause(plan, reference, twin));
+    if !plan.is_partitioned(reference.table) {
+        return format!("ALTER TABLE {} {clause}", Postgres.table(plan, reference.table));
+    }
+    let (whole, leaves) = (add_to_whole(plan, reference, twin), leaves(plan, reference.table));
+    if !is_enforced(reference) {
+        return whole;
+    }
+    block(&format!(
+        "DECLARE
+    it regclass;
+BEGIN
+    FOR it IN SELECT leaf FROM {leaves} WHERE NOT EXISTS ({}) LOOP
+        EXECUTE format('ALTER TABLE %s %s', it, {});
+    END LOOP;
+    IF NOT EXISTS (SELECT FROM {leaves}) THEN
+        {whole};
+    END IF;
+END",
+        of_leaf(&name_of(plan, reference, twin)),
+        Postgres.literal(&clause)
+    ))
+}
+
+/// The steps that validate a foreign key. If `beside_old` is true, it is a twin whose original still
+/// exists: see `act_after`.
+pub(super) fn validation(
+    plan: &Plan,
+    reference: &Reference,
+    twin: bool,
+    beside_old: bool,
+) -> Vec<Step> {
+    let (table, name) = (reference.table, name_of(plan, reference, twin));
+    if !is_enforced(reference) {
+        return Vec::new();
+    }
+    if !plan.is_partitioned(table) {
+        return vec![validate(plan, table, &name)];
+    }
+    let query = format!(
+        "SELECT format('ALTER TABLE %s VALIDATE CONSTRAINT %I', leaf, {}) FROM {} \
+         WHERE EXISTS ({} AND NOT convalidated) ORDER BY leaf",
+        Postgres.literal(&name),
+        leaves(plan, table),
+        of_leaf(&name)
+    );
+    let mut sql = lock_both(plan, reference);
+    sql.push(add_to_whole(plan, reference, twin));
+    sql.extend(beside_old.then(|| act_after(plan, reference, true)));
+    let steps = [
+        Step::generated(format!("validate {name} on each partition"), &query)
+            .on([table])
+            .doing(Work::Read),
+        Step::moment(format!("add {name} to the whole table"), sql).on(reference.tables()),
+    ];
+    steps.map(|step| step.unless(constraint_exists(plan, table, &name, ""))).into()
+}
+
+pub(super) fn drop_reference(plan: &Plan, reference: &Reference, twin: bool) -> String {
+    let (table, name) = (reference.table, name_of(plan, reference, twin));
+    let (on, quoted) = (Postgres.table(plan, table), Postgres.quote(&name));
+    let whole = format!("ALTER TABLE {on} DROP CONSTRAINT IF EXISTS {quoted}");
+    if !plan.is_partitioned(table) {
+        return whole;
+    }
+    let left =
+        format!("SELECT leaf FROM {} WHERE EXISTS ({})", leaves(plan, table), of_leaf(&name));
+    let drop = format!(
+        "format('ALTER TABLE %s DROP CONSTRAINT %I', it.leaf, {})",
+        Postgres.literal(&name)
+    );
+    format!("{whole}; {}", for_each(&left, &drop))
+}
+
+/// Returns a WITH clause for the table `family`. It lists a twin, and the constraints that the server
+/// derives from it for each referring and each referenced partition.
+fn family(plan: &Plan, reference: &Reference) -> String {
+    format!(
+        "WITH RECURSIVE family (member) AS (SELECT oid FROM pg_constraint WHERE conrelid IN {} AND conname = {} \
+         UNION SELECT oid FROM pg_constraint JOIN family ON conparentid = member)",
+        tree_of(plan, reference.table),
+        Postgres.literal(&plan.twin_name(&reference.name))
+    )
+}
+
+/// Returns SQL that gives a twin the name of its dropped original. The derived constraints get it
+/// too, because errors name them. If a table has several, they are numbered as the server does it.
+pub(super) fn rename_twin(plan: &Plan, reference: &Reference) -> String {
+    let (old, new) = (&reference.name, plan.twin_name(&reference.name));
+    if !reference.tables().iter().any(|table| plan.is_partitioned(*table)) {
+        let (on, old, new) =
+            (Postgres.table(plan, reference.table), Postgres.quote(old), Postgres.quote(&new));
+        return format!("ALTER TABLE {on} RENAME CONSTRAINT {new} TO {old}");
+    }
+    let members = format!(
+        "{} SELECT conrelid, conname FROM pg_constraint JOIN family ON oid = member ORDER BY conname <> {}, oid",
+        family(plan, reference),
+        Postgres.literal(&new)
+    );
+    let rename = format!(
+        "(SELECT format('ALTER TABLE %s RENAME CONSTRAINT %I TO %I', it.conrelid::regclass, it.conname, free) \
+         FROM generate_series(0, (SELECT count(*) FROM pg_constraint WHERE conrelid = it.conrelid)) AS n, \
+         concat(CASE WHEN n > 0 AND current_setting('server_version_num')::int >= 180000 THEN '_' END, nullif(n, 0)) AS ending, \
+         concat(CASE WHEN octet_length({0} || ending) > 63 THEN left({0}, -length(ending)) ELSE {0} END, ending) AS free \
+         WHERE NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = it.conrelid AND conname = free) ORDER BY n LIMIT 1)",
+        Postgres.literal(old)
+    );
+    for_each(&members, &rename)
+}
+
+/// Makes the actions of a new foreign key run after the actions of the old foreign key. If `after`
+/// is false, restores the usual order.
+///
+/// PostgreSQL runs actions such as ON DELETE SET NULL as internal triggers, in the order of their
+/// names. Each name is `RI_ConstraintTrigger_a_` plus a number. The numbers are sorted as text, so
+/// the new foreign key may act first. If it clears a column that both foreign keys share, the old
+/// foreign key cannot find the row, and leaves the old id in place. To prevent this, we rename the
+/// new triggers from `_a_` to `_b_`. A trigger that has a parent is renamed with it.
+pub(super) fn act_after(plan: &Plan, reference: &Reference, after: bool) -> String {
+    let names = ["RI_ConstraintTrigger_a_", "RI_ConstraintTrigger_b_"];
+    let [from, to] = if after { names } else { [names[1], names[0]] };
+    let triggers = format!(
+        "{} SELECT tgname, tgrelid::regclass FROM pg_trigger JOIN family ON tgconstraint = member \
+         WHERE tgisinternal AND tgparentid = 0 AND starts_with(tgname, '{from}')",
+        family(plan, reference)
+    );
+    let rename = format!(
+        "format('ALTER TRIGGER %I ON %s RENAME TO %I', it.tgname, it.tgrelid, replace(it.tgname, '{from}', '{to}'))"
+    );
+    for_each(&triggers, &rename)
+}

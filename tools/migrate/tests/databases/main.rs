@@ -10,6 +10,7 @@ mod acting;
 mod actor;
 mod clocks;
 mod connections;
+mod counter;
 mod course;
 mod crashes;
 mod created;

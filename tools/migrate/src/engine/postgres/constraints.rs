@@ -1,7 +1,7 @@
 //! Adds NOT NULL to the new columns, and keeps the comments of constraints. A constraint is added
 //! without reading the rows, and validated later without blocking other clients.
 
-use super::names::block;
+use super::names::{block, for_each};
 use super::partitions::tree_of;
 use super::{Dialect, Postgres};
 use crate::engine::{Step, Work};
@@ -129,16 +129,33 @@ pub(super) fn not_null(plan: &Plan, carrier: &Carrier) -> Vec<Step> {
     ]
 }
 
+/// Returns SQL that allows NULL in a column. In PostgreSQL 18, a partition can have a NOT NULL
+/// constraint of its own, which outlasts that of the whole table.
+pub(super) fn drop_not_null(plan: &Plan, table: usize, column: &str) -> String {
+    let (on, clause) = (
+        Postgres.table(plan, table),
+        format!("ALTER COLUMN {} DROP NOT NULL", Postgres.quote(column)),
+    );
+    if !plan.is_partitioned(table) {
+        return format!("ALTER TABLE {on} {clause}");
+    }
+    let parts =
+        format!("SELECT relid FROM pg_partition_tree({}) ORDER BY level", Postgres.literal(&on));
+    for_each(
+        &parts,
+        &format!("format('ALTER TABLE %s %s', it.relid, {})", Postgres.literal(&clause)),
+    )
+}
+
 /// Undoes `not_null`, however far it got.
 pub(super) fn allow_null(plan: &Plan, carrier: &Carrier) -> Step {
-    let sql = format!(
-        "ALTER TABLE {} ALTER COLUMN {} DROP NOT NULL, DROP CONSTRAINT IF EXISTS {}",
-        Postgres.table(plan, carrier.table),
-        Postgres.quote(&carrier.new),
-        Postgres.quote(&check_name(carrier))
-    );
+    let (on, check) = (Postgres.table(plan, carrier.table), Postgres.quote(&check_name(carrier)));
+    let sql = vec![
+        drop_not_null(plan, carrier.table, &carrier.new),
+        format!("ALTER TABLE {on} DROP CONSTRAINT IF EXISTS {check}"),
+    ];
     let title = format!("allow NULL in {}.{} again", plan.tables[carrier.table].name, carrier.new);
-    Step::moment(title, vec![sql]).on([carrier.table])
+    Step::moment(title, sql).on([carrier.table])
 }
 
 /// PostgreSQL 18 names a NOT NULL constraint after its column. Returns SQL that gives this

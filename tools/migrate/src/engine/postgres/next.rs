@@ -1,58 +1,128 @@
-//! The function with which the database makes new ids.
+//! How the database makes new ids.
+//!
+//! Each id increments a counter, or moves it to the current tick if it is behind the clock. An
+//! advisory lock ensures that only one session changes the counter at a time.
+//!
+//! **Invariant:** the counter is set with `setval`. `nextval` would change what the app's
+//! `lastval()` returns.
 
-use super::names::dollar_quoted;
+use super::names::{dollar_quoted, next_function, positions};
 use super::{Dialect, Postgres};
 use crate::engine::ids::{self, Pieces};
 use crate::schema::Plan;
 use crate::target::Lanes;
 use crate::{Error, fnv};
 
-/// Returns SQL that creates the function that returns the next new id. The function
-/// increments the id counter, or moves it to the current tick if it is behind the clock.
+/// The variable that `assign` needs.
+pub(super) const DECLARATIONS: &str = "DECLARE\n    p bigint;\n";
+
+/// A write with only old ids leaves the counter alone if it is less than this far behind the clock.
+const RECENT_MICROS: i128 = 10_000;
+
+/// Returns SQL that creates the function that returns the next new id.
 ///
-/// An advisory lock ensures that only one session changes the counter at a time. Such a lock would
-/// normally be held until the client commits. To release it sooner, the function takes it in a
-/// subtransaction, and aborts the subtransaction straight away.
+/// If another session has the lock, the function waits for it. That kind of lock would normally be
+/// held until the client commits. To release it sooner, the function takes it in a subtransaction,
+/// and aborts the subtransaction straight away.
 pub(super) fn create_next(
     plan: &Plan,
     lanes: &Lanes,
     function: &str,
     sequence: &str,
 ) -> Result<String, Error> {
-    let sequence = Postgres.literal(sequence);
-    // The key of the advisory lock is a hash of the migration's name. The operator's session holds
-    // another advisory lock whose key is made in the same way. The word `position` keeps the two
-    // keys apart.
-    let lock = fnv::hash(format!("idgen-migrate position {}", plan.name).bytes()).cast_signed();
-    let fence = plan.fence.unwrap_or(0);
-    let base = lanes.timebase();
-    let epoch_micros = base.epoch().as_nanos() / 1_000;
-    let tick_nanos = u128::from(base.tick_nanos());
-    let per_tick = lanes.per_tick();
-    let id = ids::of_position(lanes, &Uuid)?;
+    let (lock, id) = (lock_key(plan), ids::of_position(lanes, &Uuid)?);
     let sql_type = Postgres.new_column(&plan.target, "").sql_type;
     let body = dollar_quoted(&format!(
-        "DECLARE
-    tick bigint;
-    p bigint;
-BEGIN
-    BEGIN
-        PERFORM pg_advisory_xact_lock({lock});
-        tick := greatest({fence}, ((extract(epoch FROM clock_timestamp()) * 1000000)::bigint - ({epoch_micros})) * 1000 / {tick_nanos});
-        p := greatest(coalesce(pg_sequence_last_value({sequence}::regclass), -1) + 1, tick * {per_tick});
-        PERFORM setval({sequence}, p);
-        -- Abort the subtransaction to release the lock. This does not undo setval.
-        RAISE EXCEPTION USING ERRCODE = 'IDG01';
-    EXCEPTION WHEN SQLSTATE 'IDG01' THEN
-        NULL;
-    END;
+        "{DECLARATIONS}BEGIN
+    {}
+    IF p IS NULL THEN
+        BEGIN
+            PERFORM pg_advisory_xact_lock({lock});
+            p := {};
+            -- Abort the subtransaction to release the lock. This does not undo setval.
+            RAISE EXCEPTION USING ERRCODE = 'IDG01';
+        EXCEPTION WHEN SQLSTATE 'IDG01' THEN
+            NULL;
+        END;
+    END IF;
     RETURN {id};
-END"
+END",
+        try_advance(plan, lanes, sequence),
+        advance(plan, lanes, sequence)
     ));
     Ok(format!(
         "CREATE OR REPLACE FUNCTION {function}() RETURNS {sql_type} LANGUAGE plpgsql VOLATILE \
          SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS {body}"
     ))
+}
+
+/// Returns a trigger's statements that put the next new id into `target`. They call the function
+/// only if they must wait, because a call costs as much as an id.
+pub(super) fn assign(plan: &Plan, lanes: &Lanes, target: &str) -> Result<String, Error> {
+    Ok(format!(
+        "{}\n    {target} := CASE WHEN p IS NULL THEN {}() ELSE {} END;",
+        try_advance(plan, lanes, &positions(plan)),
+        next_function(plan),
+        ids::of_position(lanes, &Uuid)?
+    ))
+}
+
+/// Returns an SQL condition that is true unless the triggers' counter has advanced just now.
+pub(super) fn is_behind(plan: &Plan, lanes: &Lanes) -> String {
+    let (sequence, per_tick) = (Postgres.literal(&positions(plan)), lanes.per_tick());
+    format!(
+        "coalesce(pg_sequence_last_value({sequence}), 0) / {per_tick} < {}",
+        tick(lanes, RECENT_MICROS)
+    )
+}
+
+/// The key of the advisory lock is a hash of the migration's name. The operator's session holds
+/// another advisory lock whose key is made in the same way. The word `position` keeps the two keys
+/// apart.
+fn lock_key(plan: &Plan) -> i64 {
+    fnv::hash(format!("idgen-migrate position {}", plan.name).bytes()).cast_signed()
+}
+
+/// Returns SQL for the tick of a time that lies `micros_ago` in the past.
+fn tick(lanes: &Lanes, micros_ago: i128) -> String {
+    let base = lanes.timebase();
+    format!(
+        "((date_part('epoch', clock_timestamp()) * 1000000)::bigint - ({})) * 1000 / {}",
+        base.epoch().as_nanos() / 1_000 + micros_ago,
+        base.tick_nanos()
+    )
+}
+
+/// Returns an SQL expression that advances the counter, and yields its position. It needs the lock.
+fn advance(plan: &Plan, lanes: &Lanes, sequence: &str) -> String {
+    let (sequence, per_tick) = (Postgres.literal(sequence), lanes.per_tick());
+    let least = i128::from(plan.fence.unwrap_or(0)) * i128::from(per_tick);
+    format!(
+        "setval({sequence}, greatest({least}, pg_sequence_last_value({sequence}) + 1, {} * {per_tick}))",
+        tick(lanes, 0)
+    )
+}
+
+/// Returns statements that advance the counter and set `p`, if the lock is free. Otherwise `p` is
+/// NULL.
+///
+/// This takes the lock for the session, which can release it without the cost of an exception. But
+/// no rollback releases such a lock. So one expression takes and releases it: the server cancels a
+/// function between its statements. The handler covers an error inside the expression.
+fn try_advance(plan: &Plan, lanes: &Lanes, sequence: &str) -> String {
+    let lock = lock_key(plan);
+    format!(
+        "BEGIN
+        p := CASE WHEN NOT pg_try_advisory_lock({lock}) THEN NULL
+            WHEN {} IS NULL THEN NULL
+            WHEN pg_advisory_unlock({lock}) THEN currval({}) END;
+    EXCEPTION WHEN OTHERS OR query_canceled THEN
+        PERFORM pg_advisory_unlock({lock});
+        RAISE;
+    END;",
+        advance(plan, lanes, sequence),
+        Postgres.literal(sequence)
+    )
 }
 
 /// How PostgreSQL writes the parts of a UUID.

@@ -10,7 +10,7 @@ use super::names::{block, for_each};
 use super::partitions::{leaves, tree_of};
 use super::{Dialect, Postgres};
 use crate::engine::{Step, Work};
-use crate::schema::{Plan, Property, Reference};
+use crate::schema::{Plan, Property, Reference, suffixed};
 
 /// Whether the server enforces a foreign key. A NOT ENFORCED foreign key cannot be validated.
 pub(super) fn is_enforced(reference: &Reference) -> bool {
@@ -151,8 +151,8 @@ fn family(plan: &Plan, reference: &Reference) -> String {
     )
 }
 
-/// Returns SQL that gives a twin the name of its dropped original. The derived constraints get it
-/// too, because errors name them. If a table has several, they are numbered as the server does it.
+/// Returns SQL that gives a twin the name of its dropped original. Errors and ORMs also name the
+/// derived constraints, so those get the names that the server would give them.
 pub(super) fn rename_twin(plan: &Plan, reference: &Reference) -> String {
     let (old, new) = (&reference.name, plan.twin_name(&reference.name));
     if !reference.tables().iter().any(|table| plan.is_partitioned(*table)) {
@@ -160,20 +160,28 @@ pub(super) fn rename_twin(plan: &Plan, reference: &Reference) -> String {
             (Postgres.table(plan, reference.table), Postgres.quote(old), Postgres.quote(&new));
         return format!("ALTER TABLE {on} RENAME CONSTRAINT {new} TO {old}");
     }
+    let table = &plan.tables[reference.table].name;
+    let usual = format!("{table}_{}_fkey", reference.columns.join("_"));
+    // Leave room for the number.
+    let short = |name: &str| {
+        Postgres.literal(suffixed(name, "_0000").strip_suffix("_0000").unwrap_or(name))
+    };
     let members = format!(
-        "{} SELECT conrelid, conname FROM pg_constraint JOIN family ON oid = member ORDER BY conname <> {}, oid",
+        "{} SELECT conrelid, conname, CASE WHEN conname = {new} THEN {} \
+         WHEN current_setting('server_version_num')::int < 180000 THEN {} ELSE {} || '_' END AS stem, \
+         (conname <> {new} AND current_setting('server_version_num')::int >= 180000)::int AS first \
+         FROM pg_constraint JOIN family ON oid = member ORDER BY conname <> {new}, oid",
         family(plan, reference),
-        Postgres.literal(&new)
+        Postgres.literal(old),
+        short(&usual),
+        short(old),
+        new = Postgres.literal(&new)
     );
-    let rename = format!(
-        "(SELECT format('ALTER TABLE %s RENAME CONSTRAINT %I TO %I', it.conrelid::regclass, it.conname, free) \
-         FROM generate_series(0, (SELECT count(*) FROM pg_constraint WHERE conrelid = it.conrelid)) AS n, \
-         concat(CASE WHEN n > 0 AND current_setting('server_version_num')::int >= 180000 THEN '_' END, nullif(n, 0)) AS ending, \
-         concat(CASE WHEN octet_length({0} || ending) > 63 THEN left({0}, -length(ending)) ELSE {0} END, ending) AS free \
-         WHERE NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = it.conrelid AND conname = free) ORDER BY n LIMIT 1)",
-        Postgres.literal(old)
-    );
-    for_each(&members, &rename)
+    let rename = "(SELECT format('ALTER TABLE %s RENAME CONSTRAINT %I TO %I', it.conrelid::regclass, it.conname, free) \
+        FROM generate_series(it.first, (SELECT count(*) FROM pg_constraint WHERE conrelid = it.conrelid)) AS n, \
+        concat(it.stem, nullif(n, 0)) AS free \
+        WHERE NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = it.conrelid AND conname = free) ORDER BY n LIMIT 1)";
+    for_each(&members, rename)
 }
 
 /// Makes the actions of a new foreign key run after the actions of the old foreign key. If `after`

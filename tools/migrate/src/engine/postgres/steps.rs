@@ -1,7 +1,8 @@
 //! Builds the steps that take a PostgreSQL migration into each phase, and the steps that undo them.
 
 use super::constraints::{
-    allow_null, constraint_exists, keep_comments, not_null, rename_not_null, restore_comments,
+    allow_null, constraint_exists, drop_not_null, keep_comments, not_null, rename_not_null,
+    restore_comments,
 };
 use super::indexes::{drop_index, index, keep_index, succeed};
 use super::locks::{lock_all, lock_both};
@@ -301,9 +302,7 @@ fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let free = |carrier: &Carrier| {
         let free =
             !carrier.column.nullable && carrier.column.default.as_deref() != Some("identity");
-        let (table, old) =
-            (Postgres.table(plan, carrier.table), Postgres.quote(&carrier.column.name));
-        free.then(|| format!("ALTER TABLE {table} ALTER COLUMN {old} DROP NOT NULL"))
+        free.then(|| drop_not_null(plan, carrier.table, &carrier.column.name))
     };
     let mut off = lock_all(plan);
     off.extend(partitions::check_latecomers(plan));

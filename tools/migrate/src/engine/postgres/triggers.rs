@@ -16,12 +16,12 @@ pub(super) fn functions(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<
     let mut sql = vec![
         format!("CREATE SEQUENCE IF NOT EXISTS {} AS bigint MINVALUE 0 START 0", positions(plan)),
         next::create_next(plan, lanes, &next_function(plan), &positions(plan))?,
-        complete_key(plan, stage),
+        complete_key(plan, lanes, stage)?,
         create_edited(plan, lanes)?,
     ];
     sql.extend(settle::functions(plan, stage));
     let references = plan.carriers.iter().enumerate().skip(1);
-    sql.extend(references.map(|(i, carrier)| complete_reference(plan, i, carrier, stage)));
+    sql.extend(references.map(|(i, carrier)| complete_reference(plan, lanes, i, carrier, stage)));
     if stage == Stage::Swapped {
         sql.extend(rekey::functions(plan));
         sql.extend(old_ids::create_sequence(plan));
@@ -67,8 +67,9 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
         }
         let function = function(plan, i);
         sql.push(format!(
-            "CREATE TRIGGER {} BEFORE INSERT ON {name} FOR EACH ROW EXECUTE FUNCTION {function}()",
-            Postgres.quote(&trigger(plan, i, "insert"))
+            "CREATE TRIGGER {} BEFORE INSERT ON {name} FOR EACH ROW{} EXECUTE FUNCTION {function}()",
+            Postgres.quote(&trigger(plan, i, "insert")),
+            if i == 0 { format!(" WHEN ({})", key_is_lacking(plan, stage)) } else { String::new() }
         ));
         sql.push(format!(
             "CREATE TRIGGER {} BEFORE UPDATE ON {name} \
@@ -94,7 +95,17 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
     sql
 }
 
-/// Returns the WHEN condition of the UPDATE trigger for the migrated key.
+/// Returns the WHEN condition of the INSERT trigger for the migrated key.
+fn key_is_lacking(plan: &Plan, stage: Stage) -> String {
+    let (old, new) = (Postgres.quote(&plan.key().column.name), Postgres.quote(&plan.key().new));
+    match stage {
+        Stage::Filling | Stage::Enforced => format!("NEW.{new} IS NULL"),
+        Stage::Swapped => format!("NEW.{new} IS NULL OR NEW.{old} IS NULL"),
+    }
+}
+
+/// Returns the WHEN condition of the UPDATE trigger for the migrated key. The server parses it for
+/// each statement, so it must be short.
 fn key_fires(plan: &Plan, stage: Stage) -> String {
     let key = plan.key();
     let (new, moved) = (Postgres.quote(&key.new), generated::may_move(plan));
@@ -105,7 +116,7 @@ fn key_fires(plan: &Plan, stage: Stage) -> String {
     let early = format!("OLD.{new} IS NULL AND NEW.{new} IS NULL AND ({moved})");
     match stage {
         // The trigger has to detect a client that changes the old id alone.
-        Stage::Swapped => format!("{early} OR ({old_changed} AND NOT {new_changed})"),
+        Stage::Swapped => format!("{old_changed} AND NOT {new_changed}"),
         // If a client changes a new id, the trigger restores it.
         Stage::Filling | Stage::Enforced => {
             format!("{early} OR (OLD.{new} IS NOT NULL AND {new_changed})")
@@ -156,17 +167,17 @@ fn create_edited(plan: &Plan, lanes: &Lanes) -> Result<String, Error> {
 }
 
 /// Creates the function that fills in the missing ids of a row in the migrated table.
-fn complete_key(plan: &Plan, stage: Stage) -> String {
+fn complete_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error> {
     let key = plan.key();
     let (old, new) = (Postgres.quote(&key.column.name), Postgres.quote(&key.new));
-    let next = next_function(plan);
+    let (next, assign) = (next_function(plan), next::assign(plan, lanes, &format!("NEW.{new}"))?);
     let body = match stage {
         Stage::Filling | Stage::Enforced => format!(
             "    IF TG_OP = 'UPDATE' AND OLD.{new} IS NOT NULL THEN
         NEW.{new} := OLD.{new};
     END IF;
     IF NEW.{new} IS NULL THEN
-        NEW.{new} := {next}();
+    {assign}
     END IF;
 "
         ),
@@ -176,7 +187,7 @@ fn complete_key(plan: &Plan, stage: Stage) -> String {
         // `old-writers` later reads that time from the counter.
         Stage::Swapped => format!(
             "    IF NEW.{new} IS NULL THEN
-        NEW.{new} := {next}();
+    {assign}
     END IF;
     IF TG_OP = 'UPDATE' AND OLD.{new} IS NOT NULL THEN
         PERFORM {next}();{}
@@ -189,7 +200,7 @@ fn complete_key(plan: &Plan, stage: Stage) -> String {
             old_ids::expression(plan)
         ),
     };
-    create_function(&function(plan, 0), "", &body)
+    Ok(create_function(&function(plan, 0), next::DECLARATIONS, &body))
 }
 
 /// Returns SQL that creates the trigger function for a referring column. A reference has an old id
@@ -198,7 +209,13 @@ fn complete_key(plan: &Plan, stage: Stage) -> String {
 /// The function prefers the old id before the swap, and the new id afterwards. If the client wrote
 /// only the id that is not preferred, the function uses that id instead, and the SQL variable
 /// `wins` is false.
-fn complete_reference(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) -> String {
+fn complete_reference(
+    plan: &Plan,
+    lanes: &Lanes,
+    i: usize,
+    carrier: &Carrier,
+    stage: Stage,
+) -> String {
     let new_changed = changed(&carrier.new);
     let body = match stage {
         Stage::Filling | Stage::Enforced => format!(
@@ -228,7 +245,7 @@ fn complete_reference(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) ->
     {}
     ELSE
     {}
-    IF {new_changed} AND (TG_OP = 'UPDATE' OR TRUE{not_default}) THEN
+    IF {new_changed} AND (TG_OP = 'UPDATE' OR TRUE{not_default}) AND {is_behind} THEN
         PERFORM {}();
     END IF;
     END IF;
@@ -237,6 +254,7 @@ fn complete_reference(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) ->
             new_from_old(plan, carrier, stage),
             next_function(plan),
             is_real = settle::and_is_real(plan, carrier, true),
+            is_behind = next::is_behind(plan, lanes),
             not_default = conditions::and_not_default(&Postgres, carrier),
             old = Postgres.quote(&carrier.column.name),
             new = Postgres.quote(&carrier.new)

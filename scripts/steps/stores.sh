@@ -31,7 +31,7 @@ step_stores() {
 }
 
 # step_released: builds the command of the last release, and runs it beside the present one on every
-# kind of store. IDGEN_TEST_RELEASED can name a binary that is built already.
+# kind of store, and in migrations. IDGEN_TEST_RELEASED can name a binary that is built already.
 step_released() {
     local old=$target_dir/released
     if [[ -z ${IDGEN_TEST_RELEASED:-} ]]; then
@@ -44,6 +44,7 @@ step_released() {
     export IDGEN_TEST_RELEASED
     start_postgres
     start_mariadb
+    tests --test migrate -- --ignored last_release::
     start_redis
     start_etcd
     start_zookeeper

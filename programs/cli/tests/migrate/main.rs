@@ -5,6 +5,7 @@
 
 mod database;
 mod first_time;
+mod last_release;
 #[cfg(unix)]
 mod terminal;
 

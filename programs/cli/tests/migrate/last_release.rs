@@ -1,0 +1,162 @@
+//! Migrations that pass between the last release's command and this one.
+
+use std::process::Command;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::{env, thread};
+
+use idgen_migrate::Phase;
+use idgen_migrate::session::Session;
+
+use super::database::Database;
+use super::{output_of, words};
+
+const SHOP: &str = "CREATE TABLE p (id INT PRIMARY KEY, n INT); \
+    CREATE TABLE o (id INT PRIMARY KEY, p_id INT NOT NULL, n INT, FOREIGN KEY (p_id) REFERENCES p (id)); \
+    INSERT INTO p VALUES (1, 71); INSERT INTO o VALUES (1, 1, 71)";
+
+const START: &str = "start p --to snowflake";
+
+/// Returns an empty database on the server that `variable` names.
+fn on_server(variable: &str) -> Database {
+    static COUNT: AtomicU32 = AtomicU32::new(0);
+    let number = COUNT.fetch_add(1, Ordering::Relaxed);
+    let name = format!("idgen_release_{}_{number}", std::process::id());
+    let address =
+        env::var(variable).unwrap_or_else(|_| panic!("{variable}: scripts/test released"));
+    let mut database = Database { address, folder: tempfile::tempdir().unwrap() };
+    database.run(&format!("CREATE DATABASE {name}"));
+    database.address = format!("{}/{name}", database.address.rsplit_once('/').unwrap().0);
+    database
+}
+
+fn postgres() -> Database {
+    on_server("IDGEN_TEST_POSTGRES")
+}
+
+/// Runs a check on an empty database of each engine at once.
+fn on_every_engine(check: impl Fn(&Database) + Sync) {
+    thread::scope(|scope| {
+        for database in [postgres(), on_server("IDGEN_TEST_MYSQL"), Database::with("SELECT 1")] {
+            let check = &check;
+            scope.spawn(move || check(&database));
+        }
+    });
+}
+
+/// Like `Database::output`, with the released command.
+fn released(database: &Database, command: &str, code: i32) -> String {
+    let program = env::var_os("IDGEN_TEST_RELEASED");
+    let mut idgen = Command::new(
+        program.unwrap_or_else(|| panic!("IDGEN_TEST_RELEASED: scripts/test released")),
+    );
+    idgen.arg("migrate").args(command.split(' ')).env("IDGEN_DATABASE", &database.address);
+    words(&output_of(&idgen.output().unwrap(), code))
+}
+
+fn advance(to: Phase) -> String {
+    format!("advance p --to {to} --yes --quiet 0s --accept shadow --accept old-writers")
+}
+
+/// Writes as an app that knows no new ids.
+fn write(database: &Database, id: u32) {
+    database.run(&format!("INSERT INTO p (id, n) VALUES ({id}, 7{id})"));
+    database.run(&format!("INSERT INTO o (id, p_id, n) VALUES ({id}, {id}, 7{id})"));
+}
+
+fn linked(database: &Database) -> i64 {
+    let query = "SELECT count(*) FROM o JOIN p ON p.id_new = o.p_id_new AND p.n = o.n";
+    let count = async { Session::connect(&database.address).await?.number(query, &[]).await };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.unwrap().block_on(count).unwrap()
+}
+
+#[test]
+#[ignore = "needs the release and servers: scripts/test released"]
+fn a_migration_of_the_release_goes_on_from_every_phase() {
+    for phase in Phase::ALL.into_iter().filter(|phase| *phase < Phase::Contracted) {
+        on_every_engine(|database| {
+            database.run(SHOP);
+            released(database, START, 0);
+            if phase > Phase::Planned {
+                released(database, &advance(phase), 0);
+            }
+            write(database, 2);
+            if phase < Phase::OldWritesStopped {
+                database.output(&advance(Phase::OldWritesStopped), 0);
+            }
+            write(database, 3);
+            database.output(&format!("{} --accept key-default", advance(Phase::Contracted)), 0);
+            assert_eq!(linked(database), 3, "{phase} on {}", database.address);
+            database.output("rename p --yes", 0);
+        });
+    }
+}
+
+#[test]
+#[ignore = "needs the release and servers: scripts/test released"]
+fn a_partitioned_table_that_the_release_left_outside_stays_there() {
+    for phase in [Phase::Planned, Phase::Constrained] {
+        let database = postgres();
+        database.run(SHOP);
+        database.run("CREATE TABLE e (p_id INT REFERENCES p, n INT) PARTITION BY LIST (n)");
+        database.run("CREATE TABLE e_1 PARTITION OF e DEFAULT");
+        released(&database, &format!("{START} --accept outside"), 0);
+        if phase > Phase::Planned {
+            released(&database, &advance(phase), 0);
+        }
+        database.output(&advance(Phase::ReadingNew), 0);
+        database.assert_output(
+            &advance(Phase::Swapped),
+            1,
+            &["e_p_id_fkey", "drop this foreign key"],
+        );
+        database.run("ALTER TABLE e DROP CONSTRAINT e_p_id_fkey");
+        database.output(&format!("{} --accept unlinked", advance(Phase::Contracted)), 0);
+        assert_eq!(linked(&database), 1);
+    }
+}
+
+#[test]
+#[ignore = "needs the release and servers: scripts/test released"]
+fn the_release_works_with_our_triggers_on_postgres() {
+    for phase in [Phase::Expanded, Phase::Constrained, Phase::Swapped] {
+        let database = postgres();
+        database.run(SHOP);
+        database.output(START, 0);
+        database.output(&advance(phase), 0);
+        write(&database, 2);
+        if phase == Phase::Swapped {
+            let refused = released(&database, "advance p --patience 0s", 1);
+            assert!(refused.contains("last wrote with only old ids"), "{refused}");
+            released(&database, "rollback p", 0);
+        }
+        released(&database, &advance(Phase::OldWritesStopped), 0);
+        write(&database, 3);
+        released(&database, &advance(Phase::Contracted), 0);
+        assert_eq!(linked(&database), 3);
+    }
+}
+
+/// Starts a migration, and checks that the release can neither advance it, nor undo or forget it.
+fn assert_refused(database: &Database, schema: &str, start: &str) {
+    database.run(&format!("{SHOP}; {schema}"));
+    database.output(start, 0);
+    for phase in [Phase::Planned, Phase::Expanded] {
+        for command in ["advance p", "rollback p --yes", "forget p", "status p"] {
+            let refused = released(database, command, 1);
+            assert!(refused.contains("format 2 needs a later idgen"), "{command}: {refused}");
+        }
+        database.assert_output("status --json", 0, &[&format!("\"{phase}\"")]);
+        database.output("advance p", 0);
+    }
+}
+
+#[test]
+#[ignore = "needs the release and servers: scripts/test released"]
+fn the_release_refuses_what_it_would_get_wrong() {
+    let declared = format!("{START} --reference e.p_id");
+    on_every_engine(|database| assert_refused(database, "CREATE TABLE e (p_id INT)", &declared));
+    assert_refused(&postgres(), "SELECT", "start p --to bigint");
+    let partitioned = "CREATE TABLE e (p_id INT REFERENCES p, n INT) PARTITION BY LIST (n)";
+    assert_refused(&postgres(), partitioned, START);
+}

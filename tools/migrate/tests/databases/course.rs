@@ -96,25 +96,22 @@ async fn course(engine: Engine, path: Path, keep_key: bool) {
     let mut session = database.session().await;
     shop::create(&mut session, path).await;
     shop::fill(&mut session, path, customers()).await;
-    println!("{engine:?} {path:?}: {:?} rows", rows(&mut session).await);
+    // The step `million` of scripts/test makes a table of the lines that begin with a bar.
+    println!("| rows before | {}", rows(&mut session).await);
     // This load makes shadow reads, so the check `shadow` must pass without being accepted.
     let strict = Options { accepted: vec!["key-default".into()], ..options() };
     let wish = Wish { keep_key, ..path.wish() };
     let mut migration = begin_with(&database, &wish, strict).await;
     let load = Load::start(&database, path, 4, customers()).await;
     let phases: Vec<_> = migration.plan().phases().skip(1).collect();
-    let last = phases.last().copied();
+    let (last, mut locked) = (phases.last().copied(), 0);
     for phase in phases {
         let began = SystemClock.monotonic();
         let evidence = advance_to(&mut migration, phase).await;
         let seconds = (SystemClock.monotonic() - began).as_secs_f64();
-        let locked = evidence.iter().map(|evidence| evidence.longest_lock_millis).max();
-        println!(
-            "{phase:<18} {seconds:>7.1} s, longest step under a lock {} ms; {:?}",
-            locked.unwrap_or(0),
-            load.counts
-        );
+        println!("| {phase} | {seconds:.1} s");
         for evidence in evidence {
+            locked = locked.max(evidence.longest_lock_millis);
             if let Some(report) = evidence.report {
                 assert_eq!(report.faults(), []);
                 assert!(report.makers.app > 0 && report.makers.trigger > 0, "{:?}", report.makers);
@@ -129,19 +126,29 @@ async fn course(engine: Engine, path: Path, keep_key: bool) {
     }
     tokio::time::sleep(Duration::from_millis(200)).await;
     let counts = load.stop().await;
-    println!("{counts:?}; {:?} rows", rows(&mut session).await);
-    println!("{} requests named a deleted customer", counts.gone.load(Ordering::Relaxed));
+    println!(
+        "| rows after | {}\n| longest step under a lock | {locked} ms",
+        rows(&mut session).await
+    );
+    for (label, count, unit) in [
+        ("longest request of an app", &counts.slowest, " ms"),
+        ("writes", &counts.writes, ""),
+        ("reads", &counts.reads, ""),
+        ("retried", &counts.retries, ""),
+        ("requests that named a deleted customer", &counts.gone, ""),
+    ] {
+        println!("| {label} | {}{unit}", count.load(Ordering::Relaxed));
+    }
     check_final_state(&database).await;
     let old = session.rows("SELECT count(id) FROM customers", &[]).await;
     assert_eq!(old.is_ok(), keep_key, "old ids stay where they are kept, and are gone elsewhere");
 }
 
-/// The number of rows of each table.
-async fn rows(session: &mut Session) -> Vec<(&'static str, i64)> {
-    let mut rows = Vec::new();
+/// The number of rows of all tables.
+async fn rows(session: &mut Session) -> i64 {
+    let mut rows = 0;
     for table in ["customers", "orders", "order_lines", "shipments"] {
-        let count = session.number(&format!("SELECT count(*) FROM {table}"), &[]).await;
-        rows.push((table, count.unwrap()));
+        rows += session.number(&format!("SELECT count(*) FROM {table}"), &[]).await.unwrap();
     }
     rows
 }

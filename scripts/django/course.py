@@ -93,7 +93,11 @@ def widen(queries):
                 rounds += 1
             advance.result()
             print(f"{phase}: none of {rounds * len(queries)} queries failed")
-    connection.cursor().execute("SELECT setval('auth_user_id_seq', 2147483647)")
+    connection.cursor().execute(
+        "ALTER TABLE auth_user AUTO_INCREMENT = 2147483648"
+        if connection.vendor == "mysql"
+        else "SELECT setval('auth_user_id_seq', 2147483647)"
+    )
     user = User.objects.create_user("wide")
     Group.objects.first().user_set.add(user)
     assert User.objects.get(username="wide", groups__isnull=False).pk == user.pk == 2**31

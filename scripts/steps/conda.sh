@@ -10,22 +10,64 @@ from_conda() {
 }
 
 step_mysql() {
-    local programs=${IDGEN_TEST_MYSQL_PROGRAMS:-} data=$scratch/mysql port
+    local programs=${IDGEN_TEST_MYSQL_PROGRAMS:-}
     [[ -n $programs ]] || from_conda 'mysql-server=9.*' 'mysql-client=9.*'
     export IDGEN_TEST_MYSQL_PROGRAMS=$programs
     tests --test stores -- --ignored --test-threads 3 oracles_mysql
 
+    new_mysql mysql IDGEN_TEST_MYSQL --disabled-storage-engines=MEMORY
+    # The tests that every store passes. They are named after MariaDB.
+    tests --test stores -- --ignored --test-threads 6 mariadb:: mariadb_answer mariadb_connection
+    migrations_on_mysql 9
+    ((thorough)) || return 0
+
+    run micromamba create -q -y --always-copy -p "$scratch/conda-8.4" -c conda-forge \
+        'mysql-server=8.4.*' 'mysql-client=8.4.*'
+    programs=$scratch/conda-8.4/bin
+    new_mysql mysql-8.4 IDGEN_TEST_MYSQL
+    migrations_on_mysql 8.4
+}
+
+# new_mysql NAME VARIABLE [SETTING...]: starts the MySQL in `programs`, and exports its address. Sets
+# `mysql` to the command of its client.
+new_mysql() {
+    local name=$1 variable=$2 data=$scratch/$1 port
+    shift 2
     port=$(free_port)
     server_folder "$data"
     local mysqld=("${as_server[@]}" "$programs/mysqld" --no-defaults --datadir="$data/data")
     run "${mysqld[@]}" --initialize-insecure
-    start mysql "${mysqld[@]}" --bind-address=127.0.0.1 --port="$port" --socket="$data/socket" \
-        --mysqlx=OFF --disabled-storage-engines=MEMORY --innodb-flush-log-at-trx-commit=0 --sync-binlog=0
-    wait_for mysql "$programs/mysql" --no-defaults --socket="$data/socket" --user=root \
-        -e 'CREATE DATABASE idgen' 2>/dev/null
-    # The tests that every store passes. They are named after MariaDB.
-    IDGEN_TEST_MYSQL=mysql://root@127.0.0.1:$port/idgen tests --test stores -- --ignored \
-        --test-threads 6 mariadb:: mariadb_answer mariadb_connection
+    start "$name" "${mysqld[@]}" --bind-address=127.0.0.1 --port="$port" --socket="$data/socket" \
+        --mysqlx=OFF --server-id="$port" --max-connections=500 --innodb-flush-log-at-trx-commit=0 \
+        --sync-binlog=0 --innodb-doublewrite=OFF --innodb-flush-method=nosync "$@"
+    mysql=("$programs/mysql" --no-defaults --socket="$data/socket" --user=root)
+    wait_for "$name" "${mysql[@]}" -e 'SET sql_log_bin = 0; CREATE DATABASE idgen' 2>/dev/null
+    export "$variable=mysql://root@127.0.0.1:$port/idgen"
+}
+
+# migrations_on_mysql VERSION: runs the tests of migrations on IDGEN_TEST_MYSQL. They too are named
+# after MariaDB.
+migrations_on_mysql() {
+    local port gtids=(--gtid-mode=ON --enforce-gtid-consistency=ON --sql-require-primary-key=ON)
+    if ((!thorough)); then
+        IDGEN_TEST_MIGRATE_ROWS=200 tests --test databases -- --ignored --test-threads 6 \
+            course::mariadb::sequence_to rollback::mariadb renamed::mariadb ending::mariadb \
+            copied::mariadb_only only_mysql_an_expression
+        return
+    fi
+    new_mysql "logging-$1" IDGEN_TEST_MYSQL_LOGGING
+    new_mysql "source-$1" IDGEN_TEST_MYSQL_SOURCE "${gtids[@]}"
+    new_mysql "replica-$1" IDGEN_TEST_MYSQL_REPLICA "${gtids[@]}"
+    port=${IDGEN_TEST_MYSQL_SOURCE##*:}
+    run "${mysql[@]}" -e "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1',
+        SOURCE_PORT = ${port%/*}, SOURCE_USER = 'root', SOURCE_AUTO_POSITION = 1; START REPLICA"
+    # No release has left a migration on MySQL, and MySQL has no unique index on long texts.
+    local skipped=(--skip released:: --skip a_long_unique_index)
+    # MySQL 9.6 itself cannot cascade an update through two tables, if it changes several rows.
+    [[ $1 != 9 ]] || skipped+=(--skip references_follow_an_old_id)
+    IDGEN_TEST_MIGRATE_ROWS=${IDGEN_TEST_MIGRATE_ROWS:-500} tests --test databases -- --ignored \
+        --test-threads 6 mariadb only_mysql "${skipped[@]}"
+    django "$IDGEN_TEST_MYSQL"
 }
 
 step_kubernetes() {

@@ -36,7 +36,8 @@ step_migrate() {
     # tests on SQLite need no server, so they are part of the step `test`.
     # shellcheck disable=SC2046 # words
     IDGEN_TEST_MIGRATE_ROWS=${IDGEN_TEST_MIGRATE_ROWS:-$(form 500 2000)} \
-        tests --test databases --test 'migrate*' -- --ignored --test-threads 8 --skip postgres_18 $(skipped)
+        tests --test databases --test 'migrate*' -- --ignored --test-threads 8 --skip postgres_18 \
+        --skip only_mysql $(skipped)
     build_with_tests
     run psql -qd "$IDGEN_TEST_POSTGRES" -c "CREATE DATABASE idgen_shop"
     run "$shop" "${IDGEN_TEST_POSTGRES%/*}/idgen_shop"

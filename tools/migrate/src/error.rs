@@ -32,10 +32,10 @@ pub enum Error {
         /// The address, without its password.
         address: String,
     },
-    /// The server uses the MySQL protocol, but is not MariaDB.
+    /// The server is a MySQL before version 8.4.
     #[error(
-        "the server has version {version}, which is not MariaDB: MySQL lacks the triggers, \
-         sequences and in-place changes that a migration needs; use MariaDB 10.6 or later"
+        "the server has version {version}, which is too old for a migration; use MySQL 8.4 or \
+         MariaDB 10.6, or a later version"
     )]
     Server {
         /// The version that the server reports.

@@ -186,7 +186,7 @@ async fn attempt_once(session: &mut Session, step: &Step, options: &Options) -> 
     let Some((before, after)) = &step.frame else {
         return attempt_inside(session, step, options).await;
     };
-    session.run(before).await?;
+    dialect(session.engine()).run(session, before).await?;
     let ended = attempt_inside(session, step, options).await;
     session.run(after).await?;
     ended
@@ -228,7 +228,7 @@ async fn statements(session: &mut Session, step: &Step, options: &Options) -> Re
         if number > 0 && !step.transaction {
             options.pass(format!("within: {}, {number}", step.title))?;
         }
-        session.run(statement).await?;
+        dialect(session.engine()).run(session, statement).await?;
     }
     Ok(())
 }

@@ -144,13 +144,13 @@ pub(crate) async fn look(
     let unasked = unasked.iter().copied();
     let unasked = unasked.map(|name| Unasked { name, last: last_found(&trail, name) }).collect();
     let (mut passes, mut all) = (Vec::new(), Vec::new());
-    for (number, carrier) in state.plan.carriers.iter().enumerate() {
+    for number in backfill::passes(&state.plan) {
         let chunks = store::chunks(session, name, backfill::pass_of(number)).await?;
         let done: Vec<_> = chunks.iter().filter(|chunk| chunk.done).collect();
         let micros: i64 = done.iter().map(|chunk| chunk.micros).sum();
         let rows: i64 = done.iter().map(|chunk| chunk.rows).sum();
         passes.push(Progress {
-            column: format!("{}.{}", state.plan.tables[carrier.table].name, carrier.new),
+            column: backfill::title(&state.plan, number),
             chunks: (done.len(), chunks.len()),
             rows: (rows, chunks.iter().map(|chunk| chunk.rows).sum()),
             rows_per_second: (micros > 0).then(|| rows as f64 * 1e6 / micros as f64),

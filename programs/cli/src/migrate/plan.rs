@@ -95,7 +95,7 @@ const BIGINT: &str = "bigint";
 
 fn targets() -> PossibleValuesParser {
     let schemes = names_that(is_target);
-    let bigint = PossibleValue::new(BIGINT).help("The same ids in 64-bit columns, on PostgreSQL");
+    let bigint = PossibleValue::new(BIGINT).help("The same ids in 64-bit columns");
     PossibleValuesParser::new(schemes.possible_values().into_iter().flatten().chain([bigint]))
 }
 

@@ -87,8 +87,7 @@ impl Pass {
     }
 
     fn title(&self) -> String {
-        let carrier = &self.plan.carriers[self.number];
-        format!("{}.{}", self.plan.tables[carrier.table].name, carrier.new)
+        title(&self.plan, self.number)
     }
 
     /// Whether this pass fills the whole table as one chunk, because the table has no columns by
@@ -118,7 +117,7 @@ pub(crate) async fn fill(
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
     let plan = &state.plan;
-    for number in 0..plan.carriers.len() {
+    for number in passes(plan) {
         if copies(plan, number) {
             planning::plan_reference(session, plan, number, options).await?;
         }
@@ -132,7 +131,7 @@ pub(crate) async fn fill(
         }
     }
     let mut checks = Vec::new();
-    for number in 0..plan.carriers.len() {
+    for number in passes(plan) {
         let mut missing = sweep(session, address, state, number, options).await?;
         for _ in 0..3 {
             if missing > 0 {
@@ -141,8 +140,13 @@ pub(crate) async fn fill(
             }
         }
         options.pass("swept")?;
-        let advice = "advance again; any rows that remain refer to a missing row: clear these \
-            references, or delete the rows";
+        let advice = match plan.table_copies() {
+            Some(_) => "other clients have locked these rows; advance again",
+            None => {
+                "advance again; any rows that remain refer to a missing row: clear these \
+            references, or delete the rows"
+            }
+        };
         checks.push(missing_ids_check(plan, number, missing, advice));
     }
     checks.extend(crate::survey::dangling_indirectly(session, plan).await?);
@@ -158,7 +162,7 @@ pub(crate) fn missing_ids_check(plan: &Plan, number: usize, missing: i64, advice
     let found = format!(
         "{rows} of {} {lack} {}",
         plan.tables[carrier.table].name,
-        carrier.new,
+        if plan.table_copies().is_some() { "a copy" } else { &carrier.new },
         rows = plural::rows(missing),
         lack = plural::form(missing, "lacks", "lack")
     );
@@ -244,6 +248,9 @@ pub(crate) async fn missing(
 ) -> Result<i64, Error> {
     let sql = dialect(plan.engine);
     let carrier = &plan.carriers[number];
+    if let Some(copies) = plan.table_copies() {
+        return session.number(&copies.missing(plan, carrier.table), &[]).await;
+    }
     let mut query = format!(
         "SELECT count(*) FROM {} WHERE {} IS NULL",
         sql.table(plan, carrier.table),
@@ -260,6 +267,24 @@ pub(crate) async fn missing(
 /// makes the ids.
 fn copies(plan: &Plan, number: usize) -> bool {
     number > 0 || plan.widens()
+}
+
+/// The indexes into `plan.carriers` that have a pass. The copy of a whole table needs only one.
+pub(crate) fn passes(plan: &Plan) -> Vec<usize> {
+    let is_first = |number: usize| {
+        plan.carriers[..number].iter().all(|earlier| earlier.table != plan.carriers[number].table)
+    };
+    (0..plan.carriers.len()).filter(|it| plan.table_copies().is_none() || is_first(*it)).collect()
+}
+
+/// What the pass for `plan.carriers[number]` fills, in words.
+pub(crate) fn title(plan: &Plan, number: usize) -> String {
+    let carrier = &plan.carriers[number];
+    let table = &plan.tables[carrier.table].name;
+    match plan.table_copies() {
+        Some(_) => format!("the copy of {table}"),
+        None => format!("{table}.{}", carrier.new),
+    }
 }
 
 /// Converts an index into `plan.carriers` to the pass number that is stored with each chunk.

@@ -49,20 +49,22 @@ pub(super) fn assigning(plan: &Plan) -> String {
 /// Returns SQL that fills the referring column `plan.carriers[number]` in the rows that match
 /// `condition`.
 pub(super) fn fill_reference(plan: &Plan, number: usize, condition: &str) -> String {
-    fill_reference_where(plan, number, |_| condition.into())
+    if let Some(copies) = plan.table_copies() {
+        return copies.fill(plan, plan.carriers[number].table, condition);
+    }
+    with_link(plan, number, |link| dialect(plan.engine).follow(link, condition))
 }
 
 /// Returns SQL that fills the referring column `plan.carriers[number]` in at most `rows` rows,
 /// anywhere in the table.
 pub(super) fn sweeping(plan: &Plan, number: usize, rows: i64) -> String {
-    fill_reference_where(plan, number, |link| dialect(plan.engine).at_most(link, rows))
+    if plan.table_copies().is_some() {
+        return fill_reference(plan, number, &format!("1 = 1 LIMIT {rows}"));
+    }
+    with_link(plan, number, |link| dialect(plan.engine).sweep(plan, link, rows))
 }
 
-fn fill_reference_where(
-    plan: &Plan,
-    number: usize,
-    condition: impl Fn(&Link<'_>) -> String,
-) -> String {
+fn with_link(plan: &Plan, number: usize, statement: impl Fn(&Link<'_>) -> String) -> String {
     let sql = dialect(plan.engine);
     let carrier = &plan.carriers[number];
     let quote = |name: &str| sql.quote(name);
@@ -79,7 +81,7 @@ fn fill_reference_where(
             passes(plan, carrier, &cell, &carrier.column.name)
         },
     };
-    sql.follow(&link, &condition(&link))
+    statement(&link)
 }
 
 /// Returns a step that describes how the backfill is planned. It is for display only: the backfill
@@ -96,8 +98,8 @@ pub(crate) fn to_plan(plan: &Plan) -> Vec<Step> {
 pub(crate) fn to_fill(plan: &Plan) -> Vec<Step> {
     let sql = dialect(plan.engine);
     let mut steps = Vec::new();
-    for (number, carrier) in plan.carriers.iter().enumerate() {
-        let table = &plan.tables[carrier.table];
+    for number in super::passes(plan) {
+        let carrier = &plan.carriers[number];
         let makes_ids = !super::copies(plan, number);
         let statements = if makes_ids {
             let condition = chunk_condition(plan, &plan.order_columns());
@@ -108,7 +110,7 @@ pub(crate) fn to_fill(plan: &Plan) -> Vec<Step> {
             vec![fill_reference(plan, number, &condition)]
         };
         let statements = statements.into_iter().chain([store::finish_chunk_sql(sql)]).collect();
-        let title = format!("fill {}.{} in chunks", table.name, carrier.new);
+        let title = format!("fill {} in chunks", super::title(plan, number));
         let fill = Step::shown(title, Lock::Chunk, statements);
         steps.push(fill.on([carrier.table]).doing(Work::Fill));
         if let Some(queries) = sql.facts().old_transactions.as_ref().filter(|_| makes_ids) {

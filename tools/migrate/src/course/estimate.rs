@@ -110,6 +110,7 @@ impl Estimate {
                 // index pages are not completely full.
                 Work::Index => table.rows * (width + 16) * 4 / 3,
                 Work::Rewrite => table.bytes,
+                Work::Fill if plan.table_copies().is_some() => table.bytes,
                 Work::Fill => {
                     let columns = plan.carriers_of(*number).count();
                     table.rows * width

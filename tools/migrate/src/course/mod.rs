@@ -79,7 +79,7 @@ impl Plan {
             let back = phase.previous().map(|_| sql.leave(self, &lanes, phase)).transpose()?;
             let seconds = on.iter().map(|step| step.seconds).sum();
             let bytes = on.iter().map(|step| step.bytes).sum();
-            let risk = hazard(phase, sql.facts(), self.widens());
+            let risk = hazard(phase, sql.facts(), self);
             Ok(Leg { phase, on, back: back.map(planned), seconds, bytes, risk })
         };
         self.phases().skip(1).map(leg).collect()

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use crate::Phase;
 use crate::engine::Facts;
+use crate::schema::Plan;
 
 /// What may go wrong while a phase is entered, and while it lasts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -40,10 +41,20 @@ impl fmt::Display for Hazard {
 }
 
 /// What may go wrong in a phase.
-pub(super) fn hazard(phase: Phase, facts: &Facts, widens: bool) -> Hazard {
+pub(super) fn hazard(phase: Phase, facts: &Facts, plan: &Plan) -> Hazard {
+    let (widens, copies_tables) = (plan.widens(), plan.table_copies().is_some());
     let one_writer = facts.writes_alone;
     let (grade, what) = match phase {
         Phase::Planned => (Grade::Low, "nothing changes"),
+        Phase::Expanded if copies_tables => (
+            Grade::Medium,
+            "each write is done twice from now on; do not alter or truncate these tables, or drop \
+             the user that advances the migration, until it ends",
+        ),
+        Phase::Constrained if copies_tables => (Grade::Low, "all tables and copies are read"),
+        Phase::Contracted if copies_tables => {
+            (Grade::High, "all queries switch tables and query plans at once")
+        }
         Phase::Backfilling if widens => (Grade::Low, "nothing changes"),
         Phase::Constrained if widens => (Grade::Medium, "building indexes keeps disks busy"),
         Phase::Contracted if widens => {

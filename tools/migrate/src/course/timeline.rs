@@ -48,7 +48,7 @@ impl Timeline {
             phase,
             seconds: worked(phase).map(|leg| leg.seconds),
             bytes: leg(phase).map_or(0, |leg| leg.bytes),
-            what: what_widens(phase)
+            what: what_widens(phase, plan.table_copies().is_some())
                 .filter(|_| plan.widens())
                 .unwrap_or(what(phase, facts.constraints)),
             locks: locks(if plan.widens() && phase.is_destructive() {
@@ -131,8 +131,11 @@ fn what(phase: Phase, constraints: &'static str) -> &'static str {
 }
 
 /// Describes the phases that do something else in a widening.
-fn what_widens(phase: Phase) -> Option<&'static str> {
+fn what_widens(phase: Phase, copies_tables: bool) -> Option<&'static str> {
     Some(match phase {
+        Phase::Expanded if copies_tables => "empty 64-bit tables; triggers repeat each write",
+        Phase::Constrained if copies_tables => "foreign keys on the copies",
+        Phase::Contracted if copies_tables => "the copies replace the tables; no way back",
         Phase::Expanded => "64-bit columns; triggers copy each new value",
         Phase::Backfilling => "the backfill can begin",
         Phase::Backfilled => "the values of old rows are copied",

@@ -1,10 +1,12 @@
 //! The trait that hides the differences between the SQL of the database engines.
 
 use super::numbers::Numbers;
-use super::reader::Reader;
+use super::reader::{Answer, Reader};
 use super::step::Step;
+use super::table_copies::TableCopies;
 use super::tokens::Syntax;
 use crate::schema::{Carrier, Column, Kind, Plan, Reference};
+use crate::session::Session;
 use crate::target::{Lanes, Target};
 use crate::{Error, Phase};
 
@@ -90,6 +92,11 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
     /// Returns a `condition` for [`follow`](Self::follow) that limits the update to `rows` rows.
     fn at_most(&self, link: &Link<'_>, rows: i64) -> String;
 
+    /// Like [`follow`](Self::follow), for at most `rows` rows anywhere in the table.
+    fn sweep(&self, _plan: &Plan, link: &Link<'_>, rows: i64) -> String {
+        self.follow(link, &self.at_most(link, rows))
+    }
+
     /// Whether a foreign key is MATCH FULL, which means that it also checks rows in which only some
     /// of its columns are NULL.
     fn matches_fully(&self, _reference: &Reference) -> bool {
@@ -128,6 +135,16 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
     /// broken trigger can stay in the server's cache.
     fn read_triggers(&self, _plan: &Plan, _lanes: &Lanes) -> Result<Vec<Step>, Error> {
         Ok(Vec::new())
+    }
+
+    /// Runs a statement of a step.
+    fn run<'a>(&self, session: &'a mut Session, sql: &'a str) -> Answer<'a, ()> {
+        Box::pin(session.run(sql))
+    }
+
+    /// Returns the SQL for copies of whole tables, if the engine widens a key that way.
+    fn table_copies(&self) -> Option<&'static dyn TableCopies> {
+        None
     }
 
     /// Whether the new key has a default that makes ids, once the last phase has dropped the
@@ -274,7 +291,6 @@ impl Link<'_> {
 
     /// Returns SQL that selects `column` from at most `rows` referring rows that are ready to be
     /// filled. A row is ready if it lacks its new id, and the row that it refers to has one.
-    #[cfg(any(feature = "postgres", feature = "sqlite"))]
     pub(super) fn open_rows(&self, column: &str, rows: i64) -> String {
         let Link { child, reference, new, root, root_old, root_new, .. } = self;
         if let Some((_, is_ready)) = self.mixed("o") {

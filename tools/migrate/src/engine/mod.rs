@@ -26,6 +26,7 @@ mod shape;
 #[cfg(feature = "sqlite")]
 mod sqlite;
 mod step;
+mod table_copies;
 mod tokens;
 
 pub(crate) use bounds::between;

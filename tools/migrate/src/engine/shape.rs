@@ -46,7 +46,6 @@ impl Twin {
 ///
 /// Returns `None` if the check uses the value of an old id. Only a test for NULL means the same on
 /// the new ids.
-#[cfg(any(feature = "postgres", feature = "sqlite"))]
 pub(super) fn twin_of_check(
     sql: &dyn Dialect,
     check: &str,

@@ -32,6 +32,12 @@ pub(crate) async fn before(
         _ => as_needed(session, state).await?,
     };
     let mut checks = vec![schema];
+    if let Some(copies) = state.plan.table_copies().filter(|_| !state.is_contracting())
+        && checks[0].open
+    {
+        let changes = copies.changes(session, &state.plan).await?;
+        checks[0] = schema_check(&changes, "undo that, or roll back to planned and plan again");
+    }
     // An app instance must never be more than one phase behind the database. So every instance must
     // have reached the current phase before the next one begins.
     if to > Phase::Expanded && !state.plan.widens() {
@@ -96,6 +102,14 @@ pub(crate) async fn rows(
 ) -> Result<Vec<Check>, Error> {
     let mut checks = Vec::new();
     let asks = |name| asked.contains(&name);
+    if state.plan.table_copies().is_some() {
+        // The phase `constrained` repairs the copies, so only the last gate compares them.
+        if asks(UNLINKED) {
+            checks.extend(objects::copies(session, &state.plan).await?);
+            checks.push(objects::unlinked(session, &state.plan).await?);
+        }
+        return Ok(checks);
+    }
     for number in 0..state.plan.carriers.len() {
         if asks(MISSING) {
             checks.push(filled(session, state, number).await?);
@@ -176,7 +190,12 @@ async fn as_needed(session: &mut Session, state: &State) -> Result<Check, Error>
 
 /// Lists the objects that later steps or a rollback need, but that have been dropped.
 fn gone(state: &State, catalog: &Catalog) -> Vec<String> {
-    schema::gone(&state.plan, catalog, !state.is_contracting(), state.has_new_ids())
+    match state.plan.table_copies() {
+        // The last phase drops the foreign keys of the original tables.
+        Some(_) if state.is_contracting() => Vec::new(),
+        Some(_) => schema::gone(&state.plan, catalog, true, false),
+        None => schema::gone(&state.plan, catalog, !state.is_contracting(), state.has_new_ids()),
+    }
 }
 
 /// What the operator has to do if a step needs something that was removed.

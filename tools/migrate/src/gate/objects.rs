@@ -1,10 +1,10 @@
 //! The checks for objects and columns of the app that a phase would break.
 
-use crate::check::{COLUMNS, Check, DEPENDENTS, KEY_DEFAULT, LOST, READERS, UNLINKED};
+use crate::check::{COLUMNS, Check, DEPENDENTS, KEY_DEFAULT, LOST, MISSING, READERS, UNLINKED};
 use crate::engine::{POLICY, dialect};
 use crate::schema::{self, Plan};
 use crate::session::Session;
-use crate::{Error, survey};
+use crate::{Error, plural, survey};
 
 /// Looks for objects that depend on the old columns. Returns one check for each of three kinds:
 ///
@@ -145,6 +145,21 @@ pub(super) async fn unlinked(session: &mut Session, plan: &Plan) -> Result<Check
         ),
     };
     Ok(Check::new(UNLINKED, closing.is_empty(), found))
+}
+
+/// Checks that each table has the same rows as its copy, if a widening copies whole tables.
+pub(super) async fn copies(session: &mut Session, plan: &Plan) -> Result<Vec<Check>, Error> {
+    let Some(copies) = plan.table_copies() else { return Ok(Vec::new()) };
+    let mut checks = Vec::new();
+    for (number, table) in plan.tables.iter().enumerate() {
+        let count = session.number(&copies.differing(plan, number), &[]).await?;
+        let mut found = format!("{} and its copy differ in {}", table.name, plural::rows(count));
+        if count > 0 {
+            found += ": roll back one phase, and advance: that repairs the copy";
+        }
+        checks.push(Check::new(MISSING, count == 0, found));
+    }
+    Ok(checks)
 }
 
 /// Checks that no stored program names a new column, which is about to be renamed.

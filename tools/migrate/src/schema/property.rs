@@ -16,6 +16,10 @@ pub(crate) enum Property<'a> {
     /// The index with this name is not just a plain list of columns. The stored text is the SQL
     /// that defines the equivalent index on the new id columns.
     Shape(usize, &'a str),
+    /// The server is MySQL, not MariaDB.
+    MySql,
+    /// A widening copies whole tables. The stored text is the JSON of their definitions.
+    Originals,
     /// The server cannot change this table without blocking writers.
     Locked(usize),
     /// This table has virtual columns.
@@ -74,6 +78,8 @@ impl Property<'_> {
     pub(super) fn name(self) -> String {
         match self {
             Self::Shape(table, index) => format!("shape {table} {index}"),
+            Self::MySql => "mysql".into(),
+            Self::Originals => "originals".into(),
             Self::Locked(table) => format!("locked {table}"),
             Self::Virtual(table) => format!("virtual {table}"),
             Self::CopiesUnknown => "copies-unknown".into(),

@@ -35,7 +35,7 @@ use silent::{Patience, Watched, in_time};
 pub enum Engine {
     /// PostgreSQL 13 or later.
     Postgres,
-    /// MariaDB 10.6 or later. A MySQL server is refused, though it speaks the same protocol.
+    /// MariaDB 10.6 or later, or MySQL 8.4 or later. [`Session::is_mysql`] tells them apart.
     MariaDb,
     /// SQLite, which is built into this crate.
     ///
@@ -66,6 +66,7 @@ pub(crate) const ANSWER_WITHIN: Duration = Duration::from_secs(7);
 pub struct Session {
     connection: Box<dyn Driver>,
     patience: Patience,
+    is_mysql: bool,
 }
 
 impl Session {
@@ -74,20 +75,22 @@ impl Session {
     /// # Errors
     /// If the database cannot be reached, or the address names no engine that was built in.
     pub async fn connect(address: &str) -> Result<Self, Error> {
-        let connection =
-            in_time(Patience::Within(CONNECT_TIMEOUT), Self::open_connection(address)).await?;
-        Ok(Self { connection, patience: Patience::Endless })
+        in_time(Patience::Within(CONNECT_TIMEOUT), Self::open(address)).await
     }
 
-    async fn open_connection(address: &str) -> Result<Box<dyn Driver>, Error> {
+    fn new(connection: Box<dyn Driver>) -> Self {
+        Self { connection, patience: Patience::Endless, is_mysql: false }
+    }
+
+    async fn open(address: &str) -> Result<Self, Error> {
         let refused = || Error::Address { address: without_password(address) };
         match engine_of(address).ok_or_else(refused)? {
             #[cfg(feature = "postgres")]
-            Engine::Postgres => postgres::connect(address).await,
+            Engine::Postgres => postgres::connect(address).await.map(Self::new),
             #[cfg(feature = "mysql")]
             Engine::MariaDb => mysql::connect(address).await,
             #[cfg(feature = "sqlite")]
-            Engine::Sqlite => sqlite::connect(address).await,
+            Engine::Sqlite => sqlite::connect(address).await.map(Self::new),
             #[cfg(not(feature = "postgres"))]
             Engine::Postgres => Err(refused()),
             #[cfg(not(feature = "mysql"))]
@@ -118,6 +121,12 @@ impl Session {
     #[must_use]
     pub fn engine(&self) -> Engine {
         self.connection.facts().engine
+    }
+
+    /// Whether the server is MySQL. Its [`engine`](Self::engine) is [`Engine::MariaDb`].
+    #[must_use]
+    pub fn is_mysql(&self) -> bool {
+        self.is_mysql
     }
 
     /// Runs statements without parameters.

@@ -1,4 +1,4 @@
-//! Sessions with MariaDB.
+//! Sessions with MariaDB and MySQL.
 
 use std::borrow::Cow;
 
@@ -7,8 +7,8 @@ use sqlx::error::DatabaseError;
 use sqlx::mysql::{MySqlConnection, MySqlDatabaseError, MySqlRow};
 use sqlx::{Connection as _, Executor as _, MySql, Row as _};
 
-use super::driver::{Codes, Connection, Driver, Facts, driver, take_lock};
-use super::{CONNECTING, Engine, Row, Value};
+use super::driver::{Codes, Connection, Facts, driver, take_lock};
+use super::{CONNECTING, Engine, Row, Session, Value};
 use crate::Error;
 
 driver!(MySql);
@@ -28,7 +28,8 @@ pub(super) static FACTS: Facts = Facts {
         // - 1020: a row changed after the transaction took its snapshot.
         // - 1146: a missing table, if the table is one of ours. A statement that was prepared
         //   before our triggers existed can fail once with this error.
-        conflict: &[("1213", ""), ("1020", ""), ("1146", "idgen_migrate_")],
+        // - 1615: a table changed several times while MySQL prepared a statement again.
+        conflict: &[("1213", ""), ("1020", ""), ("1615", ""), ("1146", "idgen_migrate_")],
         no_table: &[("1146", "")],
         disconnected: &[("1927", ""), ("1053", ""), ("4031", "")],
         broken_triggers: &[("1064", " has an error in its body")],
@@ -43,16 +44,18 @@ fn code(error: &dyn DatabaseError) -> Option<String> {
 #[derive(Debug)]
 struct Connected {
     connection: MySqlConnection,
+    is_mysql: bool,
 }
 
-/// Connects to the server. A server that is not MariaDB is refused before anything is changed.
-pub(super) async fn connect(address: &str) -> Result<Box<dyn Driver>, Error> {
+/// Connects to the server. A MySQL that is too old is refused before anything is changed.
+pub(super) async fn connect(address: &str) -> Result<Session, Error> {
     let failed = || Error::database(CONNECTING);
     let address = address.replacen("mariadb:", "mysql:", 1);
     let mut connection = MySqlConnection::connect(&address).await.map_err(failed())?;
     let version = sqlx::query_scalar("SELECT CAST(VERSION() AS CHAR)");
     let version: String = version.fetch_one(&mut connection).await.map_err(failed())?;
-    if !is_mariadb(&version) {
+    let is_mysql = !is_mariadb(&version);
+    if is_mysql && !is_recent_mysql(&version) {
         return Err(Error::Server { version });
     }
     // These settings:
@@ -62,22 +65,34 @@ pub(super) async fn connect(address: &str) -> Result<Box<dyn Driver>, Error> {
     //   the server ended the session;
     // - use UTC;
     // - let each statement see what other sessions have committed;
-    // - remove the SQL modes that change the meaning of string literals.
-    let settings = "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, time_zone = '+00:00', \
+    // - remove the SQL modes that change the meaning of string literals;
+    // - on MySQL, read current counters from the catalog, and never cut a list of names short.
+    let own = if is_mysql {
+        "max_execution_time = 0, transaction_isolation = 'READ-COMMITTED', \
+        information_schema_stats_expiry = 0, group_concat_max_len = 1048576"
+    } else {
+        "idle_transaction_timeout = 0, idle_readonly_transaction_timeout = 0, \
+        idle_write_transaction_timeout = 0, max_statement_time = 0, tx_isolation = 'READ-COMMITTED'"
+    };
+    let settings = format!(
+        "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, time_zone = '+00:00', \
         wait_timeout = 31536000, net_read_timeout = 3600, net_write_timeout = 3600, \
-        idle_transaction_timeout = 0, idle_readonly_transaction_timeout = 0, \
-        idle_write_transaction_timeout = 0, max_statement_time = 0, \
-        tx_isolation = 'READ-COMMITTED', sql_mode = CONCAT(REGEXP_REPLACE(@@sql_mode, \
-        'NO_BACKSLASH_ESCAPES|EMPTY_STRING_IS_NULL', 'STRICT_ALL_TABLES'), ',STRICT_ALL_TABLES')";
-    connection.execute(settings).await.map_err(failed())?;
-    Ok(Box::new(Connected { connection }))
+        {own}, sql_mode = CONCAT(REGEXP_REPLACE(@@sql_mode, \
+        'NO_BACKSLASH_ESCAPES|EMPTY_STRING_IS_NULL', 'STRICT_ALL_TABLES'), ',STRICT_ALL_TABLES')"
+    );
+    connection.execute(settings.as_str()).await.map_err(failed())?;
+    Ok(Session { is_mysql, ..Session::new(Box::new(Connected { connection, is_mysql })) })
 }
 
 /// Tries to take the operator's lock, which is a named lock of the server. Lock names are shared by
 /// all databases on the server and have at most 64 characters. So the lock's name is a hash of the
 /// database's name and the migration's name.
 async fn try_lock(connected: &mut Connected, name: &str) -> Result<Option<String>, Error> {
-    let lock = "concat('idgen migrate ', sha1(concat(DATABASE(), '/', ?)))";
+    // MySQL 9.6 has no `sha1`. MariaDB keeps it, because earlier releases must take the same lock.
+    let lock = match connected.is_mysql {
+        true => "concat('idgen migrate ', left(sha2(concat(DATABASE(), '/', ?), 256), 40))",
+        false => "concat('idgen migrate ', sha1(concat(DATABASE(), '/', ?)))",
+    };
     let take = format!("SELECT GET_LOCK({lock}, 0)");
     let holder = format!("SELECT CONCAT('connection ', IS_USED_LOCK({lock}))");
     take_lock(connected, &take, &holder, &[name.into()]).await
@@ -86,6 +101,12 @@ async fn try_lock(connected: &mut Connected, name: &str) -> Result<Option<String
 /// Whether a version string comes from MariaDB, such as `10.11.19-MariaDB-0+deb12u1`.
 fn is_mariadb(version: &str) -> bool {
     version.to_ascii_lowercase().contains("mariadb")
+}
+
+/// Whether a version string of MySQL, such as `8.4.3-commercial`, is 8.4 or later.
+fn is_recent_mysql(version: &str) -> bool {
+    let mut numbers = version.split('.').map(|number| number.parse::<u32>().ok());
+    (numbers.next().flatten(), numbers.next().flatten()) >= (Some(8), Some(4))
 }
 
 fn statement(sql: &str) -> Cow<'_, str> {
@@ -116,5 +137,11 @@ mod tests {
             assert!(is_mariadb(version), "{version}");
         }
         assert!(!is_mariadb("8.4.3") && !is_mariadb("9.1.0-commercial"));
+    }
+
+    #[test]
+    fn mysql_before_8_4_is_too_old() {
+        assert!(["8.4.0", "9.1.0-commercial", "10.0.1"].into_iter().all(is_recent_mysql));
+        assert!(!["8.0.40", "5.7.44-log", ""].into_iter().any(is_recent_mysql));
     }
 }

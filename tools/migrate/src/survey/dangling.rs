@@ -30,7 +30,8 @@ pub(crate) async fn dangling_indirectly(
     plan: &Plan,
 ) -> Result<Vec<Check>, Error> {
     let mut checks = Vec::new();
-    for reference in &plan.references {
+    // The copy of a table takes its rows as they are.
+    for reference in plan.references.iter().filter(|_| plan.table_copies().is_none()) {
         if plan.widens()
             || reference.to != 0
             || reference.to_columns != [plan.key().column.name.as_str()]

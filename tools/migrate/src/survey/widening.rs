@@ -19,9 +19,7 @@ pub(super) fn check(plan: &Plan, wish: &Wish) -> Result<(), Error> {
     } else if plan.carriers.iter().all(is_wide) {
         format!("the key of {} and its references have 64 bits already", plan.root().name)
     } else if !sql.facts().widens {
-        "only PostgreSQL can widen a key while clients write; use ALTER TABLE … MODIFY, which copies \
-         the table, or choose another --to"
-            .into()
+        "this database cannot widen a key while clients write; choose another --to".into()
     } else if wish.keep_key || wish.source.is_some() || wish.created.is_some() {
         "--to bigint keeps every id; leave out --keep-key, --from, --created and --key-order".into()
     } else {

@@ -186,10 +186,13 @@ impl Actor {
             values.join(", ")
         );
         let wants_old = self.path.counts() && moment.columns().0;
-        let sql = if wants_old { format!("{sql} RETURNING id") } else { sql };
         let (mut done, mut old) = (false, None);
         for _ in 0..self.attempts() {
-            match self.session.rows(&sql, &[]).await {
+            let inserted = match wants_old {
+                true => crate::server::insert_returning_id(&mut self.session, &sql).await,
+                false => self.session.rows(&sql, &[]).await,
+            };
+            match inserted {
                 Ok(rows) => {
                     old = rows.first().and_then(|row| row.optional(0));
                     done = true;

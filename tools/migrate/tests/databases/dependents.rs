@@ -82,7 +82,7 @@ async fn postgres_dependents_of_old_ids_close_the_last_gate() {
 async fn postgres_an_accepted_loss_does_not_cover_a_table_with_a_shorter_name() {
     let database = shop(Engine::Postgres).await;
     let mut session = database.session().await;
-    let table = "CREATE TABLE o2 (n INT PRIMARY KEY, c_id BIGINT REFERENCES c (id), \
+    let table = "CREATE TABLE o2 (n INT PRIMARY KEY, c_id BIGINT, FOREIGN KEY (c_id) REFERENCES c (id), \
         CONSTRAINT positive CHECK (c_id > 0))";
     run(&mut session, table).await;
     let plan = planned(&database, "c").await;

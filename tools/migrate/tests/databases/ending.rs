@@ -118,17 +118,10 @@ async fn a_check_that_only_tests_for_null_moves_to_the_new_ids(engine: Engine) {
     if engine == Engine::Postgres {
         assert_eq!(trial.count("pg_constraint WHERE conname = 'one' AND convalidated").await, 1);
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
-async fn postgres_a_check_that_only_tests_for_null_moves_to_the_new_ids() {
-    a_check_that_only_tests_for_null_moves_to_the_new_ids(Engine::Postgres).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn sqlite_a_check_that_only_tests_for_null_moves_to_the_new_ids() {
-    a_check_that_only_tests_for_null_moves_to_the_new_ids(Engine::Sqlite).await;
+    migration.rename().await.unwrap();
+    trial.run("INSERT INTO c (n, p_id) SELECT 30, id FROM p").await;
+    let error = trial.session.run("INSERT INTO c (n) VALUES (99)").await.unwrap_err();
+    assert!(error.to_string().contains("one"), "{error}");
 }
 
 async fn a_reference_left_to_its_default_is_no_old_writer(engine: Engine) {
@@ -169,7 +162,24 @@ async fn postgres_the_printed_policy_hides_the_same_rows() {
     assert_eq!(rows(&mut trial.session, "SELECT id FROM doc").await, ["1"]);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+async fn mariadb_a_check_moves_in_a_large_table_only_if_the_lock_is_accepted() {
+    let numbers = crate::server::numbers(0, 199);
+    let schema = format!(
+        "CREATE TABLE p (id INT PRIMARY KEY); \
+         CREATE TABLE c (n INT PRIMARY KEY, p_id INT, FOREIGN KEY (p_id) REFERENCES p (id), \
+         CONSTRAINT one CHECK (p_id IS NULL OR n > 0)); INSERT INTO p SELECT seq FROM {numbers}; \
+         INSERT INTO c (n) SELECT a.id * 200 + b.id FROM p a, p b WHERE a.id < 100; ANALYZE TABLE c"
+    );
+    Trial::new(Engine::MariaDb, &schema)
+        .await
+        .assert_finding("locked", "constraint one of c")
+        .await;
+}
+
 every_engine!(
+    a_check_that_only_tests_for_null_moves_to_the_new_ids,
     the_mapping_outlives_the_last_phase,
     inserts_without_a_key_work_after_the_end_or_close_the_gate,
     a_reference_left_to_its_default_is_no_old_writer

@@ -12,6 +12,7 @@ use idgen_migrate::{Failpoints, Options, Phase};
 
 use crate::course::advance_to;
 use crate::server::Database;
+use crate::server::{is_mysql, numbers};
 use crate::trial::{PAIR, Trial};
 use crate::{dump, every_engine};
 
@@ -23,20 +24,23 @@ async fn mariadb_insert_select_may_leave_out_either_id() {
         ("INT UNSIGNED", "", "seq"),
         ("VARCHAR(36)", "", "seq"),
         ("UUID", "", "uuid()"),
-        ("BINARY(16)", "", "unhex(md5(seq))"),
+        ("BINARY(16)", "", "unhex(left(sha2(seq, 256), 32))"),
     ] {
+        // MySQL has no type for UUIDs.
+        let kind = if kind == "UUID" && is_mysql().await { "CHAR(36)" } else { kind };
         let schema = format!(
             "CREATE TABLE p (id {kind} {counts} PRIMARY KEY, n INT); \
-             CREATE TABLE a (p {kind} NOT NULL REFERENCES p (id), n INT)"
+             CREATE TABLE a (p {kind} NOT NULL, n INT, FOREIGN KEY (p) REFERENCES p (id))"
         );
         let mut trial = Trial::new(Engine::MariaDb, &schema).await;
         let mut migration = trial.begin(&[]).await;
         for (phase, n) in [(Phase::Constrained, 1), (Phase::Swapped, 2)] {
+            let (three, two) = (numbers(n * 10 + 1, n * 10 + 3), numbers(n * 10 + 4, n * 10 + 5));
             advance_to(&mut migration, phase).await;
             trial
                 .run(&format!(
-                    "INSERT IGNORE INTO p (id, n) SELECT {value}, {n} FROM seq_{n}1_to_{n}3; \
-                 INSERT INTO p (id, n) SELECT {value}, {n} FROM seq_{n}4_to_{n}5; \
+                    "INSERT IGNORE INTO p (id, n) SELECT {value}, {n} FROM {three}; \
+                 INSERT INTO p (id, n) SELECT {value}, {n} FROM {two}; \
                  INSERT INTO a (p, n) SELECT id, n FROM p WHERE n = {n}; \
                  REPLACE INTO a (p_new, n) SELECT id_new, n FROM p WHERE n = {n}"
                 ))
@@ -44,7 +48,9 @@ async fn mariadb_insert_select_may_leave_out_either_id() {
             let whole = "a JOIN p ON p.id = a.p AND p.id_new = a.p_new WHERE id_new > 0";
             assert_eq!(trial.count(whole).await, n * 10, "{kind} {phase}");
         }
-        trial.run("INSERT INTO p (id_new) SELECT (1 << 62) + seq FROM seq_1_to_3").await;
+        trial
+            .run(&format!("INSERT INTO p (id_new) SELECT (1 << 62) + seq FROM {}", numbers(1, 3)))
+            .await;
         trial.run("INSERT INTO p (n) SELECT 5").await;
         assert!(trial.session.run("INSERT INTO a (n) SELECT 5").await.is_err(), "{kind}");
         advance_to(&mut migration, Phase::Contracted).await;
@@ -91,7 +97,9 @@ async fn mariadb_the_counter_does_not_conflict_with_a_snapshot() {
     let mut trial = Trial::new(Engine::MariaDb, PAIR).await;
     advance_to(&mut trial.begin(&[]).await, Phase::Expanded).await;
     let mut app = trial.database.session().await;
-    app.run("SET innodb_snapshot_isolation = ON, tx_isolation = 'REPEATABLE-READ'").await.unwrap();
+    let isolates = !app.is_mysql();
+    app.run("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ").await.unwrap();
+    app.run(if isolates { "SET innodb_snapshot_isolation = ON" } else { "DO 0" }).await.unwrap();
     for id in 3..6 {
         app.run("START TRANSACTION; SELECT * FROM p").await.unwrap();
         // Simulate other connections that advance the triggers' id counter.
@@ -99,6 +107,9 @@ async fn mariadb_the_counter_does_not_conflict_with_a_snapshot() {
         app.run(&format!("INSERT INTO p (id) VALUES ({id})")).await.unwrap();
     }
     assert_eq!(app.number("SELECT count(DISTINCT id_new) FROM p", &[]).await.unwrap(), 3);
+    if !isolates {
+        return;
+    }
     // Snapshot isolation still applies to the app's own rows.
     trial.run("UPDATE p SET n = 7 WHERE id = 1").await;
     let error = app.run("UPDATE p SET n = 8 WHERE id = 1").await.unwrap_err();

@@ -191,8 +191,10 @@ async fn mariadb_a_table_that_is_filled_at_once_is_waited_for() {
     let mut migration = Migration::open(&database.address, "c", options).await.unwrap();
     let filled = tokio::spawn(async move { migration.advance().await.map(drop) });
     let mut watching = database.session().await;
-    let waits = "SELECT count(*) FROM information_schema.processlist \
-        WHERE db = DATABASE() AND info LIKE 'UPDATE%' AND time_ms > 2000";
+    let waits = &format!(
+        "SELECT count(*) FROM information_schema.processlist WHERE db = DATABASE() AND info LIKE 'UPDATE%' AND {}",
+        crate::server::has_run_for(&watching, 2_000)
+    );
     while watching.number(waits, &[]).await.unwrap() == 0 && !filled.is_finished() {
         tokio::time::sleep(Duration::from_millis(50)).await;
     }

@@ -19,7 +19,9 @@ async fn shop(engine: Engine, key: &str, made: &str, rows: i64) -> Database {
     let mut session = database.session().await;
     let series = match engine {
         Engine::Postgres => format!("FROM generate_series(1, {rows}) AS s (n)"),
-        Engine::MariaDb => format!("FROM (SELECT seq AS n FROM seq_1_to_{rows}) s"),
+        Engine::MariaDb => {
+            format!("FROM (SELECT seq AS n FROM {}) s", crate::server::numbers(1, rows))
+        }
         Engine::Sqlite => format!(
             "FROM (WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s LIMIT {rows}) SELECT n FROM s)"
         ),
@@ -137,12 +139,12 @@ async fn sqlite_a_chunk_that_cannot_end_stops_the_backfill() {
 #[ignore = "needs a MariaDB: scripts/test migrate"]
 async fn mariadb_chunks_end_at_bytes_of_any_length() {
     for (key, made) in [
-        ("VARBINARY(40)", "unhex(sha1(n))"),
+        ("VARBINARY(40)", "unhex(left(sha2(n, 256), 40))"),
         ("VARBINARY(40)", "unhex(concat('FE', repeat(hex(n + 128), n % 9 + 1)))"),
-        ("VARBINARY(16)", "unhex(md5(n))"),
-        ("BINARY(20)", "unhex(sha1(n))"),
+        ("VARBINARY(16)", "unhex(left(sha2(n, 256), 32))"),
+        ("BINARY(20)", "unhex(left(sha2(n, 256), 40))"),
         ("BINARY(20)", "n"),
-        ("BINARY(16)", "unhex(md5(n))"),
+        ("BINARY(16)", "unhex(left(sha2(n, 256), 32))"),
         ("BINARY(3)", "unhex(lpad(hex(n + 14680064), 6, '0'))"),
     ] {
         let database = shop(Engine::MariaDb, key, made, 40).await;
@@ -174,7 +176,7 @@ async fn postgres_chunks_use_only_indexes_that_identify_every_row() {
         for sql in [
             "CREATE TABLE c (id BIGINT PRIMARY KEY)",
             "CREATE TABLE o (n INTEGER NOT NULL, k INTEGER NOT NULL, open BOOLEAN NOT NULL, note JSON, \
-             c_id BIGINT REFERENCES c (id))",
+             c_id BIGINT, FOREIGN KEY (c_id) REFERENCES c (id))",
             &format!("CREATE {index}"),
             "INSERT INTO c VALUES (1), (2)",
             "INSERT INTO o SELECT n, 7, false, NULL, n % 2 + 1 FROM generate_series(1, 2000) AS s (n)",

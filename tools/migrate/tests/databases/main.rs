@@ -1,7 +1,8 @@
 //! Tests migrations on real databases under load, including crashes, races and rollbacks.
 //!
 //! Tests that need a server are ignored by default; `scripts/test migrate` starts PostgreSQL and
-//! MariaDB for them. SQLite is built in. IDGEN_TEST_MIGRATE_ROWS sets the number of rows in the
+//! MariaDB for them, and `scripts/test mysql` runs the tests named `mariadb` on MySQL.
+//! SQLite is built in. IDGEN_TEST_MIGRATE_ROWS sets the number of rows in the
 //! test table `customers`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test ends where it fails")]
@@ -10,6 +11,7 @@ mod acting;
 mod actor;
 mod clocks;
 mod connections;
+mod copied;
 mod course;
 mod crashes;
 mod created;
@@ -39,6 +41,7 @@ mod locks;
 mod logical;
 mod mariadb;
 mod mint;
+mod mysql;
 mod names;
 mod obstacles;
 mod odd;

@@ -204,6 +204,8 @@ async fn mariadb_a_default_is_not_mistaken_for_a_written_id() {
     ] {
         let database = Database::new(Engine::MariaDb).await;
         let mut session = database.session().await;
+        // MySQL has no type for UUIDs.
+        let kind = if kind == "UUID" && session.is_mysql() { "CHAR(36)" } else { kind };
         for sql in [
             format!("CREATE TABLE c (id {kind} NOT NULL, CONSTRAINT c_pkey PRIMARY KEY (id))"),
             format!(
@@ -240,7 +242,7 @@ async fn mariadb_a_default_that_triggers_cannot_recognize_stops_the_plan() {
         let mut session = database.session().await;
         run(&mut session, &format!("CREATE TABLE c (id {kind} PRIMARY KEY)")).await;
         let made = format!(
-            "CREATE TABLE o (n INTEGER PRIMARY KEY, c_id {kind} DEFAULT {default} REFERENCES c (id))"
+            "CREATE TABLE o (n INTEGER PRIMARY KEY, c_id {kind} DEFAULT {default}, FOREIGN KEY (c_id) REFERENCES c (id))"
         );
         run(&mut session, &made).await;
         let plan = planned(&database, &Wish::new("c", flakes())).await;
@@ -291,7 +293,7 @@ async fn mariadb_a_key_default_that_repeats_itself_is_refused_by_name() {
     // The default of `c.id` is always 'ab', and the row above has taken that id. The next INSERT
     // sets `c.id` to NULL, so the trigger evaluates the default, again and again while the result
     // is taken. The trigger must give up with an error instead of looping forever.
-    run(&mut session, "SET max_statement_time = 20").await;
+    run(&mut session, "SET @unused = 0 /*M! , max_statement_time = 20 */").await;
     let again = "INSERT INTO c (id, id_new) VALUES (NULL, (1 << 62) + 1)";
     let error = session.run(again).await.unwrap_err();
     let text = format!("{error:?}");

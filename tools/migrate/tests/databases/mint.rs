@@ -99,15 +99,15 @@ async fn the_app_learns_old_ids_that_the_database_generates(engine: Engine) {
             columns.join(", "),
             values.join(", ")
         );
-        let ask = match half.written() {
+        let rows = match half.written() {
             Some(New(id)) => {
                 run(&mut session, &insert).await;
-                format!("SELECT id FROM customers WHERE id_new = {id}")
+                session.rows(&format!("SELECT id FROM customers WHERE id_new = {id}"), &[]).await
             }
-            None => format!("{insert} RETURNING id"),
+            None => crate::server::insert_returning_id(&mut session, &insert).await,
         };
         let returned = match half.asks() {
-            true => session.row(&ask, &[]).await.unwrap().map(|row| Old(row.integer(0).unwrap())),
+            true => rows.unwrap().first().map(|row| Old(row.integer(0).unwrap())),
             false => None,
         };
         let untold = ids.mint().unwrap().told::<i64>(None);

@@ -48,7 +48,7 @@ async fn mariadb_a_database_in_latin1_takes_names_and_keys_in_other_scripts() {
     let schema = "ALTER DATABASE CHARACTER SET latin1; \
         CREATE TABLE 顧客 (ключ VARCHAR(36) CHARACTER SET utf8mb4 PRIMARY KEY); \
         CREATE TABLE idgen_migrate_edited (name VARCHAR(120), id VARCHAR(40), PRIMARY KEY (name, id)); \
-        CREATE TABLE 注文 (誰 VARCHAR(36) CHARACTER SET utf8mb4 REFERENCES 顧客 (ключ)); \
+        CREATE TABLE 注文 (誰 VARCHAR(36) CHARACTER SET utf8mb4, FOREIGN KEY (誰) REFERENCES 顧客 (ключ)); \
         INSERT INTO 顧客 VALUES ('一'), ('二'); INSERT INTO 注文 VALUES ('一')";
     let mut trial = Trial::new(Engine::MariaDb, schema).await;
     trial.wish.table = "顧客".into();

@@ -125,7 +125,9 @@ async fn writers_of_new_ids_outlast_the_old_key(engine: Engine, key: &str) {
         trial.run(&format!("INSERT INTO p (id_new, n) VALUES ({id}, {n})")).await;
         trial.run(&format!("INSERT INTO c (n, p_id_new) VALUES ({n}, {id})")).await;
     }
-    assert!(format!("{:?}", migration.plan().findings).contains("has 2 numbers left"));
+    // MySQL reports its counter one too high when it is about to run out.
+    let left = if trial.session.is_mysql() { "has 1 number left" } else { "has 2 numbers left" };
+    assert!(format!("{:?}", migration.plan().findings).contains(left));
     advance_to(&mut migration, Phase::Contracted).await;
     assert_eq!(trial.count("c JOIN p ON p.id_new = c.p_id_new AND p.n = c.n").await, 5);
 }
@@ -142,6 +144,22 @@ async fn postgres_writers_of_new_ids_outlast_the_old_key() {
 #[ignore = "needs a MariaDB: scripts/test migrate"]
 async fn mariadb_writers_of_new_ids_outlast_the_old_key() {
     writers_of_new_ids_outlast_the_old_key(Engine::MariaDb, "INT AUTO_INCREMENT").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+async fn mariadb_an_unsigned_key_that_would_run_out_must_be_widened_first() {
+    let schema = "CREATE TABLE p (id INT UNSIGNED AUTO_INCREMENT PRIMARY KEY, n INT); \
+        INSERT INTO p VALUES (4294967293, 0)";
+    let mut trial = Trial::new(Engine::MariaDb, schema).await;
+    trial.assert_finding("room", "widen the key first").await;
+    let target = std::mem::replace(&mut trial.wish.target, idgen_migrate::target::Target::bigint());
+    let mut widening = trial.begin(&[]).await;
+    advance_to(&mut widening, Phase::Contracted).await;
+    widening.forget().await.unwrap();
+    trial.wish.target = target;
+    advance_to(&mut trial.begin(&[]).await, Phase::OldWritesStopped).await;
+    trial.run("INSERT INTO p (id_new) VALUES (1 << 62), ((1 << 62) + 1), ((1 << 62) + 2)").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

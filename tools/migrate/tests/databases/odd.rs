@@ -158,7 +158,9 @@ async fn mariadb_objects_without_a_twin_stop_the_migration() {
     stops(engine, &made, "locked", "words of c is FULLTEXT").await;
     let made = ["CREATE TABLE v (n INTEGER PRIMARY KEY, c_id BIGINT, \
         CONSTRAINT v_c FOREIGN KEY (c_id) REFERENCES c (id)) WITH SYSTEM VERSIONING"];
-    stops(engine, &made, "outside", "v_c of v").await;
+    if !crate::server::is_mysql().await {
+        stops(engine, &made, "outside", "v_c of v").await;
+    }
     let database = shop(engine).await;
     let name = database.address.rsplit_once('/').unwrap().1.to_owned();
     let mut session = database.session().await;
@@ -235,7 +237,7 @@ async fn postgres_the_rollback_of_a_unique_non_primary_key_is_resumed() {
     let mut session = database.session().await;
     for sql in [
         "CREATE TABLE c (n INTEGER PRIMARY KEY, id BIGINT NOT NULL UNIQUE)",
-        "CREATE TABLE o (n INTEGER PRIMARY KEY, c_id BIGINT REFERENCES c (id))",
+        "CREATE TABLE o (n INTEGER PRIMARY KEY, c_id BIGINT, FOREIGN KEY (c_id) REFERENCES c (id))",
         "INSERT INTO c VALUES (1, 10), (2, 20)",
         "INSERT INTO o VALUES (1, 10)",
     ] {

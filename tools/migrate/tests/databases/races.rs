@@ -234,10 +234,11 @@ pub(crate) async fn waits_for_a_row(session: &mut Session) -> bool {
         Engine::Postgres => {
             "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"
         }
-        Engine::MariaDb => {
+        Engine::MariaDb => &format!(
             "SELECT count(*) FROM information_schema.processlist WHERE db = DATABASE() \
-             AND info LIKE 'UPDATE JSON_TABLE%' AND time_ms > 50"
-        }
+             AND info LIKE 'UPDATE JSON_TABLE%' AND {}",
+            crate::server::has_run_for(session, if session.is_mysql() { 1_000 } else { 50 })
+        ),
         Engine::Sqlite => unreachable!("it has one writer at a time"),
     };
     session.number(query, &[]).await.unwrap() > 0

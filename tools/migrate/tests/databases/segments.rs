@@ -15,8 +15,11 @@ use crate::server::{Database, run};
 const SIZE: i64 = 20;
 
 /// SQL that creates the table `people`, once for each kind of counter that the engine has.
-fn tables(engine: Engine) -> &'static [&'static str] {
+async fn tables(engine: Engine) -> &'static [&'static str] {
     match engine {
+        Engine::MariaDb if crate::server::is_mysql().await => &[
+            "CREATE TABLE people (id BIGINT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(40) NOT NULL)",
+        ],
         Engine::Postgres => &[
             "CREATE TABLE people (id bigserial PRIMARY KEY, name text NOT NULL)",
             "CREATE TABLE people (id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name text NOT NULL)",
@@ -155,7 +158,7 @@ async fn guarded(change: &mut Change) {
 }
 
 async fn there_and_back_under_load(engine: Engine) {
-    for table in tables(engine) {
+    for table in tables(engine).await {
         let (database, mut session, source) = people(engine, table).await;
         // Before the last stage, `advance` watches the counter to check that no old app version
         // still takes numbers from it. Watching for 600 s does not slow the test down, because the
@@ -213,7 +216,7 @@ async fn there_and_back_under_load(engine: Engine) {
 }
 
 async fn two_operators_and_a_crash(engine: Engine) {
-    for table in tables(engine) {
+    for table in tables(engine).await {
         let (database, _, source) = people(engine, table).await;
         let address = &database.address;
         let begin = || Change::begin(address, "people", &source, SIZE, options());
@@ -262,7 +265,8 @@ async fn sqlite_rowids_without_a_counter_are_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sqlite_many_tasks_of_one_process_share_a_segment() {
-    let (database, mut session, source) = people(Engine::Sqlite, tables(Engine::Sqlite)[0]).await;
+    let (database, mut session, source) =
+        people(Engine::Sqlite, tables(Engine::Sqlite).await[0]).await;
     let mut change =
         Change::begin(&database.address, "people", &source, 64, options()).await.unwrap();
     change.advance().await.unwrap();

@@ -2,7 +2,8 @@
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use idgen_migrate::session::{Engine, Session};
+use idgen_migrate::Error;
+use idgen_migrate::session::{Engine, Row, Session};
 
 /// A new database. It is dropped after its test, unless the test fails.
 pub(crate) struct Database {
@@ -72,6 +73,13 @@ impl Database {
         Self { address, engine: Engine::Sqlite, _folder: Some(folder), home: None }
     }
 
+    /// The same database on the replica whose address is in this variable.
+    pub(crate) fn seen_from(&self, variable: &str) -> Self {
+        let (replica, (_, name)) = (std::env::var(variable).unwrap(), self.home.as_ref().unwrap());
+        let address = format!("{}/{name}", replica.rsplit_once('/').unwrap().0);
+        Self { address, engine: self.engine, _folder: None, home: None }
+    }
+
     pub(crate) async fn session(&self) -> Session {
         Session::connect(&self.address).await.unwrap()
     }
@@ -98,5 +106,40 @@ pub(crate) async fn run_past_triggers(session: &mut Session, migration: &str, sq
 pub(crate) async fn run(session: &mut Session, sql: &str) {
     if let Err(error) = session.run(sql).await {
         panic!("{error}\n{sql}");
+    }
+}
+
+/// Whether the tests named `mariadb` run on MySQL.
+pub(crate) async fn is_mysql() -> bool {
+    let server = std::env::var("IDGEN_TEST_MYSQL").expect("scripts/test starts a server");
+    Session::connect(&server).await.unwrap().is_mysql()
+}
+
+/// Returns a derived table for MariaDB or MySQL, whose column `seq` has these numbers.
+pub(crate) fn numbers(first: i64, last: i64) -> String {
+    format!(
+        "(WITH RECURSIVE s (seq) AS (SELECT {first} UNION ALL SELECT seq + 1 FROM s WHERE seq < {last}) \
+         SELECT seq FROM s) s"
+    )
+}
+
+/// Runs an INSERT of one row, and returns the `id` that the database has generated.
+pub(crate) async fn insert_returning_id(
+    session: &mut Session,
+    insert: &str,
+) -> Result<Vec<Row>, Error> {
+    if !session.is_mysql() {
+        return session.rows(&format!("{insert} RETURNING id"), &[]).await;
+    }
+    session.run(insert).await?;
+    session.rows("SELECT LAST_INSERT_ID()", &[]).await
+}
+
+/// A condition on `information_schema.processlist`: a statement has run for more than `millis`.
+/// MySQL counts whole seconds, which may have only just begun.
+pub(crate) fn has_run_for(session: &Session, millis: u64) -> String {
+    match session.is_mysql() {
+        true => format!("time > {}", millis / 1_000),
+        false => format!("time_ms > {millis}"),
     }
 }

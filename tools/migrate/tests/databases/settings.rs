@@ -1,4 +1,4 @@
-//! Tests MariaDB's users and global settings. The tests run one at a time, on a separate server.
+//! Tests the server's users and global settings. The tests run one at a time, on a separate server.
 
 use idgen_migrate::plan::Settings;
 use idgen_migrate::session::Engine;
@@ -18,7 +18,7 @@ async fn with_operator(settings: &str) -> (Trial, String) {
     let mut trial = Trial::within(database, PAIR).await;
     trial.run(&format!(
         "SET GLOBAL log_bin_trust_function_creators = 1, GLOBAL sql_mode = DEFAULT; \
-         CREATE OR REPLACE USER operator@'127.0.0.1'; GRANT ALL ON * TO operator@'127.0.0.1'; {settings}"
+         DROP USER IF EXISTS operator@'127.0.0.1'; CREATE USER operator@'127.0.0.1'; GRANT ALL ON * TO operator@'127.0.0.1'; {settings}"
     )).await;
     trial.database.address = format!("mysql://operator@{}", admin.split_once('@').unwrap().1);
     (trial, admin)
@@ -81,4 +81,16 @@ async fn mariadb_a_backslash_in_a_name_does_not_depend_on_the_mode() {
     advance_to(&mut migration, Phase::Backfilled).await;
     trial.run("UPDATE p SET id = 0 WHERE id = 2").await;
     assert_eq!(migration.verify().await.unwrap().edited, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+async fn mariadb_an_operator_with_rights_on_one_database_widens_a_key() {
+    let _turn = TURN.lock().await;
+    let (mut trial, _) = with_operator("").await;
+    trial.wish.target = idgen_migrate::target::Target::bigint();
+    advance_to(&mut trial.begin(&[]).await, Phase::Contracted).await;
+    trial
+        .run("INSERT INTO p (id) VALUES (1 << 40); INSERT INTO a (id, p) VALUES (2, 1 << 40)")
+        .await;
 }

@@ -20,7 +20,13 @@ async fn two_that_share_a_table_keep_their_triggers_apart(engine: Engine) {
     for sql in [
         "CREATE TABLE p (id BIGINT NOT NULL, parent BIGINT, CONSTRAINT p_pkey PRIMARY KEY (id), \
          CONSTRAINT p_parent FOREIGN KEY (parent) REFERENCES p (id))",
-        "ALTER TABLE o ADD COLUMN p_id BIGINT REFERENCES p (id)",
+        // MySQL 8.4 ignores REFERENCES in the definition of a column.
+        match session.is_mysql() {
+            true => {
+                "ALTER TABLE o ADD COLUMN p_id BIGINT, ADD FOREIGN KEY (p_id) REFERENCES p (id)"
+            }
+            false => "ALTER TABLE o ADD COLUMN p_id BIGINT REFERENCES p (id)",
+        },
         "INSERT INTO p (id) VALUES (1)",
     ] {
         run(&mut session, sql).await;

@@ -141,6 +141,9 @@ async fn the_operators_lock_outlives_a_long_phase(engine: Engine, all: &str) {
             "SELECT pg_terminate_backend(pid)::int FROM pg_locks WHERE locktype = 'advisory' AND granted \
             AND database = (SELECT oid FROM pg_database WHERE datname = current_database())"
         }
+        _ if admin.is_mysql() => {
+            "SELECT IS_USED_LOCK(concat('idgen migrate ', left(sha2(concat(DATABASE(), '/customers'), 256), 40)))"
+        }
         _ => {
             "SELECT IS_USED_LOCK(concat('idgen migrate ', sha1(concat(DATABASE(), '/', 'customers'))))"
         }
@@ -164,6 +167,9 @@ async fn postgres_idle_operators() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a MariaDB: scripts/test migrate"]
 async fn mariadb_idle_operators() {
-    let all = "wait_timeout=31536000 idle_transaction_timeout=0 max_statement_time=0";
+    let all = match crate::server::is_mysql().await {
+        true => "wait_timeout=31536000 max_execution_time=0",
+        false => "wait_timeout=31536000 idle_transaction_timeout=0 max_statement_time=0",
+    };
     the_operators_lock_outlives_a_long_phase(Engine::MariaDb, all).await;
 }

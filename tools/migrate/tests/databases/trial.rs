@@ -12,7 +12,7 @@ use crate::shop::flakes;
 
 /// The table `p`, and a table `a` that refers to `p`.
 pub(crate) const PAIR: &str = "CREATE TABLE p (id INT PRIMARY KEY, n INT); \
-    CREATE TABLE a (id INT PRIMARY KEY, p INT NOT NULL REFERENCES p (id), x INT); \
+    CREATE TABLE a (id INT PRIMARY KEY, p INT NOT NULL, x INT, FOREIGN KEY (p) REFERENCES p (id)); \
     INSERT INTO p VALUES (1, 1), (2, 2); INSERT INTO a VALUES (1, 1, 1)";
 
 pub(crate) struct Trial {

@@ -40,7 +40,9 @@ impl Wire {
         let (before, rest) = database.address.split_once('@').unwrap();
         let (server, name) = rest.split_once('/').unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = format!("{before}@{}/{name}", listener.local_addr().unwrap());
+        // The proxy reads the statements, so they must not be encrypted.
+        let plain = if before.starts_with("mysql:") { "?ssl-mode=disabled" } else { "" };
+        let address = format!("{before}@{}/{name}{plain}", listener.local_addr().unwrap());
         let controls = Arc::new(Controls::default());
         let (server, of_wire) = (server.to_owned(), Arc::clone(&controls));
         tokio::spawn(async move {

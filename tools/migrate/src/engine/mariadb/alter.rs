@@ -4,7 +4,7 @@
 //! blocks other clients. The only exception is a table that cannot be changed online. The operator
 //! must accept the lock for such a table when the migration is planned.
 
-use super::{Dialect, MariaDb};
+use super::{Dialect, MariaDb, is_mysql};
 use crate::engine::{Lock, Step, Work};
 use crate::schema::{Plan, Property};
 
@@ -14,11 +14,11 @@ pub(super) const ONLINE: &str = "ALGORITHM=INPLACE, LOCK=NONE";
 /// Changes only the schema.
 pub(super) const INSTANT: &str = "ALGORITHM=INSTANT, LOCK=NONE";
 
-/// Copies no rows. Unlike `INSTANT`, this algorithm can also drop indexes.
+/// Copies no rows. Unlike `INSTANT`, this algorithm can also drop indexes. MySQL lacks it.
 pub(super) const NO_COPY: &str = "ALGORITHM=NOCOPY, LOCK=NONE";
 
 /// Lets the server choose the weakest lock with which it can make the change.
-const SERVER_CHOICE: &str = "ALGORITHM=DEFAULT, LOCK=DEFAULT";
+pub(super) const SERVER_CHOICE: &str = "ALGORITHM=DEFAULT, LOCK=DEFAULT";
 
 /// Creates a step that briefly blocks a table. The step is not a transaction, because MariaDB
 /// commits after each DDL statement.
@@ -45,7 +45,7 @@ pub(super) fn columns(
     mut changes: Vec<String>,
     quick: &str,
 ) -> Step {
-    if plan.tables[table].rewritten {
+    if plan.tables[table].rewritten || quick == ONLINE && is_mysql(plan) {
         changes.push(ONLINE.into());
         return rewritten(table, title, alter(plan, table, &changes));
     }
@@ -65,7 +65,28 @@ pub(super) fn alter(plan: &Plan, table: usize, changes: &[String]) -> String {
     if let Some(way) = changes.last_mut().filter(|_| plan.has(Property::Locked(table))) {
         *way = SERVER_CHOICE.into();
     }
+    // MySQL refuses any LOCK clause beside INSTANT.
+    if let Some(way) = changes.last_mut().filter(|way| is_mysql(plan) && *way == INSTANT) {
+        *way = "ALGORITHM=INSTANT".into();
+    }
     format!("ALTER TABLE {} {}", MariaDb.table(plan, table), changes.join(", "))
+}
+
+/// Returns `clause`, such as `IF EXISTS `, on MariaDB. MySQL's ALTER TABLE lacks these clauses, so
+/// a step that uses one also needs [`on_mysql_unless`].
+pub(super) fn on_mariadb(plan: &Plan, clause: &'static str) -> &'static str {
+    if is_mysql(plan) { "" } else { clause }
+}
+
+/// On MySQL, skips a step if the query `done` yields 1. An ALTER TABLE is atomic there, so the
+/// query needs to test only one of its changes.
+pub(super) fn on_mysql_unless(plan: &Plan, step: Step, done: String) -> Step {
+    if is_mysql(plan) { step.unless(done) } else { step }
+}
+
+/// A query that yields 1 if `query` yields no row.
+pub(super) fn none_of(query: &str) -> String {
+    format!("SELECT 1 WHERE NOT EXISTS ({query})")
 }
 
 /// Marks the steps in which the server may copy a table under a lock.

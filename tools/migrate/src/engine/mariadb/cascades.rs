@@ -21,7 +21,7 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
     let finding = |reference: &Reference| {
         let (name, table) = (&reference.name, &plan.tables[reference.table].name);
         let what = format!(
-            "{name} of {table} is a composite foreign key with ON UPDATE CASCADE, and MariaDB \
+            "{name} of {table} is a composite foreign key with ON UPDATE CASCADE, and the server \
              cannot cascade through both it and its copy on the new ids: from the phase \
              constrained on, the server refuses updates of the key's columns that hold no ids \
              (error 1452); do not update those columns until the migration ends"

@@ -1,4 +1,4 @@
-//! Reads the schema from MariaDB's information schema.
+//! Reads the schema from the information schema.
 
 use std::collections::BTreeMap;
 
@@ -8,9 +8,10 @@ use crate::check::{LOST, OUTSIDE};
 use crate::schema::{Catalog, Column, FoundIndex, Index, Kind, Odd, Reference, Table};
 use crate::session::Session;
 
+/// Only MariaDB runs the text in a comment that begins with `M!`.
 const TABLES: &str = "
 SELECT table_name, coalesce(table_rows, 0), coalesce(data_length + index_length, 0),
-    row_format = 'Compressed' OR @@innodb_instant_alter_column_allowed <> 'add_drop_reorder'
+    row_format = 'Compressed' /*M! OR @@innodb_instant_alter_column_allowed <> 'add_drop_reorder' */
 FROM information_schema.tables
 WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE' AND table_name NOT LIKE 'idgen\\_migrate\\_%'
     AND create_options NOT LIKE '%partitioned%' ORDER BY table_name";
@@ -19,8 +20,7 @@ const COLUMNS: &str = "
 SELECT table_name, column_name,
     CONCAT(column_type, CASE WHEN character_set_name IS NULL THEN '' ELSE
         CONCAT(' CHARACTER SET ', character_set_name, ' COLLATE ', collation_name) END),
-    is_nullable = 'YES', CASE WHEN extra LIKE '%auto_increment%' THEN 'identity'
-        WHEN column_default = 'NULL' THEN NULL ELSE column_default END, data_type
+    is_nullable = 'YES', column_default, data_type, extra
 FROM information_schema.columns WHERE table_schema = DATABASE() ORDER BY table_name, ordinal_position";
 
 /// Lists the tables that hold rows of the app, including those that cannot be migrated.
@@ -32,17 +32,20 @@ const TOUCHED: &str = "
 SELECT table_name, column_name FROM information_schema.columns
 WHERE table_schema = DATABASE() AND extra LIKE '%on update%' ORDER BY table_name, ordinal_position";
 
+/// On MySQL, a part of an index may be an expression, which has no name.
 const INDEXES: &str = "
-SELECT table_name, index_name, max(non_unique) = 0, JSON_ARRAYAGG(column_name ORDER BY seq_in_index),
+SELECT table_name, index_name, max(non_unique) = 0,
+    CONCAT('[', group_concat(JSON_QUOTE(column_name) ORDER BY seq_in_index), ']'),
     max(sub_part IS NOT NULL), max(index_type <> 'BTREE'),
-    group_concat(collation ORDER BY seq_in_index)
+    group_concat(collation ORDER BY seq_in_index), max(column_name IS NULL)
 FROM information_schema.statistics WHERE table_schema = DATABASE()
 GROUP BY table_name, index_name ORDER BY table_name, index_name";
 
 const REFERENCES: &str = "
 SELECT k.table_name, k.constraint_name, max(k.referenced_table_name),
-    JSON_ARRAYAGG(k.column_name ORDER BY k.ordinal_position),
-    JSON_ARRAYAGG(k.referenced_column_name ORDER BY k.ordinal_position), max(r.update_rule), max(r.delete_rule)
+    CONCAT('[', group_concat(JSON_QUOTE(k.column_name) ORDER BY k.ordinal_position), ']'),
+    CONCAT('[', group_concat(JSON_QUOTE(k.referenced_column_name) ORDER BY k.ordinal_position), ']'),
+    max(r.update_rule), max(r.delete_rule)
 FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r
     ON r.constraint_schema = k.constraint_schema AND r.constraint_name = k.constraint_name AND r.table_name = k.table_name
 WHERE k.table_schema = DATABASE() AND k.referenced_table_schema = DATABASE()
@@ -50,7 +53,7 @@ GROUP BY k.table_name, k.constraint_name ORDER BY k.table_name, k.constraint_nam
 
 const OUTSIDE_REFERENCES: &str = "
 SELECT constraint_name, CONCAT(table_schema, '.', table_name), max(referenced_table_name),
-    JSON_ARRAYAGG(referenced_column_name ORDER BY ordinal_position)
+    CONCAT('[', group_concat(JSON_QUOTE(referenced_column_name) ORDER BY ordinal_position), ']')
 FROM information_schema.key_column_usage
 WHERE table_schema <> DATABASE() AND referenced_table_schema = DATABASE()
 GROUP BY table_schema, table_name, constraint_name ORDER BY table_schema, table_name, constraint_name";
@@ -91,14 +94,15 @@ async fn columns(session: &mut Session, catalog: &mut Catalog, known: &Known) ->
     let all = session.rows(ALL_TABLES, &[]).await?;
     let all: Vec<_> = all.iter().filter_map(|row| row.optional(0)).collect();
     for row in session.rows(COLUMNS, &[]).await? {
-        let name = row.text(0)?;
+        let (name, kind) = (row.text(0)?, kind(&row.text(5)?));
+        let extra = row.optional(6).unwrap_or_default();
         let column = Column {
             name: row.text(1)?,
             sql_type: row.text(2)?,
             base: None,
-            kind: kind(&row.text(5)?),
+            kind,
             nullable: row.integer(3)? == 1,
-            default: row.optional(4),
+            default: default_as_sql(session, row.optional(4), &extra, kind),
         };
         match known.get(&name) {
             Some(&table) => catalog.columns.push((table, column)),
@@ -109,12 +113,44 @@ async fn columns(session: &mut Session, catalog: &mut Catalog, known: &Known) ->
     Ok(())
 }
 
+/// Returns a column's default as SQL, or `identity` for AUTO_INCREMENT. `shown` and `extra` are
+/// from `information_schema.columns`, where MariaDB shows SQL already.
+pub(super) fn default_as_sql(
+    session: &Session,
+    shown: Option<String>,
+    extra: &str,
+    kind: Kind,
+) -> Option<String> {
+    if extra.contains("auto_increment") {
+        return Some("identity".into());
+    }
+    if !session.is_mysql() {
+        return shown.filter(|shown| shown != "NULL");
+    }
+    shown.map(|shown| match kind {
+        _ if extra.contains("DEFAULT_GENERATED") => format!("({})", unescaped(&shown)),
+        Kind::Integer => shown,
+        Kind::Bytes => format!("x'{}'", shown.trim_start_matches("0x")),
+        _ => MariaDb.literal(&shown),
+    })
+}
+
+/// Returns the SQL of an expression in MySQL's catalog. The catalog escapes each quote and
+/// backslash once more, and shows each byte of a literal as a character.
+pub(super) fn unescaped(shown: &str) -> String {
+    let parts: Vec<_> = shown.split("\\\\").map(|part| part.replace("\\'", "'")).collect();
+    let text = parts.join("\\");
+    let bytes: Option<Vec<u8>> = text.chars().map(|c| u8::try_from(c).ok()).collect();
+    bytes.and_then(|bytes| String::from_utf8(bytes).ok()).unwrap_or(text)
+}
+
 async fn indexes(session: &mut Session, catalog: &mut Catalog, known: &Known) -> Result<(), Error> {
     for row in session.rows(INDEXES, &[]).await? {
         let Some(&table) = known.get(&row.text(0)?) else { continue };
         let name = row.text(1)?;
         let columns = row.texts(3)?;
         let odd = match (row.integer(4)?, row.integer(5)?) {
+            _ if row.integer(7)? == 1 => Some("is of an expression"),
             (0, 0) => None,
             (_, 0) => Some("is of parts of columns"),
             _ => Some("is no B-tree"),

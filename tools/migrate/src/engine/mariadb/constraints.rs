@@ -1,7 +1,7 @@
 //! Adds NOT NULL and foreign keys to the new columns. The server adds a foreign key without reading
 //! the rows, so a separate step checks the rows.
 
-use super::alter::{ONLINE, alter, moment};
+use super::alter::{ONLINE, alter, moment, none_of, on_mariadb, on_mysql_unless};
 use super::{Dialect, MariaDb, untouched};
 use crate::engine::{Step, Work};
 use crate::schema::{Carrier, Plan, Property, Reference};
@@ -89,8 +89,10 @@ pub(super) fn check_reference(plan: &Plan, reference: &Reference) -> Step {
 }
 
 pub(super) fn drop_reference(plan: &Plan, reference: &Reference, name: &str) -> Step {
-    let change = [format!("DROP FOREIGN KEY IF EXISTS {}", MariaDb.quote(name)), ONLINE.into()];
-    moment(reference.table, format!("drop {name}"), vec![alter(plan, reference.table, &change)])
+    let (table, if_exists) = (reference.table, on_mariadb(plan, "IF EXISTS "));
+    let change = [format!("DROP FOREIGN KEY {if_exists}{}", MariaDb.quote(name)), ONLINE.into()];
+    let step = moment(table, format!("drop {name}"), vec![alter(plan, table, &change)]);
+    on_mysql_unless(plan, step, none_of(&reference_exists(plan, table, name)))
 }
 
 pub(super) fn reference_exists(plan: &Plan, table: usize, name: &str) -> String {

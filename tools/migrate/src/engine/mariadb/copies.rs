@@ -1,7 +1,7 @@
 //! Finds the tables that the server must copy in order to change them, and decides whether writers
 //! must wait during the copy.
 
-use super::{Dialect, MariaDb};
+use super::{Dialect, MariaDb, is_mysql};
 use crate::Error;
 use crate::check::{DEPENDENTS, LOCKED};
 use crate::schema::{Finding, Order, Plan, Property};
@@ -13,6 +13,10 @@ const ACCESS_DENIED: &str = "1227";
 /// Adds a finding for each table that needs a lock or a copy, and marks the table in the plan.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
+        if is_mysql(plan) {
+            let other = other_engine(session, plan, table).await?;
+            plan.findings.extend(other);
+        }
         let mut reasons = of_storage(session, plan, table).await?;
         reasons.extend(of_generated(session, plan, table).await?);
         plan.set(Property::Locked(table), !reasons.is_empty());
@@ -26,6 +30,22 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
         }));
     }
     Ok(())
+}
+
+/// Returns a finding if a table's engine has no transactions. With GTIDs, MySQL refuses to write
+/// such a table together with the migration's own tables.
+pub(super) async fn other_engine(
+    session: &mut Session,
+    plan: &Plan,
+    table: usize,
+) -> Result<Option<Finding>, Error> {
+    let query = format!(
+        "SELECT CONCAT(table_name, ' has the engine ', engine, ': convert it to InnoDB first') \
+         FROM information_schema.tables WHERE {} AND engine <> 'InnoDB'",
+        is_about(plan, table)
+    );
+    let what = session.row(&query, &[]).await?.and_then(|row| row.optional(0));
+    Ok(what.map(|what| Finding::stop(DEPENDENTS, what)))
 }
 
 /// Returns a WHERE condition that selects the rows of an `information_schema` view that describe
@@ -67,7 +87,7 @@ async fn of_generated(
     let query = format!(
         "SELECT column_name, extra LIKE '%STORED%', column_name IN \
          (SELECT column_name FROM information_schema.statistics WHERE {of_table}) \
-         FROM information_schema.columns WHERE {of_table} AND is_generated = 'ALWAYS' ORDER BY ordinal_position"
+         FROM information_schema.columns WHERE {of_table} AND generation_expression <> '' ORDER BY ordinal_position"
     );
     // With a STORED generated column, only one step needs a lock: the step that makes a new id
     // column NOT NULL. That step exists only if one of the table's old id columns is NOT NULL.
@@ -82,6 +102,12 @@ async fn of_generated(
             let what = "holds ids and is generated, so triggers cannot fill it in: make it an \
                 ordinary column";
             plan.findings.push(Finding::stop(DEPENDENTS, format!("{named} {what}")));
+        } else if is_mysql(plan) {
+            // MySQL needs a lock only to drop an AUTO_INCREMENT column before a virtual one.
+            let counts =
+                plan.carriers_of(table).any(|it| it.column.default.as_deref() == Some("identity"));
+            let reason = format!("{named} is virtual, and the old id has AUTO_INCREMENT");
+            reasons.extend((counts && !is_stored && !plan.keep_key).then_some(reason));
         } else if is_stored {
             reasons.extend(sets_not_null.then(|| format!("{named} is generated and STORED")));
         } else if row.integer(2)? == 1 {
@@ -107,7 +133,18 @@ async fn find_hidden_column(
         JOIN information_schema.innodb_sys_columns c USING (table_id) WHERE c.name = 'FTS_DOC_ID' \
         AND BINARY t.name = CONCAT(BINARY CONVERT(DATABASE() USING filename), '/', BINARY CONVERT(? USING filename))";
     let name = plan.tables[table].name.clone();
-    match session.number(query, &[name.as_str().into()]).await {
+    let found = if is_mysql(plan) {
+        // MySQL offers no such conversion, so any text may stand for an encoded character. It does
+        // not list the column either, but keeps a table with the settings of the index.
+        let query = "SELECT count(*) FROM information_schema.innodb_tables t \
+            JOIN information_schema.innodb_tables f \
+            ON f.name = CONCAT(SUBSTRING_INDEX(t.name, '/', 1), '/fts_', lower(lpad(hex(t.table_id), 16, '0')), '_config') \
+            WHERE t.name LIKE REGEXP_REPLACE(CONCAT(DATABASE(), '/', ?), '[^0-9A-Za-z_/]', '%')";
+        session.number(query, &[name.as_str().into()]).await
+    } else {
+        session.number(query, &[name.as_str().into()]).await
+    };
+    match found {
         Ok(0) => {}
         Ok(_) => {
             plan.tables[table].rewritten = true;
@@ -116,7 +153,11 @@ async fn find_hidden_column(
                  hidden column FTS_DOC_ID behind; remove that column with ALTER TABLE ... FORCE"
             )));
         }
-        Err(error) if error.has_code(&[ACCESS_DENIED]) => plan.set(Property::CopiesUnknown, true),
+        Err(error) if error.has_code(&[ACCESS_DENIED]) => {
+            plan.set(Property::CopiesUnknown, true);
+            // If MySQL may copy a table to add or drop a column, it always does.
+            plan.tables[table].rewritten |= is_mysql(plan);
+        }
         Err(error) => return Err(error),
     }
     Ok(())

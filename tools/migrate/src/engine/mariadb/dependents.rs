@@ -1,11 +1,11 @@
 //! Finds the app's objects whose definitions name the old columns.
 
 use super::triggers::PREFIX;
-use super::{Dialect, MariaDb};
+use super::{Dialect, MariaDb, is_mysql};
 use crate::check::DEPENDENTS;
 use crate::schema::Plan;
 
-/// Returns SQL that selects the CHECK constraints, generated columns and indexes that would stop
+/// Returns SQL that selects the generated columns and indexes that would stop
 /// the server from dropping an old column.
 ///
 /// Each result row has two fields: the name of the migration check that reports the object, and a
@@ -15,17 +15,18 @@ pub(super) fn query(plan: &Plan) -> String {
         let (table, column) = (&plan.tables[carrier.table].name, &carrier.column.name);
         let named = MariaDb.literal(&MariaDb.quote(column));
         let on = MariaDb.literal(table);
+        let or_computed = match is_mysql(plan) {
+            true => format!(" OR max(INSTR(expression, {named}) > 0)"),
+            false => String::new(),
+        };
         format!(
             "SELECT '{DEPENDENTS}' AS kind, CONCAT('column ', column_name, ' of ', table_name) AS what \
              FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = {on} \
              AND INSTR(generation_expression, {named}) > 0 \
-             UNION ALL SELECT '{DEPENDENTS}', CONCAT('constraint ', constraint_name, ' of ', table_name) \
-             FROM information_schema.check_constraints WHERE constraint_schema = DATABASE() AND table_name = {on} \
-             AND INSTR(check_clause, {named}) > 0 \
              UNION ALL SELECT '{DEPENDENTS}', CONCAT('index ', index_name, ' of ', table_name) \
              FROM information_schema.statistics WHERE table_schema = DATABASE() AND table_name = {on} \
              AND index_name NOT IN ({ours}) GROUP BY table_name, index_name \
-             HAVING max(column_name = {name}) AND max(column_name NOT IN ({going}))",
+             HAVING max(column_name = {name}) AND max(coalesce(column_name, '()') NOT IN ({going})){or_computed}",
             ours = literals(indexes(plan, carrier.table)),
             going = literals(plan.carriers_of(carrier.table).map(|other| other.column.name.clone())),
             name = MariaDb.literal(column)

@@ -18,6 +18,10 @@ fn triggers(table: &str) -> String {
 }
 
 pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<String>, Error> {
+    // A widening updates no row of the app's tables.
+    if plan.widens() {
+        return Ok(Vec::new());
+    }
     let mut found = Vec::new();
     for (number, table) in plan.tables.iter().enumerate() {
         for row in session.rows(&triggers(&table.name), &[]).await? {

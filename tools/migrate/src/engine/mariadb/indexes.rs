@@ -1,6 +1,7 @@
 //! Builds the steps that create and drop indexes and change primary keys, in place.
 
-use super::alter::{ONLINE, alter, rewritten};
+use super::alter::{ONLINE, alter, none_of, rewritten};
+use super::copies::is_about;
 use super::{Dialect, MariaDb};
 use crate::engine::{Step, Work};
 use crate::schema::{Index, Plan};
@@ -30,12 +31,22 @@ fn is_ours(plan: &Plan, table: usize, name: &str, columns: &[&str]) -> String {
 }
 
 pub(super) fn drop_index(plan: &Plan, table: usize, name: &str, columns: &[&str]) -> Step {
-    let ours = is_ours(plan, table, name, columns);
-    let change = [format!("DROP INDEX IF EXISTS {}", MariaDb.quote(name)), ONLINE.into()];
+    drop_named(plan, table, name).unless(none_of(&is_ours(plan, table, name, columns)))
+}
+
+/// A query that yields 1 if the table has an index with this name.
+pub(super) fn has_index(plan: &Plan, table: usize, name: &str) -> String {
+    let (about, name) = (is_about(plan, table), MariaDb.literal(name));
+    format!("SELECT 1 FROM information_schema.statistics WHERE {about} AND index_name = {name}")
+}
+
+/// Drops the index with this name, whatever its columns are.
+pub(super) fn drop_named(plan: &Plan, table: usize, name: &str) -> Step {
+    let change = [format!("DROP INDEX {}", MariaDb.quote(name)), ONLINE.into()];
     let title = format!("drop index {name} of {}", plan.tables[table].name);
     Step::beside(title, vec![alter(plan, table, &change)])
         .on([table])
-        .unless(format!("SELECT 1 WHERE NOT EXISTS ({ours})"))
+        .unless(none_of(&has_index(plan, table, name)))
 }
 
 pub(super) fn change_primary_key(plan: &Plan, primary: &Index, columns: &[&str]) -> Step {

@@ -1,11 +1,15 @@
-//! The SQL and the migration steps for MariaDB.
+//! The SQL and the migration steps for MariaDB and MySQL.
+//!
+//! Both servers take the same steps. Where their SQL differs, the code asks [`is_mysql`].
 
 mod alter;
 mod blanks;
 mod breakages;
 mod cascades;
 mod catalog;
+mod checks;
 mod constraints;
+mod contract;
 mod copies;
 mod defaults;
 mod dependents;
@@ -19,11 +23,15 @@ mod reader;
 mod server;
 mod steps;
 mod triggers;
+mod widening;
 
 use super::dialect::{Dialect, Facts, Link, millis_of_number};
+use super::reader::Answer;
 use super::step::Step;
+use super::table_copies::TableCopies;
 use super::tokens::Syntax;
-use crate::schema::{Column, Kind, Plan, suffixed};
+use crate::schema::{Column, Kind, Plan, Property, suffixed};
+use crate::session::Session;
 use crate::target::{Lanes, Target};
 use crate::{Error, Phase};
 
@@ -56,7 +64,7 @@ static FACTS: Facts = Facts {
     indexes_are_named_by_table: true,
     references_are_named_by_table: false,
     renames_in_programs: false,
-    widens: false,
+    widens: true,
     swap_drops_index: false,
     constraints: "unique, NOT NULL and foreign keys on the new ids",
     old_transactions: None,
@@ -98,7 +106,8 @@ impl Dialect for MariaDb {
     fn write(&self, parameter: &str, column: &Column) -> String {
         match column.kind {
             Kind::Integer if is_unsigned(&column.sql_type) => {
-                format!("CAST({parameter} AS UNSIGNED)")
+                // Without CONCAT, MySQL reads the parameter as a signed number first.
+                format!("CAST(CONCAT({parameter}) AS UNSIGNED)")
             }
             Kind::Integer => format!("CAST({parameter} AS SIGNED)"),
             Kind::Bytes => format!("unhex(replace({parameter}, '-', ''))"),
@@ -159,6 +168,14 @@ impl Dialect for MariaDb {
     fn follow(&self, link: &Link<'_>, condition: &str) -> String {
         let Link { child, reference, new, touched, root, root_old, root_new, .. } = link;
         let untouched = untouched("c", touched);
+        // MySQL refuses a subquery that reads the updated table, so join the table to itself.
+        if let Some(passes) = (link.passes)("c").filter(|_| child == root) {
+            let value = format!("CASE WHEN {passes} THEN c.{reference} ELSE r.{root_new} END");
+            return format!(
+                "UPDATE {child} c LEFT JOIN {root} r ON r.{root_old} = c.{reference} SET c.{new} = {value}{untouched} \
+                 WHERE c.{new} IS NULL AND {value} IS NOT NULL AND {condition}"
+            );
+        }
         if let Some((value, is_ready)) = link.mixed("c") {
             return format!(
                 "UPDATE {child} c SET c.{new} = {value}{untouched} WHERE {is_ready} AND {condition}"
@@ -174,6 +191,24 @@ impl Dialect for MariaDb {
     /// is valid SQL because `follow` puts the condition at the very end of the statement.
     fn at_most(&self, _link: &Link<'_>, rows: i64) -> String {
         format!("1 = 1 LIMIT {rows}")
+    }
+
+    /// MySQL allows no LIMIT in an UPDATE with a join.
+    fn sweep(&self, plan: &Plan, link: &Link<'_>, rows: i64) -> String {
+        let Link { child, reference, new, touched, root, root_old, root_new, .. } = link;
+        if is_mysql(plan) && child == root {
+            let keys = link.open_rows(root_old, rows);
+            return self.follow(link, &format!("c.{root_old} IN (SELECT * FROM ({keys}) k)"));
+        }
+        if !is_mysql(plan) || link.mixed("c").is_some() {
+            return self.follow(link, &self.at_most(link, rows));
+        }
+        let value =
+            format!("(SELECT r.{root_new} FROM {root} r WHERE r.{root_old} = c.{reference})");
+        format!(
+            "UPDATE {child} c SET c.{new} = {value}{} WHERE c.{new} IS NULL AND {value} IS NOT NULL LIMIT {rows}",
+            untouched("c", touched)
+        )
     }
 
     fn quotient(&self, number: &str, by: u128) -> String {
@@ -206,7 +241,18 @@ impl Dialect for MariaDb {
     }
 
     fn read_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+        if plan.widens() {
+            return Ok(vec![widening::read_triggers(plan)?]);
+        }
         steps::read_triggers(plan, lanes)
+    }
+
+    fn run<'a>(&self, session: &'a mut Session, sql: &'a str) -> Answer<'a, ()> {
+        Box::pin(widening::run(session, sql))
+    }
+
+    fn table_copies(&self) -> Option<&'static dyn TableCopies> {
+        Some(&Self)
     }
 
     /// A default cannot call a stored function, so it can make UUIDs, but no ids that need a
@@ -216,7 +262,7 @@ impl Dialect for MariaDb {
     }
 
     fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
-        steps::enter(plan, lanes, to)
+        if plan.widens() { widening::enter(plan, to) } else { steps::enter(plan, lanes, to) }
     }
 
     fn rename(&self, plan: &Plan) -> Vec<Step> {
@@ -224,7 +270,7 @@ impl Dialect for MariaDb {
     }
 
     fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
-        steps::leave(plan, lanes, from)
+        if plan.widens() { widening::leave(plan, from) } else { steps::leave(plan, lanes, from) }
     }
 }
 
@@ -235,6 +281,11 @@ impl Dialect for MariaDb {
 fn untouched(table: &str, columns: &[String]) -> String {
     let each = columns.iter().map(|column| MariaDb.quote(column));
     each.map(|column| format!(", {table}.{column} = {table}.{column}")).collect()
+}
+
+/// Whether the plan is for MySQL.
+fn is_mysql(plan: &Plan) -> bool {
+    plan.has(Property::MySql)
 }
 
 /// Whether a type has no negative numbers.

@@ -1,20 +1,27 @@
 //! Gives the new columns, indexes and foreign keys the names of the old ones.
 
-use super::alter::{ONLINE, alter, moment, titled, with_locks};
+use super::alter::{ONLINE, alter, moment, none_of, titled, with_locks};
 use super::constraints::{has_column, reference_exists};
-use super::{Dialect, MariaDb};
+use super::indexes::has_index;
+use super::{Dialect, MariaDb, checks, is_mysql};
 use crate::engine::Step;
-use crate::schema::{Plan, Reference};
+use crate::schema::{Index, Plan, Reference};
 
 pub(super) fn rename(plan: &Plan) -> Vec<Step> {
-    let tables = (0..plan.tables.len()).map(|table| rename_columns(plan, table));
+    let tables = (0..plan.tables.len()).flat_map(|table| {
+        let (before, after) = checks::around_rename(plan, table);
+        before.into_iter().chain([rename_columns(plan, table)]).chain(after)
+    });
+    let indexes = plan.indexes.iter().filter(|index| is_mysql(plan) && !index.primary);
+    let tables = tables.chain(indexes.map(|index| rename_index(plan, index)));
     let references = plan.references.iter().map(|reference| rename_reference(plan, reference));
     with_locks(tables.chain(references).collect())
 }
 
 fn rename_columns(plan: &Plan, table: usize) -> Step {
     let mut changes: Vec<_> = plan.carriers_of(table).map(|it| MariaDb.rename_column(it)).collect();
-    for index in plan.indexes.iter().filter(|index| index.table == table && !index.primary) {
+    let indexes = plan.indexes.iter().filter(|index| index.table == table && !index.primary);
+    for index in indexes.filter(|_| !is_mysql(plan)) {
         let [twin, name] = [&plan.twin_name(&index.name), &index.name].map(|it| MariaDb.quote(it));
         changes.push(format!("RENAME INDEX IF EXISTS {twin} TO {name}"));
     }
@@ -22,6 +29,15 @@ fn rename_columns(plan: &Plan, table: usize) -> Step {
     let old = plan.carriers_of(table).next().map_or("", |carrier| &carrier.column.name);
     let title = titled("give the old names to the columns and indexes of", plan, table);
     moment(table, title, vec![alter(plan, table, &changes)]).unless(has_column(plan, table, old))
+}
+
+/// MySQL lacks `IF EXISTS`, so each index needs a step of its own.
+fn rename_index(plan: &Plan, Index { table, name, .. }: &Index) -> Step {
+    let twin = plan.twin_name(name);
+    let change = format!("RENAME INDEX {} TO {}", MariaDb.quote(&twin), MariaDb.quote(name));
+    let sql = alter(plan, *table, &[change, ONLINE.into()]);
+    let step = moment(*table, format!("rename index {twin} to {name}"), vec![sql]);
+    step.unless(none_of(&has_index(plan, *table, &twin)))
 }
 
 /// A foreign key cannot be renamed, so one statement replaces it. The rows need no new check.
@@ -44,5 +60,5 @@ fn rename_reference(plan: &Plan, reference: &Reference) -> Step {
     let mut step =
         moment(*table, format!("rename {twin} to {name}"), vec![alter(plan, *table, &changes)]);
     step.frame = Some(("SET foreign_key_checks = 0".into(), "SET foreign_key_checks = 1".into()));
-    step.unless(format!("SELECT 1 WHERE NOT EXISTS ({})", reference_exists(plan, *table, &twin)))
+    step.unless(none_of(&reference_exists(plan, *table, &twin)))
 }

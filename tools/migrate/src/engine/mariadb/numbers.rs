@@ -1,11 +1,12 @@
 //! Reserves ranges of numbers from MariaDB's sequences and from AUTO_INCREMENT.
 
 use super::{Dialect, MariaDb};
-use crate::Error;
+use crate::check::ROOM;
 use crate::engine::numbers::{Grant, Numbers, check_increment, unsupported_counter};
 use crate::engine::reader::Answer;
-use crate::schema::{Column, Counter, Source, Table};
+use crate::schema::{Column, Counter, Finding, Plan, Source, Table};
 use crate::session::{Row, Session};
+use crate::{Error, plural};
 
 impl Numbers for MariaDb {
     fn counted<'a>(
@@ -60,6 +61,35 @@ impl Numbers for MariaDb {
     }
 }
 
+/// Returns a finding if an unsigned AUTO_INCREMENT key is nearly used up.
+///
+/// Every row needs an old id until the last phase. A signed key has its negative numbers for that.
+/// An unsigned key has nothing left, so all inserts would fail in the middle of the migration.
+pub(super) async fn unsigned_runs_out(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Option<Finding>, Error> {
+    let (root, key) = (plan.root(), &plan.key().column);
+    let counted = MariaDb.counted(session, root, key).await?;
+    let full = counted.filter(|it| super::is_unsigned(&key.sql_type) && is_nearly_full(*it));
+    Ok(full.map(|(last, top)| {
+        let left = i64::try_from(top - last).unwrap_or(i64::MAX).max(0);
+        let what = format!(
+            "the unsigned key {} of {} has {} left, and each insert needs one until the migration \
+             ends: widen the key first, with --to bigint",
+            key.name,
+            root.name,
+            plural::counted_as(left, "number", "numbers")
+        );
+        Finding::stop(ROOM, what)
+    }))
+}
+
+/// Whether nine tenths of a counter's numbers are used, given its last and its greatest number.
+pub(super) fn is_nearly_full((last, top): (i128, i128)) -> bool {
+    last > top / 10 * 9
+}
+
 async fn counter(session: &mut Session, key: &Column) -> Result<Option<Counter>, Error> {
     let Some(default) = &key.default else { return Ok(None) };
     if default == "identity" {
@@ -92,7 +122,8 @@ async fn take(session: &mut Session, source: &Source, grant: &Grant) -> Result<V
             let batch = format!(
                 "LOCK TABLES {table} WRITE, {kept} WRITE; {record}; SET @idgen_taken = ROW_COUNT(); \
                  SET @idgen_first = ({}); \
-                 EXECUTE IMMEDIATE IF(@idgen_taken = 1, CONCAT({alter}, @idgen_first + {size}), 'DO 0'); \
+                 SET @idgen_sql = IF(@idgen_taken = 1, CONCAT({alter}, @idgen_first + {size}), 'DO 0'); \
+                 PREPARE idgen FROM @idgen_sql; EXECUTE idgen; \
                  UNLOCK TABLES; \
                  SELECT CAST(@idgen_first AS SIGNED), CAST(@idgen_first + {size} - 1 AS SIGNED) FROM DUAL WHERE @idgen_taken = 1",
                 next_number(source)

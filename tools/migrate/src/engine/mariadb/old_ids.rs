@@ -1,7 +1,7 @@
 //! Builds the SQL with which triggers generate old ids, once the app has stopped writing them.
 
 use super::positions::Uuid;
-use super::{Dialect, MariaDb, own_name};
+use super::{Dialect, MariaDb, is_mysql, own_name};
 use crate::engine::ids::{self, Pieces};
 use crate::schema::{Kind, Plan, Property, suffixed};
 
@@ -13,16 +13,29 @@ fn sequence(plan: &Plan) -> String {
     own_name(plan, "_old")
 }
 
-/// Returns SQL that creates the sequence of old ids. The sequence counts down, to avoid the app's
-/// numbers. It starts at -1, or near the maximum if the type is unsigned.
+/// Returns the first number of the sequence of old ids. The sequence counts down, to avoid the
+/// app's numbers. It starts at -1, or one below the maximum if the type is unsigned. The maximum is
+/// reserved as the column's default, from which triggers can tell that an INSERT gave no id.
+fn first(plan: &Plan) -> i64 {
+    greatest_unsigned(&plan.key().column.sql_type).map_or(-1, |top| top - 1)
+}
+
+/// Returns SQL that creates the sequence of old ids.
+///
+/// MySQL has no sequences. An AUTO_INCREMENT stands in, because it too locks no row that other
+/// writers need.
 pub(super) fn create_sequence(plan: &Plan) -> String {
+    if is_mysql(plan) {
+        return format!(
+            "CREATE TABLE IF NOT EXISTS {} (n BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE = InnoDB",
+            sequence(plan)
+        );
+    }
     let (top, least): (i64, i64) = match greatest_unsigned(&plan.key().column.sql_type) {
         Some(top) => (top, 1),
         None => (-1, -9_223_372_036_854_775_806),
     };
-    // For an unsigned type, start one below the maximum. The maximum is reserved as the column's
-    // default, from which triggers can tell that an INSERT gave no id.
-    let first = if top > 0 { top - 1 } else { top };
+    let first = first(plan);
     format!(
         "CREATE SEQUENCE IF NOT EXISTS {} START WITH {first} INCREMENT BY -1 MINVALUE {least} MAXVALUE {top}",
         sequence(plan)
@@ -31,7 +44,23 @@ pub(super) fn create_sequence(plan: &Plan) -> String {
 
 /// The statement that drops the sequence.
 pub(super) fn drop_sequence(plan: &Plan) -> String {
-    format!("DROP SEQUENCE IF EXISTS {}", sequence(plan))
+    let kind = if is_mysql(plan) { "TABLE" } else { "SEQUENCE" };
+    format!("DROP {kind} IF EXISTS {}", sequence(plan))
+}
+
+/// Returns trigger code that gives the row the next number of the sequence as its old id.
+fn take_number(plan: &Plan) -> String {
+    let (old, sequence) = (MariaDb.quote(&plan.key().column.name), sequence(plan));
+    if !is_mysql(plan) {
+        return format!("SET NEW.{old} = NEXTVAL({sequence})");
+    }
+    // The server restores the client's `LAST_INSERT_ID()` when the trigger ends.
+    format!(
+        "INSERT INTO {sequence} VALUES ();\n\
+         SET NEW.{old} = {} - CAST(LAST_INSERT_ID() AS SIGNED);\n\
+         DELETE FROM {sequence} WHERE n = LAST_INSERT_ID()",
+        first(plan) + 1
+    )
 }
 
 /// The greatest value of an unsigned type, capped at what a sequence can hold. `None` for signed
@@ -48,25 +77,26 @@ fn greatest_unsigned(sql_type: &str) -> Option<i64> {
     })
 }
 
-/// Returns the SQL expression that generates an old id, or `None` if the column is AUTO_INCREMENT.
-fn expression(plan: &Plan) -> Option<String> {
+/// Returns trigger code that gives the row an old id, or `None` if the column is AUTO_INCREMENT.
+fn assignment(plan: &Plan) -> Option<String> {
     let column = &plan.key().column;
-    match (&column.default, column.kind) {
-        (Some(default), _) if default == "identity" => None,
-        (Some(default), _) => Some(default.clone()),
-        (None, Kind::Integer) => Some(format!("NEXTVAL({})", sequence(plan))),
-        (None, Kind::Bytes) => Some("unhex(replace(uuid(), '-', ''))".into()),
-        (None, _) => Some(match ids::random_digits(column) {
+    let made = match (&column.default, column.kind) {
+        (Some(default), _) if default == "identity" => return None,
+        (Some(default), _) => default.clone(),
+        (None, Kind::Integer) => return Some(take_number(plan)),
+        (None, Kind::Bytes) => "unhex(replace(uuid(), '-', ''))".into(),
+        (None, _) => match ids::random_digits(column) {
             None => "uuid()".into(),
             Some(digits) => Uuid.random(digits),
-        }),
-    }
+        },
+    };
+    Some(format!("SET NEW.{} = {made}", MariaDb.quote(&column.name)))
 }
 
 /// Returns the part of a trigger that generates a missing old id. The trigger skips ids that are
 /// already in use, because an earlier attempt at the migration may have generated them.
 pub(super) fn generate_old_id(plan: &Plan) -> String {
-    let Some(made) = expression(plan) else { return String::new() };
+    let Some(assign) = assignment(plan) else { return String::new() };
     let key = &plan.key().column;
     let (old, root) = (MariaDb.quote(&key.name), MariaDb.table(plan, 0));
     if key.default.is_none() {
@@ -74,7 +104,7 @@ pub(super) fn generate_old_id(plan: &Plan) -> String {
             "\
 IF NEW.{old} IS NULL THEN
 BEGIN
-REPEAT SET NEW.{old} = {made};
+REPEAT {assign};
 UNTIL NOT EXISTS (SELECT 1 FROM {root} r WHERE r.{old} = NEW.{old}) END REPEAT;
 END;
 END IF;
@@ -90,7 +120,7 @@ END IF;
 IF NEW.{old} IS NULL THEN
 BEGIN
 DECLARE made INT DEFAULT 0;
-REPEAT SET NEW.{old} = {made};
+REPEAT {assign};
 SET made = made + 1;
 IF made > {ATTEMPTS} THEN SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = {message};
 END IF;
@@ -109,11 +139,11 @@ pub(super) fn spare_counter(plan: &Plan) -> String {
         return String::new();
     }
     let (old, new) = (MariaDb.quote(&plan.key().column.name), MariaDb.quote(&plan.key().new));
-    let (root, sequence) = (MariaDb.table(plan, 0), sequence(plan));
+    let (root, assign) = (MariaDb.table(plan, 0), take_number(plan));
     format!(
         "\
 IF NEW.{new} IS NOT NULL AND coalesce(NEW.{old}, 0) = 0 THEN
-REPEAT SET NEW.{old} = NEXTVAL({sequence});
+REPEAT {assign};
 UNTIL NOT EXISTS (SELECT 1 FROM {root} r WHERE r.{old} = NEW.{old}) END REPEAT;
 END IF;
 "

@@ -104,7 +104,7 @@ impl Pieces for Uuid {
     }
 
     fn random(&self, digits: usize) -> String {
-        format!("substr(md5(concat(uuid(), rand())), 1, {digits})")
+        format!("substr(sha2(concat(uuid(), rand()), 256), 1, {digits})")
     }
 
     fn uuid(&self, pieces: &[String]) -> String {

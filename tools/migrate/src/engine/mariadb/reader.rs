@@ -1,10 +1,13 @@
-//! How MariaDB's schema is read.
+//! How the schema of MariaDB or MySQL is read.
 
-use super::{MariaDb, cascades, catalog, copies, defaults, dependents, fired, server};
+use super::{
+    MariaDb, cascades, catalog, checks, copies, defaults, dependents, fired, numbers, server,
+    widening,
+};
 use crate::Error;
 use crate::engine::programs;
 use crate::engine::reader::{self, Answer, Reader};
-use crate::schema::{Breakage, Catalog, Finding, Kind, Plan};
+use crate::schema::{Breakage, Catalog, Finding, Kind, Plan, Property};
 use crate::session::Session;
 
 impl Reader for MariaDb {
@@ -13,7 +16,7 @@ impl Reader for MariaDb {
     }
 
     fn findings(&self, plan: &Plan) -> Vec<Finding> {
-        cascades::findings(plan)
+        if plan.widens() { Vec::new() } else { cascades::findings(plan) }
     }
 
     fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
@@ -22,17 +25,29 @@ impl Reader for MariaDb {
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
         Box::pin(async {
+            plan.set(Property::MySql, session.is_mysql());
+            server::inspect(session, plan).await?;
+            if plan.widens() {
+                return widening::inspect(session, plan).await;
+            }
             plan.findings.extend(defaults::findings(plan));
             ids_are_uuids(plan)?;
             copies::inspect(session, plan).await?;
-            server::inspect(session, plan).await?;
+            checks::refresh(session, plan).await?;
+            plan.findings.extend(checks::findings(plan));
+            let full = numbers::unsigned_runs_out(session, plan).await?;
+            plan.findings.extend(full);
             server::refresh(session, plan).await
         })
     }
 
     fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
         Box::pin(async {
+            if plan.widens() {
+                return Ok(());
+            }
             catalog::find_touched(session, &mut plan.tables).await?;
+            checks::refresh(session, plan).await?;
             server::refresh(session, plan).await
         })
     }
@@ -43,7 +58,12 @@ impl Reader for MariaDb {
         plan: &'a Plan,
     ) -> Answer<'a, Vec<(String, String)>> {
         Box::pin(async {
+            // The copy of a table has all its columns, indexes and checks.
+            if plan.widens() {
+                return Ok(Vec::new());
+            }
             let mut found = reader::dependents(session, &dependents::query(plan)).await?;
+            found.extend(checks::dependents(session, plan).await?);
             found.extend(programs::readers(session, plan, &dependents::programs()).await?);
             Ok(found)
         })

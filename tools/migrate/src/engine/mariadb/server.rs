@@ -2,7 +2,7 @@
 //! and triggers that may change during a migration.
 
 use super::copies::is_about;
-use super::{Dialect, MariaDb, blanks, triggers};
+use super::{Dialect, MariaDb, blanks, catalog, numbers, triggers};
 use crate::Error;
 use crate::check::RIGHTS;
 use crate::engine::numbers::Numbers;
@@ -45,8 +45,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     let key = &plan.key().column;
     let counted = MariaDb.counted(session, plan.root(), key).await?;
     // The property is never cleared, because the last phase removes the counter while it is needed.
-    if counted.is_some_and(|(last, top)| last > top / 10 * 9) && !super::is_unsigned(&key.sql_type)
-    {
+    if counted.is_some_and(numbers::is_nearly_full) && !super::is_unsigned(&key.sql_type) {
         plan.set(Property::NearlyFull, true);
     }
     let mut others = 0;
@@ -91,7 +90,7 @@ async fn refresh_columns(
     table: usize,
 ) -> Result<(), Error> {
     let query = format!(
-        "SELECT column_name, extra, nullif(column_default, 'NULL'), nullif(column_comment, ''), is_nullable \
+        "SELECT column_name, extra, column_default, nullif(column_comment, ''), is_nullable \
          FROM information_schema.columns WHERE {}",
         is_about(plan, table)
     );
@@ -105,13 +104,16 @@ async fn refresh_columns(
             Property::Visible(table, &new),
             row.is_some_and(|row| !is_marked(row, "INVISIBLE")),
         );
-        if row.is_some_and(|row| {
-            row.optional(2).is_none() && row.optional(4).as_deref() == Some("NO")
-        }) {
+        let kind = MariaDb.new_column(&plan.target, "").kind;
+        let default = row.and_then(|row| {
+            let extra = row.optional(1).unwrap_or_default();
+            catalog::default_as_sql(session, row.optional(2), &extra, kind)
+        });
+        if default.is_none() && row.is_some_and(|row| row.optional(4).as_deref() == Some("NO")) {
             plan.set(Property::LacksBlanks(table), true);
         }
         let mut added = String::new();
-        if let Some(default) = row.and_then(|row| row.optional(2)) {
+        if let Some(default) = default {
             let default = exact_default(session, plan, table, &new, default).await?;
             if default != blanks::of_new(plan) {
                 added += &format!(" DEFAULT {default}");
@@ -134,10 +136,11 @@ async fn exact_default(
     column: &str,
     shown: String,
 ) -> Result<String, Error> {
-    if !plan.target.is_uuid() || !shown.starts_with('\'') {
+    if !plan.target.is_uuid() || !shown.trim_start_matches('x').starts_with('\'') {
         return Ok(shown);
     }
-    if shown == format!("'{}'", "\\0".repeat(16)) {
+    // MySQL shows only the bytes before the first 0.
+    if shown == format!("'{}'", "\\0".repeat(16)) || shown == "x''" {
         return Ok(blanks::of_new(plan));
     }
     let query = format!(

@@ -1,18 +1,20 @@
-//! Builds the steps that take a migration on MariaDB into each phase, and the steps that undo them.
+//! Builds the steps that take a migration into each phase, and the steps that undo them.
 //!
-//! MariaDB commits after each change of the schema, so an interrupted step may be half done. Each
+//! The server commits after each change of the schema, so an interrupted step may be half done. Each
 //! statement must therefore be safe to run again.
 
 use super::alter::{
-    INSTANT, NO_COPY, ONLINE, alter, columns, moment, rewritten, titled, with_locks,
+    INSTANT, ONLINE, alter, columns, moment, none_of, on_mariadb, on_mysql_unless, rewritten,
+    titled, with_locks,
 };
 use super::constraints::{
     add_reference, check_reference, drop_reference, has_column, modify, nullable,
 };
+use super::contract::contract;
 use super::indexes::{change_primary_key, drop_index, index};
-use super::{Dialect, MariaDb, blanks, defaults, triggers};
+use super::{Dialect, MariaDb, blanks, triggers};
+use crate::engine::Step;
 use crate::engine::conditions::Stage;
-use crate::engine::{Step, Work, mapping};
 use crate::schema::{Carrier, Plan, Property};
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -77,13 +79,14 @@ fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         // Make the column INVISIBLE, so that an INSERT without column names keeps working.
         let add = |carrier: &Carrier| {
             format!(
-                "ADD COLUMN IF NOT EXISTS {} {kind} NULL INVISIBLE",
+                "ADD COLUMN {}{} {kind} NULL INVISIBLE",
+                on_mariadb(plan, "IF NOT EXISTS "),
                 MariaDb.quote(&carrier.new)
             )
         };
         let added = plan.carriers_of(table).map(add).collect();
         let title = titled("add columns to", plan, table);
-        steps.push(match plan.has(Property::CopiesUnknown) {
+        let step = match plan.has(Property::CopiesUnknown) {
             // Without access to InnoDB's catalog, we cannot tell whether the server must copy the
             // table to add a column. So allow a copy. The server still avoids it if it can.
             true => {
@@ -91,12 +94,17 @@ fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
                 columns(plan, table, title, added, ONLINE)
             }
             false => columns(plan, table, title, added, INSTANT),
-        });
+        };
+        steps.push(on_mysql_unless(plan, step, has_new_column(plan, table)));
         let made = triggers::triggers(plan, lanes, table, Stage::Filling)?;
         steps.push(moment(table, titled("create the triggers of", plan, table), made));
     }
     steps.extend(create_order_index(plan));
     Ok(steps)
+}
+
+fn has_new_column(plan: &Plan, table: usize) -> String {
+    has_column(plan, table, plan.carriers_of(table).next().map_or("", |carrier| &carrier.new))
 }
 
 /// Creates the index by which the backfill reads old rows in order.
@@ -118,17 +126,14 @@ fn undo_expand(plan: &Plan) -> Vec<Step> {
             titled("drop the triggers of", plan, table),
             triggers::drop_triggers(plan, table),
         ));
+        let if_exists = on_mariadb(plan, "IF EXISTS ");
         let dropped = plan
             .carriers_of(table)
-            .map(|carrier| format!("DROP COLUMN IF EXISTS {}", MariaDb.quote(&carrier.new)))
+            .map(|carrier| format!("DROP COLUMN {if_exists}{}", MariaDb.quote(&carrier.new)))
             .collect();
-        steps.push(columns(
-            plan,
-            table,
-            titled("drop the new columns of", plan, table),
-            dropped,
-            INSTANT,
-        ));
+        let step =
+            columns(plan, table, titled("drop the new columns of", plan, table), dropped, INSTANT);
+        steps.push(on_mysql_unless(plan, step, none_of(&has_new_column(plan, table))));
     }
     steps.extend(drop_order_index(plan));
     steps.push(Step::beside("drop the triggers' counters", triggers::drop_counters(plan)));
@@ -234,114 +239,11 @@ fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     Ok(steps)
 }
 
-// ---- contracted --------------------------------------------------------------------
-
-fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps: Vec<_> = plan
-        .references
-        .iter()
-        .map(|reference| drop_reference(plan, reference, &reference.name))
-        .collect();
-    // The triggers that fill in old ids are about to be dropped, so first allow NULL in the old
-    // columns. An AUTO_INCREMENT column fills itself, unless it is about to run out.
-    let counts = |carrier: &Carrier| is_auto_increment(carrier) && !plan.has(Property::NearlyFull);
-    let filled =
-        plan.carriers.iter().filter(|carrier| !carrier.column.nullable && !counts(carrier));
-    steps.extend(filled.map(|carrier| allow_null(plan, carrier)));
-    let key_default = defaults::of_new_key(plan, lanes)?;
-    steps.extend((0..plan.tables.len()).map(|table| reveal(plan, table, &key_default)));
-    // Go in reverse order, so that table 0, whose key is being migrated, loses its triggers last.
-    // Its triggers generate the old ids that the triggers of the referring tables look up.
-    for table in (0..plan.tables.len()).rev() {
-        steps.push(moment(
-            table,
-            titled("drop the triggers of", plan, table),
-            triggers::drop_triggers(plan, table),
-        ));
-    }
-    steps.push(keep_mapping(plan));
-    for table in (0..plan.tables.len()).rev() {
-        let mut changes: Vec<_> = Vec::new();
-        for twin in plan.indexes.iter().filter(|index| index.table == table) {
-            let drop = |name: &str| format!("DROP INDEX IF EXISTS {}", MariaDb.quote(name));
-            if twin.primary {
-                changes
-                    .extend([drop(&plan.twin_name(&twin.name)), drop(&plan.kept_name(&twin.name))]);
-            } else {
-                changes.push(drop(&twin.name));
-            }
-        }
-        if let Some((name, _)) = plan.order_index().filter(|_| table == 0) {
-            changes.push(format!("DROP INDEX IF EXISTS {}", MariaDb.quote(&name)));
-        }
-        // Normally one statement drops both the old indexes and the old columns. But if dropping a
-        // column shifts the position of a virtual column, the server allows no other change in that
-        // statement. So if the table has virtual columns, drop the indexes in an earlier step.
-        //
-        // An AUTO_INCREMENT column must have an index. Before its index is dropped, `allow_null`
-        // therefore redefines the column without AUTO_INCREMENT.
-        if plan.has(Property::Virtual(table)) && !changes.is_empty() {
-            let counting = plan.carriers_of(table).filter(|carrier| is_auto_increment(carrier));
-            steps.extend(counting.map(|carrier| allow_null(plan, carrier)));
-            let title = titled("drop the old indexes of", plan, table);
-            steps.push(columns(plan, table, title, std::mem::take(&mut changes), NO_COPY));
-        }
-        changes.extend(plan.carriers_of(table).map(|carrier| {
-            format!("DROP COLUMN IF EXISTS {}", MariaDb.quote(&carrier.column.name))
-        }));
-        let title = format!("drop the old ids of {} permanently", plan.tables[table].name);
-        steps.push(columns(plan, table, title, changes, NO_COPY));
-    }
-    steps.push(Step::beside("drop the triggers' counters", triggers::drop_counters(plan)));
-    Ok(steps)
-}
-
-fn keep_mapping(plan: &Plan) -> Step {
-    let sql = format!(
-        "CREATE TABLE IF NOT EXISTS {} (PRIMARY KEY (old_id)) ENGINE = InnoDB {}",
-        mapping::table(plan),
-        mapping::select(plan, "")
-    );
-    let is_gone =
-        format!("SELECT 1 WHERE NOT EXISTS ({})", has_column(plan, 0, &plan.key().column.name));
-    Step::beside(mapping::TITLE, vec![sql]).on([0]).doing(Work::Index).unless(is_gone)
-}
-
-fn is_auto_increment(carrier: &Carrier) -> bool {
-    carrier.column.default.as_deref() == Some("identity")
-}
-
-/// Allows NULL in an old column. The step is skipped if the column was already dropped.
-fn allow_null(plan: &Plan, Carrier { table, column, .. }: &Carrier) -> Step {
-    let (name, kind) = (MariaDb.quote(&column.name), &column.sql_type);
-    let change = [format!("MODIFY {name} {kind} NULL"), ONLINE.into()];
-    let title = format!("allow NULL in {}.{}", plan.tables[*table].name, column.name);
-    let done =
-        format!("SELECT 1 WHERE NOT EXISTS ({})", nullable(plan, *table, &column.name, "NO"));
-    rewritten(*table, title, alter(plan, *table, &change)).unless(done)
-}
-
-/// Makes a table's new columns visible, and removes the defaults that the migration gave them.
-/// Defaults that the operator added are kept. The key gets the clause `key_default`.
-fn reveal(plan: &Plan, table: usize, key_default: &str) -> Step {
-    let kind = MariaDb.new_column(&plan.target, "").sql_type;
-    let modify = |carrier: &Carrier| {
-        let null = if carrier.column.nullable { "NULL" } else { "NOT NULL" };
-        let added = plan.text_of(Property::Added(table, &carrier.new)).unwrap_or_default();
-        let default = if carrier == plan.key() { key_default } else { "" };
-        format!("MODIFY {} {kind} {null}{default}{added}", MariaDb.quote(&carrier.new))
-    };
-    let changes: Vec<_> = plan.carriers_of(table).map(modify).chain([INSTANT.into()]).collect();
-    moment(
-        table,
-        titled("unhide the new columns of", plan, table),
-        vec![alter(plan, table, &changes)],
-    )
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::engine::Work;
+    use crate::engine::mariadb::alter::NO_COPY;
     use crate::schema::example;
     use crate::session::Engine;
 

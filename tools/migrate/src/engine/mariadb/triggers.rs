@@ -6,7 +6,7 @@
 //! foreign key on the old id.
 
 use super::defaults::omitted;
-use super::{Dialect, MariaDb, blanks, old_ids, positions};
+use super::{Dialect, MariaDb, blanks, is_mysql, old_ids, positions};
 use crate::Error;
 use crate::engine::conditions::{self, Stage};
 use crate::schema::{Carrier, Plan, Property, suffixed};
@@ -37,11 +37,39 @@ pub(super) fn drop_counters(plan: &Plan) -> Vec<String> {
 /// The statements that drop a table's triggers.
 pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
     let blanks = plan.has(Property::FirstTrigger(table)).then_some("blanks");
-    ["insert", "update"]
-        .into_iter()
-        .chain(blanks)
-        .map(|event| format!("DROP TRIGGER IF EXISTS {}", MariaDb.quote(&name(plan, table, event))))
-        .collect()
+    let mut names = Vec::new();
+    for event in ["insert", "update"].into_iter().chain(blanks) {
+        names.extend(is_mysql(plan).then(|| stand_in(plan, table, event)));
+        names.push(name(plan, table, event));
+    }
+    names.iter().map(|name| drop(name)).collect()
+}
+
+fn drop(name: &str) -> String {
+    format!("DROP TRIGGER IF EXISTS {}", MariaDb.quote(name))
+}
+
+fn stand_in(plan: &Plan, table: usize, event: &str) -> String {
+    name(plan, table, &format!("{event}_next"))
+}
+
+/// The statements that create or replace one trigger. `definition` is the SQL after its name.
+///
+/// MySQL cannot replace a trigger. A stand-in with the new definition therefore works while the
+/// trigger is dropped and created again. If both fire, the second finds the ids consistent.
+fn replace(plan: &Plan, table: usize, event: &str, definition: &str) -> Vec<String> {
+    let (name, stand_in) = (name(plan, table, event), stand_in(plan, table, event));
+    let create =
+        |how: &str, name: &str| format!("CREATE {how} {} {definition}", MariaDb.quote(name));
+    if !is_mysql(plan) {
+        return vec![create("OR REPLACE TRIGGER", &name)];
+    }
+    vec![
+        create("TRIGGER IF NOT EXISTS", &stand_in),
+        drop(&name),
+        create("TRIGGER", &name),
+        drop(&stand_in),
+    ]
 }
 
 /// The statements that create or replace a table's triggers.
@@ -63,13 +91,10 @@ pub(super) fn triggers(
     }
     let on = MariaDb.table(plan, table);
     let create = |event: &str, body: &str| {
-        format!(
-            "CREATE OR REPLACE TRIGGER {} BEFORE {} ON {on} FOR EACH ROW BEGIN\n{body}END",
-            MariaDb.quote(&name(plan, table, event)),
-            event.to_uppercase()
-        )
+        let when = event.to_uppercase();
+        replace(plan, table, event, &format!("BEFORE {when} ON {on} FOR EACH ROW BEGIN\n{body}END"))
     };
-    let mut sql = vec![create("insert", &insert), create("update", &update)];
+    let mut sql = [create("insert", &insert), create("update", &update)].concat();
     // If an INSERT leaves out a column of ids, the column may get one of our placeholder defaults
     // (see `blanks`). The app's own triggers must not see that placeholder. So add a trigger that
     // fires before them, and replaces the placeholder with NULL.
@@ -79,11 +104,9 @@ pub(super) fn triggers(
         } else {
             format!("PRECEDES {} ", MariaDb.quote(first))
         };
-        sql.push(format!(
-            "CREATE OR REPLACE TRIGGER {} BEFORE INSERT ON {on} FOR EACH ROW {order}BEGIN\n{}END",
-            MariaDb.quote(&name(plan, table, "blanks")),
-            blanks::clear(plan, table, stage)
-        ));
+        let body = blanks::clear(plan, table, stage);
+        let definition = format!("BEFORE INSERT ON {on} FOR EACH ROW {order}BEGIN\n{body}END");
+        sql.extend(replace(plan, table, "blanks", &definition));
     }
     Ok(sql)
 }

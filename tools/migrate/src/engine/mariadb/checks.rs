@@ -1,0 +1,190 @@
+//! Moves the CHECK constraints that only test old ids for NULL to the new ids.
+//!
+//! A check moves at the start of the last phase. Until then the triggers keep both ids of a
+//! reference NULL or not NULL together, so the original check protects both. The server adds a check
+//! only by copying the table.
+
+use serde::{Deserialize, Serialize};
+
+use super::alter::{ONLINE, SERVER_CHOICE, alter, moment, none_of, rewritten, titled};
+use super::constraints::has_column;
+use super::{Dialect, MariaDb, catalog, is_mysql};
+use crate::Error;
+use crate::check::{DEPENDENTS, LOCKED};
+use crate::engine::Step;
+use crate::engine::shape::twin_of_check;
+use crate::schema::{Finding, Plan, Property};
+use crate::session::Session;
+
+/// The server copies a table of this many rows in a moment, so its lock needs no acceptance.
+const FEW_ROWS: i64 = 10_000;
+
+/// A check of the app.
+#[derive(Serialize, Deserialize)]
+struct Check {
+    name: String,
+    /// The condition.
+    sql: String,
+    /// Whether the check can be replaced by its name. On MariaDB, a check in the definition of a
+    /// column cannot. On MySQL, a check that is not enforced is left to the operator.
+    is_plain: bool,
+}
+
+impl Check {
+    /// The condition on the new ids, if it means the same there.
+    fn twin(&self, plan: &Plan, table: usize) -> Option<String> {
+        let new_name = |name: &str| {
+            let new = plan.twin(table, name);
+            (new != name).then(|| MariaDb.quote(new))
+        };
+        twin_of_check(&MariaDb, &self.sql, &new_name)
+    }
+
+    fn names_old_ids(&self, plan: &Plan, table: usize) -> bool {
+        plan.carriers_of(table).any(|it| self.sql.contains(&MariaDb.quote(&it.column.name)))
+    }
+
+    fn moves(&self, plan: &Plan, table: usize) -> bool {
+        self.is_plain && self.twin(plan, table).is_some_and(|twin| twin != self.sql)
+    }
+}
+
+/// A query for the name, the condition and `is_plain` of each check of a table.
+fn query(plan: &Plan, table: usize) -> String {
+    let name = MariaDb.literal(&plan.tables[table].name);
+    let (is_plain, joined) = match is_mysql(plan) {
+        true => (
+            "enforced = 'YES'",
+            " JOIN information_schema.table_constraints USING (constraint_schema, constraint_name)",
+        ),
+        false => ("level = 'Table'", ""),
+    };
+    let only_checks = if is_mysql(plan) { " AND constraint_type = 'CHECK'" } else { "" };
+    format!(
+        "SELECT constraint_name, check_clause, {is_plain} FROM information_schema.check_constraints{joined} \
+         WHERE constraint_schema = DATABASE() AND table_name = {name}{only_checks}"
+    )
+}
+
+async fn read(session: &mut Session, plan: &Plan, table: usize) -> Result<Vec<Check>, Error> {
+    let mut checks = Vec::new();
+    for row in session.rows(&(query(plan, table) + " ORDER BY 1"), &[]).await? {
+        let sql = if is_mysql(plan) { catalog::unescaped(&row.text(1)?) } else { row.text(1)? };
+        // MariaDB shows no parentheses around the condition.
+        let sql = if is_mysql(plan) { sql } else { format!("({sql})") };
+        checks.push(Check { name: row.text(0)?, sql, is_plain: row.integer(2)? == 1 });
+    }
+    Ok(checks)
+}
+
+/// The checks of a table that move, or have moved, as they were on the old ids.
+fn moving(plan: &Plan, table: usize) -> Vec<Check> {
+    let text = plan.text_of(Property::Checks(table));
+    text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+}
+
+/// Reads the checks again. Those that have moved stay in the plan, for [`around_rename`].
+pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    for table in (0..plan.tables.len()).filter(|_| !plan.keep_key).collect::<Vec<_>>() {
+        // The last phase stores the plan before it moves a check, and later drops the old column.
+        if session.number(&has_old_column(plan, table), &[]).await? == 0 {
+            continue;
+        }
+        let (mut known, mut checks) = (moving(plan, table), Vec::new());
+        for check in read(session, plan, table).await? {
+            if check.moves(plan, table) {
+                checks.push(check);
+            } else if !check.names_old_ids(plan, table) {
+                checks.extend(known.extract_if(.., |known| known.name == check.name));
+            }
+        }
+        let text = serde_json::to_string(&checks).ok().filter(|_| !checks.is_empty());
+        plan.set_text(Property::Checks(table), text);
+    }
+    Ok(())
+}
+
+fn has_old_column(plan: &Plan, table: usize) -> String {
+    has_column(plan, table, plan.carriers_of(table).next().map_or("", |it| &it.column.name))
+}
+
+/// Returns a finding for each check that moves in a table with more than a few rows.
+pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
+    let large = plan.tables.iter().enumerate().filter(|(_, table)| table.rows > FEW_ROWS);
+    let each = large.flat_map(|(number, table)| {
+        moving(plan, number).into_iter().map(|check| {
+            let what = "moves to the new ids in the last phase, so the server copies the table \
+                under a lock: drop the constraint, or accept that writes are blocked during the copy";
+            Finding::stop(LOCKED, format!("constraint {} of {} {what}", check.name, table.name))
+        })
+    });
+    each.collect()
+}
+
+/// Lists the checks that name old ids and cannot move, for `Reader::dependents`.
+pub(super) async fn dependents(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Vec<(String, String)>, Error> {
+    let mut found = Vec::new();
+    for (number, table) in plan.tables.iter().enumerate() {
+        let checks = read(session, plan, number).await?.into_iter();
+        let stuck = checks.filter(|it| it.names_old_ids(plan, number) && !it.moves(plan, number));
+        found
+            .extend(stuck.map(|it| {
+                (DEPENDENTS.into(), format!("constraint {} of {}", it.name, table.name))
+            }));
+    }
+    Ok(found)
+}
+
+fn drop(check: &Check) -> String {
+    format!("DROP CONSTRAINT {}", MariaDb.quote(&check.name))
+}
+
+fn add(check: &Check, sql: &str) -> String {
+    format!("ADD CONSTRAINT {} CHECK ({sql})", MariaDb.quote(&check.name))
+}
+
+/// A query that yields a row if the table has one of these checks.
+fn any_of(plan: &Plan, table: usize, checks: &[Check]) -> String {
+    let names: Vec<_> = checks.iter().map(|check| MariaDb.literal(&check.name)).collect();
+    format!("{} AND constraint_name IN ({})", query(plan, table), names.join(", "))
+}
+
+/// Returns the step that replaces a table's checks with their twins, if it has any.
+pub(super) fn replace(plan: &Plan, table: usize) -> Option<Step> {
+    let checks = Some(moving(plan, table)).filter(|checks| !checks.is_empty())?;
+    let twins = checks.iter().filter_map(|check| Some(add(check, &check.twin(plan, table)?)));
+    let changes: Vec<_> =
+        checks.iter().map(drop).chain(twins).chain([SERVER_CHOICE.into()]).collect();
+    let names_old = plan.carriers_of(table).map(|carrier| {
+        format!("INSTR(check_clause, {})", MariaDb.literal(&MariaDb.quote(&carrier.column.name)))
+    });
+    let names_old = names_old.collect::<Vec<_>>().join(" OR ");
+    let step =
+        rewritten(table, titled("move the checks of", plan, table), alter(plan, table, &changes));
+    Some(step.unless(none_of(&format!("{} AND ({names_old})", any_of(plan, table, &checks)))))
+}
+
+/// Returns the steps before and after a table's columns get their old names. MySQL renames no column
+/// that a check names, so the checks are dropped and added again.
+pub(super) fn around_rename(plan: &Plan, table: usize) -> (Option<Step>, Option<Step>) {
+    let checks = moving(plan, table);
+    if checks.is_empty() || !is_mysql(plan) {
+        return (None, None);
+    }
+    let exists = any_of(plan, table, &checks);
+    let dropped: Vec<_> = checks.iter().map(drop).chain([ONLINE.into()]).collect();
+    let before = moment(
+        table,
+        titled("drop the checks of", plan, table),
+        vec![alter(plan, table, &dropped)],
+    );
+    let is_dropped = format!("{} OR EXISTS ({})", none_of(&exists), has_old_column(plan, table));
+    let added: Vec<_> =
+        checks.iter().map(|it| add(it, &it.sql)).chain([SERVER_CHOICE.into()]).collect();
+    let after =
+        rewritten(table, titled("add the checks of", plan, table), alter(plan, table, &added));
+    (Some(before.unless(is_dropped)), Some(after.unless(format!("SELECT EXISTS ({exists})"))))
+}

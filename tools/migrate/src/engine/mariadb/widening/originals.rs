@@ -1,0 +1,269 @@
+//! Reads the definitions from which a widening builds its copies, and finds what a copy cannot take
+//! over.
+
+use serde::{Deserialize, Serialize};
+
+use super::super::copies::{is_about, other_engine};
+use super::super::{Dialect, FACTS, MariaDb, is_mysql};
+use super::rows::PREFIX;
+use crate::check::DEPENDENTS;
+use crate::engine::tokens::tokens_of;
+use crate::schema::{Finding, Plan, Property};
+use crate::session::Session;
+use crate::{Error, store};
+
+/// The tables of a plan, as they were when the plan was made.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Originals {
+    /// In the order of `plan.tables`.
+    pub(super) tables: Vec<Original>,
+    /// The foreign keys from and to these tables.
+    pub(super) keys: Vec<ForeignKey>,
+}
+
+#[derive(PartialEq, Serialize, Deserialize)]
+pub(super) struct Original {
+    /// The result of SHOW CREATE TABLE, without the counter.
+    definition: String,
+    /// The definitions of the columns of ids, as BIGINT.
+    pub(super) widened: Vec<String>,
+    /// The names of the columns that are not generated.
+    pub(super) columns: Vec<String>,
+}
+
+#[derive(PartialEq, Serialize, Deserialize)]
+pub(super) struct ForeignKey {
+    pub(super) table: String,
+    pub(super) name: String,
+    columns: Vec<String>,
+    pub(super) to: String,
+    to_columns: Vec<String>,
+    on_delete: String,
+    on_update: String,
+    /// The name of an index on exactly these columns.
+    pub(super) index: Option<String>,
+    /// False if only one side is widened. The plan reports such a foreign key as lost.
+    pub(super) is_kept: bool,
+}
+
+impl ForeignKey {
+    /// Whether a change of the referenced row changes the referring rows.
+    pub(super) fn cascades(&self) -> bool {
+        [&self.on_delete, &self.on_update].iter().any(|it| *it == "CASCADE" || *it == "SET NULL")
+    }
+
+    /// The clause that adds this foreign key with another name and referenced table.
+    pub(super) fn clause(&self, name: &str, to: &str) -> String {
+        let list =
+            |names: &[String]| MariaDb.quote_all(&Vec::from_iter(names.iter().map(String::as_str)));
+        format!(
+            "ADD CONSTRAINT {} FOREIGN KEY ({}) REFERENCES {} ({}){}{}",
+            MariaDb.quote(name),
+            list(&self.columns),
+            MariaDb.quote(to),
+            list(&self.to_columns),
+            action("DELETE", &self.on_delete),
+            action("UPDATE", &self.on_update)
+        )
+    }
+}
+
+/// The clause for an action. `rule` is empty for the server's default.
+fn action(event: &str, rule: &str) -> String {
+    if rule.is_empty() { String::new() } else { format!(" ON {event} {rule}") }
+}
+
+impl Originals {
+    pub(super) fn of(plan: &Plan) -> Result<Self, Error> {
+        let text = plan.text_of(Property::Originals).unwrap_or_default();
+        serde_json::from_str(text).map_err(|error| Error::Kept(error.to_string()))
+    }
+
+    async fn read(session: &mut Session, plan: &Plan) -> Result<Self, Error> {
+        let mut tables = Vec::new();
+        for table in 0..plan.tables.len() {
+            tables.push(original(session, plan, table).await?);
+        }
+        Ok(Self { tables, keys: foreign_keys(session, plan).await? })
+    }
+}
+
+/// Stores the definitions in the plan, and adds the findings.
+pub(in super::super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    let originals = Originals::read(session, plan).await?;
+    plan.set_text(Property::Originals, Some(store::json(&originals)?));
+    // A copy has every index of its table, however unusual.
+    plan.findings.retain(|finding| !finding.what.starts_with("index "));
+    for table in 0..plan.tables.len() {
+        let other = other_engine(session, plan, table).await?;
+        plan.findings.extend(other);
+        let name = &plan.tables[table].name;
+        if plan.tables[table].key.is_empty() {
+            let what =
+                "has no key by which triggers could find a row's copy: add a primary key first";
+            plan.findings.push(Finding::stop(DEPENDENTS, format!("{name} {what}")));
+        }
+        let is_named =
+            |line: &str| line.contains("` CHECK (") && !line.contains(&format!("`{name}_chk_"));
+        if is_mysql(plan) && originals.tables[table].definition.lines().any(is_named) {
+            plan.findings.push(Finding::care(format!(
+                "the checks of {name} keep their conditions, but get the names {name}_chk_1 and so \
+                 on, because MySQL cannot rename a check"
+            )));
+        }
+    }
+    for what in obstacles(session, plan).await? {
+        let what = format!(
+            "{what} cannot move to the copy of a table: drop it until the migration has ended"
+        );
+        plan.findings.push(Finding::stop(DEPENDENTS, what));
+    }
+    Ok(())
+}
+
+/// Describes each change of the tables since the plan was made.
+pub(super) async fn changes(session: &mut Session, plan: &Plan) -> Result<Vec<String>, Error> {
+    let (before, now) = (Originals::of(plan)?, Originals::read(session, plan).await?);
+    let tables = plan.tables.iter().zip(before.tables.iter().zip(&now.tables));
+    let altered = tables.filter(|(_, (before, now))| before != now);
+    let mut found: Vec<_> =
+        altered.map(|(table, _)| format!("table {} was altered", table.name)).collect();
+    for (these, others, how) in
+        [(&before.keys, &now.keys, "removed"), (&now.keys, &before.keys, "added")]
+    {
+        let keys = these.iter().filter(|key| !others.contains(key));
+        found.extend(keys.map(|key| format!("reference {} of {} was {how}", key.name, key.table)));
+    }
+    found.extend(obstacles(session, plan).await?.iter().map(|what| format!("{what} was added")));
+    Ok(found)
+}
+
+fn table_names(plan: &Plan) -> String {
+    plan.tables.iter().map(|table| MariaDb.literal(&table.name)).collect::<Vec<_>>().join(", ")
+}
+
+/// Describes the app's triggers on the tables, and their foreign keys from and to other databases.
+async fn obstacles(session: &mut Session, plan: &Plan) -> Result<Vec<String>, Error> {
+    let (names, ours) = (table_names(plan), super::own(plan, PREFIX, 0));
+    let ours = ours.trim_end_matches('0');
+    let triggers = format!(
+        "SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table) FROM information_schema.triggers \
+         WHERE event_object_schema = DATABASE() AND event_object_table IN ({names}) \
+         AND LEFT(trigger_name, {}) <> '{ours}' ORDER BY 1",
+        ours.len()
+    );
+    let keys = format!(
+        "SELECT CONCAT('reference ', constraint_name, ' of ', constraint_schema, '.', table_name) \
+         FROM information_schema.referential_constraints WHERE constraint_schema <> unique_constraint_schema \
+         AND (constraint_schema = DATABASE() AND table_name IN ({names}) \
+         OR unique_constraint_schema = DATABASE() AND referenced_table_name IN ({names})) ORDER BY 1"
+    );
+    let rows = [session.rows(&triggers, &[]).await?, session.rows(&keys, &[]).await?].concat();
+    rows.iter().map(|row| row.text(0)).collect()
+}
+
+async fn original(session: &mut Session, plan: &Plan, table: usize) -> Result<Original, Error> {
+    // The mode decides how the server quotes names, and which options it shows.
+    let show = format!(
+        "{}; SHOW CREATE TABLE {}; {}",
+        super::locks::LOOSEN,
+        MariaDb.table(plan, table),
+        super::locks::RESTORE
+    );
+    let shown = session.batch(&show, super::locks::RESTORE).await?;
+    let shown = shown.first().and_then(|row| row.optional(1)).unwrap_or_default();
+    let widen = |name: &String| {
+        shown.lines().find_map(|line| widened(line, name)).ok_or_else(|| {
+            Error::Schema(format!("{} has no column {name}", plan.tables[table].name))
+        })
+    };
+    let widened =
+        plan.carriers_of(table).map(|it| widen(&it.column.name)).collect::<Result<_, _>>()?;
+    let query = format!(
+        "SELECT column_name FROM information_schema.columns WHERE {} \
+         AND coalesce(generation_expression, '') = '' ORDER BY ordinal_position",
+        is_about(plan, table)
+    );
+    let columns =
+        session.rows(&query, &[]).await?.iter().filter_map(|row| row.optional(0)).collect();
+    Ok(Original { definition: without_counter(&shown), widened, columns })
+}
+
+/// If a line of SHOW CREATE TABLE defines the column `name`, returns the definition as BIGINT.
+fn widened(line: &str, name: &str) -> Option<String> {
+    let tokens = tokens_of(FACTS.syntax, line);
+    let name = Some(MariaDb.quote(name))
+        .filter(|name| tokens.first().is_some_and(|it| it.text == name))?;
+    // Skip the type, and its display width.
+    let last = if tokens.get(2).is_some_and(|token| token.is_word("(")) { 4 } else { 1 };
+    Some(format!("{name} BIGINT{}", line[tokens.get(last)?.end()..].trim_end_matches(',')))
+}
+
+/// Removes the next AUTO_INCREMENT value from the options of a table.
+fn without_counter(shown: &str) -> String {
+    let words = shown.split(' ').filter(|word| !word.starts_with("AUTO_INCREMENT="));
+    words.collect::<Vec<_>>().join(" ")
+}
+
+async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignKey>, Error> {
+    let names = table_names(plan);
+    let usual = if is_mysql(plan) { "NO ACTION" } else { "RESTRICT" };
+    let query = format!(
+        "SELECT k.table_name, k.constraint_name, max(k.referenced_table_name), \
+         CONCAT('[', group_concat(JSON_QUOTE(k.column_name) ORDER BY k.ordinal_position), ']'), \
+         CONCAT('[', group_concat(JSON_QUOTE(k.referenced_column_name) ORDER BY k.ordinal_position), ']'), \
+         max(r.delete_rule), max(r.update_rule) \
+         FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r \
+         ON r.constraint_schema = k.constraint_schema AND r.constraint_name = k.constraint_name AND r.table_name = k.table_name \
+         WHERE k.table_schema = DATABASE() AND r.constraint_schema = DATABASE() AND k.referenced_table_schema = DATABASE() \
+         AND (k.table_name IN ({names}) OR k.referenced_table_name IN ({names})) \
+         GROUP BY k.table_name, k.constraint_name ORDER BY k.table_name, k.constraint_name"
+    );
+    let widens = |table: &str, column: &String| {
+        plan.carriers
+            .iter()
+            .any(|it| plan.tables[it.table].name == table && it.column.name == *column)
+    };
+    let mut keys = Vec::new();
+    for row in session.rows(&query, &[]).await? {
+        let (table, to, columns, to_columns) =
+            (row.text(0)?, row.text(2)?, row.texts(3)?, row.texts(4)?);
+        let is_kept =
+            columns.iter().zip(&to_columns).all(|(a, b)| widens(&table, a) == widens(&to, b));
+        let [on_delete, on_update] =
+            [5, 6].map(|at| row.optional(at).filter(|rule| rule != usual).unwrap_or_default());
+        let name = row.text(1)?;
+        let index = "SELECT index_name FROM information_schema.statistics WHERE table_schema = DATABASE() \
+            AND table_name = ? GROUP BY index_name HAVING group_concat(column_name ORDER BY seq_in_index) = ? ORDER BY 1";
+        let index = session.row(index, &[table.as_str().into(), columns.join(",").into()]).await?;
+        let index = index.and_then(|row| row.optional(0));
+        keys.push(ForeignKey {
+            table,
+            index,
+            name,
+            columns,
+            to,
+            to_columns,
+            on_delete,
+            on_update,
+            is_kept,
+        });
+    }
+    Ok(keys)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_type_of_a_column_changes() {
+        let line = "  `a``b` int(10) unsigned NOT NULL COMMENT 'int(3),',";
+        assert_eq!(
+            widened(line, "a`b").unwrap(),
+            "`a``b` BIGINT unsigned NOT NULL COMMENT 'int(3),'"
+        );
+        assert_eq!(widened("  `id` int DEFAULT NULL", "id").unwrap(), "`id` BIGINT DEFAULT NULL");
+        assert_eq!(widened("  KEY `id` (`id`),", "id"), None);
+    }
+}

@@ -1,0 +1,206 @@
+//! Builds the SQL that fills a table's copy, keeps it equal, and compares it.
+//!
+//! In this SQL, `c` is the original, and `w` is its wide copy.
+
+use super::super::{Dialect, MariaDb, is_mysql};
+use super::locks::{LOOSEN, RESTORE};
+use super::originals::{self, Originals};
+use super::{copy, own};
+use crate::engine::reader::Answer;
+use crate::engine::table_copies::TableCopies;
+use crate::engine::{Lock, Step, Work};
+use crate::schema::Plan;
+use crate::session::Session;
+
+/// Marks the names of a widening's triggers.
+pub(super) const PREFIX: &str = "repeat";
+
+const EVENTS: [&str; 3] = ["DELETE", "UPDATE", "INSERT"];
+
+/// What a trigger does if the copy refuses a write.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Mode {
+    /// It skips the write, because the copy may be incomplete or stale. A repair follows.
+    Lenient,
+    /// The client's statement fails.
+    Strict,
+}
+
+/// The quoted names of a table, its copy, and their columns.
+struct Pair {
+    original: String,
+    copy: String,
+    key: Vec<String>,
+    columns: Vec<String>,
+    /// The columns that are widened.
+    ids: Vec<String>,
+}
+
+impl Pair {
+    fn new(plan: &Plan, table: usize) -> Self {
+        // The steps report a plan without definitions.
+        let columns = Originals::of(plan).map(|mut all| all.tables.swap_remove(table).columns);
+        Self {
+            original: MariaDb.table(plan, table),
+            copy: MariaDb.quote(&copy(plan, table)),
+            key: plan.tables[table].key.iter().map(|column| MariaDb.quote(&column.name)).collect(),
+            columns: columns.unwrap_or_default().iter().map(|name| MariaDb.quote(name)).collect(),
+            ids: plan.carriers_of(table).map(|it| MariaDb.quote(&it.column.name)).collect(),
+        }
+    }
+
+    /// A condition: two rows have the same key.
+    fn same_key(&self, one: &str, other: &str) -> String {
+        joined(&self.key, " AND ", |name| format!("{one}.{name} = {other}.{name}"))
+    }
+
+    /// The FROM and WHERE clauses for the original's rows without a copy.
+    fn lacking(&self) -> String {
+        let Self { original, copy, .. } = self;
+        format!(
+            "FROM {original} c WHERE NOT EXISTS (SELECT 1 FROM {copy} w WHERE {})",
+            self.same_key("w", "c")
+        )
+    }
+
+    /// The FROM and WHERE clauses for the copy's rows that equal no row of the original. Values are
+    /// compared as bytes, because a collation may ignore case.
+    fn stale(&self) -> String {
+        let Self { original, copy, .. } = self;
+        let equal = joined(&self.columns, " AND ", |name| match self.ids.contains(name) {
+            true => format!("w.{name} <=> c.{name}"),
+            false => format!("CAST(w.{name} AS BINARY) <=> CAST(c.{name} AS BINARY)"),
+        });
+        let same_key = self.same_key("c", "w");
+        format!(
+            "FROM {copy} w WHERE NOT EXISTS (SELECT 1 FROM {original} c WHERE {same_key} AND {equal})"
+        )
+    }
+
+    /// Copies the rows whose keys are in the table `keys`. The caller appends a locking clause, so
+    /// that no client changes a row before its copy is committed. If a row of the copy has the same
+    /// value in a unique index, that row is stale, and is replaced.
+    fn replace(&self, keys: &str) -> String {
+        format!(
+            "REPLACE INTO {} ({}) SELECT {} FROM {keys} k STRAIGHT_JOIN {} c ON {}",
+            self.copy,
+            self.columns.join(", "),
+            of("c", &self.columns),
+            self.original,
+            self.same_key("c", "k")
+        )
+    }
+}
+
+fn joined(names: &[String], separator: &str, each: impl Fn(&String) -> String) -> String {
+    names.iter().map(each).collect::<Vec<_>>().join(separator)
+}
+
+fn of(row: &str, names: &[String]) -> String {
+    joined(names, ", ", |name| format!("{row}.{name}"))
+}
+
+impl TableCopies for MariaDb {
+    /// The statement skips the rows that clients have locked, so that it does not deadlock with
+    /// them. The sweep after the last chunk copies those rows.
+    fn fill(&self, plan: &Plan, table: usize, condition: &str) -> String {
+        let pair = Pair::new(plan, table);
+        let keys = format!("(SELECT {} {} AND {condition})", of("c", &pair.key), pair.lacking());
+        let (replace, mode) = (pair.replace(&keys), "sql_mode = 'NO_AUTO_VALUE_ON_ZERO'");
+        match is_mysql(plan) {
+            true => format!(
+                "REPLACE /*+ SET_VAR({mode}) */{} FOR SHARE OF c SKIP LOCKED",
+                &replace["REPLACE".len()..]
+            ),
+            false => format!(
+                "SET STATEMENT {mode}, innodb_lock_wait_timeout = 0 FOR {replace} LOCK IN SHARE MODE SKIP LOCKED"
+            ),
+        }
+    }
+
+    fn missing(&self, plan: &Plan, table: usize) -> String {
+        format!("SELECT count(*) {}", Pair::new(plan, table).lacking())
+    }
+
+    fn differing(&self, plan: &Plan, table: usize) -> String {
+        let pair = Pair::new(plan, table);
+        format!("SELECT (SELECT count(*) {}) + (SELECT count(*) {})", pair.lacking(), pair.stale())
+    }
+
+    fn changes<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<String>> {
+        Box::pin(originals::changes(session, plan))
+    }
+}
+
+/// Returns the step that makes a copy equal to its original. It finds the differences without
+/// locks, and then locks only those rows.
+pub(super) fn repair(plan: &Plan, table: usize) -> Step {
+    let (pair, keys) = (Pair::new(plan, table), "idgen_migrate_keys");
+    let Pair { original, copy, key, .. } = &pair;
+    let drop = format!("DROP TEMPORARY TABLE IF EXISTS {keys}");
+    let list = key.join(", ");
+    let sql = vec![
+        format!("INSERT INTO {keys} SELECT {} {}", of("w", key), pair.stale()),
+        format!("INSERT IGNORE INTO {keys} SELECT {} {}", of("c", key), pair.lacking()),
+        format!(
+            "SELECT count(*) FROM {keys} k STRAIGHT_JOIN {original} c ON {} LOCK IN SHARE MODE",
+            pair.same_key("c", "k")
+        ),
+        format!("DELETE w FROM {keys} k STRAIGHT_JOIN {copy} w ON {}", pair.same_key("w", "k")),
+        pair.replace(keys) + " LOCK IN SHARE MODE",
+    ];
+    let create = format!(
+        "CREATE TEMPORARY TABLE {keys} (PRIMARY KEY ({list})) SELECT {list} FROM {copy} LIMIT 0"
+    );
+    let title = format!("compare {} with its copy, and repair the copy", plan.tables[table].name);
+    let frame = Some((format!("{drop}; {create}; {LOOSEN}"), format!("{RESTORE}; {drop}")));
+    Step { lock: Lock::Beside, frame, ..Step::moment(title, sql) }.on([table]).doing(Work::Read)
+}
+
+fn trigger(plan: &Plan, table: usize, event: &str, mode: Mode) -> String {
+    let mode = if mode == Mode::Strict { "strict" } else { "lenient" };
+    MariaDb.quote(&format!("{}_{}_{mode}", own(plan, PREFIX, table), event.to_lowercase()))
+}
+
+/// The statements that give a table the triggers of this mode.
+///
+/// A successor is created before its predecessor is dropped, so a crash may leave both. The strict
+/// trigger then fires first, and the lenient one finds nothing to do.
+pub(super) fn triggers(plan: &Plan, table: usize, mode: Mode) -> Vec<String> {
+    let pair = Pair::new(plan, table);
+    let Pair { original, copy, columns, .. } = &pair;
+    let old_row = pair.same_key(copy, "OLD");
+    let assigned = joined(columns, ", ", |name| format!("{name} = NEW.{name}"));
+    let bodies = [
+        format!("FROM {copy} WHERE {old_row}"),
+        format!("{copy} SET {assigned} WHERE {old_row}"),
+        format!("INTO {copy} ({}) VALUES ({})", columns.join(", "), of("NEW", columns)),
+    ];
+    // Replacing a trigger makes MariaDB read it again, which the backfill may need.
+    let how = if is_mysql(plan) { "TRIGGER IF NOT EXISTS" } else { "OR REPLACE TRIGGER" };
+    let mut sql = Vec::new();
+    for (event, body) in EVENTS.into_iter().zip(bodies) {
+        let [lenient, strict] =
+            [Mode::Lenient, Mode::Strict].map(|it| trigger(plan, table, event, it));
+        let when = format!("AFTER {event} ON {original} FOR EACH ROW");
+        sql.push(format!("CREATE {how} {lenient} {when} {event} IGNORE {body}"));
+        if mode == Mode::Strict {
+            sql.push(format!("CREATE {how} {strict} {when} PRECEDES {lenient} {event} {body}"));
+        }
+        sql.push(format!(
+            "DROP TRIGGER IF EXISTS {}",
+            if mode == Mode::Strict { lenient } else { strict }
+        ));
+    }
+    sql
+}
+
+pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
+    let each = |event| [Mode::Lenient, Mode::Strict].map(|mode| trigger(plan, table, event, mode));
+    EVENTS
+        .into_iter()
+        .rev()
+        .flat_map(each)
+        .map(|name| format!("DROP TRIGGER IF EXISTS {name}"))
+        .collect()
+}

@@ -1,0 +1,28 @@
+//! The interface of an engine that widens a key by copying whole tables, instead of columns.
+
+use super::reader::Answer;
+use crate::schema::Plan;
+use crate::session::Session;
+
+/// The SQL with which the backfill and the gates fill and compare the copies.
+pub(crate) trait TableCopies: Sync {
+    /// Returns SQL that copies the rows of `plan.tables[table]` that its copy lacks. `condition`
+    /// selects them by the alias `c`, and may end with a LIMIT.
+    fn fill(&self, plan: &Plan, table: usize, condition: &str) -> String;
+
+    /// Returns SQL that counts the rows that the copy lacks.
+    fn missing(&self, plan: &Plan, table: usize) -> String;
+
+    /// Returns SQL that counts the rows in which a table and its copy differ.
+    fn differing(&self, plan: &Plan, table: usize) -> String;
+
+    /// Describes each change since the plan was made that the copies would lose.
+    fn changes<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<String>>;
+}
+
+impl Plan {
+    /// Returns the SQL for the copies, if this plan is a widening that copies whole tables.
+    pub(crate) fn table_copies(&self) -> Option<&'static dyn TableCopies> {
+        super::dialect(self.engine).table_copies().filter(|_| self.widens())
+    }
+}

@@ -5,7 +5,7 @@ from uuid import uuid4
 from django.contrib.admin.models import ADDITION, LogEntry
 from django.contrib.auth import authenticate
 from django.contrib.auth.models import Group, Permission, User
-from django.db import transaction
+from django.db import connection, transaction
 from django.db.models import Count, Exists, Max, OuterRef
 
 QUERIES = []
@@ -32,7 +32,10 @@ def create():
 @query
 def bulk_create():
     users = User.objects.bulk_create([User(username=uuid4().hex) for _ in range(3)])
-    assert User.objects.filter(pk__in=[user.pk for user in users]).count() == 3
+    # MySQL does not return the keys of a bulk insert.
+    field = "pk" if connection.features.can_return_rows_from_bulk_insert else "username"
+    found = User.objects.filter(**{f"{field}__in": [getattr(user, field) for user in users]})
+    assert found.count() == 3
 
 
 @query

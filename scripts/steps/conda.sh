@@ -61,8 +61,9 @@ migrations_on_mysql() {
     port=${IDGEN_TEST_MYSQL_SOURCE##*:}
     run "${mysql[@]}" -e "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1',
         SOURCE_PORT = ${port%/*}, SOURCE_USER = 'root', SOURCE_AUTO_POSITION = 1; START REPLICA"
-    # No release has left a migration on MySQL, and MySQL has no unique index on long texts.
-    local skipped=(--skip released:: --skip a_long_unique_index)
+    # No release has left a migration on MySQL, and MySQL has neither a unique index on long texts
+    # nor MariaDB's fault of broken triggers.
+    local skipped=(--skip released:: --skip a_long_unique_index --skip a_broken_body)
     # MySQL 9.6 itself cannot cascade an update through two tables, if it changes several rows.
     [[ $1 != 9 ]] || skipped+=(--skip references_follow_an_old_id)
     IDGEN_TEST_MIGRATE_ROWS=${IDGEN_TEST_MIGRATE_ROWS:-500} tests --test databases -- --ignored \

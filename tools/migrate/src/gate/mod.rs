@@ -76,6 +76,11 @@ pub(crate) async fn before(
 /// are slow, so `status` does not run them.
 pub(crate) fn row_checks(state: &State, from: Phase, to: Phase) -> &'static [&'static str] {
     match to {
+        // The phase `constrained` repairs the copies of tables, so only the last gate compares them.
+        _ if state.plan.table_copies().is_some() => match to {
+            Phase::Contracted if !state.is_contracting() => &[MISSING, UNLINKED],
+            _ => &[],
+        },
         // A rollback needs these checks only when it leaves `swapped`, because the old id then
         // becomes the primary key again.
         _ if to < from => match from {
@@ -102,12 +107,9 @@ pub(crate) async fn rows(
 ) -> Result<Vec<Check>, Error> {
     let mut checks = Vec::new();
     let asks = |name| asked.contains(&name);
-    if state.plan.table_copies().is_some() {
-        // The phase `constrained` repairs the copies, so only the last gate compares them.
-        if asks(UNLINKED) {
-            checks.extend(objects::copies(session, &state.plan).await?);
-            checks.push(objects::unlinked(session, &state.plan).await?);
-        }
+    if state.plan.table_copies().is_some() && asks(MISSING) {
+        checks.extend(objects::copies(session, &state.plan).await?);
+        checks.push(objects::unlinked(session, &state.plan).await?);
         return Ok(checks);
     }
     for number in 0..state.plan.carriers.len() {

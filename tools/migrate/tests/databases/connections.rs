@@ -101,8 +101,7 @@ async fn mariadb_the_backfill_recreates_a_trigger_that_reports_a_broken_body() {
     let database = shop(Engine::MariaDb, 200).await;
     let mut migration = begin(&database, PATH, Options { chunk_rows: 20, ..options() }).await;
     advance_to(&mut migration, Phase::Backfilling).await;
-    let broken = "DROP TRIGGER idgen_customers_00_update; \
-        CREATE TRIGGER idgen_customers_00_update BEFORE UPDATE ON customers \
+    let broken = "CREATE OR REPLACE TRIGGER idgen_customers_00_update BEFORE UPDATE ON customers \
         FOR EACH ROW SIGNAL SQLSTATE '42000' SET MYSQL_ERRNO = 1064, \
         MESSAGE_TEXT = 'Trigger ''idgen_customers_00_update'' has an error in its body'";
     let mut session = database.session().await;

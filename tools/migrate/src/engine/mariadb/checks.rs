@@ -83,24 +83,43 @@ fn moving(plan: &Plan, table: usize) -> Vec<Check> {
     text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
 }
 
-/// Reads the checks again. Those that have moved stay in the plan, for [`around_rename`].
-pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    for table in (0..plan.tables.len()).filter(|_| !plan.keep_key).collect::<Vec<_>>() {
-        // The last phase stores the plan before it moves a check, and later drops the old column.
-        if session.number(&has_old_column(plan, table), &[]).await? == 0 {
-            continue;
-        }
-        let (mut known, mut checks) = (moving(plan, table), Vec::new());
-        for check in read(session, plan, table).await? {
-            if check.moves(plan, table) {
-                checks.push(check);
-            } else if !check.names_old_ids(plan, table) {
-                checks.extend(known.extract_if(.., |known| known.name == check.name));
-            }
-        }
-        let text = serde_json::to_string(&checks).ok().filter(|_| !checks.is_empty());
-        plan.set_text(Property::Checks(table), text);
+/// Stores the checks that move in a new plan.
+pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    for table in 0..plan.tables.len() {
+        find(session, plan, table).await?;
     }
+    plan.findings.extend(findings(plan));
+    Ok(())
+}
+
+/// Reads the checks again, while a table has both its old and its new columns. The last phase stores
+/// the plan before it moves a check, so [`around_rename`] later knows the checks that have moved.
+pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    for table in 0..plan.tables.len() {
+        let new = plan.carriers_of(table).next().map_or("", |carrier| &carrier.new);
+        let has_both = format!(
+            "{} AND EXISTS ({})",
+            has_old_column(plan, table),
+            has_column(plan, table, new)
+        );
+        if session.number(&has_both, &[]).await? == 1 {
+            find(session, plan, table).await?;
+        }
+    }
+    Ok(())
+}
+
+async fn find(session: &mut Session, plan: &mut Plan, table: usize) -> Result<(), Error> {
+    let (mut known, mut checks) = (moving(plan, table), Vec::new());
+    for check in read(session, plan, table).await? {
+        if check.moves(plan, table) {
+            checks.push(check);
+        } else if !check.names_old_ids(plan, table) {
+            checks.extend(known.extract_if(.., |known| known.name == check.name));
+        }
+    }
+    let text = serde_json::to_string(&checks).ok().filter(|_| !checks.is_empty() && !plan.keep_key);
+    plan.set_text(Property::Checks(table), text);
     Ok(())
 }
 
@@ -109,7 +128,7 @@ fn has_old_column(plan: &Plan, table: usize) -> String {
 }
 
 /// Returns a finding for each check that moves in a table with more than a few rows.
-pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
+fn findings(plan: &Plan) -> Vec<Finding> {
     let large = plan.tables.iter().enumerate().filter(|(_, table)| table.rows > FEW_ROWS);
     let each = large.flat_map(|(number, table)| {
         moving(plan, number).into_iter().map(|check| {

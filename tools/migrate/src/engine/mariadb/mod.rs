@@ -241,6 +241,10 @@ impl Dialect for MariaDb {
     }
 
     fn read_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+        // MySQL lacks that fault, and two workers must not replace a trigger there at once.
+        if is_mysql(plan) {
+            return Ok(Vec::new());
+        }
         if plan.widens() {
             return Ok(vec![widening::read_triggers(plan)?]);
         }

@@ -33,8 +33,7 @@ impl Reader for MariaDb {
             plan.findings.extend(defaults::findings(plan));
             ids_are_uuids(plan)?;
             copies::inspect(session, plan).await?;
-            checks::refresh(session, plan).await?;
-            plan.findings.extend(checks::findings(plan));
+            checks::inspect(session, plan).await?;
             let full = numbers::unsigned_runs_out(session, plan).await?;
             plan.findings.extend(full);
             server::refresh(session, plan).await

@@ -12,6 +12,7 @@ import { chromium } from "playwright-core";
 const [server, executablePath, store, storeProcess, folder] = process.argv.slice(2);
 const TOKEN = "for-the-dashboard";
 const MARKUP = "<img/src=x>";
+const LONG = "a-long-name:".repeat(16);
 const headers = { authorization: `Bearer ${TOKEN}` };
 
 const replicas = await Promise.all([startReplica(), startReplica(), startReplica()]);
@@ -30,7 +31,7 @@ const see = (selector, hasText, count = 1) =>
   page.locator(selector, { hasText }).nth(count - 1).waitFor();
 const shoot = (name) => page.screenshot({ path: `${folder}/${name}.png`, fullPage: true });
 
-for (const step of [logIn, watchLoad, useKeyboard, changeLooks, hangStore, killReplicas]) {
+for (const step of [logIn, watchLoad, readCharts, useKeyboard, changeLooks, hangStore, killReplicas]) {
   await step().catch(async (error) => {
     faults.push(error.stack);
     await shoot("failure");
@@ -48,13 +49,16 @@ async function logIn() {
   await see("#refusal", "token");
   await page.keyboard.type(`${TOKEN}\n`);
   await see("#recent", "No ids yet");
+  // The server has run for less than the chart's first minute, or than its whole minutes.
+  const start = async () => (await page.locator(".info .curve").getAttribute("d")).match(/^M(\d+)/)?.[1];
+  while (!((await start()) > 0)) await page.waitForEvent("response");
   await shoot("start");
   await page.reload();
   await see("#state", "ready");
 }
 
 async function watchLoad() {
-  for (const name of ["orders", MARKUP]) {
+  for (const name of ["orders", MARKUP, LONG]) {
     const url = `${address}/v1/sequences/${encodeURIComponent(name)}`;
     const answer = await fetch(url, { method: "PUT", headers, body: '{"next":1000}' });
     assert.ok(answer.ok, await answer.text());
@@ -66,6 +70,18 @@ async function watchLoad() {
   await see("figcaption", "Requests a second");
   await see(".tile:first-child", /\dK since the start/);
   await see("#sequences td", MARKUP);
+  await see(".tile", /Numbers a second.*[1-9].* since the start/);
+  await see("#sequences td", LONG);
+  assert.ok(await page.locator("#sequences").evaluate((it) => it.scrollWidth <= it.clientWidth));
+}
+
+async function readCharts() {
+  await see(".times span", /^\d\d:\d\d:\d\d$/, 9);
+  assert.match(await page.locator(".info .scale").innerText(), /^0\s+\d+\s+\d+$/);
+  const marks = await page.locator(".latency .scale span").allTextContents();
+  assert.ok(marks.length > 2 && marks.every((mark) => /^10{0,2} \D+$/.test(mark)), `${marks}`);
+  const texts = await page.evaluate(async () => [59, 95, 3_599, 5_700].map((await import("./dashboard/format.js")).ago));
+  assert.deepEqual(texts, ["59 s ago", "1 min 35 s ago", "59 min 59 s ago", "1 h 35 min ago"]);
 }
 
 async function useKeyboard() {
@@ -75,7 +91,7 @@ async function useKeyboard() {
   await page.locator("#source").focus();
   await page.keyboard.press("Tab");
   await page.keyboard.press("ArrowLeft");
-  await see("figure:focus", ", 1 s ago");
+  await see("figure:focus", / at \d\d:\d\d:\d\d/);
   await page.keyboard.type("/017F22E2-79B0-7CC3-98C4-DC0C0C07398F\n"); // RFC 9562's UUIDv7
   await see("#readings", "2022-02-22T19:22:22");
   await page.locator("#pause").press("Enter");
@@ -103,6 +119,7 @@ async function hangStore() {
   await see("#alerts", "A lease cannot be renewed");
   await see("#state", "unavailable");
   await see("#alerts", "requests failed");
+  assert.equal(await page.locator("#alerts .critical").count(), 1);
   await shoot("store-hangs");
   process.kill(Number(storeProcess), "SIGCONT");
   await see("#fleet .badge", "active", 3);
@@ -138,7 +155,7 @@ async function startReplica() {
 async function load({ address }) {
   const paths = [
     "ids?count=500", "ids/uuid-v7?count=20", "sequences/orders/numbers?count=5",
-    `sequences/${encodeURIComponent(MARKUP)}/numbers`,
+    `sequences/${encodeURIComponent(MARKUP)}/numbers`, `sequences/${LONG}/numbers`,
   ];
   for (let round = 0; ; round++) {
     const url = `${address}/v1/${paths[round % paths.length]}`;

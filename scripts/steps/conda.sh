@@ -32,7 +32,7 @@ step_mysql() {
 
 step_kubernetes() {
     local programs data=$scratch/kubernetes port proxy
-    from_conda kubernetes-server kubernetes-client
+    from_conda kubernetes-server kubernetes-client docker-compose
     PATH=$programs:$PATH
     start_etcd
     port=$(free_port)
@@ -47,6 +47,8 @@ step_kubernetes() {
     ((!thorough)) || tests --test fleet_changes -- --ignored kubernetes
     build_with_tests
     in_a_pod "$data" "$port"
+    check_manifests "$data" "$port"
+    check_compose
 }
 
 # start_kubernetes FOLDER PORT: starts an API server with access control on the etcd of start_etcd.

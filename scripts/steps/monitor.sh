@@ -7,6 +7,7 @@ step_monitor() {
     run promtool test rules fleet/metrics/tests/alerts.yml
     build_with_tests
     scrape_server
+    lint_scripts
     ((!thorough)) || browse_dashboard
 }
 
@@ -48,12 +49,20 @@ TEXT
     wait_for prometheus listens "$prometheus_port"
     run python3 scripts/monitor/scrape.py "$server_port" "$prometheus_port" "$token" \
         "$scratch/scraped"
+    run python3 scripts/monitor/panels.py "$prometheus_port"
     stop "${started[-1]}"
     stop "${started[-2]}"
 }
 
-# Tests the dashboard in Chromium. The test starts its own Redis, because it pauses and resumes the
-# store.
+lint_scripts() {
+    need_debian nodejs node
+    need_debian npm npm
+    run npm exec --yes --cache "$scratch/npm" -- @biomejs/biome@2.6.11 lint --error-on-warnings --colors off \
+        programs/server/dashboard/*.js scripts/monitor/strangers.mjs scripts/clients/typed.ts
+}
+
+# Tests pages of other origins and the dashboard in Chromium. The test starts its own Redis, because
+# it pauses and resumes the store.
 browse_dashboard() {
     local folder=$scratch/browser port
     need_debian nodejs node
@@ -62,6 +71,7 @@ browse_dashboard() {
     need_debian redis-tools redis-check-rdb
     cp -r scripts/monitor "$folder"
     (cd "$folder" && run npm install --no-audit --no-fund --no-package-lock --loglevel=error)
+    run node "$folder/strangers.mjs" "$target_dir/debug/idgen-server" "$(command -v chromium)" "$folder/states"
     ln -s "$(command -v redis-check-rdb)" "$folder/redis-server"
     port=$(free_port)
     start browsed "$folder/redis-server" --bind 127.0.0.1 --port "$port" --dir "$folder" --save ''

@@ -50,9 +50,19 @@ foreign_clients() {
         IDGEN_TOKEN=$token start_idgen_server "foreign-$token" debug
         redis_clients "$clients" "redis://${token:+default:$token@}$resp_address"
         run java -XX:TieredStopAtLevel=1 -cp "$clients" LeafAndTinyid "$http_address" "$token"
+        ((!thorough)) || typed_client "$clients"
         stop "${started[-1]}"
     done
 }
+
+# typed_client FOLDER: compiles a client against the description of the running server.
+typed_client() (
+    cd "$1"
+    run npm install --no-audit --no-fund --no-package-lock --loglevel=error \
+        openapi-typescript@7.13.0 openapi-fetch@0.17.0 typescript@5.9.3
+    run npx openapi-typescript "http://$http_address/openapi.json" -o described.d.ts
+    run npx tsc --noEmit --strict --target es2022 --module nodenext typed.ts
+)
 
 # install_clients FOLDER
 install_clients() {
@@ -67,6 +77,10 @@ install_clients() {
     run "$1/venv/bin/pip" install --quiet --disable-pip-version-check --no-compile \
         -r "$1/requirements.txt"
     run javac "$1/LeafAndTinyid.java"
+    ((thorough)) || return 0
+    run "$1/venv/bin/pip" install --quiet --disable-pip-version-check --no-compile django-redis==7.0.0
+    need_debian ruby-activesupport /usr/share/doc/ruby-activesupport
+    need_debian ruby-redis /usr/share/doc/ruby-redis
 }
 
 # redis_clients FOLDER URL
@@ -74,4 +88,7 @@ redis_clients() {
     run bash "$1/redis-cli.sh" "$2"
     run "$1/venv/bin/python" "$1/python.py" "$2"
     run node "$1/javascript.mjs" "$2"
+    ((thorough)) || return 0
+    run "$1/venv/bin/python" "$1/django_cache.py" "$2"
+    run ruby "$1/rails.rb" "$2"
 }

@@ -11,7 +11,7 @@ export function element(tag, className, ...children) {
 
 export function shape(tag, attributes, ...children) {
   const made = document.createElementNS("http://www.w3.org/2000/svg", tag);
-  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
+  for (const [key, value] of Object.entries(attributes)) made.setAttribute(key, value);
   made.append(...children);
   return made;
 }
@@ -25,6 +25,8 @@ export function picture(className, width, height, ...shapes) {
 
 export const note = (...children) => element("p", "note", ...children);
 export const code = (text, className) => element("code", className, text);
+/** A name that a client or an operator has chosen. If it is long, the tooltip has all of it. */
+export const name = (text) => Object.assign(element("span", "name", text), { title: text });
 export const badge = (text, severity) => element("span", `badge ${severity}`, text);
 
 /** A table with a row for each item. A column is a heading and a function that fills a cell. */

@@ -1,7 +1,9 @@
 // Polls the server's status, and connects the page's controls.
 
+import { cards } from "./alerts.js";
 import { get, stored, token } from "./api.js";
 import { badge, byId, show } from "./dom.js";
+import { clockTime } from "./format.js";
 import { showIds } from "./ids.js";
 import { offerFormats, startInspector } from "./inspector.js";
 import { showMembers } from "./members.js";
@@ -39,11 +41,11 @@ async function poll() {
 }
 
 function showStatus() {
-  const urgent = status.alerts.filter(({ severity }) => severity !== "info").length;
+  const urgent = cards(status).filter(({ severity }) => severity !== "info").length;
   document.title = `${urgent ? `(${urgent}) ` : ""}idgen: ${status.state}`;
   const calm = status.alerts.length ? null : badge("no alerts", "quiet");
   show("state", stateBadge(status.state), " ", calm);
-  show("updated", `${location.host}, as of ${new Date().toLocaleTimeString()}`);
+  show("updated", `${location.host}, as of ${clockTime(Date.now() / 1_000)}`);
   show("version", `idgen ${status.version}`);
   for (const part of [showOverview, showTables, showMembers, showIds, offerFormats]) part(status);
 }
@@ -57,7 +59,7 @@ function showOffline(error) {
 function askForToken(error) {
   document.title = "idgen: token needed";
   show("state");
-  show("refusal", token.get() ? error.message : null);
+  show("refusal", token.get() || error.status === 403 ? error.message : null);
   byId("token").focus();
 }
 

@@ -1,6 +1,6 @@
 // Shows three tables: the fleet, the generators and the sequences.
 
-import { badge, code, element, note, picture, shape, show, table } from "./dom.js";
+import { badge, code, element, name, note, picture, shape, show, table } from "./dom.js";
 import { NONE, ago, amount, day, duration, percent } from "./format.js";
 
 /** The severity of each state. A state that is missing here is critical. */
@@ -24,7 +24,7 @@ function showFleet({ store, error, age_seconds, namespaces }) {
   if (!rows.length) return show("fleet", note("No leased node id is known."));
   const recordAge = ({ record_age_seconds: age }) => (age == null ? null : age + age_seconds);
   const columns = [
-    ["Generator", (row) => row.space.namespace],
+    ["Generator", (row) => name(row.space.namespace)],
     ["Node id", ({ first, last }) => code(first === last ? first : `${first}–${last}`, "node")],
     ["State", (row) => stateBadge(error ? "unknown" : row.state)],
     ["Holder", holder],
@@ -38,14 +38,14 @@ function showFleet({ store, error, age_seconds, namespaces }) {
 
 function holder({ host, process, is_here }) {
   const text = [host, process && `process ${process}`].filter(Boolean).join(", ") || NONE;
-  return element("span", "", text, " ", is_here ? badge("this replica", "info") : null);
+  return element("span", "", name(text), " ", is_here ? badge("this replica", "info") : null);
 }
 
 function showGenerators(generators) {
   if (!generators.length) return show("generators", note("No generator has started yet."));
   const count = (value, severity) => element("span", value ? severity : "quiet", amount(value));
   show("generators", table(generators, [
-    ["Generator", (row) => row.namespace],
+    ["Generator", (row) => name(row.namespace)],
     ["State", (row) => stateBadge(row.state)],
     ["Ids/s", (row) => amount(row.activity.rate)],
     ["Time/id, p99", (row) => duration(row.activity.last_minute.p99_seconds)],
@@ -78,9 +78,9 @@ function showSequences(sequences, omitted) {
     return show("sequences", note("No sequence is in use. Try ", code(`curl ${address}`)));
   }
   const columns = [
-    ["Sequence", (row) => row.name],
+    ["Sequence", (row) => name(row.name)],
     ["State", (row) => stateBadge(row.state)],
-    ["Kind", (row) => row.kind],
+    ["Kind", (row) => name(row.kind)],
     ["Numbers/s", (row) => amount(row.rate)],
     ["Issued", (row) => amount(row.issued)],
     ["Buffered", (row) => amount(row.buffered)],

@@ -8,19 +8,48 @@ use subtle::ConstantTimeEq;
 
 use crate::rate::Rate;
 use crate::refusal::{Reason, Refusal};
+use crate::usage::Usage;
 
 /// All callers that the server knows. The type does not implement `Debug`, because it contains the
 /// secrets.
 pub(crate) struct Access {
     pub(crate) tokens: Vec<(String, Arc<Caller>)>,
     /// The rights of clients that send no token; `None` if such clients are refused.
-    pub(crate) anonymous: Option<Arc<Caller>>,
+    pub(crate) anonymous: Option<Anonymous>,
+}
+
+/// The rights of clients without a token, for each [`Source`] that is not refused. All three share
+/// one rate limit.
+pub(crate) struct Anonymous {
+    direct: Arc<Caller>,
+    proxy: Arc<Caller>,
+    unknown_host: Arc<Caller>,
+}
+
+/// Where a request comes from, as far as its headers show.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Source {
+    Direct,
+    /// A proxy has added a forwarding header.
+    Proxy,
+    /// The server listens on loopback, and the request names another host. A proxy may have passed
+    /// that name on, or a web page may have made its own name resolve to loopback (DNS rebinding).
+    UnknownHost,
+    /// The operator has named the hosts, and the request names another one.
+    RefusedHost,
+    /// A web page of another origin, such as another port of the same host.
+    OtherOrigin,
+    /// The browser says that the page belongs to another site.
+    OtherSite,
 }
 
 /// A set of rights and limits. All clients that send the same token count as one caller, and so do
 /// all clients that send no token.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Caller {
+    /// The token's name in the metrics and the log.
+    pub(crate) name: String,
+    pub(crate) has_token: bool,
     /// The names of the generators and sequences that the caller may use. A `*` at the end of a
     /// name matches any text.
     pub(crate) namespaces: Vec<String>,
@@ -28,7 +57,11 @@ pub(crate) struct Caller {
     pub(crate) may_monitor: bool,
     /// Whether the caller may set sequences and reload the configuration.
     pub(crate) is_admin: bool,
+    /// Why the caller lacks a right that other clients without a token have.
+    pub(crate) doubt: Option<&'static str>,
     pub(crate) rate: Option<Rate>,
+    /// `None` if the server has no tokens, because the totals then say the same.
+    pub(crate) usage: Option<Arc<Usage>>,
 }
 
 impl Access {
@@ -36,15 +69,65 @@ impl Access {
     ///
     /// If no token is configured, `token` is ignored. This lets a Redis or tinyid client switch to
     /// this server while it still sends its old password.
-    pub(crate) fn caller(&self, token: Option<&[u8]>) -> Result<&Arc<Caller>, Refusal> {
-        let Some(token) = token.filter(|_| !self.tokens.is_empty()) else {
-            let message = "this server needs a token; send `Authorization: Bearer TOKEN` over \
-                           HTTP, or `AUTH TOKEN` over the Redis protocol";
-            return self.anonymous.as_ref().ok_or_else(|| Reason::Unauthorized.because(message));
-        };
+    pub(crate) fn caller(
+        &self,
+        token: Option<&[u8]>,
+        source: Source,
+    ) -> Result<&Arc<Caller>, Refusal> {
+        if source == Source::OtherSite {
+            return Err(Reason::Forbidden.because("pages of other sites may not use this server"));
+        }
+        // A stranger's page cannot know a token, so the other sources matter only without one.
+        match (token, &self.anonymous) {
+            (Some(token), _) if !self.tokens.is_empty() => self.by_token(token),
+            (_, Some(anonymous)) => anonymous.caller(source),
+            (_, None) => Err(Reason::Unauthorized.because(
+                "this server needs a token; send `Authorization: Bearer TOKEN` over HTTP, or \
+                 `AUTH TOKEN` over the Redis protocol",
+            )),
+        }
+    }
+
+    pub(crate) fn callers(&self) -> impl Iterator<Item = &Arc<Caller>> {
+        let anonymous = self.anonymous.iter().map(|anonymous| &anonymous.direct);
+        self.tokens.iter().map(|(_, caller)| caller).chain(anonymous)
+    }
+
+    fn by_token(&self, token: &[u8]) -> Result<&Arc<Caller>, Refusal> {
         match self.tokens.iter().find(|(secret, _)| secret.as_bytes().ct_eq(token).into()) {
             Some((_, caller)) => Ok(caller),
             None => Err(Reason::Unauthorized.because("this server does not know the token")),
+        }
+    }
+}
+
+impl Anonymous {
+    /// Rights that the operator has written down. They hold behind a proxy too.
+    pub(crate) fn explicit(caller: Caller) -> Self {
+        let direct = Arc::new(caller);
+        Self { proxy: Arc::clone(&direct), unknown_host: Arc::clone(&direct), direct }
+    }
+
+    /// The default rights of a server without tokens.
+    pub(crate) fn implicit(caller: Caller) -> Self {
+        let doubt = caller.is_admin.then_some("the request came through a proxy");
+        let proxy = Caller { is_admin: false, doubt, ..caller.clone() };
+        let doubt = Some("the header Host has a name that --allow-host does not list");
+        let unknown_host = Caller { may_monitor: false, doubt, ..proxy.clone() };
+        Self { direct: caller.into(), proxy: proxy.into(), unknown_host: unknown_host.into() }
+    }
+
+    fn caller(&self, source: Source) -> Result<&Arc<Caller>, Refusal> {
+        match source {
+            Source::Direct => Ok(&self.direct),
+            Source::Proxy => Ok(&self.proxy),
+            Source::UnknownHost => Ok(&self.unknown_host),
+            Source::RefusedHost => Err(Reason::Forbidden
+                .because("the header Host has a name that --allow-host does not list")),
+            Source::OtherOrigin | Source::OtherSite => Err(Reason::Forbidden.because(
+                "pages of other sites and ports need a token to use this server; if a proxy \
+                 serves both, let it pass the header Host on, or list its name with --allow-host",
+            )),
         }
     }
 }
@@ -57,6 +140,11 @@ impl Caller {
         })
     }
 
+    /// Whether reports may show the store's address and its errors.
+    pub(crate) const fn may_see_store(&self) -> bool {
+        self.is_admin || (self.has_token && self.may_monitor)
+    }
+
     pub(crate) fn check_namespace(&self, name: &str) -> Result<(), Refusal> {
         if self.may_use(name) {
             return Ok(());
@@ -66,27 +154,55 @@ impl Caller {
     }
 
     pub(crate) fn check_monitor(&self) -> Result<(), Refusal> {
-        check_right(self.may_monitor || self.is_admin, "monitor")
+        self.check_right(self.may_monitor || self.is_admin, "monitor")
     }
 
     pub(crate) fn check_admin(&self) -> Result<(), Refusal> {
-        check_right(self.is_admin, "admin")
+        self.check_right(self.is_admin, "admin")
     }
 
     /// Counts ids or numbers against the caller's rate limit, and fails if the limit is exceeded.
     pub(crate) fn charge(&self, count: u64) -> Result<(), Refusal> {
         let Some(rate) = &self.rate else { return Ok(()) };
+        let (limit, most) = (rate.per_second, rate.largest_batch());
+        if count > most {
+            return Err(Reason::TooManyIds.because(format!(
+                "the rate is limited to {limit} a second, so a request may take {most} at most"
+            )));
+        }
         rate.take(count, SystemClock.monotonic()).map_err(|wait| {
-            let (limit, millis) = (rate.per_second, wait.as_millis() + 1);
+            let millis = wait.as_millis() + 1;
             let message = format!("the rate is limited to {limit} a second; retry in {millis} ms");
             Reason::RateLimited(wait).because(message)
         })
     }
-}
 
-fn check_right(is_given: bool, right: &str) -> Result<(), Refusal> {
-    match is_given {
-        true => Ok(()),
-        false => Err(Reason::Forbidden.because(format!("this needs a token with {right} = true"))),
+    /// Counts a request that got `count` ids or numbers.
+    pub(crate) fn served(&self, count: u64) {
+        if let Some(usage) = &self.usage {
+            usage.served(count);
+        }
+    }
+
+    /// Counts a refused request for ids or numbers, and returns the refusal to send.
+    pub(crate) fn refused(&self, refusal: Refusal) -> Refusal {
+        if let Some(usage) = &self.usage {
+            usage.refused(refusal.reason.outcome());
+        }
+        self.tell(refusal)
+    }
+
+    /// Adds the cause to a refusal if the caller has an operator's token. The implicit rights are
+    /// not enough, because an unnoticed proxy gives them to all its clients.
+    pub(crate) fn tell(&self, refusal: Refusal) -> Refusal {
+        refusal.told(self.has_token && self.may_see_store())
+    }
+
+    fn check_right(&self, is_given: bool, right: &str) -> Result<(), Refusal> {
+        if is_given {
+            return Ok(());
+        }
+        let why = self.doubt.map(|doubt| format!(", because {doubt}")).unwrap_or_default();
+        Err(Reason::Forbidden.because(format!("this needs a token with {right} = true{why}")))
     }
 }

@@ -1,11 +1,12 @@
 //! Names the store in the commands that an error of a sequence advises. Without the store, such a
-//! command would act on the operator's own folder.
+//! command would act on the operator's own folder. Hides the store from readers that must not learn
+//! its address.
 
 use idgen::Place;
 use idgen::store::Source;
 use idgen_range::Error;
 
-use crate::refusal::{Reason, Refusal};
+use crate::refusal::{Reason, Refusal, SEE_LOG, store_failed};
 
 /// The flag that selects the server's store in the command `idgen`.
 #[derive(Clone, Debug)]
@@ -13,6 +14,8 @@ pub(crate) struct Advice {
     flag: &'static str,
     /// The flag's value without a password; `None` for a reader that must not learn it.
     place: Option<String>,
+    /// Whether the reader may see the store's own errors, which name its address.
+    pub(crate) shows_store: bool,
 }
 
 impl Advice {
@@ -22,17 +25,29 @@ impl Advice {
             Source::Server(store) => store.address_with_options(),
             folder => folder.place(),
         };
-        Self { place: Some(value), ..Self::anonymous(place) }
+        Self { place: Some(value), shows_store: true, ..Self::anonymous(place) }
     }
 
     /// With placeholders instead of addresses and paths.
     pub(crate) fn anonymous(place: &Place) -> Self {
-        Self { flag: if place.folder().is_some() { "--state" } else { "--store" }, place: None }
+        let flag = if place.folder().is_some() { "--state" } else { "--store" };
+        Self { flag, place: None, shows_store: false }
+    }
+
+    /// With placeholders in commands, but perhaps with the store's own errors.
+    pub(crate) fn without_commands(place: &Place, shows_store: bool) -> Self {
+        Self { shows_store, ..Self::anonymous(place) }
+    }
+
+    /// An error of the store, or a replacement for it.
+    pub(crate) fn cause(&self, error: impl ToString) -> String {
+        if self.shows_store { error.to_string() } else { SEE_LOG.into() }
     }
 
     pub(crate) fn message(&self, error: &Error) -> String {
         let placeholder = if self.flag == "--state" { "DIR" } else { "URL" };
         match (&self.place, error.clone()) {
+            (_, Error::Unavailable(error)) => self.cause(error),
             (Some(place), error) => error.message_for(self.flag, place),
             (None, Error::InFolder { name, next, .. }) => {
                 Error::InFolder { name, folder: "DIR".into(), next }
@@ -49,7 +64,8 @@ impl Advice {
             Error::Exhausted { .. } => Reason::Exhausted,
             Error::NoneFree { wait, .. } => Reason::NoneFree(*wait),
             Error::Stopped { .. } => Reason::Stopped,
-            Error::Unavailable(_) | Error::Moved => Reason::Unavailable,
+            Error::Unavailable(cause) => return store_failed(cause),
+            Error::Moved => Reason::Unavailable,
             _ => Reason::Conflict,
         };
         reason.because(self.message(error))

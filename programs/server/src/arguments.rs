@@ -1,9 +1,10 @@
 //! The flags of the server.
 
 use std::net::{Ipv4Addr, SocketAddr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use clap::builder::BoolishValueParser;
 use idgen::config::parse_window;
 
 /// The text that follows the flags in `--help`.
@@ -16,8 +17,8 @@ Examples:
   idgen serve --listen 7475 --gossip 7474
 
 Then `curl localhost:7474/v1/ids` prints an id, and http://localhost:7474 shows the dashboard. \
-IDGEN_TOKEN in the environment sets a token with all rights. SIGHUP reads the configuration again. \
-SIGTERM finishes the open requests and stops the server.
+A flag takes priority over its environment variable. IDGEN_TOKEN sets a token with all rights. \
+SIGHUP reads the configuration again. SIGTERM finishes the open requests and stops the server.
 
 Exit codes:
   0  success
@@ -27,12 +28,14 @@ Exit codes:
 /// The flags of the server, for a command line that is built with clap.
 #[derive(clap::Args, Clone, Debug)]
 #[group(id = "server")]
+#[command(mut_args = |flag| flag.hide_env_values(true))]
 pub struct Arguments {
     /// Address to serve HTTP on. A port alone means 127.0.0.1, and port 0 picks a free port
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:7474", value_parser = address)]
+    #[arg(env = "IDGEN_LISTEN")]
     pub(crate) listen: SocketAddr,
     /// Also serve the Redis protocol on this address. A port alone means 127.0.0.1
-    #[arg(long, value_name = "ADDRESS", value_parser = address)]
+    #[arg(long, value_name = "ADDRESS", value_parser = address, env = "IDGEN_REDIS")]
     pub(crate) redis: Option<SocketAddr>,
     /// Store that all replicas share, such as redis://cache or postgres://app@db/shop
     /// [default: $IDGEN_STORE]
@@ -44,46 +47,91 @@ pub struct Arguments {
     pub(crate) state: Option<PathBuf>,
     /// Longest window in the folder of --state, from 1s to 1h. A store has window= in its address
     /// [default: 2s]
-    #[arg(long, value_name = "DURATION", value_parser = parse_window, requires = "state")]
+    #[arg(long, value_name = "DURATION", value_parser = parse_window, env = "IDGEN_WINDOW")]
     pub(crate) window: Option<Duration>,
     /// TOML file with limits, tokens and TLS certificates
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", env = "IDGEN_CONFIG")]
     pub(crate) config: Option<PathBuf>,
     /// Generator to start with the server: a scheme's name, or its TOML file. If you give several,
-    /// the first one answers /v1/ids. Other schemes start when a client asks for them
+    /// again or with commas, the first one answers /v1/ids. Other schemes start when a client asks
+    /// for them
     /// [default: snowflake]
-    #[arg(long = "generator", value_name = "SCHEME|FILE")]
-    pub(crate) generators: Vec<String>,
+    #[arg(long = "generator", value_name = "SCHEME|FILE", env = "IDGEN_GENERATOR")]
+    generators: Vec<String>,
     /// Answer clients that have no token, even on an address that other machines can reach
-    #[arg(long)]
+    #[arg(long, value_parser = BoolishValueParser::new(), env = "IDGEN_ALLOW_ANONYMOUS")]
     pub(crate) allow_anonymous: bool,
+    /// File with a token that has all rights, like that of $IDGEN_TOKEN
+    #[arg(long, value_name = "FILE", env = "IDGEN_TOKEN_FILE")]
+    pub(crate) token_file: Option<PathBuf>,
+    /// Host names under which clients without a token may reach the server, separated by commas.
+    /// Addresses and localhost always work [default: any name gets ids]
+    #[arg(long = "allow-host", value_name = "NAMES", value_delimiter = ',', value_parser = host)]
+    #[arg(env = "IDGEN_ALLOW_HOST")]
+    pub(crate) allowed_hosts: Vec<String>,
     /// Node id of all generators, such as the index of a StatefulSet's pod [default: a free one]
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", env = "IDGEN_NODE")]
     pub(crate) node: Option<u64>,
     /// Renew all leases even while the server is idle, so that no request has to wait for the store
-    #[arg(long)]
+    #[arg(long, value_parser = BoolishValueParser::new(), env = "IDGEN_ALWAYS_RENEW")]
     pub(crate) always_renew: bool,
     /// Gossip with these members and all that they know, to find doubled node ids and wrong clocks:
     /// HOST:PORT, separated by commas. The list may include this server. A port alone means 127.0.0.1
-    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',')]
+    #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', env = "IDGEN_GOSSIP")]
     pub(crate) gossip: Vec<String>,
     /// UDP address to receive gossip on [default: that of --listen]
     #[arg(long, value_name = "ADDRESS", value_parser = address, requires = "gossip")]
+    #[arg(env = "IDGEN_GOSSIP_LISTEN")]
     pub(crate) gossip_listen: Option<SocketAddr>,
     /// Address at which the other members reach this one [default: that of --gossip-listen; for
     /// 0.0.0.0, this machine's address on the route to them]
     #[arg(long, value_name = "ADDRESS", value_parser = address, requires = "gossip")]
+    #[arg(env = "IDGEN_GOSSIP_ADVERTISE")]
     pub(crate) gossip_advertise: Option<SocketAddr>,
     /// File with the secret that all members share. Gossip beyond loopback needs a secret
     /// [default: the secret is $IDGEN_GOSSIP_SECRET]
-    #[arg(long, value_name = "FILE", requires = "gossip")]
+    #[arg(long, value_name = "FILE", requires = "gossip", env = "IDGEN_GOSSIP_SECRET_FILE")]
     pub(crate) gossip_secret_file: Option<PathBuf>,
     /// Threads that answer requests [default: one for each processor]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1_024))]
+    #[arg(env = "IDGEN_THREADS")]
     pub(crate) threads: Option<u16>,
+    /// Least important messages to log
+    #[arg(long, value_name = "LEVEL", value_enum, default_value_t, env = "IDGEN_LOG_LEVEL")]
+    pub(crate) log_level: LogLevel,
+    /// Form of the log's lines
+    #[arg(long, value_name = "FORMAT", value_enum, default_value_t, env = "IDGEN_LOG_FORMAT")]
+    pub(crate) log_format: LogFormat,
+    /// Log every request, whatever the level. This makes the server slower
+    #[arg(long, value_parser = BoolishValueParser::new(), env = "IDGEN_ACCESS_LOG")]
+    pub(crate) access_log: bool,
+}
+
+#[derive(clap::ValueEnum, Clone, Copy, Debug, Default)]
+pub(crate) enum LogLevel {
+    Error,
+    Warn,
+    #[default]
+    Info,
+    Debug,
+}
+
+#[derive(clap::ValueEnum, Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum LogFormat {
+    #[default]
+    Text,
+    Json,
 }
 
 impl Arguments {
+    /// The values of `--generator`. A comma separates two values, unless it is in a file's name.
+    pub(crate) fn generators(&self) -> Vec<&str> {
+        let values = self.generators.iter().flat_map(|value| {
+            value.splitn(if Path::new(value).exists() { 1 } else { usize::MAX }, ',')
+        });
+        values.collect()
+    }
+
     /// The first address that other machines may be able to reach.
     pub(crate) fn public_address(&self) -> Option<SocketAddr> {
         let mut addresses = [self.listen].into_iter().chain(self.redis);
@@ -95,5 +143,28 @@ fn address(text: &str) -> Result<SocketAddr, &'static str> {
     match text.strip_prefix("localhost:").unwrap_or(text).parse::<u16>() {
         Ok(port) => Ok((Ipv4Addr::LOCALHOST, port).into()),
         Err(_) => text.parse().or(Err("give a port or an address: 7474, 0.0.0.0:7474, [::]:7474")),
+    }
+}
+
+fn host(text: &str) -> Result<String, &'static str> {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.:[]".contains(&byte);
+    match !text.is_empty() && text.bytes().all(is_allowed) {
+        true => Ok(text.into()),
+        false => Err("give a host's name, perhaps with a port: ids.example.com, ids:8080"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Args, Command};
+
+    #[test]
+    fn every_flag_has_a_variable_with_its_name() {
+        for flag in super::Arguments::augment_args(Command::new("serve")).get_arguments() {
+            let name = flag.get_long().unwrap().to_uppercase().replace('-', "_");
+            // The library reads these two, for all commands.
+            let expected = (name != "STORE" && name != "STATE").then(|| format!("IDGEN_{name}"));
+            assert_eq!(flag.get_env().and_then(|name| name.to_str()), expected.as_deref());
+        }
     }
 }

@@ -12,11 +12,11 @@ use idgen::{Name, Place, Recipe};
 use idgen_metrics::Metrics;
 use tokio::sync::{OnceCell, watch};
 use tokio::time::{Instant, sleep, timeout};
+use tracing::{info, warn};
 
 use crate::arguments::Arguments;
 use crate::config::text;
 use crate::error::Error;
-use crate::log::log;
 use crate::names::{first_name, renamed};
 use crate::refusal::{Reason, Refusal};
 use crate::served::Served;
@@ -61,10 +61,11 @@ impl Generators {
         metrics: Metrics,
         gossip: Option<Gossip>,
     ) -> Result<Self, Error> {
-        let default = arguments.generators.is_empty().then_some("snowflake");
+        let values = arguments.generators();
+        let default = values.is_empty().then_some("snowflake");
         let mut generators = Self {
             slots: Vec::new(),
-            required: arguments.generators.len().max(1),
+            required: values.len().max(1),
             store: gossip.map_or_else(|| place.node_store(), |it| it.store(place.node_store())),
             place,
             metrics,
@@ -75,7 +76,7 @@ impl Generators {
                 arguments.node.filter(|_| recipe.needs_node()).or(recipe.settings.node);
             recipe
         };
-        let values = arguments.generators.iter().map(String::as_str).chain(default);
+        let values = values.into_iter().chain(default);
         let named = values.map(|value| Ok((value, with_node(recipe(value)?))));
         let named: Vec<_> = named.collect::<Result<_, Error>>()?;
         for &(value, recipe) in &named {
@@ -167,12 +168,12 @@ impl Generators {
                 Some(refusal)
                     if self.place.folder().is_some() || refusal.reason != Reason::Unavailable =>
                 {
-                    return Err(Error::data(refusal.message));
+                    return Err(Error::data(refusal.in_full()));
                 }
                 Some(_) => sleep(RETRY_PAUSE).await,
             }
         }
-        log("ready");
+        info!("ready");
         Ok(())
     }
 
@@ -256,12 +257,12 @@ impl Slot {
     /// Ends the running attempt. A failure is logged unless it repeats the last failure.
     fn settle(&self, started: Result<Served, Refusal>) {
         let failure = started.map(|served| self.served.set(Arc::new(served))).err();
-        let message = failure.as_ref().map(|refusal| refusal.message.clone());
+        let message = failure.as_ref().map(Refusal::in_full);
         let last_failure = failure.map(|refusal| (Instant::now(), refusal));
         let before = self.attempt.send_replace(Attempt { is_running: false, last_failure });
-        let logged = before.last_failure.map(|(_, refusal)| refusal.message);
+        let logged = before.last_failure.map(|(_, refusal)| refusal.in_full());
         if let Some(message) = message.filter(|message| Some(message) != logged.as_ref()) {
-            log(&message);
+            warn!("{message}");
         }
     }
 

@@ -4,10 +4,10 @@ use std::io::{self, ErrorKind};
 
 use idgen::gossip::{Gossip, Settings};
 use idgen_metrics::Metrics;
+use tracing::warn;
 
 use crate::arguments::Arguments;
 use crate::error::Error;
-use crate::log::log;
 
 pub(crate) fn join(arguments: &Arguments, metrics: &Metrics) -> Result<Option<Gossip>, Error> {
     if arguments.gossip.is_empty() {
@@ -18,6 +18,7 @@ pub(crate) fn join(arguments: &Arguments, metrics: &Metrics) -> Result<Option<Go
         Err(_) => seed.clone(),
     });
     let listen = arguments.gossip_listen.unwrap_or(arguments.listen);
+    let log = |line: &str| warn!("{line}");
     let mut settings = Settings::new(listen).seeds(seeds).metrics(metrics).log(log);
     if let Some(address) = arguments.gossip_advertise {
         settings = settings.advertise(address);

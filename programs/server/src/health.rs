@@ -1,7 +1,10 @@
 //! Reports whether the server can issue ids. A report uses only state in memory, so a hanging store
 //! cannot delay it.
 
+use idgen_range::Status;
+
 use crate::advice::Advice;
+use crate::served::Served;
 use crate::service::Service;
 
 /// A report names at most this many sequences.
@@ -10,7 +13,7 @@ pub(crate) const MAX_SEQUENCES: usize = 20;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum State {
     Ready,
-    /// The required generators issue ids, but something needs attention.
+    /// The server issues what its clients ask for, but something needs attention.
     Degraded,
     /// A required generator has not started yet.
     Starting,
@@ -46,8 +49,11 @@ impl State {
 
 impl Report {
     pub(crate) fn collect(service: &Service, advice: &Advice) -> Self {
-        let mut problems = minor_problems(service, advice);
-        let state = match obstacle(service) {
+        let sequences: Vec<_> = service.sequences().in_use().iter().map(|it| it.status()).collect();
+        let errors = sequences.iter().filter_map(|status| status.error.as_ref());
+        errors.take(MAX_SEQUENCES).for_each(|error| service.troubles.note(error));
+        let mut problems = minor_problems(service, &sequences, advice);
+        let state = match obstacle(service, &sequences, advice) {
             Some((state, problem)) => {
                 problems.insert(0, problem);
                 state
@@ -59,33 +65,42 @@ impl Report {
     }
 }
 
-/// The reason why the server is not ready, if there is one.
-fn obstacle(service: &Service) -> Option<(State, String)> {
+/// The most serious problem of the server and its required generators, and the state that follows.
+fn obstacle(service: &Service, sequences: &[Status], advice: &Advice) -> Option<(State, String)> {
     if service.is_draining() {
         return Some((State::Draining, "the server is stopping".into()));
     }
+    // If the operator has named no generator and no client has used one, the server may be meant
+    // only for sequences. A load balancer should then keep it while it has numbers.
+    let is_spare = |served: &Served| {
+        service.arguments.generators().is_empty()
+            && sequences.iter().any(|status| status.buffered > 0 && !status.is_stale())
+            && !served.was_asked()
+    };
     service.generators.required().find_map(|generator| match generator {
         Ok(served) if served.can_issue() => None,
-        Ok(served) => Some((State::Unavailable, format!("{} issues no ids", served.scheme().name))),
-        Err(refusal) => Some((State::Starting, refusal.message)),
+        Ok(served) => {
+            let state = if is_spare(served) { State::Degraded } else { State::Unavailable };
+            Some((state, format!("{} issues no ids", served.scheme().name)))
+        }
+        Err(refusal) => Some((State::Starting, refusal.told(advice.shows_store).message)),
     })
 }
 
-fn minor_problems(service: &Service, advice: &Advice) -> Vec<String> {
+fn minor_problems(service: &Service, sequences: &[Status], advice: &Advice) -> Vec<String> {
     let leases = service.generators.started().filter_map(|served| {
-        served.health().error().map(|error| format!("{}: {error}", served.scheme().name))
+        let cause = advice.cause(served.health().error()?);
+        Some(format!("{}: {cause}", served.scheme().name))
     });
     let reserves = service.generators.started().filter_map(|served| {
-        let reserve = served.reserve()?;
+        let mut reserve = served.reserve()?;
         let is_needed = reserve.is_in_use && !served.health().is_good();
-        (is_needed || (reserve.error.is_some() && reserve.left < reserve.outage / 2))
-            .then(|| format!("{}: {reserve}", served.scheme().name))
+        let is_low = reserve.error.is_some() && reserve.left < reserve.outage / 2;
+        reserve.error.take_if(|_| !advice.shows_store);
+        (is_needed || is_low).then(|| format!("{}: {reserve}", served.scheme().name))
     });
-    let sequences = service.sequences().in_use().into_iter().filter_map(|sequence| {
-        sequence
-            .status()
-            .error
-            .map(|error| format!("{}: {}", sequence.name(), advice.message(&error)))
+    let sequences = sequences.iter().filter_map(|status| {
+        Some(format!("{}: {}", status.name, advice.message(status.error.as_ref()?)))
     });
     let leftovers = service.leftovers.problems(advice);
     leases.chain(reserves).chain(sequences.take(MAX_SEQUENCES)).chain(leftovers).collect()

@@ -10,9 +10,9 @@ use arc_swap::ArcSwapOption;
 use idgen::Place;
 use idgen_range::{Error, FileSequences, Options, Sequences, Status};
 use tokio::time::{Instant, sleep};
+use tracing::warn;
 
 use crate::advice::Advice;
-use crate::log::log;
 use crate::numbers::Numbers;
 
 /// The shortest pause between two comparisons of the folder with the store.
@@ -75,7 +75,7 @@ impl Leftovers {
         let missing = missing.filter_map(|old| sequences.check_folder(&old.name, None).err());
         let missing: Vec<_> = missing.take(MAX_NAMED).collect();
         if self.missing.load().is_none() {
-            missing.iter().for_each(|error| log(&advice.message(error)));
+            missing.iter().for_each(|error| warn!("{}", advice.message(error)));
             // Another machine may have created the sequence. It may also be unrelated, so it is
             // neither refused nor a problem of health.
             let is_behind = |old: &&Status| {
@@ -88,7 +88,7 @@ impl Leftovers {
                      store; unless the two are unrelated, numbers repeat until you run `idgen store \
                      move FOLDER URL`"
                 );
-                log(&advice.message(&Error::BadValue { why }));
+                warn!("{}", advice.message(&Error::BadValue { why }));
             }
         }
         self.missing.store(Some(Arc::new(missing)));

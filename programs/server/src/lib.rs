@@ -52,6 +52,8 @@ mod service;
 mod signals;
 mod taken;
 mod timed;
+mod troubles;
+mod usage;
 
 pub use arguments::{Arguments, EXAMPLES};
 pub use error::Error;

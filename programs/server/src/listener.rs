@@ -9,10 +9,10 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
+use tracing::{debug, warn};
 
 use crate::config::Config;
 use crate::error::Error;
-use crate::log::log;
 use crate::refusal::{Reason, Refusal};
 use crate::service::Service;
 use crate::timed::{Stream, Timed};
@@ -36,6 +36,11 @@ pub(crate) trait Protocol: Clone + Send + Sync + 'static {
 
     /// Counts a refused connection in the metrics, and returns the refusal as bytes to send.
     fn refuse(&self, refusal: &Refusal) -> Vec<u8>;
+
+    /// The answer for a connection over the limit, if it only asks whether the process is alive.
+    fn answer_probe(&self, _stream: &mut Timed) -> impl Future<Output = Option<Vec<u8>>> + Send {
+        async { None }
+    }
 }
 
 /// The open connections of all listeners.
@@ -72,9 +77,7 @@ impl Connections {
         let files = raise_limit_on_files();
         let possible = files.saturating_sub(RESERVED_FILES).max(files / 4);
         if possible < service.config().limits.max_connections {
-            log(&format!(
-                "the limit on open files caps connections at {possible}; raise `ulimit -n`"
-            ));
+            warn!("the limit on open files caps connections at {possible}; raise `ulimit -n`");
         }
         let (open, refusing, stop) = Default::default();
         Self { service, open, refusing, possible, stop }
@@ -84,10 +87,10 @@ impl Connections {
     pub(crate) async fn accept(self, listener: TcpListener, protocol: impl Protocol) {
         while let Some(accepted) = self.stop.run_until_cancelled(listener.accept()).await {
             match accepted {
-                Ok((socket, _)) => self.admit(socket, protocol.clone()),
+                Ok((socket, peer)) => self.admit(socket, peer, protocol.clone()),
                 Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
                 Err(error) => {
-                    log(&format!("cannot accept a connection: {error}"));
+                    warn!("cannot accept a connection: {error}");
                     sleep(Duration::from_secs(1)).await;
                 }
             }
@@ -100,32 +103,43 @@ impl Connections {
         self.open.closed().await;
     }
 
-    fn admit(&self, socket: TcpStream, protocol: impl Protocol) {
+    fn admit(&self, socket: TcpStream, peer: SocketAddr, protocol: impl Protocol) {
         let config = Arc::clone(&self.service.config());
         let limit = config.limits.max_connections.min(self.possible);
         if self.open.receiver_count() >= limit {
             let message = format!("too many connections: the limit is {limit}; retry later");
-            return self.turn_away(socket, config, protocol.refuse(&Reason::Busy.because(message)));
+            return self.turn_away(socket, peer, protocol, Reason::Busy.because(message));
         }
         let (counted, stop) = (self.open.subscribe(), self.stop.child_token());
         tokio::spawn(async move {
-            if let Ok(stream) = prepare(socket, config).await {
+            if let Ok(stream) = prepare(socket, peer, config).await {
                 protocol.converse(stream, stop).await;
             }
             drop(counted);
         });
     }
 
-    fn turn_away(&self, socket: TcpStream, config: Arc<Config>, answer: Vec<u8>) {
+    fn turn_away(
+        &self,
+        socket: TcpStream,
+        peer: SocketAddr,
+        protocol: impl Protocol,
+        refusal: Refusal,
+    ) {
+        let config = Arc::clone(&self.service.config());
         if self.refusing.receiver_count() < MAX_REFUSING {
             let counted = self.refusing.subscribe();
             tokio::spawn(async move {
-                if let Ok(stream) = prepare(socket, config).await {
-                    stream.close_with(&answer).await;
+                if let Ok(mut stream) = prepare(socket, peer, config).await {
+                    let alive = protocol.answer_probe(&mut stream).await;
+                    stream.close_with(&alive.unwrap_or_else(|| protocol.refuse(&refusal))).await;
                 }
                 drop(counted);
             });
-        } else if config.tls.is_none() {
+            return;
+        }
+        let answer = protocol.refuse(&refusal);
+        if config.tls.is_none() {
             // Too many refused connections are open already, so write the error and close at once.
             // The write cannot block, because a new socket's send buffer is empty.
             let _ = socket.into_std().and_then(|mut socket| socket.write_all(&answer));
@@ -134,13 +148,16 @@ impl Connections {
 }
 
 /// Adds the time limits to a new connection, and TLS if it is configured.
-async fn prepare(socket: TcpStream, config: Arc<Config>) -> io::Result<Timed> {
+async fn prepare(socket: TcpStream, peer: SocketAddr, config: Arc<Config>) -> io::Result<Timed> {
     socket.set_nodelay(true)?;
     let stream: Box<dyn Stream> = match &config.tls {
-        Some(tls) => Box::new(timeout(config.limits.client_timeout, tls.accept(socket)).await??),
+        Some(tls) => {
+            let accepted = timeout(config.limits.client_timeout, tls.accept(socket)).await?;
+            Box::new(accepted.inspect_err(|error| debug!("TLS with {peer} failed: {error}"))?)
+        }
         None => Box::new(socket),
     };
-    Ok(Timed::new(stream, &config.limits))
+    Ok(Timed::new(stream, peer, &config.limits))
 }
 
 /// Raises the soft limit on open files to the hard limit, and returns the limit in effect.

@@ -10,7 +10,7 @@ use tokio::sync::{Mutex, Semaphore};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout};
 
-use crate::refusal::{Reason, Refusal};
+use crate::refusal::{Reason, Refusal, store_failed};
 
 /// At most this many threads wait for the store, however long the store hangs.
 const MAX_THREADS: usize = 32;
@@ -68,7 +68,7 @@ impl Numbers {
             let turn = Arc::clone(&self.listing).lock_owned().await;
             self.on_thread(move |sequences| {
                 let _held_until_the_call_returns = turn;
-                let all = sequences.list().map_err(|error| Reason::Unavailable.because(error))?;
+                let all = sequences.list().map_err(store_failed)?;
                 Ok(all.into_iter().filter(is_wanted).take(limit).collect())
             })
             .await
@@ -79,8 +79,7 @@ impl Numbers {
     /// Records any loss that this process knows of, and gives unused numbers back. This is the last
     /// chance, so it ignores the pause after a slow failure.
     pub(crate) async fn close(&self, max_wait: Duration) -> Result<(), Refusal> {
-        let close =
-            |all: &Sequences| all.close().map_err(|error| Reason::Unavailable.because(error));
+        let close = |all: &Sequences| all.close().map_err(store_failed);
         within(max_wait, self.on_thread(close)).await
     }
 

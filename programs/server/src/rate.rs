@@ -1,25 +1,35 @@
 //! A rate limit in ids per second, implemented as a token bucket in one atomic integer.
 //!
 //! A batch may be larger than the bucket. The caller then goes into debt, and has to wait longer
-//! for its next batch. So every batch size works with every rate.
+//! for its next batch. The debt is limited, so that one request cannot block a token for long.
 
 use std::num::NonZeroU64;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 /// One second in nanoseconds. The bucket holds as many ids as the rate allows in this time.
 const SECOND_NANOS: u64 = 1_000_000_000;
 
-#[derive(Debug)]
+/// One batch may cost this many seconds of the rate.
+const LONGEST_DEBT_SECONDS: u64 = 60;
+
+/// Clones share one bucket.
+#[derive(Clone, Debug)]
 pub(crate) struct Rate {
     pub(crate) per_second: NonZeroU64,
     /// When the bucket will be full again, in nanoseconds of monotonic time.
-    full_at: AtomicU64,
+    full_at: Arc<AtomicU64>,
 }
 
 impl Rate {
-    pub(crate) const fn new(per_second: NonZeroU64) -> Self {
-        Self { per_second, full_at: AtomicU64::new(0) }
+    /// A rate that takes over the bucket of `old`, so that a reload forgives no debt.
+    pub(crate) fn new(per_second: NonZeroU64, old: Option<&Self>) -> Self {
+        Self { per_second, full_at: old.map(|old| Arc::clone(&old.full_at)).unwrap_or_default() }
+    }
+
+    pub(crate) const fn largest_batch(&self) -> u64 {
+        self.per_second.get().saturating_mul(LONGEST_DEBT_SECONDS)
     }
 
     /// Takes `count` ids from the bucket. If the bucket is empty, returns how long to wait.
@@ -43,7 +53,7 @@ mod tests {
 
     #[test]
     fn a_burst_after_a_long_pause_is_limited_to_one_second_of_ids() {
-        let rate = Rate::new(TEN);
+        let rate = Rate::new(TEN, None);
         let taken_at = |millis| {
             (0..99).filter(|_| rate.take(1, Duration::from_millis(millis)).is_ok()).count()
         };
@@ -52,7 +62,7 @@ mod tests {
 
     #[test]
     fn a_large_batch_is_paid_for_afterwards() {
-        let rate = Rate::new(TEN);
+        let rate = Rate::new(TEN, None);
         assert_eq!(rate.take(100, Duration::ZERO), Ok(()));
         assert_eq!(rate.take(1, Duration::from_secs(2)), Err(Duration::from_secs(7)));
         assert_eq!(rate.take(1, Duration::from_millis(9_001)), Ok(()));

@@ -4,12 +4,21 @@ use std::time::Duration;
 
 use idgen_metrics::Outcome;
 
+pub(crate) const SEE_LOG: &str = "the server's log has the cause";
+
+/// The refusal of a request that needs the store while the store fails.
+pub(crate) fn store_failed(cause: impl ToString) -> Refusal {
+    Reason::Unavailable.because("the store has failed").caused_by(cause)
+}
+
 /// A request that the server does not fulfil.
 #[derive(Clone, Debug)]
 pub(crate) struct Refusal {
     pub(crate) reason: Reason,
     /// A human-readable message that gives the cause and what to do about it.
     pub(crate) message: String,
+    /// An error of the store, which may name its address. The protocols never send this field.
+    cause: Option<Box<str>>,
 }
 
 /// The kinds of refusals that programs can tell apart.
@@ -25,6 +34,8 @@ pub(crate) enum Reason {
     Conflict,
     /// The layout or the sequence has reached its end.
     Exhausted,
+    /// The layout had ended before its generator started. That is no failure of the server.
+    Retired,
     TooLarge,
     /// The caller may ask again after this time.
     RateLimited(Duration),
@@ -38,9 +49,34 @@ pub(crate) enum Reason {
     NoneFree(Duration),
 }
 
+impl Refusal {
+    pub(crate) fn caused_by(self, cause: impl ToString) -> Self {
+        Self { cause: Some(cause.to_string().into()), ..self }
+    }
+
+    /// The refusal with the cause in its message, or else with a note where to find the cause.
+    pub(crate) fn told(self, shows_cause: bool) -> Self {
+        match &self.cause {
+            Some(cause) if shows_cause => self.reason.because(format!("{}: {cause}", self.message)),
+            Some(_) => self.reason.because(format!("{}; {SEE_LOG}", self.message)),
+            None => self,
+        }
+    }
+
+    /// The cause, or the message if that has the cause already.
+    pub(crate) fn cause(&self) -> &str {
+        self.cause.as_deref().unwrap_or(&self.message)
+    }
+
+    /// The message with the cause, for the operator.
+    pub(crate) fn in_full(&self) -> String {
+        self.clone().told(true).message
+    }
+}
+
 impl Reason {
     pub(crate) fn because(self, message: impl ToString) -> Refusal {
-        Refusal { reason: self, message: message.to_string() }
+        Refusal { reason: self, message: message.to_string(), cause: None }
     }
 
     /// The HTTP status, and the code that programs compare.
@@ -54,7 +90,7 @@ impl Reason {
             Self::WrongMethod => (405, "wrong_method"),
             Self::TooSlow => (408, "too_slow"),
             Self::Conflict => (409, "conflict"),
-            Self::Exhausted => (410, "exhausted"),
+            Self::Exhausted | Self::Retired => (410, "exhausted"),
             Self::TooLarge => (413, "too_large"),
             Self::RateLimited(_) => (429, "rate_limited"),
             Self::Busy => (503, "busy"),

@@ -11,8 +11,10 @@ use idgen::lease::{
 use idgen::{AnyIds, Name, Place, Recipe, Scheme, Stall};
 use idgen_metrics::{Meter, Metrics};
 use tokio::time::{Instant, sleep};
+use tracing::warn;
 
-use crate::log::{log, log_event};
+use crate::access::Caller;
+use crate::log::log_event;
 use crate::names::renamed;
 use crate::refusal::{Reason, Refusal};
 
@@ -36,6 +38,7 @@ pub(crate) struct Served {
 
 /// A request for ids that has passed the checks of rights and limits.
 pub(crate) struct Order<'a> {
+    pub(crate) caller: &'a Caller,
     pub(crate) served: &'a Served,
     pub(crate) count: usize,
     pub(crate) max_wait: Duration,
@@ -53,7 +56,7 @@ impl Served {
     ) -> Result<Self, Refusal> {
         if recipe.scheme.has_ended(SystemClock.wall()) {
             let message = format!("the layout of {name} has ended; see `idgen schemes`");
-            return Err(Reason::Exhausted.because(message));
+            return Err(Reason::Retired.because(message));
         }
         let meter = metrics.meter(name.as_str(), &renamed(recipe, name).scheme);
         meter.set_leased_in(recipe.scheme.name);
@@ -71,7 +74,7 @@ impl Served {
             // fail.
             let is_built_in = |name: &str| Recipe::named(name).is_some();
             let warnings = overlaps(place.records(), Some(recipe.scheme.name), &is_built_in);
-            warnings.unwrap_or_default().iter().for_each(|warning| log(warning));
+            warnings.unwrap_or_default().iter().for_each(|warning| warn!("{warning}"));
         }
         Ok(Self { recipe: renamed(recipe, name), ids, meter })
     }
@@ -110,16 +113,25 @@ impl Served {
         }
     }
 
+    /// Whether any request has asked for ids since the start.
+    pub(crate) fn was_asked(&self) -> bool {
+        let total = self.meter.snapshot().history.total();
+        total.count + total.errors > 0
+    }
+
     /// Decides whether a request should give up when the generator cannot issue ids. Returns the
     /// refusal to send, or `None` if the request should keep waiting.
     fn refusal(&self, stall: Stall, is_overdue: bool) -> Option<Refusal> {
         let name = self.scheme().name;
+        let message = || format!("{name} cannot issue ids right now");
         let cause = match (stall, self.health().error()) {
             (Stall::LayoutEnded { .. }, _) => {
                 return Some(Reason::Exhausted.because(format!("{name}: {stall}")));
             }
             // The store is failing. Refuse at once, so that the client can try another replica.
-            (Stall::WindowEnded { .. }, Some(error)) => error.to_string(),
+            (Stall::WindowEnded { .. }, Some(error)) => {
+                return Some(Reason::Unavailable.because(message()).caused_by(error));
+            }
             _ if !is_overdue => return None,
             (Stall::WindowEnded { .. }, None) => "the store did not grant a window in time".into(),
             (Stall::SequenceExhausted { .. }, _) => {
@@ -128,7 +140,7 @@ impl Served {
             }
             _ => stall.to_string(),
         };
-        Some(Reason::Unavailable.because(format!("{name} cannot issue ids right now: {cause}")))
+        Some(Reason::Unavailable.because(format!("{}: {cause}", message())))
     }
 }
 
@@ -160,6 +172,7 @@ impl Order<'_> {
             write(&words[..made]);
             left -= made;
         }
+        self.caller.served(self.count as u64);
         Ok(())
     }
 
@@ -169,7 +182,7 @@ impl Order<'_> {
         meter.stalled(&stall);
         if let Some(refusal) = self.served.refusal(stall, waited >= self.max_wait) {
             meter.failed();
-            return Err(refusal);
+            return Err(self.caller.refused(refusal));
         }
         sleep((waited / 4).min(MAX_PAUSE)).await; // tokio rounds up to the next millisecond
         Ok(())
@@ -185,5 +198,5 @@ fn failed_start(name: Name, error: &LeaseError) -> Refusal {
         _ => false,
     };
     let reason = if is_temporary { Reason::Unavailable } else { Reason::Conflict };
-    reason.because(format!("{name} cannot start: {error}"))
+    reason.because(format!("{name} cannot start")).caused_by(error)
 }

@@ -9,6 +9,7 @@ use idgen::gossip::{self, Gossip};
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::{sleep, timeout};
+use tracing::{error, info, warn};
 
 use crate::advice::Advice;
 use crate::arguments::Arguments;
@@ -16,7 +17,7 @@ use crate::error::Error;
 use crate::health::MAX_SEQUENCES;
 use crate::http::Http;
 use crate::listener::{Connections, bind};
-use crate::log::log;
+use crate::log;
 use crate::redis::Redis;
 use crate::service::Service;
 use crate::signals::Signals;
@@ -32,6 +33,7 @@ const SHUTDOWN_TIME: Duration = Duration::from_secs(1);
 /// An unreachable store is not an error. The server keeps trying, and reports that it is not ready
 /// until the store answers.
 pub fn run(arguments: &Arguments) -> Result<(), Error> {
+    log::start(arguments);
     let service = Arc::new(Service::new(arguments)?);
     let runtime = runtime(arguments)?;
     let served = runtime.block_on(serve(arguments, &service));
@@ -46,12 +48,12 @@ pub fn run(arguments: &Arguments) -> Result<(), Error> {
 async fn close_sequences(service: &Service) {
     let max_wait = service.config().limits.max_wait;
     if let Err(refusal) = service.numbers.close(max_wait).await {
-        log(&format!("cannot return unused numbers, so they leave gaps: {}", refusal.message));
+        warn!("cannot return unused numbers, so they leave gaps: {}", refusal.cause());
     }
     let advice = Advice::full(&service.place);
     let errors = service.sequences().in_use().into_iter().filter_map(|open| open.status().error);
     let stopped = errors.filter(|error| matches!(error, idgen_range::Error::Stopped { .. }));
-    stopped.take(MAX_SEQUENCES).for_each(|error| log(&advice.message(&error)));
+    stopped.take(MAX_SEQUENCES).for_each(|stop| error!("{}", advice.message(&stop)));
 }
 
 fn runtime(arguments: &Arguments) -> Result<Runtime, Error> {
@@ -69,7 +71,7 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
     let connections = listen(arguments, service)?;
     // The call may wait for the store, which must not delay the start.
     let place = service.place.clone();
-    tokio::task::spawn_blocking(move || place.warnings().iter().for_each(|line| log(line)));
+    tokio::task::spawn_blocking(move || place.warnings().iter().for_each(|line| warn!("{line}")));
     let watched = Arc::clone(service);
     tokio::spawn(async move {
         watched.leftovers.watch(&watched.numbers, &Advice::full(&watched.place)).await;
@@ -80,7 +82,7 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
         () = signals.stop(reload) => {}
         Err(error) = service.generators.start_required() => return Err(error),
     }
-    log("stopping: open requests are still answered");
+    info!("stopping: open requests are still answered");
     service.begin_drain();
     let limits = service.config().limits;
     let drain = async {
@@ -89,7 +91,7 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
     };
     tokio::select! {
         () = drain => {}
-        () = signals.stop(reload) => log("second signal: stopping at once"),
+        () = signals.stop(reload) => warn!("second signal: stopping at once"),
     }
     Ok(())
 }
@@ -113,21 +115,21 @@ fn listen(arguments: &Arguments, service: &Arc<Service>) -> Result<Connections, 
         tokio::spawn(connections.clone().accept(redis, Redis::new(service)));
     }
     if let Some(address) = service.gossip.as_ref().and_then(Gossip::address) {
-        log(&gossip::promise(&service.place));
-        log(&format!("gossip: the other members reach this one at {address}"));
+        info!("{}", gossip::promise(&service.place));
+        info!("gossip: the other members reach this one at {address}");
     }
-    log(&format!("dashboard: {url}/"));
-    log(&format!("to get an id: curl {url}/v1/ids"));
+    info!("dashboard: {url}/");
+    info!("to get an id: curl {url}/v1/ids");
     if service.gossip.is_none() {
-        log(&format!("ids are unique among all users of {}", service.place));
+        info!("ids are unique among all users of {}", service.place);
     }
     if let Some(next) = service.place.next() {
         let next = next.next_store().records().place();
-        log(&format!("if the fleet has moved, or when it does, its store is {next}"));
+        info!("if the fleet has moved, or when it does, its store is {next}");
     }
     let has_tokens = !config.access.tokens.is_empty();
     if arguments.public_address().is_some() && has_tokens && config.tls.is_none() {
-        log("tokens cross the network unencrypted; add [tls] to the configuration");
+        warn!("tokens cross the network unencrypted; add [tls] to the configuration");
     }
     Ok(connections)
 }

@@ -4,6 +4,7 @@
 //! [`Service::take`]. Both check the caller's right to the namespace, the size of the request and
 //! the rate limit.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
@@ -12,21 +13,23 @@ use idgen::gossip::Gossip;
 use idgen::lease::FileStore;
 use idgen::{Place, STORE_VARIABLE};
 use idgen_metrics::Metrics;
-use idgen_range::{Sequence, Sequences};
+use idgen_range::{Sequence, Sequences, Status};
+use tokio::time::Instant;
+use tracing::{error, info};
 
-use crate::access::Caller;
+use crate::access::{Caller, Source};
 use crate::advice::Advice;
 use crate::arguments::Arguments;
-use crate::config::Config;
+use crate::config::{Config, Limits};
 use crate::error::Error;
 use crate::generators::Generators;
 use crate::leftovers::{Leftovers, earlier_folder};
-use crate::log::log;
 use crate::memory::{Buffer, Memory, Reservation};
 use crate::numbers::Numbers;
 use crate::refusal::{Reason, Refusal};
 use crate::served::Order;
 use crate::taken::Taken;
+use crate::troubles::Troubles;
 
 /// Room for the text before and after the ids of an answer.
 const FRAME_BYTES: usize = 64;
@@ -38,15 +41,17 @@ pub(crate) struct Service {
     pub(crate) gossip: Option<Gossip>,
     pub(crate) numbers: Numbers,
     pub(crate) leftovers: Leftovers,
+    pub(crate) troubles: Arc<Troubles>,
+    pub(crate) arguments: Arguments,
+    pub(crate) started: Instant,
     memory: Memory,
-    arguments: Arguments,
     config: ArcSwap<Config>,
     is_draining: AtomicBool,
 }
 
 impl Service {
     pub(crate) fn new(arguments: &Arguments) -> Result<Self, Error> {
-        let config = Config::read(arguments)?;
+        let config = Config::read(arguments, None)?;
         let (place, metrics) = (place(arguments)?, Metrics::new());
         let (store, options) = (place.sequence_store(), config.sequences.options()?);
         let sequences = match earlier_folder(&place) {
@@ -60,6 +65,8 @@ impl Service {
             gossip,
             metrics,
             leftovers: Leftovers::new(&place, &sequences),
+            troubles: Arc::new(Troubles::new(place.clone())),
+            started: Instant::now(),
             place,
             numbers: Numbers::new(sequences),
             memory: Memory::default(),
@@ -75,31 +82,36 @@ impl Service {
 
     /// Reads the configuration again. If the new configuration is invalid, keeps the old one.
     pub(crate) fn reload(&self) -> Result<(), Error> {
-        let new = Config::read(&self.arguments)
+        let new = Config::read(&self.arguments, Some(&self.config()))
             .and_then(|new| self.config().check_change(&new).map(|()| new))
-            .inspect_err(|error| log(&format!("the configuration is unchanged: {error}")))?;
+            .inspect_err(|error| error!("the configuration is unchanged: {error}"))?;
         self.config.store(Arc::new(new));
-        log("the configuration is reloaded");
+        info!("the configuration is reloaded");
         Ok(())
     }
 
-    pub(crate) fn caller(&self, token: Option<&[u8]>) -> Result<Arc<Caller>, Refusal> {
-        self.config().access.caller(token).cloned()
+    pub(crate) fn caller(
+        &self,
+        token: Option<&[u8]>,
+        source: Source,
+    ) -> Result<Arc<Caller>, Refusal> {
+        self.config().access.caller(token, source).cloned()
     }
 
     /// Admits a request for ids, and starts the generator if necessary.
-    pub(crate) async fn order(
-        &self,
-        caller: &Caller,
+    pub(crate) async fn order<'a>(
+        &'a self,
+        caller: &'a Caller,
         namespace: &str,
         count: u64,
-    ) -> Result<Order<'_>, Refusal> {
-        caller.check_namespace(namespace)?;
-        let size = self.batch_size(count)?;
-        let max_wait = self.config().limits.max_wait;
-        let served = self.generators.get(namespace, max_wait).await?;
-        caller.charge(count)?;
-        Ok(Order { served, count: size, max_wait })
+    ) -> Result<Order<'a>, Refusal> {
+        let refused = |refusal| caller.refused(refusal);
+        caller.check_namespace(namespace).map_err(refused)?;
+        let limits = self.config().limits;
+        let size = batch_size(count, &limits).map_err(refused)?;
+        let served = self.generators.get(namespace, limits.max_wait).await.map_err(refused)?;
+        caller.charge(count).map_err(refused)?;
+        Ok(Order { caller, served, count: size, max_wait: limits.max_wait })
     }
 
     /// Takes `count` consecutive numbers from a sequence, after checking the caller's rights and
@@ -110,19 +122,32 @@ impl Service {
         name: &str,
         count: u64,
     ) -> Result<T, Refusal> {
-        caller.check_namespace(name)?;
-        let limit = self.config().limits.max_range;
-        if count > limit {
-            let message = format!("a range may have {limit} numbers at most (limits.max-range)");
-            return Err(Reason::TooManyIds.because(message));
+        if let Err(refusal) = self.admit_range(caller, name, count) {
+            return Err(caller.refused(refusal));
         }
-        caller.charge(count)?;
         if let Some(run) = self.sequences().cached(name).and_then(|open| open.try_take(count)) {
+            caller.served(count);
             return Ok(T::from_buffer(run));
         }
         let (name, creates) = (name.to_owned(), T::MAY_CREATE && self.config().sequences.create);
         let open = if creates { Sequences::open_or_create } else { open_or_explain };
-        self.ask(caller, move |sequences| T::from_sequence(&open(sequences, &name)?, count)).await
+        let take = move |sequences: &Sequences| T::from_sequence(&open(sequences, &name)?, count);
+        let taken = self.ask(caller, take).await.map_err(|refusal| caller.refused(refusal))?;
+        caller.served(count);
+        Ok(taken)
+    }
+
+    /// The first `limit` sequences of the store after the name `after` that the caller may use.
+    pub(crate) async fn list(
+        &self,
+        caller: &Arc<Caller>,
+        after: String,
+        limit: usize,
+    ) -> Result<Vec<Status>, Refusal> {
+        let (max_wait, user) = (self.config().limits.max_wait, Arc::clone(caller));
+        let is_wanted = move |status: &Status| status.name > after && user.may_use(&status.name);
+        let found = self.numbers.list(max_wait, limit, is_wanted).await;
+        found.map_err(|refusal| self.report(caller, refusal))
     }
 
     /// Opens an existing sequence.
@@ -166,21 +191,35 @@ impl Service {
         call: impl FnOnce(&Sequences) -> Result<T, idgen_range::Error> + Send + 'static,
     ) -> Result<T, Refusal> {
         let max_wait = self.config().limits.max_wait;
-        let advice = self.advice(caller);
-        self.numbers
-            .ask(max_wait, move |all| call(all).map_err(|error| advice.refusal(&error)))
-            .await
+        let (advice, troubles) = (self.advice(caller), Arc::clone(&self.troubles));
+        let call = move |all: &Sequences| {
+            let answer = call(all).inspect_err(|error| troubles.note(error));
+            answer.map_err(|error| advice.refusal(&error))
+        };
+        self.numbers.ask(max_wait, call).await.map_err(|refusal| self.report(caller, refusal))
     }
 
     /// How the errors of sequences name the store for this caller.
     pub(crate) fn advice(&self, caller: &Caller) -> Advice {
-        if caller.is_admin { Advice::full(&self.place) } else { Advice::anonymous(&self.place) }
+        match caller.is_admin {
+            true => Advice::full(&self.place),
+            false => Advice::without_commands(&self.place, caller.may_see_store()),
+        }
+    }
+
+    /// The text for Prometheus.
+    pub(crate) fn encode_metrics(&self) -> String {
+        let config = self.config();
+        let tokens = config.access.callers();
+        let tokens = tokens.filter_map(|it| Some((it.name.clone(), it.usage.clone()?)));
+        crate::usage::encode(&self.metrics, tokens.collect())
     }
 
     /// A buffer for an answer with `count` ids of at most `id_bytes` each.
     pub(crate) fn buffer(&self, count: u64, id_bytes: usize) -> Result<Buffer, Refusal> {
-        let bytes = self.batch_size(count)?.saturating_mul(id_bytes).saturating_add(FRAME_BYTES);
-        self.memory.buffer(bytes, self.config().limits.answer_memory())
+        let limits = &self.config().limits;
+        let bytes = batch_size(count, limits)?.saturating_mul(id_bytes).saturating_add(FRAME_BYTES);
+        self.memory.buffer(bytes, limits.answer_memory())
     }
 
     /// Reserves a part of the memory for large answers.
@@ -196,13 +235,31 @@ impl Service {
         self.is_draining.load(Relaxed)
     }
 
-    fn batch_size(&self, count: u64) -> Result<usize, Refusal> {
-        let limit = self.config().limits.max_batch;
-        usize::try_from(count).ok().filter(|_| count <= limit).ok_or_else(|| {
-            let message = format!("a batch may have {limit} ids at most (limits.max-batch)");
-            Reason::TooManyIds.because(message)
-        })
+    fn admit_range(&self, caller: &Caller, name: &str, count: u64) -> Result<(), Refusal> {
+        caller.check_namespace(name)?;
+        let limit = self.config().limits.max_range;
+        if count > limit {
+            let message = format!("a range may have {limit} numbers at most (limits.max-range)");
+            return Err(Reason::TooManyIds.because(message));
+        }
+        caller.charge(count)
     }
+
+    /// Logs a failure of the sequences' store, and returns the refusal to send.
+    fn report(&self, caller: &Caller, refusal: Refusal) -> Refusal {
+        if refusal.reason == Reason::Unavailable {
+            self.troubles.note_outage(refusal.cause());
+        }
+        caller.tell(refusal)
+    }
+}
+
+fn batch_size(count: u64, limits: &Limits) -> Result<usize, Refusal> {
+    let limit = limits.max_batch;
+    usize::try_from(count).ok().filter(|_| count <= limit).ok_or_else(|| {
+        let message = format!("a batch may have {limit} ids at most (limits.max-batch)");
+        Reason::TooManyIds.because(message)
+    })
 }
 
 /// Opens a sequence. If the name is unknown because the sequence is elsewhere or may be lost, the
@@ -214,9 +271,21 @@ fn open_or_explain(sequences: &Sequences, name: &str) -> Result<Sequence, idgen_
     })
 }
 
+/// The folder of `--state`. For `--window`, which needs a folder, `IDGEN_STATE` may name it too.
+fn folder(arguments: &Arguments) -> Result<Option<PathBuf>, Error> {
+    if arguments.state.is_some() || arguments.window.is_none() {
+        return Ok(arguments.state.clone());
+    }
+    let has_store = arguments.store.is_some() || std::env::var_os(STORE_VARIABLE).is_some();
+    match std::env::var_os("IDGEN_STATE").filter(|folder| !folder.is_empty() && !has_store) {
+        Some(folder) => Ok(Some(folder.into())),
+        None => Err(Error::usage("--window needs --state DIR; a store has window= in its address")),
+    }
+}
+
 /// The folder or the store that the flags name, or else the environment.
 fn place(arguments: &Arguments) -> Result<Place, Error> {
-    let place = match (&arguments.store, &arguments.state) {
+    let place = match (&arguments.store, &folder(arguments)?) {
         // A deployment template leaves an empty value if one is missing. On a folder each, the
         // replicas would issue the same numbers.
         (Some(address), _) if address.trim().is_empty() => Err(Error::usage(

@@ -10,6 +10,7 @@
 //! limit with [`Timed::expect`].
 
 use std::io::{self, IoSlice};
+use std::net::SocketAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
@@ -40,6 +41,7 @@ pub(crate) enum Expected {
 }
 
 pub(crate) struct Timed {
+    pub(crate) peer: SocketAddr,
     stream: Box<dyn Stream>,
     /// Bytes that were put back. Reads return these first, before reading from the stream.
     unread: Vec<u8>,
@@ -55,8 +57,9 @@ pub(crate) struct Timed {
 }
 
 impl Timed {
-    pub(crate) fn new(stream: Box<dyn Stream>, limits: &Limits) -> Self {
+    pub(crate) fn new(stream: Box<dyn Stream>, peer: SocketAddr, limits: &Limits) -> Self {
         Self {
+            peer,
             stream,
             unread: Vec::new(),
             client_timeout: limits.client_timeout,

@@ -11,11 +11,13 @@ use std::path::Path;
 
 use serde::Deserialize;
 use tokio_rustls::TlsAcceptor;
+use toml::de::{DeTable, DeValue};
 
 use crate::access::Access;
 use crate::arguments::Arguments;
 use crate::error::Error;
 use sequences::SequenceSettings;
+use tokens::Context;
 
 pub(crate) use limits::{Limits, MAX_ID_BYTES};
 
@@ -39,13 +41,15 @@ struct File {
 
 impl Config {
     /// Reads the file of `--config` and the files that it names. Without the flag, returns the
-    /// defaults.
-    pub(crate) fn read(arguments: &Arguments) -> Result<Self, Error> {
+    /// defaults. Each caller takes over the counts and the debt that it has in `old`.
+    pub(crate) fn read(arguments: &Arguments, old: Option<&Self>) -> Result<Self, Error> {
         let path = arguments.config.as_deref();
         let File { limits, tokens, anonymous, tls, sequences } =
             path.map(File::read).transpose()?.unwrap_or_default();
         let folder = path.and_then(Path::parent).unwrap_or(Path::new(""));
-        let access = tokens::access(tokens, anonymous, &limits, arguments, folder)?;
+        let old = old.map(|old| &old.access);
+        let access =
+            Context { limits: &limits, arguments, folder, old }.access(tokens, anonymous)?;
         let tls = tls.map(|tls| tls.acceptor(folder)).transpose()?;
         Ok(Self { limits, access, tls, sequences })
     }
@@ -77,18 +81,29 @@ impl File {
     }
 }
 
-/// Describes a TOML error by its line number and message. Displaying `error` itself would quote the
+/// Describes a TOML error by its line, key and message. Displaying `error` itself would quote the
 /// whole line, which may contain a secret.
 fn explained(text: &str, error: &toml::de::Error) -> String {
     if text.parse::<toml::Table>().is_ok_and(|table| table.contains_key("scheme")) {
         return "this file describes a scheme; give it with --generator instead".into();
     }
-    let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-    let line = before.matches('\n').count() + 1;
-    match error.message().rsplit_once(", expected ") {
-        Some((found, wanted)) if found.starts_with("invalid type") => {
-            format!("line {line}: expected {wanted}")
-        }
-        _ => format!("line {line}: {}", error.message()),
-    }
+    let start = error.span().map_or(0, |span| span.start);
+    let line = text.get(..start).unwrap_or_default().matches('\n').count() + 1;
+    let key = DeTable::parse(text).ok().and_then(|table| key_at(table.get_ref(), start));
+    let key = key.map(|key| format!(", key {key}")).unwrap_or_default();
+    let wanted = match error.message().rsplit_once(", expected ") {
+        Some((_, "a nonzero u64")) => "a whole number above 0, without quotes",
+        Some((_, "u64" | "usize")) => "a whole number, without quotes",
+        Some((found, wanted)) if found.starts_with("invalid type") => wanted,
+        _ => return format!("line {line}{key}: {}", error.message()),
+    };
+    format!("line {line}{key}: expected {wanted}")
+}
+
+/// The whole key of the value that contains this byte, such as `limits.rate`.
+fn key_at(table: &DeTable<'_>, byte: usize) -> Option<String> {
+    table.iter().find_map(|(key, value)| match value.get_ref() {
+        DeValue::Table(inner) => Some(format!("{}.{}", key.get_ref(), key_at(inner, byte)?)),
+        _ => value.span().contains(&byte).then(|| key.get_ref().to_string()),
+    })
 }

@@ -10,8 +10,13 @@ use crate::error::Error;
 
 /// The text of a file in any usual encoding.
 pub(crate) fn read(path: &Path) -> Result<String, Error> {
-    let file = File::open(path).map_err(|error| fault(path, error))?;
-    idgen::input::read_text(file, MAX_CONFIG_BYTES).map_err(|error| fault(path, error))
+    read_unnamed(path).map_err(|error| fault(path, error))
+}
+
+/// Like `read`, but an error leaves out the path, in case the operator has given a secret instead.
+pub(crate) fn read_unnamed(path: &Path) -> Result<String, String> {
+    let file = File::open(path).map_err(|error| error.to_string())?;
+    idgen::input::read_text(file, MAX_CONFIG_BYTES).map_err(|error| error.to_string())
 }
 
 /// An error that names the file.

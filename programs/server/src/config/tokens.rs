@@ -8,14 +8,17 @@ use std::sync::Arc;
 use serde::Deserialize;
 
 use super::limits::Limits;
-use super::text::read;
-use crate::access::{Access, Caller};
+use super::text::{read, read_unnamed};
+use crate::access::{Access, Anonymous, Caller};
 use crate::arguments::Arguments;
 use crate::error::Error;
 use crate::rate::Rate;
 
 /// The environment variable with a token that has all rights.
 const TOKEN_VARIABLE: &str = "IDGEN_TOKEN";
+
+/// The name of the caller without a token.
+const ANONYMOUS: &str = "[anonymous]";
 
 const MIN_SECRET_CHARS: usize = 8;
 
@@ -32,44 +35,93 @@ pub(super) struct Rights {
     admin: bool,
 }
 
-/// Builds the access rules from the tokens in the configuration file and in `IDGEN_TOKEN`. Relative
-/// paths of secret files are resolved against `folder`.
-pub(super) fn access(
-    mut named: BTreeMap<String, Rights>,
-    anonymous: Option<Rights>,
-    limits: &Limits,
-    arguments: &Arguments,
-    folder: &Path,
-) -> Result<Access, Error> {
-    if let Some(secret) = std::env::var_os(TOKEN_VARIABLE).filter(|secret| !secret.is_empty()) {
-        let secret = Some(secret.to_string_lossy().into_owned());
-        named.insert(format!("${TOKEN_VARIABLE}"), Rights { secret, ..Rights::all() });
-    }
-    let mut tokens: Vec<(String, _)> = Vec::new();
-    for (name, rights) in named {
-        let fault = |message: String| Error::data(format!("token {name}: {message}"));
-        let secret = rights.secret(folder).map_err(fault)?;
-        if tokens.iter().any(|(other, _)| *other == secret) {
-            return Err(fault("another token has the same secret".into()));
+/// What the access rules depend on, besides the file's tables.
+pub(super) struct Context<'a> {
+    pub(super) limits: &'a Limits,
+    pub(super) arguments: &'a Arguments,
+    /// Relative paths of secret files start here.
+    pub(super) folder: &'a Path,
+    /// The rules before a reload.
+    pub(super) old: Option<&'a Access>,
+}
+
+impl Context<'_> {
+    /// Builds the access rules from the file's tables, `IDGEN_TOKEN` and `--token-file`.
+    pub(super) fn access(
+        &self,
+        mut named: BTreeMap<String, Rights>,
+        anonymous: Option<Rights>,
+    ) -> Result<Access, Error> {
+        let with_all = |secret| Rights { secret: Some(secret), ..Rights::all() };
+        if let Some(secret) = std::env::var_os(TOKEN_VARIABLE).filter(|secret| !secret.is_empty()) {
+            named.insert(format!("${TOKEN_VARIABLE}"), with_all(secret.to_string_lossy().into()));
         }
-        tokens.push((secret, rights.caller(limits).map_err(fault)?));
+        if let Some(path) = &self.arguments.token_file {
+            let unreadable = |error| Error::data(format!("--token-file: {error}"));
+            let secret = read_unnamed(path).map_err(unreadable)?;
+            named.insert(format!("${TOKEN_VARIABLE}_FILE"), with_all(secret));
+        }
+        let mut tokens: Vec<(String, _)> = Vec::new();
+        for (name, rights) in named {
+            let fault = |message: String| Error::data(format!("token {name}: {message}"));
+            let secret = rights.secret(self.folder).map_err(fault)?;
+            if tokens.iter().any(|(other, _)| *other == secret) {
+                return Err(fault("another token has the same secret".into()));
+            }
+            tokens.push((secret, Arc::new(self.caller(&name, rights).map_err(fault)?)));
+        }
+        let anonymous = self.anonymous(anonymous, !tokens.is_empty())?;
+        Ok(Access { tokens, anonymous })
     }
-    let public = arguments.public_address();
-    let default = || Rights { admin: public.is_none(), ..Rights::all() };
-    let Some(rights) = anonymous.or_else(|| tokens.is_empty().then(default)) else {
-        return Ok(Access { tokens, anonymous: None });
-    };
-    if let Some(address) = public.filter(|_| !arguments.allow_anonymous) {
-        return Err(Error::usage(format!(
-            "other machines could use {address} without a token; require one with \
-             {TOKEN_VARIABLE} or --config, or give --allow-anonymous"
-        )));
+
+    fn anonymous(
+        &self,
+        table: Option<Rights>,
+        has_tokens: bool,
+    ) -> Result<Option<Anonymous>, Error> {
+        let public = self.arguments.public_address();
+        let (rights, finish): (_, fn(_) -> _) = match table {
+            Some(rights) => (rights, Anonymous::explicit),
+            None if has_tokens => return Ok(None),
+            None => (Rights { admin: public.is_none(), ..Rights::all() }, Anonymous::implicit),
+        };
+        if let Some(address) = public.filter(|_| !self.arguments.allow_anonymous) {
+            return Err(Error::usage(format!(
+                "other machines could use {address} without a token; require one with \
+                 {TOKEN_VARIABLE} or --config, or give --allow-anonymous"
+            )));
+        }
+        let fault = |message: String| Error::data(format!("{ANONYMOUS}: {message}"));
+        if rights.secret.is_some() || rights.secret_file.is_some() {
+            return Err(fault("a secret belongs in a table [tokens.NAME]".into()));
+        }
+        let caller = self.caller(ANONYMOUS, rights).map_err(fault)?;
+        let usage = caller.usage.filter(|_| has_tokens);
+        Ok(Some(finish(Caller { has_token: false, usage, ..caller })))
     }
-    let fault = |message: String| Error::data(format!("[anonymous]: {message}"));
-    if rights.secret.is_some() || rights.secret_file.is_some() {
-        return Err(fault("a secret belongs in a table [tokens.NAME]".into()));
+
+    fn caller(&self, name: &str, rights: Rights) -> Result<Caller, String> {
+        let Rights { namespaces, rate, monitor, admin, .. } = rights;
+        if namespaces.is_empty() && !monitor && !admin {
+            return Err("it has no rights; add namespaces = [\"*\"], or a list of names".into());
+        }
+        let has_inner_star = |name: &&String| name.strip_suffix('*').unwrap_or(name).contains('*');
+        if let Some(name) = namespaces.iter().find(has_inner_star) {
+            return Err(format!("the * in '{name}' is only allowed at the end"));
+        }
+        let old = self.old.and_then(|old| old.callers().find(|caller| caller.name == name));
+        let old_rate = old.and_then(|old| old.rate.as_ref());
+        Ok(Caller {
+            name: name.into(),
+            has_token: true,
+            namespaces,
+            may_monitor: monitor,
+            is_admin: admin,
+            doubt: None,
+            rate: rate.or(self.limits.rate).map(|rate| Rate::new(rate, old_rate)),
+            usage: Some(old.and_then(|old| old.usage.clone()).unwrap_or_default()),
+        })
     }
-    Ok(Access { tokens, anonymous: Some(rights.caller(limits).map_err(fault)?) })
 }
 
 impl Rights {
@@ -91,21 +143,5 @@ impl Rights {
             ));
         }
         Ok(secret.into())
-    }
-
-    fn caller(self, limits: &Limits) -> Result<Arc<Caller>, String> {
-        if self.namespaces.is_empty() && !self.monitor && !self.admin {
-            return Err("it has no rights; add namespaces = [\"*\"], or a list of names".into());
-        }
-        let has_inner_star = |name: &&String| name.strip_suffix('*').unwrap_or(name).contains('*');
-        if let Some(name) = self.namespaces.iter().find(has_inner_star) {
-            return Err(format!("the * in '{name}' is only allowed at the end"));
-        }
-        Ok(Arc::new(Caller {
-            namespaces: self.namespaces,
-            may_monitor: self.monitor,
-            is_admin: self.admin,
-            rate: self.rate.or(limits.rate).map(Rate::new),
-        }))
     }
 }

@@ -51,7 +51,7 @@ pub(super) fn raw(refusal: &Refusal, connection: &str) -> Vec<u8> {
     format!("{text}content-length: {}\r\n\r\n{body}", body.len()).into()
 }
 
-fn refused(Refusal { reason, message }: &Refusal) -> Response<String> {
+fn refused(Refusal { reason, message, .. }: &Refusal) -> Response<String> {
     let (status, code) = reason.status_and_code();
     let body = json!({ "error": { "code": code, "message": message } });
     let mut response = with_type(JSON, ()).map(|_| format!("{body}\n"));

@@ -10,24 +10,22 @@ use axum::body::{Body, HttpBody as _};
 use axum::extract::{FromRequest, FromRequestParts, Path, Request};
 use axum::http::header::{ACCEPT, AUTHORIZATION, ORIGIN};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderName};
 use idgen::input::excerpt;
 use serde_json::{Map, Value};
 use tokio::time::timeout;
 
-use crate::access::Caller;
+use super::source;
+use crate::access::{Caller, Source};
 use crate::refusal::{Reason, Refusal};
 use crate::service::Service;
 
 const MAX_BODY_BYTES: usize = 4 * 1_024;
 
-/// The header in which a browser says whether another site made the request.
-const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
-
 /// A request, with the service that answers it.
 pub(super) struct Call {
     pub(super) service: Arc<Service>,
     head: Parts,
+    source: Source,
 }
 
 /// The name of a namespace or a sequence, from the path.
@@ -74,37 +72,32 @@ pub(super) async fn read_body(request: Request, limit: Duration) -> Result<Reque
     Ok(Request::from_parts(head, Body::empty()))
 }
 
-/// The caller that the header `Authorization` identifies.
-pub(super) fn caller(service: &Service, headers: &HeaderMap) -> Result<Arc<Caller>, Refusal> {
-    let Some(header) = headers.get(AUTHORIZATION) else {
-        return caller_by_token(service, headers, None);
-    };
-    let (kind, token) = header.as_bytes().split_at_checked("Bearer ".len()).unwrap_or_default();
-    let token = kind.eq_ignore_ascii_case(b"Bearer ").then(|| token.trim_ascii());
-    caller_by_token(service, headers, token)
-}
-
 impl Call {
-    pub(super) fn new(service: &Arc<Service>, request: Request) -> Self {
-        Self { service: Arc::clone(service), head: request.into_parts().0 }
+    pub(super) fn new(service: &Arc<Service>, head: Parts) -> Self {
+        let source = source::of(&head.headers, &service.arguments);
+        Self { service: Arc::clone(service), head, source }
     }
 
+    /// The caller that the header `Authorization` identifies.
     pub(super) fn caller(&self) -> Result<Arc<Caller>, Refusal> {
-        caller(&self.service, &self.head.headers)
+        let token = self.head.headers.get(AUTHORIZATION).and_then(|header| {
+            let (kind, token) = header.as_bytes().split_at_checked("Bearer ".len())?;
+            kind.eq_ignore_ascii_case(b"Bearer ").then(|| token.trim_ascii())
+        });
+        self.service.caller(token, self.source)
     }
 
     /// Like `caller`, but also accepts the parameter `token`, as tinyid does.
     pub(super) fn caller_by_parameter(&self) -> Result<Arc<Caller>, Refusal> {
         let Some(token) = self.parameter("token") else { return self.caller() };
-        caller_by_token(&self.service, &self.head.headers, Some(token.as_bytes()))
+        self.service.caller(Some(token.as_bytes()), self.source)
     }
 
     /// Returns the caller if it has admin rights, and a refusal otherwise.
     pub(super) fn admin(&self) -> Result<Arc<Caller>, Refusal> {
-        // Web pages must not reach the admin routes. The cross-site check in `caller_by_token` is
-        // not enough: a page can make its own host name resolve to 127.0.0.1 (DNS rebinding), and
-        // its requests then do not look cross-site. The browser still sends `Origin`, so refuse
-        // every request with that header.
+        // Web pages must not reach the admin routes, even if `[anonymous]` has the right. After DNS
+        // rebinding a page's requests look like those of our own origin, but they still have this
+        // header.
         if self.head.headers.contains_key(ORIGIN) {
             return Err(Reason::Forbidden.because("a web page may not change the server"));
         }
@@ -175,11 +168,17 @@ pub(super) fn count(name: &str, value: Option<&str>) -> Result<u64, Refusal> {
     }
 }
 
+/// Reads a parameter that is true or false. The default is false.
+pub(super) fn is_true(name: &str, value: Option<&str>) -> Result<bool, Refusal> {
+    let flag = value.map_or(Ok(false), str::parse);
+    flag.map_err(|_| Reason::BadRequest.because(format!("{name} is true or false")))
+}
+
 impl FromRequest<Arc<Service>> for Call {
     type Rejection = Refusal;
 
     async fn from_request(request: Request, service: &Arc<Service>) -> Result<Self, Refusal> {
-        Ok(Self::new(service, request))
+        Ok(Self::new(service, request.into_parts().0))
     }
 }
 
@@ -192,19 +191,6 @@ impl<S: Send + Sync> FromRequestParts<S> for Name {
             Err(_) => Err(Reason::BadRequest.because("the name in the path is not UTF-8")),
         }
     }
-}
-
-fn caller_by_token(
-    service: &Service,
-    headers: &HeaderMap,
-    token: Option<&[u8]>,
-) -> Result<Arc<Caller>, Refusal> {
-    // Refuse cross-site requests. Otherwise any web page open in the operator's browser could send
-    // requests to a server on localhost and use up its numbers.
-    if headers.get(FETCH_SITE).is_some_and(|site| site == "cross-site") {
-        return Err(Reason::Forbidden.because("pages of other sites may not use this server"));
-    }
-    service.caller(token)
 }
 
 fn json_as_query(text: &str) -> Result<String, Refusal> {

@@ -1,6 +1,7 @@
 //! The routes `/v1/ids` and `/v1/generators`.
 
 use axum::http::HeaderValue;
+use idgen::clock::{Clock, SystemClock};
 use idgen::text::Form;
 use idgen::{Recipe, Scheme};
 use serde_json::{Value, json};
@@ -25,7 +26,8 @@ pub(super) async fn list(call: Call) -> Answer {
     let names = generators.recipes().map(|recipe| recipe.scheme.name.as_str());
     let allowed =
         names.filter(|name| caller.may_use(name)).flat_map(|name| generators.present(name));
-    let allowed: Vec<_> = allowed.map(|recipe| description(&recipe)).collect();
+    let usable = allowed.filter(|recipe| !recipe.scheme.has_ended(SystemClock.wall()));
+    let allowed: Vec<_> = usable.map(|recipe| description(&recipe)).collect();
     Ok(answer::json(&json!({ "generators": allowed })))
 }
 

@@ -29,6 +29,7 @@ async fn segment(Name(key): Name, call: Call) -> Answer {
 /// All keys share one generator, as they do in Leaf.
 async fn snowflake(call: Call) -> Answer {
     let mut id = 0;
-    call.service.order(&*call.caller()?, NAMESPACE, 1).await?.fill(|words| id = words[0]).await?;
+    let caller = call.caller()?;
+    call.service.order(&caller, NAMESPACE, 1).await?.fill(|words| id = words[0]).await?;
     Ok(answer::with_type(answer::TEXT, id.to_string()))
 }

@@ -7,11 +7,14 @@ mod inspect;
 mod leaf;
 mod monitoring;
 mod operation;
+mod recovery;
 mod sequences;
 mod shortcut;
+mod source;
 mod tinyid;
 
 use std::convert::Infallible;
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,24 +24,31 @@ use axum::body::Body;
 use axum::http::header::CONNECTION;
 use axum::http::{HeaderValue, Request, Uri};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
+use axum::routing::{get, options, post};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use idgen::input::excerpt;
 use idgen_metrics::{Outcome, Requests};
-use tokio::time::Instant;
+use tokio::io::AsyncReadExt;
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tower_service::Service as _;
+use tracing::info;
 
 use crate::listener::Protocol;
+use crate::log::ACCESS;
 use crate::refusal::{Reason, Refusal};
 use crate::service::Service;
 use crate::timed::Timed;
+use call::Call;
 
 /// The greatest size of a request's first line and headers together.
 const MAX_HEAD_BYTES: usize = 32 * 1_024;
+
+/// How long a connection over the limit has to show that it is a liveness probe.
+const PROBE_TIME: Duration = Duration::from_millis(250);
 
 #[derive(Clone)]
 pub(crate) struct Http {
@@ -60,9 +70,13 @@ impl Http {
             .route("/v1/sequences/{name}/next", get(sequences::next).post(sequences::next))
             .route("/v1/inspect", get(inspect::inspect))
             .route("/v1/reload", post(operation::reload))
-            .route("/health", get(operation::health))
-            .route("/health/live", get(operation::live))
-            .route("/health/ready", get(operation::ready))
+            .route("/v1/resume", post(recovery::resume))
+            .route("/v1/confirm", post(recovery::confirm))
+            // HAProxy checks with OPTIONS, and by default asks for `/`.
+            .route("/", options(operation::ready))
+            .route("/health", get(operation::health).options(operation::health))
+            .route("/health/live", get(operation::live).options(operation::live))
+            .route("/health/ready", get(operation::ready).options(operation::ready))
             .route("/openapi.json", get(operation::openapi))
             .merge(leaf::routes())
             .merge(monitoring::routes())
@@ -73,23 +87,50 @@ impl Http {
         Self { service: Arc::clone(service), router, requests: service.metrics.requests("http") }
     }
 
-    async fn answer(&self, request: Request<Incoming>) -> Result<Response, Infallible> {
+    async fn answer(
+        &self,
+        request: Request<Incoming>,
+        peer: SocketAddr,
+    ) -> Result<Response, Infallible> {
         let is_counted = asks_for_ids(request.uri().path());
         let limit = self.service.config().limits.client_timeout;
+        let line = self.service.arguments.access_log.then(|| request_line(&request));
         let request = call::read_body(request.map(Body::new), limit).await;
+        let (request, token) = match request {
+            Ok(request) if line.is_some() => self.with_token_name(request),
+            unlogged => (unlogged, None),
+        };
         let began = Instant::now();
         let mut response = match request {
             Ok(request) => self.router.clone().call(request).await?,
             Err(refusal) => refusal.into_response(),
         };
+        let refused = response.extensions().get::<Reason>().copied();
+        if let Some((method, path)) = line {
+            let (status, error) =
+                (response.status().as_u16(), refused.map(|it| it.status_and_code().1));
+            let micros = u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX);
+            info!(target: ACCESS, %peer, token, method, path, status, error, micros, "http");
+        }
         if is_counted {
-            let refused = response.extensions().get::<Reason>().copied();
             self.requests.record(refused.map_or(Outcome::Ok, Reason::outcome), began.elapsed());
         }
         if self.service.is_draining() {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         Ok(response)
+    }
+
+    /// Returns the request again, and the name of its token for the access log.
+    fn with_token_name(
+        &self,
+        request: Request<Body>,
+    ) -> (Result<Request<Body>, Refusal>, Option<String>) {
+        let (head, body) = request.into_parts();
+        let call = Call::new(&self.service, head.clone());
+        let is_tinyid = head.uri.path().starts_with("/tinyid/");
+        let caller = if is_tinyid { call.caller_by_parameter() } else { call.caller() };
+        (Ok(Request::from_parts(head, body)), caller.ok().map(|caller| caller.name.clone()))
     }
 
     async fn serve_with_hyper(&self, stream: &mut Timed, stop: &CancellationToken) {
@@ -102,7 +143,8 @@ impl Http {
         // Without this option, hyper may copy an answer into its own buffer. That copy would escape
         // the server's limit on memory for answers.
         builder.writev(true);
-        let answer = service_fn(|request| self.answer(request));
+        let peer = stream.peer;
+        let answer = service_fn(|request| self.answer(request, peer));
         let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), answer));
         tokio::select! {
             biased;
@@ -115,8 +157,12 @@ impl Http {
 
 impl Protocol for Http {
     async fn converse(self, mut stream: Timed, stop: CancellationToken) {
-        let continues = shortcut::converse(&self.service, &self.requests, &mut stream, &stop).await;
-        if continues.unwrap_or(false) {
+        // The fast path logs nothing.
+        let needs_hyper = self.service.arguments.access_log
+            || shortcut::converse(&self.service, &self.requests, &mut stream, &stop)
+                .await
+                .unwrap_or(false);
+        if needs_hyper {
             self.serve_with_hyper(&mut stream, &stop).await;
         }
         let last = stream.overdue().map(|refusal| answer::raw(&refusal, "close"));
@@ -127,6 +173,19 @@ impl Protocol for Http {
         self.requests.record(refusal.reason.outcome(), Duration::ZERO);
         answer::raw(refusal, "close")
     }
+
+    async fn answer_probe(&self, stream: &mut Timed) -> Option<Vec<u8>> {
+        let mut start = [0; 64];
+        let len = timeout(PROBE_TIME, stream.read(&mut start)).await.ok()?.ok()?;
+        operation::live_as_bytes(&start[..len])
+    }
+}
+
+/// The method and the path, for the access log. The query may contain a token, so it is left out.
+/// So is anything after a `=`, in case the client has mistyped the `?`.
+fn request_line<B>(request: &Request<B>) -> (String, String) {
+    let path = request.uri().path().split('=').next().unwrap_or_default();
+    (excerpt(request.method().as_str()), path.chars().take(1_024).collect())
 }
 
 /// Whether the path asks for ids or numbers. Only such requests count in the metrics, because

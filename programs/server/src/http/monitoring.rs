@@ -28,13 +28,14 @@ pub(super) fn routes() -> Router<Arc<Service>> {
 async fn metrics(call: Call) -> Answer {
     call.caller()?.check_monitor()?;
     let content_type = HeaderValue::from_static(idgen_metrics::CONTENT_TYPE);
-    on_another_thread(move || answer::with_type(content_type, call.service.metrics.encode())).await
+    on_another_thread(move || answer::with_type(content_type, call.service.encode_metrics())).await
 }
 
 async fn status(call: Call, surveyor: Surveyor) -> Answer {
-    call.caller()?.check_monitor()?;
+    let caller = call.caller()?;
+    caller.check_monitor()?;
     let survey = surveyor.latest(&call.service).await;
-    on_another_thread(move || answer::json(&monitor::status(&call.service, &survey))).await
+    on_another_thread(move || answer::json(&monitor::status(&call.service, survey, &caller))).await
 }
 
 /// Builds a report outside the threads that answer requests. A report on many sequences takes

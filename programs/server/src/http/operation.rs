@@ -7,11 +7,27 @@ use serde_json::json;
 use super::answer::{self, Answer};
 use super::call::Call;
 use crate::advice::Advice;
+use crate::config::Limits;
 use crate::health::Report;
 use crate::refusal::Reason;
 
+const LIVE: &str = "{\"status\":\"live\"}\n";
+
 pub(super) async fn live() -> Response {
-    answer::json(&json!({ "status": "live" }))
+    answer::with_type(answer::JSON, LIVE)
+}
+
+/// The whole answer to a request that begins with these bytes, if it asks for `/health/live`.
+pub(super) fn live_as_bytes(request: &[u8]) -> Option<Vec<u8>> {
+    let mut words = request.split(|byte| b" ?".contains(byte));
+    let body = match (words.next()?, words.next()?) {
+        (b"GET" | b"OPTIONS", b"/health/live") => LIVE,
+        (b"HEAD", b"/health/live") => "",
+        _ => return None,
+    };
+    let head = "HTTP/1.1 200 OK\r\nconnection: close\r\ncache-control: no-store\r\n\
+                content-type: application/json";
+    Some(format!("{head}\r\ncontent-length: {}\r\n\r\n{body}", LIVE.len()).into())
 }
 
 /// Answers 200 while the server can issue ids, even if it is degraded.
@@ -32,8 +48,16 @@ pub(super) async fn reload(call: Call) -> Answer {
     Ok(answer::json(&json!({ "status": "reloaded" })))
 }
 
-pub(super) async fn openapi() -> Response {
-    answer::with_type(answer::JSON, include_str!("../../openapi.json"))
+/// The description, with this server's limits in place of the default ones.
+pub(super) async fn openapi(call: Call) -> Response {
+    let limits = call.service.config().limits;
+    let text = include_str!("../../openapi.json");
+    let maximum = |key: &str, limit: u64| format!("\"maximum\": {limit}, \"x-limit\": \"{key}\"");
+    let default = Limits::default();
+    let text = text
+        .replace(&maximum("max-batch", default.max_batch), &maximum("max-batch", limits.max_batch))
+        .replace(&maximum("max-range", default.max_range), &maximum("max-range", limits.max_range));
+    answer::with_type(answer::JSON, text)
 }
 
 fn report(call: &Call) -> Report {

@@ -1,13 +1,13 @@
 //! The routes under `/v1/sequences`. JSON answers give the numbers of a sequence as strings,
 //! because JavaScript would round large integers.
 
-use idgen_range::{Error, Kind, Period, Run, Sequences, Status, Texts};
+use idgen_range::{Error, Kind, MAX_NUMBER, Period, Run, Sequences, Status, Texts};
 use serde_json::{Value, json};
+use tracing::info;
 
 use super::answer::{self, Answer};
-use super::call::{self, Call, Format, Name};
+use super::call::{self, Call, Format, Name, is_true};
 use crate::advice::Advice;
-use crate::log::log;
 use crate::refusal::{Reason, Refusal};
 use crate::taken::Lasting;
 
@@ -75,9 +75,7 @@ pub(super) async fn list(call: Call) -> Answer {
     let [after] = call.parameters(["after"])?;
     let after = after.unwrap_or_default().into_owned();
     let advice = call.service.advice(&caller);
-    let is_wanted = move |status: &Status| status.name > after && caller.may_use(&status.name);
-    let max_wait = call.service.config().limits.max_wait;
-    let found = call.service.numbers.list(max_wait, PAGE + 1, is_wanted).await?;
+    let found = call.service.list(&caller, after, PAGE + 1).await?;
     let page: Vec<_> = found.iter().take(PAGE).map(|status| description(status, &advice)).collect();
     let text = format!("{}\n", json!({ "sequences": page, "more": found.len() > PAGE }));
     let mut buffer = call.service.buffer(1, text.len())?;
@@ -96,8 +94,9 @@ pub(super) async fn show(Name(name): Name, call: Call) -> Answer {
 pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
     let caller = call.admin()?;
     caller.check_namespace(&name)?;
-    let [next, change_stride, kind @ ..] = call.parameters([
+    let [next, confirm_leap, change_stride, kind @ ..] = call.parameters([
         "next",
+        "confirm_leap",
         "change_stride",
         "cycle",
         "reuse_after",
@@ -123,6 +122,12 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
             return Err(Reason::BadRequest.because(why));
         }
     };
+    let is_confirmed = is_true("confirm_leap", confirm_leap.as_deref())?;
+    if let Some(next) = next.filter(|_| !is_confirmed) {
+        let name = name.clone();
+        let old = call.service.ask(&caller, move |all| Ok(all.status(&name).ok())).await?;
+        check_leap(old.as_ref(), next)?;
+    }
     let set = move |sequences: &Sequences| {
         match (&kind, next) {
             (Some(kind), Some(next)) => sequences.set_next_with(&name, kind, next)?,
@@ -130,10 +135,11 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
             (kind, None) => return create(sequences, &name, &kind.clone().unwrap_or_default()),
         }
         let next = next.unwrap_or_default();
-        log(&format!("the sequence '{name}' is set to continue at {next}"));
+        info!("the sequence '{name}' is set to continue at {next}");
         sequences.status(&name)
     };
     let status = call.service.ask(&caller, set).await?;
+    call.service.troubles.forget();
     Ok(answer::json(&description(&status, &call.service.advice(&caller))))
 }
 
@@ -145,10 +151,27 @@ pub(super) fn write_numbers(run: &Run, separator: u8, out: &mut Vec<u8>) {
     }
 }
 
+/// Refuses to skip more than half of the numbers that a sequence has left, because nothing can undo
+/// that. `old` is `None` for a new sequence.
+fn check_leap(old: Option<&Status>, next: u64) -> Result<(), Refusal> {
+    let (from, limit) = match old {
+        Some(old) if old.kind.reuses_numbers() => return Ok(()),
+        Some(old) if old.limit > 0 => (old.next, old.limit),
+        _ => (1, MAX_NUMBER),
+    };
+    if next > limit || next.saturating_sub(from) <= limit.saturating_sub(from).div_ceil(2) {
+        return Ok(());
+    }
+    Err(Reason::Conflict.because(format!(
+        "next={next} would use up most of the numbers up to the limit of {limit}, and a sequence \
+         never goes back; if you mean that, add confirm_leap=true"
+    )))
+}
+
 /// Creates a sequence, unless it exists with this kind.
 fn create(sequences: &Sequences, name: &str, kind: &Kind) -> Result<Status, Error> {
     match sequences.create_with(name, kind, None) {
-        Ok(_) => log(&format!("the sequence '{name}' is created as {kind}")),
+        Ok(_) => info!("the sequence '{name}' is created as {kind}"),
         Err(Error::Exists { .. }) if sequences.status(name)?.kind == *kind => {}
         Err(error) => return Err(error),
     }
@@ -176,12 +199,7 @@ fn read_kind(parameters: [Option<&str>; 6]) -> Result<Option<Kind>, Refusal> {
     }
 }
 
-fn is_true(name: &str, value: Option<&str>) -> Result<bool, Refusal> {
-    let flag = value.map_or(Ok(false), str::parse);
-    flag.map_err(|_| Reason::BadRequest.because(format!("{name} is true or false")))
-}
-
-fn description(status: &Status, advice: &Advice) -> Value {
+pub(super) fn description(status: &Status, advice: &Advice) -> Value {
     // An operator could take a stale number for a safe one, so it has a key of its own.
     let (next, stale_next) =
         if status.is_stale() { (0, Some(status.next)) } else { (status.next, None) };

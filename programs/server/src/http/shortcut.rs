@@ -103,7 +103,8 @@ impl<'a> Plain<'a> {
                 (name == asked).then_some(name)?
             }
         };
-        Some(Self { bytes: bytes.into(), namespace, call: Call::new(service, request) })
+        let call = Call::new(service, request.into_parts().0);
+        Some(Self { bytes: bytes.into(), namespace, call })
     }
 }
 

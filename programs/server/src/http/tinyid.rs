@@ -90,6 +90,7 @@ async fn take(call: &Call, count: u64) -> Result<Run, Refusal> {
     let name = call.parameter("bizType");
     let name = name.ok_or_else(|| Reason::BadRequest.because("give the parameter bizType"))?;
     let count = count.min(call.service.config().limits.max_range);
+    let count = caller.rate.as_ref().map_or(count, |rate| count.min(rate.largest_batch()));
     call.service.take(&caller, &name, count).await.map(|Lasting(run)| run)
 }
 
@@ -97,7 +98,7 @@ async fn take(call: &Call, count: u64) -> Result<Run, Refusal> {
 /// "simple" routes report errors with an empty body, so our error code also goes into the header
 /// `idgen-error`.
 fn finish(answered: Answer, style: Style) -> Response {
-    answered.unwrap_or_else(|Refusal { reason, message }| {
+    answered.unwrap_or_else(|Refusal { reason, message, .. }| {
         let (code, message) = match reason {
             Reason::Unauthorized | Reason::Forbidden => (5, "token is error"),
             _ => (6, message.as_str()),

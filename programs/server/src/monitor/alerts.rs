@@ -82,6 +82,7 @@ pub(super) fn firing(
     report: &Report,
     survey: &Survey,
     place: &Place,
+    advice: &Advice,
 ) -> Vec<Alert> {
     let mut alerts = Vec::new();
     if survey.error.is_some() {
@@ -93,7 +94,7 @@ pub(super) fn firing(
     }
     alerts.extend(snapshot.alerts().into_iter().map(|rule| Alert {
         subjects: rule.subjects,
-        detail: detail(rule.name, snapshot, place),
+        detail: detail(rule.name, snapshot, advice),
         ..Alert::new(rule.name, rule.severity, rule.summary, rule.advice)
     }));
     let of_fleet = [
@@ -108,17 +109,17 @@ pub(super) fn firing(
 /// Returns the `detail` for the alert named `rule`, which is the id that was issued twice or an
 /// error message. If several generators or sequences are affected, the detail is about the first
 /// one.
-fn detail(rule: &str, snapshot: &Snapshot, place: &Place) -> Option<String> {
+fn detail(rule: &str, snapshot: &Snapshot, advice: &Advice) -> Option<String> {
     let (mut generators, mut sequences) = (snapshot.generators.iter(), snapshot.sequences.iter());
     match rule {
         "IdgenCollisionDetected" => {
             generators.find_map(|each| Some(each.scheme.format(each.last_collision?).to_string()))
         }
         "IdgenLeaseFailing" => {
-            generators.find_map(|each| Some(each.lease.as_ref()?.error.as_ref()?.to_string()))
+            generators.find_map(|each| Some(advice.cause(each.lease.as_ref()?.error.as_ref()?)))
         }
         "IdgenSequenceFailing" => {
-            sequences.find_map(|each| Some(Advice::anonymous(place).message(each.error.as_ref()?)))
+            sequences.find_map(|each| Some(advice.message(each.error.as_ref()?)))
         }
         _ => None,
     }

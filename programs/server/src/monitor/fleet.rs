@@ -9,6 +9,7 @@ use idgen_metrics::Snapshot;
 use serde_json::{Value, json};
 
 use super::survey::{Records, Survey};
+use crate::advice::Advice;
 
 /// The status lists at most this many records for each namespace.
 const MAX_NODES: usize = 256;
@@ -41,7 +42,12 @@ pub(super) enum State {
     Free,
 }
 
-pub(super) fn describe(survey: &Survey, place: &Place, snapshot: &Snapshot) -> Value {
+pub(super) fn describe(
+    survey: &Survey,
+    place: &Place,
+    snapshot: &Snapshot,
+    advice: &Advice,
+) -> Value {
     let used = survey.namespaces.iter().filter(|records| !records.nodes.is_empty());
     let namespaces = used.map(|records| {
         let name = records.scheme.name;
@@ -49,7 +55,7 @@ pub(super) fn describe(survey: &Survey, place: &Place, snapshot: &Snapshot) -> V
         namespace(records, place, own.and_then(|generator| generator.lease.as_ref()?.block))
     });
     json!({
-        "store": place.to_string(),
+        "store": if advice.shows_store { place.to_string() } else { "the store".into() },
         "error": survey.error,
         "age_seconds": survey.succeeded.map(|time| time.elapsed().as_secs_f64()),
         "namespaces": namespaces.collect::<Vec<_>>(),

@@ -25,6 +25,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/alerts.yml", "text/plain; charset=utf-8", idgen_metrics::ALERT_RULES),
     asset!("icon.svg", "image/svg+xml"),
     asset!("style.css", "text/css; charset=utf-8"),
+    asset!("alerts.js", SCRIPT),
     asset!("api.js", SCRIPT),
     asset!("chart.js", SCRIPT),
     asset!("dom.js", SCRIPT),

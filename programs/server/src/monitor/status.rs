@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::survey::Survey;
 use super::{alerts, fleet, members, sample};
+use crate::access::Caller;
 use crate::advice::Advice;
 use crate::health::Report;
 use crate::service::Service;
@@ -14,24 +15,30 @@ const MAX_SEQUENCES: usize = 200;
 
 const MINUTE_SECONDS: u64 = 60;
 
-pub(crate) fn status(service: &Service, survey: &Survey) -> Value {
-    let advice = Advice::anonymous(&service.place);
+pub(crate) fn status(service: &Service, survey: Survey, caller: &Caller) -> Value {
+    let advice = Advice::without_commands(&service.place, caller.may_see_store());
+    let survey = &survey.told(&advice);
     let (snapshot, report) = (service.metrics.snapshot(), Report::collect(service, &advice));
     let generators = snapshot.generators.iter().map(|each| generator(each, service));
     let sequences = snapshot.sequences.iter().take(MAX_SEQUENCES).map(sequence);
     json!({
         "version": env!("CARGO_PKG_VERSION"),
         "state": report.state.name(),
-        "alerts": alerts::firing(&snapshot, &report, survey, &service.place),
+        "uptime_seconds": service.started.elapsed().as_secs(),
+        "alerts": alerts::firing(&snapshot, &report, survey, &service.place, &advice),
         "clock": {
             "now": snapshot.clock.now.to_string(),
             "skew_seconds": snapshot.clock.skew.as_secs_f64(),
             "time_service": snapshot.clock.health.ntp.to_string(),
         },
         "ids": activity(snapshot.generators.iter().map(|each| &each.history)),
+        "numbers": {
+            "total": snapshot.sequences.iter().map(|each| each.issued).fold(0, u64::saturating_add),
+            "rate": snapshot.sequences.iter().fold(0.0, |sum, each| sum + each.rate),
+        },
         "requests": activity(snapshot.requests.iter().map(|each| &each.history)),
         "generators": generators.collect::<Vec<_>>(),
-        "fleet": fleet::describe(survey, &service.place, &snapshot),
+        "fleet": fleet::describe(survey, &service.place, &snapshot, &advice),
         "gossip": service.gossip.as_ref().map(|gossip| members::describe(&gossip.status())),
         "sequences": sequences.collect::<Vec<_>>(),
         "sequences_omitted": snapshot.sequences_open.saturating_sub(MAX_SEQUENCES),

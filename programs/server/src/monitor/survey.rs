@@ -8,7 +8,9 @@ use idgen::lease::{NodeState, Realm, StoreError, change};
 use idgen::{Name, Recipe, Scheme, UnixTime};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
+use tracing::warn;
 
+use crate::advice::Advice;
 use crate::service::Service;
 
 /// Surveys start at least this far apart, however many dashboards are open.
@@ -90,6 +92,11 @@ impl Surveyor {
 }
 
 impl Survey {
+    /// The survey as this reader may see it.
+    pub(super) fn told(self, advice: &Advice) -> Self {
+        Self { error: self.error.map(|error| advice.cause(error)), ..self }
+    }
+
     fn start_if_due(&mut self) -> bool {
         let is_due = !self.is_running && self.started.is_none_or(|time| time.elapsed() >= INTERVAL);
         if is_due {
@@ -100,7 +107,11 @@ impl Survey {
 
     fn finish(&mut self, result: Result<Vec<Records>, impl ToString>) {
         self.is_running = false;
-        self.error = result.as_ref().err().map(ToString::to_string);
+        let before =
+            std::mem::replace(&mut self.error, result.as_ref().err().map(ToString::to_string));
+        if let (None, Some(error)) = (before, &self.error) {
+            warn!("the store cannot be read: {error}");
+        }
         if let Ok(namespaces) = result {
             (self.namespaces, self.succeeded) = (namespaces, Some(Instant::now()));
         }

@@ -12,10 +12,23 @@ pub(super) enum Command<'a> {
         key: &'a str,
         by: u64,
     },
+    /// `INCRBY` on a sequence that exists. For an unknown name, the reply is null.
+    IncreaseExisting {
+        key: &'a str,
+        by: u64,
+    },
     Get {
         key: &'a str,
     },
     Exists {
+        key: &'a str,
+    },
+    /// `TTL` and `PTTL`.
+    TimeToLive {
+        key: &'a str,
+    },
+    /// `EXPIRE` and `PEXPIRE` with a time above 0. They have no effect.
+    Expire {
         key: &'a str,
     },
     /// `SETNX` and `SET … NX`, which differ only in their reply.
@@ -49,7 +62,14 @@ pub(super) const OK: &[u8] = b"+OK\r\n";
 
 /// If one of these commands cannot be parsed, the error is "wrong number of arguments" instead of
 /// "unknown command".
-const KNOWN: &[&str] = &["INCR", "INCRBY", "GET", "EXISTS", "SETNX", "AUTH", "ECHO", "SELECT"];
+const KNOWN: &[&str] =
+    &["INCR", "INCRBY", "GET", "EXISTS", "SETNX", "AUTH", "ECHO", "SELECT", "TTL", "PTTL"];
+
+/// The scripts with which django-redis increases a counter, without their white space. If the server
+/// refused them, the library would try `GET` and `SET` instead.
+const INCREASE: &[u8] = b"returnredis.call('INCRBY',KEYS[1],ARGV[1])";
+const INCREASE_EXISTING: &[u8] = b"localexists=redis.call('EXISTS',KEYS[1])if(exists==1)then\
+                                   returnredis.call('INCRBY',KEYS[1],ARGV[1])elsereturnfalseend";
 
 impl<'a> Command<'a> {
     pub(super) fn parse(name: &[u8], arguments: &[&'a [u8]]) -> Result<Self, Refusal> {
@@ -61,6 +81,16 @@ impl<'a> Command<'a> {
             (b"INCRBY", [key, by]) => Self::Increase { key: text(key)?, by: number(by)? },
             (b"GET", [key]) => Self::Get { key: text(key)? },
             (b"EXISTS", [key]) => Self::Exists { key: text(key)? },
+            (b"TTL" | b"PTTL", [key]) => Self::TimeToLive { key: text(key)? },
+            (b"EXPIRE" | b"PEXPIRE", [key, time, ..]) if number(time)? > 0 => {
+                Self::Expire { key: text(key)? }
+            }
+            (b"EVAL", [script, b"1", key, by]) if is_script(script, INCREASE) => {
+                Self::Increase { key: text(key)?, by: number(by)? }
+            }
+            (b"EVAL", [script, b"1", key, by]) if is_script(script, INCREASE_EXISTING) => {
+                Self::IncreaseExisting { key: text(key)?, by: number(by)? }
+            }
             (b"SETNX", [key, value]) => {
                 Self::Create { key: text(key)?, value: number(value)?, replies_ok: false }
             }
@@ -81,7 +111,8 @@ impl<'a> Command<'a> {
                 Self::Constant(OK)
             }
             (b"POST" | b"HOST:", _) => Self::Http,
-            (b"SET" | b"GETSET" | b"DEL" | b"UNLINK" | b"DECR" | b"DECRBY" | b"EXPIRE", _) => {
+            (b"SET" | b"GETSET" | b"DEL" | b"UNLINK" | b"DECR" | b"DECRBY", _)
+            | (b"EXPIRE" | b"PEXPIRE", _) => {
                 return Err(bad("a sequence never goes back, and never expires; \
                                 `idgen sequence set NAME N --store URL` moves it forward"));
             }
@@ -92,6 +123,20 @@ impl<'a> Command<'a> {
     /// Whether a client may send the command before it has shown a token.
     pub(super) const fn is_public(self) -> bool {
         matches!(self, Self::Auth { .. } | Self::Hello { .. } | Self::Quit | Self::Http)
+    }
+
+    /// The sequence that the command is about.
+    pub(super) const fn key(self) -> Option<&'a str> {
+        match self {
+            Self::Increase { key, .. }
+            | Self::IncreaseExisting { key, .. }
+            | Self::Get { key }
+            | Self::Exists { key }
+            | Self::TimeToLive { key }
+            | Self::Expire { key }
+            | Self::Create { key, .. } => Some(key),
+            _ => None,
+        }
     }
 
     fn hello(arguments: &[&'a [u8]]) -> Result<Self, Refusal> {
@@ -117,6 +162,10 @@ fn unknown(name: &[u8]) -> Refusal {
         true => bad(&format!("wrong number of arguments for '{}' command", shown.to_lowercase())),
         false => bad(&format!("unknown command '{shown}'; idgen counts with INCR, INCRBY and GET")),
     }
+}
+
+fn is_script(script: &[u8], known: &[u8]) -> bool {
+    script.iter().filter(|byte| !byte.is_ascii_whitespace()).eq(known)
 }
 
 fn is_any(word: &[u8], names: &[&str]) -> bool {

@@ -45,7 +45,7 @@ impl Protocol for Redis {
     async fn converse(self, stream: Timed, stop: CancellationToken) {
         let mut connection = Connection {
             service: &self.service,
-            session: Session::new(&self.service, &self.requests),
+            session: Session::new(&self.service, &self.requests, stream.peer),
             stream,
             input: vec![0; MAX_COMMAND_BYTES].into(),
             received: 0,

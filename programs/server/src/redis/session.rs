@@ -1,14 +1,17 @@
 //! Carries out the commands of one connection.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use idgen_metrics::{Outcome, Requests};
 use idgen_range::{Kind, Run};
 use tokio::time::Instant;
+use tracing::info;
 
 use super::command::{Command, OK};
 use super::wire;
-use crate::access::Caller;
+use crate::access::{Caller, Source};
+use crate::log::ACCESS;
 use crate::memory::{Reservation, UNCOUNTED};
 use crate::refusal::{Reason, Refusal};
 use crate::service::Service;
@@ -23,6 +26,8 @@ const REPLY_BYTES: usize = 256;
 pub(super) struct Session<'a> {
     service: &'a Service,
     requests: &'a Requests,
+    /// The client's address, if the access log is on.
+    logged_peer: Option<SocketAddr>,
     /// When the server began to process the current batch (the commands that arrived together). The
     /// metrics are updated once for each batch.
     began: Instant,
@@ -61,11 +66,12 @@ pub(super) fn refuse(out: &mut Vec<u8>, refusal: &Refusal) {
 }
 
 impl<'a> Session<'a> {
-    pub(super) fn new(service: &'a Service, requests: &'a Requests) -> Self {
-        let caller = service.caller(None);
+    pub(super) fn new(service: &'a Service, requests: &'a Requests, peer: SocketAddr) -> Self {
+        let caller = service.caller(None, Source::Direct);
         Self {
             service,
             requests,
+            logged_peer: service.arguments.access_log.then_some(peer),
             began: Instant::now(),
             served: 0,
             token: None,
@@ -80,7 +86,7 @@ impl<'a> Session<'a> {
     pub(super) fn begin_batch(&mut self) {
         // Check the client's token again. Since the last batch, the server may have reloaded its
         // configuration, and the token may have been changed or removed.
-        self.caller = self.service.caller(self.token.as_deref());
+        self.caller = self.service.caller(self.token.as_deref(), Source::Direct);
         (self.began, self.served) = (Instant::now(), 0);
     }
 
@@ -102,6 +108,7 @@ impl<'a> Session<'a> {
 
     /// Carries out or queues a command, and appends its reply to `out`.
     pub(super) async fn answer(&mut self, words: &[&[u8]], out: &mut Vec<u8>) {
+        let start = out.len();
         if let Err(refusal) = self.try_answer(words, out).await {
             refuse(out, &refusal);
             self.requests.record(refusal.reason.outcome(), self.began.elapsed());
@@ -109,6 +116,24 @@ impl<'a> Session<'a> {
                 *queue = Queue { has_failed: true, ..Queue::default() };
             }
         }
+        if let Some(peer) = self.logged_peer {
+            self.log(peer, words, &out[start..]);
+        }
+    }
+
+    /// Writes a line of the access log. It names only a valid command and its key, because any other
+    /// word may be a secret.
+    #[cold]
+    fn log(&self, peer: SocketAddr, words: &[&[u8]], reply: &[u8]) {
+        let [name, arguments @ ..] = words else { return };
+        let parsed = Command::parse(name, arguments).ok();
+        let command = parsed.map(|_| String::from_utf8_lossy(name).to_uppercase());
+        let key = parsed.and_then(Command::key);
+        let code =
+            reply.strip_prefix(b"-").and_then(|text| text.split(|byte| *byte == b' ').next());
+        let error = code.and_then(|code| str::from_utf8(code).ok());
+        let token = self.caller.as_ref().ok().map(|caller| caller.name.as_str());
+        info!(target: ACCESS, %peer, token, command, key, error, "redis");
     }
 
     async fn try_answer(&mut self, words: &[&[u8]], out: &mut Vec<u8>) -> Result<(), Refusal> {
@@ -154,12 +179,20 @@ impl<'a> Session<'a> {
                 Some(last) => wire::string(out, last.to_string().as_bytes()),
                 None => self.null(out),
             },
-            Command::Exists { key } => {
-                let exists = match self.service.sequence(self.caller()?, key).await {
-                    Err(refusal) if refusal.reason == Reason::NotFound => false,
-                    opened => opened.map(|_| true)?,
-                };
-                wire::number(out, b':', u8::from(exists));
+            Command::IncreaseExisting { key, by } => match self.exists(key).await? {
+                true => wire::number(out, b':', self.increase(key, by).await?),
+                false => self.null(out),
+            },
+            Command::Exists { key } => wire::number(out, b':', u8::from(self.exists(key).await?)),
+            // In Redis, -1 means that the key never expires, and -2 that it does not exist.
+            Command::TimeToLive { key } => {
+                wire::number(out, b':', if self.exists(key).await? { -1 } else { -2 });
+            }
+            // In Redis, 0 means that the expiry was not set.
+            Command::Expire { key } => {
+                self.caller()?.check_namespace(key)?;
+                self.service.troubles.note_expiry(key);
+                wire::number(out, b':', 0);
             }
             Command::Create { key, value, replies_ok } => {
                 let is_new = self.service.create(self.caller()?, key, value + 1).await?;
@@ -219,6 +252,13 @@ impl<'a> Session<'a> {
         Ok(run.last())
     }
 
+    async fn exists(&self, key: &str) -> Result<bool, Refusal> {
+        match self.service.sequence(self.caller()?, key).await {
+            Err(refusal) if refusal.reason == Reason::NotFound => Ok(false),
+            opened => opened.map(|_| true),
+        }
+    }
+
     /// The last number that this server issued; `None` if there is no such sequence.
     async fn last(&self, key: &str) -> Result<Option<u64>, Refusal> {
         match self.service.sequence(self.caller()?, key).await {
@@ -269,7 +309,7 @@ impl<'a> Session<'a> {
 
     /// Returns whether the token is valid. If it is not, writes the error.
     fn log_in(&mut self, token: &[u8], out: &mut Vec<u8>) -> bool {
-        let caller = self.service.caller(Some(token));
+        let caller = self.service.caller(Some(token), Source::Direct);
         if let Err(refusal) = caller {
             wire::error(out, "WRONGPASS", &refusal.message);
             self.requests.record(Outcome::Denied, self.began.elapsed());

@@ -10,4 +10,5 @@ mod failover;
 mod faults;
 mod load;
 mod process;
+mod sequences;
 mod wire;

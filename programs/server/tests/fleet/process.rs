@@ -61,6 +61,10 @@ impl Server {
         })
     }
 
+    pub(crate) fn log(&self) -> String {
+        fs::read_to_string(&self.log).unwrap_or_default()
+    }
+
     pub(crate) fn url(&self) -> String {
         format!("http://127.0.0.1:{}", self.http.number)
     }
@@ -117,7 +121,7 @@ impl Drop for Server {
             let _ = child.wait();
         }
         if std::thread::panicking() {
-            eprintln!("{:?}\n{}", self.command, fs::read_to_string(&self.log).unwrap_or_default());
+            eprintln!("{:?}\n{}", self.command, self.log());
         }
     }
 }

@@ -53,6 +53,17 @@ impl Wire {
         answer.status() == 200
     }
 
+    pub(crate) fn health(&self) -> String {
+        let mut answer = self.http.get(format!("{}/health", self.url)).call().unwrap();
+        answer.body_mut().read_to_string().unwrap()
+    }
+
+    /// The status and the body of the answer to a POST.
+    pub(crate) fn post(&self, path: &str) -> (u16, String) {
+        let mut answer = self.http.post(format!("{}{path}", self.url)).send_empty().unwrap();
+        (answer.status().as_u16(), answer.body_mut().read_to_string().unwrap())
+    }
+
     pub(crate) fn ids(&self, count: usize) -> Result<Vec<Id<Snowflake>>, Miss> {
         let answer = self.get(&format!("/v1/ids/snowflake?count={count}"))?;
         let texts = answer["ids"].as_array().unwrap().iter();

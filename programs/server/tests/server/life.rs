@@ -26,7 +26,7 @@ fn a_startup_error_names_the_cause_and_hides_secrets() {
         ("", "\u{feff}[limits]\r\nmax_batch = 5", 1, "line 2: unknown field `max_batch`"),
         ("", "[limits]\nmax-wait = 5", 1, "with a unit"),
         ("", "[limits]\nmax-batch = 10000000", 1, "answer-memory-mib = 401"),
-        ("", "[tokens]\na = 'hunter2hunter2'", 1, "line 2: expected a table"),
+        ("", "[tokens]\na = 'hunter2hunter2'", 1, "line 2, key tokens.a: expected a table"),
         ("", "[tokens.a]\nsecret = 'hunter2hunter2", 1, "line 2"),
         ("", "[tokens.a]\nsecret = 'hunter2'", 1, "8 or more"),
         ("", "[tokens.a]\nsecret = 'hunter2hunter2'", 1, "no rights"),
@@ -85,6 +85,23 @@ fn load_balancers_are_warned_before_the_port_closes() {
     assert_eq!(server.get("/health").json()["status"], "draining");
     let reply = server.get("/v1/ids");
     assert_eq!((reply.status, reply.header("connection")), (200, Some("close")));
+    server.signal(Signal::INT);
+    assert_eq!(server.exit_code(), Some(0));
+}
+
+#[test]
+fn the_health_routes_answer_haproxys_options() {
+    let mut server = Server::start("drain-delay = '10min'");
+    let status = |server: &Server, path: &str| {
+        Peer::connect(&server.http).send(format!("OPTIONS {path} HTTP/1.0\r\n\r\n")).reply().status
+    };
+    let all = |server: &Server| {
+        ["/", "/health", "/health/ready", "/health/live"].map(|path| status(server, path))
+    };
+    eventually(|| server.get("/health").status == 200);
+    assert_eq!(all(&server), [200; 4]);
+    server.signal(Signal::TERM);
+    eventually(|| all(&server) == [503, 503, 503, 200]);
     server.signal(Signal::INT);
     assert_eq!(server.exit_code(), Some(0));
 }

@@ -17,7 +17,7 @@ pub(crate) const LARGE: &str = "GET /v1/ids/uuid-v4?count=300000 HTTP/1.1\r\n\r\
 #[test]
 fn a_rate_covers_both_protocols_and_changes_without_a_restart() {
     let server = Server::start("rate = 1");
-    assert_eq!(server.get("/v1/ids/ulid?count=5000").status, 200);
+    assert_eq!(server.get("/v1/ids/ulid?count=60").status, 200);
     let refused = server.get("/v1/ids/ulid");
     refused.assert_refused(429, "1 a second");
     assert!(refused.header("retry-after").is_some());
@@ -30,6 +30,35 @@ fn a_rate_covers_both_protocols_and_changes_without_a_restart() {
 }
 
 #[test]
+fn one_request_takes_a_minute_of_the_rate_at_most() {
+    let server = Server::start("rate = 10");
+    server.get("/v1/sequences/a/numbers?count=10000000").assert_refused(400, "600 at most");
+    server.get("/v1/ids/ulid?count=601").assert_refused(400, "too_many_ids");
+    assert!(Peer::connect(&server.redis).command("INCRBY a 601").contains("600 at most"));
+    // A client of tinyid cannot ask for a smaller segment.
+    assert_eq!(server.get("/tinyid/id/nextSegmentIdSimple?bizType=a").text(), "0,120,600,1,0");
+}
+
+#[test]
+fn a_reload_forgives_no_debt() {
+    let server = Server::start("rate = 10");
+    assert_eq!(server.get("/v1/ids/ulid?count=600").status, 200);
+    assert_eq!(server.request("POST /v1/reload", "", "").status, 200);
+    assert_eq!(server.get("/v1/ids/ulid").status, 429);
+}
+
+#[test]
+fn a_server_at_its_limit_of_connections_is_live() {
+    let server = Server::start("max-connections = 1");
+    let mut first = Peer::connect(&server.redis);
+    assert_eq!(first.command("PING"), "+PONG");
+    // On a busy machine, the probe may come too late for the server's short wait.
+    eventually(|| server.get("/health/live").status == 200);
+    assert_eq!(server.get("/health/ready").status, 503);
+    assert_eq!(first.command("PING"), "+PONG");
+}
+
+#[test]
 fn a_connection_over_the_limit_gets_an_error() {
     let server = Server::start("max-connections = 1");
     let mut first = Peer::connect(&server.redis);
@@ -37,7 +66,7 @@ fn a_connection_over_the_limit_gets_an_error() {
     Peer::connect(&server.http).reply().assert_refused(503, "too many connections");
     assert_eq!(Peer::connect(&server.redis).line(), "-ERR max number of clients reached");
     drop(first);
-    eventually(|| server.get("/health/live").status == 200);
+    eventually(|| server.get("/v1/ids/ulid").status == 200);
 }
 
 #[test]

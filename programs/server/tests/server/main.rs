@@ -6,10 +6,15 @@
 mod access;
 mod life;
 mod limits;
+mod logs;
+mod manual;
 mod monitor;
 mod openapi;
+mod outages;
 mod peer;
 mod redis;
 mod routes;
 mod running;
 mod sequences;
+mod settings;
+mod strangers;

@@ -42,6 +42,27 @@ fn the_page_is_open_and_its_data_needs_the_right_to_monitor() {
 }
 
 #[test]
+fn the_metrics_count_by_token_name_also_after_a_reload() {
+    let server = Server::start(
+        "[tokens.'the \"shop\"']\nsecret = 'shop-secret'\nnamespaces = ['ulid', 'a']\n\
+         [anonymous]\nadmin = true",
+    );
+    let ask = |line| server.request(line, "authorization: Bearer shop-secret\r\n", "").status;
+    assert_eq!([ask("GET /v1/ids/ulid?count=30"), ask("GET /v1/ids")], [200, 403]);
+    assert_eq!(server.request("POST /v1/reload", "", "").status, 200);
+    assert_eq!(ask("GET /v1/sequences/a/numbers?count=12"), 200);
+    let metrics = server.get("/metrics");
+    for line in [
+        r#"idgen_token_issued_total{token="the \"shop\""} 42"#,
+        r#"idgen_token_requests_total{token="the \"shop\"",outcome="ok"} 2"#,
+        r#"idgen_token_requests_total{token="the \"shop\"",outcome="denied"} 1"#,
+        r#"idgen_token_issued_total{token="[anonymous]"} 0"#,
+    ] {
+        assert!(metrics.text().lines().any(|found| found == line), "{line}\n{}", metrics.text());
+    }
+}
+
+#[test]
 fn the_status_takes_the_issued_ids_apart() {
     let server = Server::start("");
     let ids = server.get("/v1/ids/uuid-v7?count=3").json();

@@ -40,6 +40,16 @@ fn no_command_moves_a_sequence_back() {
 }
 
 #[test]
+fn a_sequence_has_no_time_to_live_and_gets_none() {
+    let server = Server::start("");
+    let mut client = Peer::connect(&server.redis);
+    let replies = ["TTL a", "INCR a", "TTL a", "EXPIRE a 1", "PEXPIRE a 1 NX", "PTTL a"];
+    assert_eq!(replies.map(|it| client.command(it)), [":-2", ":1", ":-1", ":0", ":0", ":-1"]);
+    assert_eq!(server.log().matches("'a' to expire").count(), 1);
+    assert!(client.command("EVAL return(1) 1 a 1").starts_with("-ERR"));
+}
+
+#[test]
 fn incrby_of_several_numbers_is_refused_if_the_step_is_above_one() {
     let server = Server::start("[sequences]\nstep = 2\noffset = 2");
     let mut client = Peer::connect(&server.redis);

@@ -49,6 +49,15 @@ fn every_scheme_of_the_catalog_is_served() {
 }
 
 #[test]
+fn a_layout_that_has_ended_is_not_listed_and_raises_no_alert() {
+    let server = Server::start("");
+    server.get("/v1/ids/baidu").assert_refused(410, "exhausted");
+    assert!(server.get("/metrics").text().contains(r#"protocol="http",outcome="failed"} 0"#));
+    let listed = server.get("/v1/generators");
+    assert!(listed.text().contains("twitter") && !listed.text().contains("baidu"));
+}
+
+#[test]
 fn a_successor_inspects_each_id_by_its_own_layout() {
     let folder = TempDir::new().unwrap();
     fs::write(folder.path().join("next.toml"), include_str!("successor.toml")).unwrap();

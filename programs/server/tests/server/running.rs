@@ -49,8 +49,19 @@ impl Server {
 
     pub(crate) fn start_in(folder: TempDir, config: &str, flags: &[&str]) -> Self {
         write_config(folder.path(), config);
-        let (process, http, redis) = spawn(folder.path(), flags);
+        let command = usual_command(folder.path(), flags);
+        Self::run(folder, command)
+    }
+
+    /// Starts a server by a command that opens both ports.
+    pub(crate) fn run(folder: TempDir, command: Command) -> Self {
+        let (process, http, redis) = spawn(folder.path(), command);
         Self { process, folder, http, redis }
+    }
+
+    /// What the server has logged so far.
+    pub(crate) fn log(&self) -> String {
+        fs::read_to_string(self.folder.path().join("log")).unwrap_or_default()
     }
 
     pub(crate) fn configure(&self, config: &str) {
@@ -78,7 +89,8 @@ impl Server {
     pub(crate) fn restart(&mut self, signal: Signal) {
         self.signal(signal);
         self.exit_code();
-        (self.process, self.http, self.redis) = spawn(self.folder.path(), &[]);
+        let folder = self.folder.path();
+        (self.process, self.http, self.redis) = spawn(folder, usual_command(folder, &[]));
     }
 }
 
@@ -86,6 +98,9 @@ impl Drop for Server {
     fn drop(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();
+        if std::thread::panicking() {
+            eprintln!("{}", self.log());
+        }
     }
 }
 
@@ -94,11 +109,20 @@ fn write_config(folder: &Path, config: &str) {
     fs::write(folder.join("server.toml"), format!("[limits]\nmax-wait = '50s'\n{config}")).unwrap();
 }
 
-fn spawn(folder: &Path, flags: &[&str]) -> (Child, String, String) {
-    let usual = ["--listen", "0", "--redis", "0", "--config", "server.toml"];
-    let mut process =
-        command(folder).args(usual).args(flags).stdout(Stdio::piped()).spawn().unwrap();
+fn usual_command(folder: &Path, flags: &[&str]) -> Command {
+    let mut command = command(folder);
+    command.args(["--listen", "0", "--redis", "0", "--config", "server.toml"]).args(flags);
+    command
+}
+
+fn spawn(folder: &Path, mut command: Command) -> (Child, String, String) {
+    let log = fs::File::options().create(true).append(true).open(folder.join("log")).unwrap();
+    let mut process = command.stdout(Stdio::piped()).stderr(log).spawn().unwrap();
     let mut lines = BufReader::new(process.stdout.take().unwrap()).lines();
-    let mut address = || lines.next().unwrap().unwrap().split_once("://").unwrap().1.to_owned();
+    let mut address = || {
+        let line =
+            lines.next().unwrap_or_else(|| panic!("{:?}", fs::read_to_string(folder.join("log"))));
+        line.unwrap().split_once("://").unwrap().1.to_owned()
+    };
     (process, address(), address())
 }

@@ -1,0 +1,35 @@
+# One server with its records in a volume. See docs/deploy.md.
+#
+# The volume is the only record of the numbers that were issued. After `docker compose down --volumes`,
+# every sequence begins at 1 again.
+
+name: idgen
+
+services:
+  idgen:
+    build:
+      context: ..
+      dockerfile: deploy/Containerfile
+    image: idgen:0.1.0
+    environment:
+      IDGEN_TOKEN_FILE: /run/secrets/token
+    secrets: [token]
+    volumes: ["state:/var/lib/idgen"]
+    ports: ["127.0.0.1:7474:7474"]
+    healthcheck:
+      test: [CMD, curl, --fail, --silent, "http://127.0.0.1:7474/health/ready"]
+      interval: 5s
+      start_period: 20s
+    restart: unless-stopped
+    stop_grace_period: 30s
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    mem_limit: 512m
+
+secrets:
+  token:
+    file: secrets/token
+
+volumes:
+  state:

@@ -1,0 +1,54 @@
+//! The routes with which an operator declares what a store has kept through a restart or a restore.
+
+use idgen_range::Sequences;
+use serde_json::json;
+use tracing::warn;
+
+use super::answer::{self, Answer};
+use super::call::{Call, is_true};
+use super::sequences::description;
+use crate::refusal::Reason;
+
+/// Lets stopped sequences continue at their stored numbers, as `idgen sequence resume` does.
+pub(super) async fn resume(call: Call) -> Answer {
+    let caller = call.admin()?;
+    caller.check_namespace("*")?;
+    let [declared] = call.parameters(["nothing_was_lost"])?;
+    let is_declared = is_true("nothing_was_lost", declared.as_deref())?;
+    // Such a store has its records from a snapshot or a replica, which usually lags.
+    if !is_declared && call.service.place.sequence_store().may_come_back_empty() {
+        return Err(Reason::BadRequest.because(
+            "this store usually loses its last writes in a restart, and numbers would then repeat; \
+             set each sequence instead, or add nothing_was_lost=true if the store has every write",
+        ));
+    }
+    let resume = if is_declared { Sequences::declare_nothing_lost } else { Sequences::resume };
+    let resumed = call.service.ask(&caller, resume).await?;
+    call.service.troubles.forget();
+    for status in &resumed {
+        warn!(
+            "the sequence '{}' resumes at {}, as {} asked",
+            status.name, status.next, caller.name
+        );
+    }
+    let advice = call.service.advice(&caller);
+    let resumed: Vec<_> = resumed.iter().map(|status| description(status, &advice)).collect();
+    Ok(answer::json(&json!({ "resumed": resumed })))
+}
+
+/// Lets unknown names count as new sequences again, as `idgen sequence confirm` does.
+pub(super) async fn confirm(call: Call) -> Answer {
+    let caller = call.admin()?;
+    caller.check_namespace("*")?;
+    let [declared] = call.parameters(["none_missing"])?;
+    if !is_true("none_missing", declared.as_deref())? {
+        return Err(Reason::BadRequest.because(
+            "a sequence that the store has lost would begin at 1 again; set all lost sequences, \
+             and then add none_missing=true",
+        ));
+    }
+    call.service.ask(&caller, Sequences::confirm).await?;
+    call.service.troubles.forget();
+    warn!("{} has confirmed that no sequence is missing", caller.name);
+    Ok(answer::json(&json!({ "status": "confirmed" })))
+}

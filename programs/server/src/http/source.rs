@@ -1,0 +1,85 @@
+//! Reads from a request's headers whether it comes from a web page, or through a proxy.
+//!
+//! Browsers send `Sec-Fetch-Site` only over HTTPS and to localhost. Elsewhere they send `Origin`
+//! with a POST, and `Referer` unless the page forbids it. A GET without all three looks like any
+//! client's, so only tokens keep it out.
+
+use std::net::IpAddr;
+
+use axum::http::HeaderMap;
+
+use crate::access::Source;
+use crate::arguments::Arguments;
+
+/// The headers that matter here. A value that is not text is empty, and so matches no name.
+#[derive(Default)]
+struct Seen<'a> {
+    host: Option<&'a str>,
+    forwarded_host: Option<&'a str>,
+    fetch_site: Option<&'a str>,
+    origin: Option<&'a str>,
+    referer: Option<&'a str>,
+    is_forwarded: bool,
+}
+
+pub(super) fn of(headers: &HeaderMap, arguments: &Arguments) -> Source {
+    let (seen, hosts) = (Seen::read(headers), &arguments.allowed_hosts);
+    let is_listed = |name: &str| hosts.iter().any(|host| name_of(host).eq_ignore_ascii_case(name));
+    let is_unknown = seen.host.map(name_of).is_some_and(|name| !is_own(name) && !is_listed(name));
+    match seen.fetch_site {
+        Some("cross-site") => Source::OtherSite,
+        Some("same-site") => Source::OtherOrigin,
+        None if seen.names_other_origin(hosts) => Source::OtherOrigin,
+        _ if is_unknown && !hosts.is_empty() => Source::RefusedHost,
+        // A server on a public address cannot know the names under which clients reach it.
+        _ if is_unknown && arguments.listen.ip().to_canonical().is_loopback() => {
+            Source::UnknownHost
+        }
+        _ if seen.is_forwarded => Source::Proxy,
+        _ => Source::Direct,
+    }
+}
+
+impl<'a> Seen<'a> {
+    fn read(headers: &'a HeaderMap) -> Self {
+        let mut seen = Self::default();
+        for (name, value) in headers {
+            let name = name.as_str();
+            seen.is_forwarded |= matches!(name, "forwarded" | "via" | "x-real-ip")
+                || name.starts_with("x-forwarded-");
+            let place = match name {
+                "host" => &mut seen.host,
+                "x-forwarded-host" => &mut seen.forwarded_host,
+                "sec-fetch-site" => &mut seen.fetch_site,
+                "origin" => &mut seen.origin,
+                "referer" => &mut seen.referer,
+                _ => continue,
+            };
+            *place = Some(value.to_str().unwrap_or_default());
+        }
+        seen
+    }
+
+    fn names_other_origin(&self, hosts: &[String]) -> bool {
+        let Some(page) = self.origin.or(self.referer) else { return false };
+        // A sandboxed page has the origin `null`.
+        let Some((_, rest)) = page.split_once("://") else { return true };
+        let page = rest.split_once('/').map_or(rest, |(host, _)| host);
+        let own = [self.host, self.forwarded_host].into_iter().flatten();
+        !own.chain(hosts.iter().map(String::as_str)).any(|host| host.eq_ignore_ascii_case(page))
+    }
+}
+
+/// A host without its port, its brackets and its final dot.
+fn name_of(host: &str) -> &str {
+    match host.strip_prefix('[') {
+        Some(rest) => rest.split_once(']').map_or(host, |(address, _)| address),
+        None => host.split_once(':').map_or(host, |(name, _)| name).trim_end_matches('.'),
+    }
+}
+
+/// Whether no stranger can decide where this name leads.
+fn is_own(name: &str) -> bool {
+    let last_label = name.rsplit_once('.').map_or(name, |(_, label)| label);
+    last_label.eq_ignore_ascii_case("localhost") || name.parse::<IpAddr>().is_ok()
+}

@@ -1,0 +1,82 @@
+//! Logs why sequences issue no numbers. Requests and health reports notice the same trouble many
+//! times a second, so each subject gets one line a minute at most.
+
+use std::collections::HashMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use idgen::Place;
+use idgen::input::excerpt;
+use idgen_range::Error;
+use tokio::time::Instant;
+use tracing::{error, warn};
+
+use crate::advice::Advice;
+
+const INTERVAL: Duration = Duration::from_secs(60);
+
+/// At most this many sequences are logged in one interval, because clients choose the names.
+const MAX_SUBJECTS: usize = 100;
+
+pub(crate) struct Troubles {
+    place: Place,
+    /// When each subject was last logged.
+    logged: Mutex<HashMap<Subject, Instant>>,
+}
+
+#[derive(PartialEq, Eq, Hash)]
+enum Subject {
+    Store,
+    Expiry,
+    Sequence(String),
+}
+
+impl Troubles {
+    pub(crate) fn new(place: Place) -> Self {
+        Self { place, logged: Mutex::default() }
+    }
+
+    /// Logs an error of a sequence, unless the caller has caused it.
+    pub(crate) fn note(&self, trouble: &Error) {
+        let subject = match trouble {
+            Error::Stopped { name, .. } | Error::Exhausted { name, .. } => {
+                Subject::Sequence(name.clone())
+            }
+            Error::Moved | Error::NewerFormat { .. } => Subject::Store,
+            Error::Unavailable(cause) => return self.note_outage(&cause.to_string()),
+            _ => return,
+        };
+        if self.is_due(subject) {
+            error!("{}", Advice::full(&self.place).message(trouble));
+        }
+    }
+
+    pub(crate) fn note_outage(&self, cause: &str) {
+        if self.is_due(Subject::Store) {
+            warn!("sequences cannot use the store: {cause}");
+        }
+    }
+
+    /// Warns that a client expects a counter to begin again, as a rate limiter does.
+    pub(crate) fn note_expiry(&self, name: &str) {
+        if self.is_due(Subject::Expiry) {
+            warn!("a client asked for '{}' to expire, but a sequence never does", excerpt(name));
+        }
+    }
+
+    /// Lets the next trouble be logged at once. Call this after an operator has mended something.
+    pub(crate) fn forget(&self) {
+        self.logged().clear();
+    }
+
+    fn is_due(&self, subject: Subject) -> bool {
+        let (mut logged, now) = (self.logged(), Instant::now());
+        logged.retain(|_, time| now - *time < INTERVAL);
+        let has_room = logged.len() < MAX_SUBJECTS || !matches!(subject, Subject::Sequence(_));
+        has_room && !logged.contains_key(&subject) && logged.insert(subject, now).is_none()
+    }
+
+    fn logged(&self) -> MutexGuard<'_, HashMap<Subject, Instant>> {
+        self.logged.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

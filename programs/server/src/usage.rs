@@ -1,0 +1,73 @@
+//! Counts what each token takes, for the metrics.
+
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use idgen_metrics::{Metrics, Outcome};
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric, text};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::counter::ConstCounter;
+use prometheus_client::registry::Registry;
+
+const OUTCOMES: [Outcome; 5] =
+    [Outcome::Ok, Outcome::Invalid, Outcome::Denied, Outcome::Limited, Outcome::Failed];
+
+/// The counts of one token.
+#[derive(Debug, Default)]
+pub(crate) struct Usage {
+    /// In the order of `OUTCOMES`.
+    requests: [AtomicU64; OUTCOMES.len()],
+    /// Ids and numbers together.
+    issued: AtomicU64,
+}
+
+impl Usage {
+    pub(crate) fn served(&self, count: u64) {
+        self.requests[0].fetch_add(1, Relaxed);
+        self.issued.fetch_add(count, Relaxed);
+    }
+
+    pub(crate) fn refused(&self, outcome: Outcome) {
+        if let Some(index) = OUTCOMES.iter().position(|known| *known == outcome) {
+            self.requests[index].fetch_add(1, Relaxed);
+        }
+    }
+}
+
+/// The text for Prometheus: `metrics`, and the counts of each token under its name.
+pub(crate) fn encode(metrics: &Metrics, tokens: Vec<(String, Arc<Usage>)>) -> String {
+    let mut registry = Registry::default();
+    registry.register_collector(Box::new(metrics.clone()));
+    if !tokens.is_empty() {
+        registry.register_collector(Box::new(Tokens(tokens)));
+    }
+    let mut encoded = String::new();
+    let written = text::encode(&mut encoded, &registry);
+    debug_assert!(written.is_ok(), "writing to a string cannot fail");
+    encoded
+}
+
+#[derive(Debug)]
+struct Tokens(Vec<(String, Arc<Usage>)>);
+
+impl Collector for Tokens {
+    fn encode(&self, mut out: DescriptorEncoder<'_>) -> fmt::Result {
+        let counter = |count: &AtomicU64| ConstCounter::new(count.load(Relaxed));
+        let (name, help) = ("idgen_token_issued", "Ids and numbers that a token has taken.");
+        let mut family = out.encode_descriptor(name, help, None, MetricType::Counter)?;
+        for (token, usage) in &self.0 {
+            counter(&usage.issued).encode(family.encode_family(&[("token", token.as_str())])?)?;
+        }
+        let (name, help) = ("idgen_token_requests", "A token's requests for ids and numbers.");
+        let mut family = out.encode_descriptor(name, help, None, MetricType::Counter)?;
+        for (token, usage) in &self.0 {
+            for (outcome, count) in OUTCOMES.iter().zip(&usage.requests) {
+                let labels = [("token", token.as_str()), ("outcome", outcome.name())];
+                counter(count).encode(family.encode_family(&labels)?)?;
+            }
+        }
+        Ok(())
+    }
+}

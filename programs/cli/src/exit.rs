@@ -56,9 +56,12 @@ pub(crate) fn note(message: &str) {
     print("note:", AnsiColor::Yellow, message);
 }
 
-/// Hides the passwords of the command line in a message that may quote its arguments.
+/// Hides the passwords of the command line and of our variables in a message that may quote them.
 pub(crate) fn without_passwords(message: &str) -> String {
-    hide_quoted(message, std::env::args_os().map(|word| word.to_string_lossy().into_owned()))
+    let ours =
+        std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"IDGEN_"));
+    let words = std::env::args_os().chain(ours.map(|(_, value)| value));
+    hide_quoted(message, words.map(|word| word.to_string_lossy().into_owned()))
 }
 
 /// Prints a message with all control characters escaped, except for line ends. Messages quote ids,

@@ -59,6 +59,8 @@ pub(crate) struct Caller {
     pub(crate) is_admin: bool,
     /// Why the caller lacks a right that other clients without a token have.
     pub(crate) doubt: Option<&'static str>,
+    /// A copy of `limits.max-range`, which saves each `INCR` a look at the configuration.
+    pub(crate) max_range: u64,
     pub(crate) rate: Option<Rate>,
     /// `None` if the server has no tokens, because the totals then say the same.
     pub(crate) usage: Option<Arc<Usage>>,
@@ -159,6 +161,17 @@ impl Caller {
 
     pub(crate) fn check_admin(&self) -> Result<(), Refusal> {
         self.check_right(self.is_admin, "admin")
+    }
+
+    /// Checks the namespace, the size and the rate of a request for numbers.
+    pub(crate) fn admit_range(&self, name: &str, count: u64) -> Result<(), Refusal> {
+        self.check_namespace(name)?;
+        if count > self.max_range {
+            let limit = self.max_range;
+            let message = format!("a range may have {limit} numbers at most (limits.max-range)");
+            return Err(Reason::TooManyIds.because(message));
+        }
+        self.charge(count)
     }
 
     /// Counts ids or numbers against the caller's rate limit, and fails if the limit is exceeded.

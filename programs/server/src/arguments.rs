@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::builder::BoolishValueParser;
+use idgen::Recipe;
 use idgen::config::parse_window;
 
 /// The text that follows the flags in `--help`.
@@ -124,12 +125,18 @@ pub(crate) enum LogFormat {
 }
 
 impl Arguments {
-    /// The values of `--generator`. A comma separates two values, unless it is in a file's name.
+    /// The values of `--generator`. Commas separate values only if each is a scheme or a file. So a
+    /// file's name may have one, and an error quotes a wrong value whole, with any password hidden.
     pub(crate) fn generators(&self) -> Vec<&str> {
+        let is_known = |part: &str| Recipe::named(part).is_some() || Path::new(part).exists();
         let values = self.generators.iter().flat_map(|value| {
-            value.splitn(if Path::new(value).exists() { 1 } else { usize::MAX }, ',')
+            value.splitn(if value.split(',').all(is_known) { usize::MAX } else { 1 }, ',')
         });
         values.collect()
+    }
+
+    pub(crate) const fn names_generator(&self) -> bool {
+        !self.generators.is_empty()
     }
 
     /// The first address that other machines may be able to reach.

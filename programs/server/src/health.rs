@@ -73,7 +73,7 @@ fn obstacle(service: &Service, sequences: &[Status], advice: &Advice) -> Option<
     // If the operator has named no generator and no client has used one, the server may be meant
     // only for sequences. A load balancer should then keep it while it has numbers.
     let is_spare = |served: &Served| {
-        service.arguments.generators().is_empty()
+        !service.arguments.names_generator()
             && sequences.iter().any(|status| status.buffered > 0 && !status.is_stale())
             && !served.was_asked()
     };

@@ -4,7 +4,6 @@
 //! [`Service::take`]. Both check the caller's right to the namespace, the size of the request and
 //! the rate limit.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
@@ -122,7 +121,7 @@ impl Service {
         name: &str,
         count: u64,
     ) -> Result<T, Refusal> {
-        if let Err(refusal) = self.admit_range(caller, name, count) {
+        if let Err(refusal) = caller.admit_range(name, count) {
             return Err(caller.refused(refusal));
         }
         if let Some(run) = self.sequences().cached(name).and_then(|open| open.try_take(count)) {
@@ -235,16 +234,6 @@ impl Service {
         self.is_draining.load(Relaxed)
     }
 
-    fn admit_range(&self, caller: &Caller, name: &str, count: u64) -> Result<(), Refusal> {
-        caller.check_namespace(name)?;
-        let limit = self.config().limits.max_range;
-        if count > limit {
-            let message = format!("a range may have {limit} numbers at most (limits.max-range)");
-            return Err(Reason::TooManyIds.because(message));
-        }
-        caller.charge(count)
-    }
-
     /// Logs a failure of the sequences' store, and returns the refusal to send.
     fn report(&self, caller: &Caller, refusal: Refusal) -> Refusal {
         if refusal.reason == Reason::Unavailable {
@@ -271,21 +260,9 @@ fn open_or_explain(sequences: &Sequences, name: &str) -> Result<Sequence, idgen_
     })
 }
 
-/// The folder of `--state`. For `--window`, which needs a folder, `IDGEN_STATE` may name it too.
-fn folder(arguments: &Arguments) -> Result<Option<PathBuf>, Error> {
-    if arguments.state.is_some() || arguments.window.is_none() {
-        return Ok(arguments.state.clone());
-    }
-    let has_store = arguments.store.is_some() || std::env::var_os(STORE_VARIABLE).is_some();
-    match std::env::var_os("IDGEN_STATE").filter(|folder| !folder.is_empty() && !has_store) {
-        Some(folder) => Ok(Some(folder.into())),
-        None => Err(Error::usage("--window needs --state DIR; a store has window= in its address")),
-    }
-}
-
 /// The folder or the store that the flags name, or else the environment.
 fn place(arguments: &Arguments) -> Result<Place, Error> {
-    let place = match (&arguments.store, &folder(arguments)?) {
+    let place = match (&arguments.store, &arguments.state) {
         // A deployment template leaves an empty value if one is missing. On a folder each, the
         // replicas would issue the same numbers.
         (Some(address), _) if address.trim().is_empty() => Err(Error::usage(

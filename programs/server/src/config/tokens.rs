@@ -118,6 +118,7 @@ impl Context<'_> {
             may_monitor: monitor,
             is_admin: admin,
             doubt: None,
+            max_range: self.limits.max_range,
             rate: rate.or(self.limits.rate).map(|rate| Rate::new(rate, old_rate)),
             usage: Some(old.and_then(|old| old.usage.clone()).unwrap_or_default()),
         })

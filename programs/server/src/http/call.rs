@@ -4,7 +4,6 @@
 
 use std::borrow::Cow;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::body::{Body, HttpBody as _};
 use axum::extract::{FromRequest, FromRequestParts, Path, Request};
@@ -45,7 +44,7 @@ struct Posted(Vec<u8>);
 
 /// Reads the body before routing. If a handler left the body unread, hyper would close the
 /// connection.
-pub(super) async fn read_body(request: Request, limit: Duration) -> Result<Request, Refusal> {
+pub(super) async fn read_body(request: Request, service: &Service) -> Result<Request, Refusal> {
     if request.body().is_end_stream() {
         return Ok(request);
     }
@@ -56,6 +55,7 @@ pub(super) async fn read_body(request: Request, limit: Duration) -> Result<Reque
     // The body needs its own time limit. The connection's timer (`Timed`) assumes that a request is
     // complete once the server writes anything, but the server can write `100 Continue` before the
     // body arrives. From then on, only the much longer `idle-timeout` would apply.
+    let limit = service.config().limits.client_timeout;
     let read = timeout(limit, axum::body::to_bytes(body, MAX_BODY_BYTES)).await;
     let late = |_| Reason::TooSlow.because(format!("the body did not come within {limit:?}"));
     let bytes = read.map_err(late)?.map_err(|_| {

@@ -93,9 +93,8 @@ impl Http {
         peer: SocketAddr,
     ) -> Result<Response, Infallible> {
         let is_counted = asks_for_ids(request.uri().path());
-        let limit = self.service.config().limits.client_timeout;
         let line = self.service.arguments.access_log.then(|| request_line(&request));
-        let request = call::read_body(request.map(Body::new), limit).await;
+        let request = call::read_body(request.map(Body::new), &self.service).await;
         let (request, token) = match request {
             Ok(request) if line.is_some() => self.with_token_name(request),
             unlogged => (unlogged, None),

@@ -80,6 +80,9 @@ fn name_of(host: &str) -> &str {
 
 /// Whether no stranger can decide where this name leads.
 fn is_own(name: &str) -> bool {
-    let last_label = name.rsplit_once('.').map_or(name, |(_, label)| label);
-    last_label.eq_ignore_ascii_case("localhost") || name.parse::<IpAddr>().is_ok()
+    let last_label = || name.rsplit_once('.').map_or(name, |(_, label)| label);
+    // The first comparison only saves time.
+    name == "127.0.0.1"
+        || last_label().eq_ignore_ascii_case("localhost")
+        || name.parse::<IpAddr>().is_ok()
 }

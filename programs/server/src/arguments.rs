@@ -46,8 +46,7 @@ pub struct Arguments {
     /// ~/.local/state/idgen]
     #[arg(long, value_name = "DIR")]
     pub(crate) state: Option<PathBuf>,
-    /// Longest window in the folder of --state, from 1s to 1h. A store has window= in its address
-    /// [default: 2s]
+    /// Longest window in a state folder, from 1s to 1h [default: 2s]
     #[arg(long, value_name = "DURATION", value_parser = parse_window, env = "IDGEN_WINDOW")]
     pub(crate) window: Option<Duration>,
     /// TOML file with limits, tokens and TLS certificates

@@ -65,7 +65,7 @@ fn warning(event: &Event) -> Option<String> {
     Some(match event {
         Event::ClockBehind { seconds } => format!("the clock was set back by {seconds:.0} s"),
         Event::Failed { error } => format!("windows cannot be renewed: {error}"),
-        Event::Lost { error } => format!("{error}; taking another node id"),
+        Event::Lost { error } => format!("{error}; ids resume when a node id is granted"),
         Event::Restored => {
             "the clock jumped ahead, as in a restored snapshot: taking a new window".into()
         }

@@ -74,7 +74,7 @@ migrations_on_mysql() {
 
 step_kubernetes() {
     local programs data=$scratch/kubernetes port proxy
-    from_conda kubernetes-server kubernetes-client
+    from_conda kubernetes-server kubernetes-client docker-compose
     PATH=$programs:$PATH
     start_etcd
     port=$(free_port)
@@ -89,6 +89,8 @@ step_kubernetes() {
     ((!thorough)) || tests --test fleet_changes -- --ignored kubernetes
     build_with_tests
     in_a_pod "$data" "$port"
+    check_manifests "$data" "$port"
+    check_compose
 }
 
 # start_kubernetes FOLDER PORT: starts an API server with access control on the etcd of start_etcd.

@@ -72,7 +72,7 @@ impl AnyIds {
     /// # Errors
     /// As for [`from_env`](Self::from_env).
     pub async fn from_env_async(scheme: &str) -> Result<Self, OpenError> {
-        Self::opened_async(setup::recipe(scheme)?, setup::lease_from_env).await
+        Self::open_recipe(setup::recipe(scheme)?, None).await
     }
 
     /// Takes the node id from this store: the address of a server, or [a folder](Place::at).
@@ -90,6 +90,19 @@ impl AnyIds {
     pub async fn open_async(scheme: &str, store: &str) -> Result<Self, OpenError> {
         let lease = |recipe| setup::lease(recipe, Place::at(store)?);
         Self::opened_async(setup::recipe(scheme)?, lease).await
+    }
+
+    /// [`open_async`](Self::open_async) for a recipe whose settings the caller has changed. Without
+    /// a place, the environment decides, as in [`from_env`](Self::from_env).
+    ///
+    /// # Errors
+    /// As for [`open`](Self::open).
+    pub async fn open_recipe(recipe: Recipe, place: Option<Place>) -> Result<Self, OpenError> {
+        let lease = |recipe| match place {
+            Some(place) => setup::lease(recipe, place),
+            None => setup::lease_from_env(recipe),
+        };
+        Self::opened_async(recipe, lease).await
     }
 
     /// Makes the same ids in every run, as [`Ids::for_test`](crate::Ids::for_test) does.
@@ -213,6 +226,13 @@ impl AnyIds {
         latest.map_or(self.scheme, |word| self.id(word).scheme())
     }
 
+    /// The scheme of an id that this handle has made, given as a number.
+    #[must_use]
+    #[inline(always)]
+    pub fn scheme_of(&self, word: u128) -> &'static Scheme {
+        self.lease().and_then(|leased| leased.later_scheme(word)).unwrap_or(self.scheme)
+    }
+
     /// The old and the new scheme, if the handle has followed a change of the fleet's layout.
     #[must_use]
     pub fn succession(&self) -> Option<&Succession> {
@@ -311,8 +331,7 @@ impl AnyIds {
 
     #[inline(always)]
     fn id(&self, word: u128) -> AnyId {
-        let later = self.lease().and_then(|leased| leased.later_scheme(word));
-        AnyId::new(word, later.unwrap_or(self.scheme))
+        AnyId::new(word, self.scheme_of(word))
     }
 
     fn ids(&self, words: &[u128]) -> Vec<AnyId> {

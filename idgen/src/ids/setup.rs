@@ -14,6 +14,17 @@ pub const NODE_VARIABLE: &str = "IDGEN_NODE";
 /// Whether the warning about a folder in a container was given. It guards no other memory.
 static HAS_WARNED: AtomicBool = AtomicBool::new(false);
 
+impl Recipe {
+    /// The scheme with this name, or else the configuration file with this path, as
+    /// [`AnyIds::open`](crate::AnyIds::open) finds it.
+    ///
+    /// # Errors
+    /// If there is neither, or the file is wrong, or the scheme has no generator.
+    pub fn load(scheme: &str) -> Result<Self, OpenError> {
+        recipe(scheme)
+    }
+}
+
 /// Finds a scheme by its name, or else reads the configuration file with this path.
 pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
     if let Some(recipe) = Recipe::named(scheme) {

@@ -1,0 +1,136 @@
+//! The one error of all packages, and the guard that turns a panic into it.
+
+use std::fmt;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use idgen::lease::{LeaseError, StoreError};
+use idgen::{GenerateError, OpenError, sequence};
+
+/// What the caller can do about an [`Error`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// An argument, a configuration file or an environment variable is wrong.
+    Invalid,
+    /// There is no id at the moment: the store is away, no node id is free, or the clock is behind.
+    /// A retry may help.
+    Unavailable,
+    /// An operator must act: the layout has ended, a sequence is stopped or used up, or the store
+    /// has other records than this process expects.
+    Refused,
+    /// The handle was closed.
+    Closed,
+    /// idgen has a bug.
+    Internal,
+}
+
+impl Kind {
+    /// The kind's name in lower case, such as `invalid`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Invalid => "invalid",
+            Self::Unavailable => "unavailable",
+            Self::Refused => "refused",
+            Self::Closed => "closed",
+            Self::Internal => "internal",
+        }
+    }
+}
+
+/// Why a call has failed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Error {
+    /// What the caller can do.
+    pub kind: Kind,
+    /// What is wrong, and the way out.
+    pub message: String,
+}
+
+impl Error {
+    /// An error of this kind.
+    pub fn new(kind: Kind, message: impl fmt::Display) -> Self {
+        Self { kind, message: message.to_string() }
+    }
+
+    /// The error for a wrong argument.
+    pub fn invalid(message: impl fmt::Display) -> Self {
+        Self::new(Kind::Invalid, message)
+    }
+
+    /// The error for a handle that was closed.
+    #[must_use]
+    pub fn closed() -> Self {
+        Self::new(Kind::Closed, "the handle is closed; open a new one")
+    }
+}
+
+/// Runs a call, and turns a panic into an error of the kind [`Kind::Internal`]. Without a panic,
+/// this costs nothing.
+///
+/// # Errors
+/// The call's own error, or its panic.
+#[inline(always)]
+pub fn guard<T, E: From<Error>>(call: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
+    // A panic leaves no state behind that could repeat an id: a position is used up before its id
+    // is made.
+    catch_unwind(AssertUnwindSafe(call)).unwrap_or_else(|panic| Err(of_panic(&*panic).into()))
+}
+
+#[cold]
+fn of_panic(panic: &(dyn std::any::Any + Send)) -> Error {
+    let text = panic.downcast_ref::<String>().map(String::as_str);
+    let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("a panic");
+    Error::new(Kind::Internal, format_args!("idgen has a bug, please report it: {text}"))
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.message)
+    }
+}
+
+impl std::error::Error for Error {}
+
+impl From<OpenError> for Error {
+    fn from(error: OpenError) -> Self {
+        let kind = match &error {
+            OpenError::Lease(LeaseError::Store(error)) => kind_of_store(error),
+            OpenError::Lease(
+                LeaseError::Early { .. } | LeaseError::Keeper(_) | LeaseError::Forked,
+            ) => Kind::Unavailable,
+            _ => Kind::Invalid,
+        };
+        Self::new(kind, error)
+    }
+}
+
+fn kind_of_store(error: &StoreError) -> Kind {
+    match error {
+        StoreError::Io { .. }
+        | StoreError::Held { .. }
+        | StoreError::NoneFree { .. }
+        | StoreError::NotStarted { .. }
+        | StoreError::Lost { .. }
+        | StoreError::Server { .. } => Kind::Unavailable,
+        _ => Kind::Refused,
+    }
+}
+
+impl From<GenerateError> for Error {
+    fn from(error: GenerateError) -> Self {
+        let has_ended = matches!(error, GenerateError::LayoutEnded(_));
+        Self::new(if has_ended { Kind::Refused } else { Kind::Unavailable }, error)
+    }
+}
+
+impl From<sequence::Error> for Error {
+    fn from(error: sequence::Error) -> Self {
+        use sequence::Error::{BadName, BadValue, NoneFree, Unavailable, Unknown};
+        let kind = match error {
+            BadName { .. } | BadValue { .. } | Unknown { .. } => Kind::Invalid,
+            Unavailable(_) | NoneFree { .. } => Kind::Unavailable,
+            _ => Kind::Refused,
+        };
+        Self::new(kind, error)
+    }
+}

@@ -1,0 +1,63 @@
+//! The open handles of this process, which it closes when it exits.
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+use idgen::lease::PerProcess;
+
+use crate::{Error, guard};
+
+/// The state behind a handle.
+pub(crate) trait Close: Send + Sync + 'static {
+    fn close(&self) -> Result<(), Error>;
+}
+
+/// A forked child begins with an empty list, and adds each inherited handle that it uses.
+static OPEN: PerProcess<Mutex<Vec<Weak<dyn Close>>>> = PerProcess::new();
+
+/// Whether `exit` calls us. A forked child inherits both the flag and the registration.
+static IS_HOOKED: AtomicBool = AtomicBool::new(false);
+
+/// Remembers which process has a handle in its list: its fork generation plus 1.
+#[derive(Debug, Default)]
+pub(crate) struct Listed(AtomicU64);
+
+impl Listed {
+    /// Adds the handle to this process's list, unless it is there.
+    pub(crate) fn ensure<T: Close>(&self, handle: &Arc<T>) {
+        let here = idgen_fork::generation().wrapping_add(1);
+        if self.0.load(Ordering::Relaxed) == here || self.0.swap(here, Ordering::Relaxed) == here {
+            return;
+        }
+        if !IS_HOOKED.swap(true, Ordering::Relaxed) {
+            // Without the hook, a node id stays taken until it expires, as after a crash.
+            idgen_fork::at_exit(at_exit);
+        }
+        let mut open = open();
+        if open.len() == open.capacity() {
+            open.retain(|handle| handle.strong_count() > 0);
+        }
+        open.push(Arc::<T>::downgrade(handle));
+    }
+}
+
+/// Closes all handles that this process has opened or used, and waits for their stores.
+///
+/// `exit` does this by itself. Call it before the process ends in another way, such as `_exit`.
+pub fn close_all() {
+    let handles = std::mem::take(&mut *open());
+    for handle in handles.iter().filter_map(Weak::upgrade) {
+        // What is not given back expires, or becomes a gap.
+        let _ = guard(move || handle.close());
+    }
+}
+
+extern "C" fn at_exit() {
+    // The language's runtime may be gone.
+    crate::log::disconnect();
+    close_all();
+}
+
+fn open() -> MutexGuard<'static, Vec<Weak<dyn Close>>> {
+    OPEN.here().lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,270 @@
+//! `Ids`: a generator that can be closed.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use idgen::generator::ErasedGenerator;
+use idgen::succession::Succession;
+use idgen::{AnyIds, Place, Recipe, lease};
+
+use crate::exit::{Close, Listed};
+use crate::{Error, Pending, Scheme, TextBuf, log};
+
+/// How many ids [`Ids::fill`] makes at a time. They fit into the processor's first cache.
+const CHUNK: usize = 1_024;
+
+/// What to open.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Options {
+    /// The name of a scheme, or the path of a configuration file.
+    pub scheme: String,
+    /// The address of a server, or a folder whose path is absolute or begins with a dot. The default
+    /// is `IDGEN_STORE`, or else the state folder.
+    pub store: Option<String>,
+    /// The node id to lease. The default is any free one, or `IDGEN_NODE` if `store` is `None`.
+    pub node: Option<u64>,
+    /// How long a call may wait for an id. The default is 1 s.
+    pub max_wait: Option<Duration>,
+}
+
+impl Options {
+    /// This scheme, with the defaults.
+    pub fn of(scheme: impl Into<String>) -> Self {
+        Self { scheme: scheme.into(), ..Self::default() }
+    }
+}
+
+/// Makes ids of one scheme.
+#[derive(Clone, Debug)]
+pub struct Ids(Arc<Shared>);
+
+#[derive(Debug)]
+struct Shared {
+    ids: AnyIds,
+    /// It guards no other memory: the lease itself stops ids when it is closed.
+    is_closed: AtomicBool,
+    listed: Listed,
+    bits: u8,
+    /// The predecessor in the configuration file.
+    succession: Option<Succession>,
+}
+
+impl Ids {
+    /// Opens a handle. If the scheme needs a node id, the call waits for the store: 2 s in a new
+    /// folder, and 12 s on a server that has no records. Otherwise it is ready at once.
+    pub fn open(options: Options) -> Pending<Self> {
+        Pending::new(async move {
+            log::subscribe();
+            let mut recipe = Recipe::load(&options.scheme)?;
+            recipe.settings.node = options.node.or(recipe.settings.node);
+            recipe.settings.max_wait = options.max_wait.or(recipe.settings.max_wait);
+            let place = match (&options.store, options.node) {
+                (Some(store), _) => Some(Place::at(store)?),
+                // The argument wins over IDGEN_NODE.
+                (None, Some(_)) => Some(Place::from_env()?),
+                (None, None) => None,
+            };
+            Ok(Self::new(AnyIds::open_recipe(recipe, place).await?, recipe.succession))
+        })
+    }
+
+    /// A handle that makes the same ids in every run and in every language, without store or clock.
+    ///
+    /// # Errors
+    /// If the scheme is unknown.
+    pub fn for_test(scheme: &str, seed: u64) -> Result<Self, Error> {
+        Ok(Self::new(AnyIds::for_test(scheme, seed)?, None))
+    }
+
+    fn new(ids: AnyIds, succession: Option<Succession>) -> Self {
+        let (bits, listed) = (ids.scheme().layout.width(), Listed::default());
+        let shared = Arc::new(Shared { ids, is_closed: false.into(), listed, bits, succession });
+        shared.listed.ensure(&shared);
+        Self(shared)
+    }
+
+    /// The next id, if there is one now. After `None`, call [`generate`](Self::generate).
+    #[must_use]
+    #[inline(always)]
+    pub fn try_generate(&self) -> Option<u128> {
+        if self.is_closed() {
+            return None;
+        }
+        self.0.ids.try_generate_word().inspect_err(|_| self.stalled()).ok()
+    }
+
+    /// The next id. The call waits for up to [`Options::max_wait`].
+    pub fn generate(&self) -> Pending<u128> {
+        let this = self.clone();
+        Pending::new(async move {
+            let mut word = [0];
+            this.fill_async(&mut word).await.map(|()| word[0])
+        })
+    }
+
+    /// Fills the front of `out` with the ids that there are now, and returns their number.
+    #[must_use]
+    pub fn try_fill(&self, out: &mut [u128]) -> usize {
+        if self.is_closed() || out.is_empty() {
+            return 0;
+        }
+        self.0.ids.try_fill_words(out).inspect_err(|_| self.stalled()).unwrap_or(0)
+    }
+
+    /// Makes `count` ids, and passes them to `write` in order, up to 1,024 at a time. If there is no
+    /// id at the moment, calls `wait`, which can be [`Pending::block`].
+    ///
+    /// # Errors
+    /// The first error of `write` or `wait`. Also if the handle is closed.
+    #[inline]
+    pub fn fill<E: From<Error>>(
+        &self,
+        count: usize,
+        mut write: impl FnMut(&[u128]) -> Result<(), E>,
+        mut wait: impl FnMut(Pending<u128>) -> Result<u128, E>,
+    ) -> Result<(), E> {
+        self.check_open()?;
+        let (mut chunk, mut left) = (vec![0; count.min(CHUNK)], count);
+        while left > 0 {
+            let mut made = self.try_fill(&mut chunk[..left.min(CHUNK)]);
+            if made == 0 {
+                (chunk[0], made) = (wait(self.generate())?, 1);
+            }
+            write(&chunk[..made])?;
+            left -= made;
+        }
+        Ok(())
+    }
+
+    /// `count` ids, for a caller that cannot use [`fill`](Self::fill) because it must not block. Get
+    /// `count` from [`batch_size`](crate::batch_size).
+    pub fn generate_batch(&self, count: usize) -> Pending<Vec<u128>> {
+        let this = self.clone();
+        Pending::new(async move {
+            let mut words = vec![0; count];
+            this.fill_async(&mut words).await.map(|()| words)
+        })
+    }
+
+    /// The width of the ids: 64 or 128.
+    #[must_use]
+    #[inline(always)]
+    pub fn bits(&self) -> u8 {
+        self.0.bits
+    }
+
+    /// The text of an id that this handle has made. It is ASCII, and has at most 39 bytes. For other
+    /// ids and forms, use [`Scheme::format`].
+    #[must_use]
+    #[inline(always)]
+    pub fn text(&self, id: u128) -> TextBuf {
+        self.0.ids.scheme_of(id).format(id)
+    }
+
+    /// The scheme, which reads, writes and inspects ids. It changes if the fleet changes its layout,
+    /// so do not keep it. This works on a closed handle too.
+    #[must_use]
+    pub fn scheme(&self) -> Scheme {
+        let succession = self.0.ids.succession().copied().or(self.0.succession);
+        Scheme::new(*self.0.ids.scheme(), succession)
+    }
+
+    /// The state of the lease. The call does not wait.
+    ///
+    /// # Errors
+    /// If the handle is closed.
+    pub fn health(&self) -> Result<Health, Error> {
+        self.check_open()?;
+        let (health, reserve) = (self.0.ids.health(), self.0.ids.reserve());
+        let state = match health {
+            lease::Health::Good => State::Good,
+            lease::Health::Degraded { .. } => State::Degraded,
+            _ => State::Homeless,
+        };
+        let message = match &reserve {
+            Some(reserve) => format!("{health}; {reserve}"),
+            None => health.to_string(),
+        };
+        Ok(Health { state, message, node: self.0.ids.node(), reserve: reserve.map(|it| it.left) })
+    }
+
+    /// Gives back the node id, and waits up to 1 s for the store. Later calls, and those that are
+    /// waiting for the store, fail. A second call does nothing. To close without blocking, put this
+    /// into [`Pending::blocking`].
+    ///
+    /// # Errors
+    /// Only after a panic.
+    pub fn close(&self) -> Result<(), Error> {
+        crate::guard(|| self.0.close())
+    }
+
+    /// Whether the handle was closed.
+    #[must_use]
+    #[inline(always)]
+    pub fn is_closed(&self) -> bool {
+        self.0.is_closed.load(Ordering::Relaxed)
+    }
+
+    async fn fill_async(&self, out: &mut [u128]) -> Result<(), Error> {
+        self.check_open()?;
+        self.stalled();
+        let filled = self.0.ids.fill_words_async(out).await;
+        self.check_open()?;
+        filled.map_err(|failed| failed.error.into())
+    }
+
+    fn check_open(&self) -> Result<(), Error> {
+        if self.is_closed() { Err(Error::closed()) } else { Ok(()) }
+    }
+
+    /// The first call of a forked child stalls, and makes the child lease a node id.
+    #[cold]
+    fn stalled(&self) {
+        self.0.listed.ensure(&self.0);
+    }
+}
+
+impl Close for Shared {
+    fn close(&self) -> Result<(), Error> {
+        self.is_closed.store(true, Ordering::Relaxed);
+        self.ids.close();
+        Ok(())
+    }
+}
+
+/// The state of a handle's lease.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Health {
+    /// Whether the store renews the lease.
+    pub state: State,
+    /// The same in words, with the store's error if there is one.
+    pub message: String,
+    /// The node id; `None` if the scheme needs none, or the process has none at the moment.
+    pub node: Option<u64>,
+    /// How long ids can go on from the reserve; `None` if the store has no reserve.
+    pub reserve: Option<Duration>,
+}
+
+/// Whether the store renews a lease.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum State {
+    /// It does, or the scheme needs no lease.
+    Good,
+    /// The last renewal failed. Ids go on until the window and the reserve end.
+    Degraded,
+    /// The process has no node id, and keeps trying to get one.
+    Homeless,
+}
+
+impl State {
+    /// The state's name in lower case, such as `good`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Good => "good",
+            Self::Degraded => "degraded",
+            Self::Homeless => "homeless",
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! What idgen's packages for Python, Node, Java and C have in common. This crate has no rule about
+//! ids, leases or clocks: it only gives [`idgen::AnyIds`] and sequences a shape that each language
+//! can wrap.
+//!
+//! ```
+//! use idgen_binding::{Error, Ids, Options};
+//!
+//! let ids = Ids::open(Options::of("uuid-v7")).block()?;
+//! let id = match ids.try_generate() {
+//!     Some(id) => id,                  // nanoseconds; keep the language's locks
+//!     None => ids.generate().block()?, // release them, or leave the event loop
+//! };
+//! assert_eq!(ids.scheme().parse(&ids.text(id), None)?, id);
+//! ids.close()?;
+//! assert!(ids.generate().block().is_err());
+//! # Ok::<(), Error>(())
+//! ```
+//!
+//! # What a package must do
+//!
+//! - Run each call from its language inside [`guard`], unless its framework catches panics.
+//! - Call a `try_` method first. It never waits, and never says why it has failed. The method of
+//!   the same name without `try_` returns a [`Pending`], which waits and has the [`Error`].
+//! - Map each [`Kind`] of error to one exception, or one code.
+//! - Pass the events of [`log`] to its language's logging.
+//! - Pass the tests in `bindings/vectors.json`.
+//!
+//! # What a package can rely on
+//!
+//! - An id is a `u128`. If [`Ids::bits`] is 64, the upper half is 0; the top bit of the lower half
+//!   may be set. A time is an `i128` of nanoseconds since 1970, in UTC.
+//! - Nothing starts before the first handle is opened.
+//! - Handles are `Clone`, `Send` and `Sync`, and clones share their state. A handle may be closed
+//!   while other threads use it. Dropping its last clone closes it, which may wait for the store.
+//! - A forked child can use its parent's handles, and gets node ids and numbers of its own.
+//! - The C library's `exit` closes all handles. See [`close_all`] for other ways to end.
+
+mod error;
+mod exit;
+mod ids;
+pub mod log;
+mod pending;
+mod scheme;
+mod sequence;
+
+pub use error::{Error, Kind, guard};
+pub use exit::close_all;
+pub use idgen::sequence::Run;
+pub use idgen::text::{Form, TextBuf};
+pub use ids::{Health, Ids, Options, State};
+pub use pending::{Pending, SLICE};
+pub use scheme::{Inspection, Scheme, form, uuid_of_name};
+pub use sequence::Sequence;
+
+/// The version of the packages.
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The most ids or numbers in a batch for which a package allocates the memory.
+pub const MAX_BATCH: usize = 10_000_000;
+
+/// Checks the size of a batch, before a package allocates memory for it.
+///
+/// # Errors
+/// If `count` is negative or above [`MAX_BATCH`].
+pub fn batch_size(count: i64) -> Result<usize, Error> {
+    usize::try_from(count).ok().filter(|&count| count <= MAX_BATCH).ok_or_else(|| {
+        Error::invalid(format!("the size of a batch, {count}, is not in 0..={MAX_BATCH}"))
+    })
+}

@@ -1,0 +1,177 @@
+//! `Scheme`: reads, writes and inspects ids, without a generator.
+
+use std::ops::RangeInclusive;
+
+use idgen::layout::Kind;
+use idgen::succession::Succession;
+use idgen::uuid::{Namespace, UuidV3, UuidV5, UuidV8};
+use idgen::{Recipe, UnixTime};
+
+use crate::{Error, Form, TextBuf};
+
+/// A scheme, and its predecessor if it has one. No call waits, or needs a store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Scheme {
+    scheme: idgen::Scheme,
+    succession: Option<Succession>,
+}
+
+/// What an id consists of.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Inspection {
+    /// The name of the id's scheme.
+    pub scheme: String,
+    /// The id in the scheme's text form.
+    pub text: String,
+    /// When the id's tick began, in nanoseconds since 1970; `None` if the scheme keeps no time.
+    pub time: Option<i128>,
+    /// The node id; `None` if the layout has none.
+    pub node: Option<u64>,
+    /// The number within the tick; `None` if the layout has none.
+    pub sequence: Option<u64>,
+    /// The name and value of each field but the unused ones, from the highest bits to the lowest.
+    pub fields: Vec<(String, u64)>,
+}
+
+impl Scheme {
+    /// The scheme with this name, or else that of the configuration file with this path.
+    ///
+    /// # Errors
+    /// If there is neither, or the file is wrong.
+    pub fn find(scheme: &str) -> Result<Self, Error> {
+        if let Some(entry) = idgen::find(scheme) {
+            return Ok(Self::new(entry.scheme, None));
+        }
+        let recipe = Recipe::load(scheme)?;
+        Ok(Self::new(recipe.scheme, recipe.succession))
+    }
+
+    /// The names of the built-in schemes.
+    pub fn names() -> impl Iterator<Item = &'static str> {
+        idgen::catalog().iter().chain(idgen::presets()).map(|entry| entry.scheme.name.as_str())
+    }
+
+    pub(crate) const fn new(scheme: idgen::Scheme, succession: Option<Succession>) -> Self {
+        Self { scheme, succession }
+    }
+
+    /// The name.
+    #[must_use]
+    pub const fn name(&self) -> &str {
+        self.scheme.name.as_str()
+    }
+
+    /// The width of the ids: 64 or 128.
+    #[must_use]
+    pub const fn bits(&self) -> u8 {
+        self.scheme.layout.width()
+    }
+
+    /// Whether every id is below 2^63, so that a signed 64-bit integer can hold it.
+    #[must_use]
+    pub const fn fits_signed(&self) -> bool {
+        self.bits() == 64 && self.scheme.layout.significant_bits() < 64
+    }
+
+    /// The default text form. The ids are UUIDs if it is [`Form::Uuid`].
+    #[must_use]
+    pub const fn form(&self) -> Form {
+        self.scheme.text
+    }
+
+    /// Reads an id from this text form, or from the default one.
+    ///
+    /// # Errors
+    /// If the text is not an id of the scheme.
+    pub fn parse(&self, text: &str, form: Option<Form>) -> Result<u128, Error> {
+        let read = |scheme: &idgen::Scheme| scheme.parse_as(text, form.unwrap_or(scheme.text));
+        let mut parts = self.succession.iter().flat_map(Succession::parts);
+        let found =
+            parts.find_map(|(scheme, ids)| read(&scheme).ok().filter(|id| ids.contains(id)));
+        found.map_or_else(|| read(&self.scheme).map_err(Error::invalid), Ok)
+    }
+
+    /// Writes an id in this text form, or in the default one.
+    ///
+    /// # Errors
+    /// If the number is not an id of the scheme.
+    pub fn format(&self, id: u128, form: Option<Form>) -> Result<TextBuf, Error> {
+        let scheme = self.of(id)?;
+        Ok(scheme.format_as(id, form.unwrap_or(scheme.text)))
+    }
+
+    /// Takes an id apart.
+    ///
+    /// # Errors
+    /// If the number is not an id of the scheme.
+    pub fn inspect(&self, id: u128) -> Result<Inspection, Error> {
+        let scheme = self.of(id)?;
+        let (layout, parts) = (&scheme.layout, scheme.layout.unpack(id));
+        let fields = scheme.fields(id).filter(|(field, _)| field.kind() != Kind::Unused);
+        Ok(Inspection {
+            scheme: scheme.name.to_string(),
+            text: scheme.format(id).to_string(),
+            time: scheme.time(id).map(UnixTime::as_nanos),
+            node: (layout.node_bits() > 0).then_some(parts.node),
+            sequence: (layout.sequence_bits() > 0).then_some(parts.sequence),
+            fields: fields.map(|(field, value)| (field.name().to_string(), value)).collect(),
+        })
+    }
+
+    /// The least and the greatest id whose time is at or after `from`, and before `to`. `None` if
+    /// no id has such a time.
+    ///
+    /// # Errors
+    /// If `to` is before `from`, or the ids are not in the order of their time.
+    pub fn between(&self, from: i128, to: i128) -> Result<Option<RangeInclusive<u128>>, Error> {
+        let (from, to) = (UnixTime::from_nanos(from), UnixTime::from_nanos(to));
+        let between =
+            |scheme: &idgen::Scheme| scheme.words_between(from, to).map_err(Error::invalid);
+        let Some(both) = self.succession else { return between(&self.scheme) };
+        let mut found = Vec::new();
+        for (scheme, ids) in both.parts() {
+            let within = between(&scheme)?
+                .map(|range| *range.start().max(ids.start())..=*range.end().min(ids.end()));
+            found.extend(within.filter(|range| !range.is_empty()));
+        }
+        if found.len() > 1 && !both.keeps_order() {
+            return Err(Error::invalid(format_args!(
+                "the layout changed at {}, and the later ids are not greater; ask for the times \
+                 before and after the change separately",
+                both.change()
+            )));
+        }
+        Ok(found.first().zip(found.last()).map(|(first, last)| *first.start()..=*last.end()))
+    }
+
+    /// The scheme that decodes this id.
+    fn of(&self, id: u128) -> Result<idgen::Scheme, Error> {
+        let scheme = self.succession.and_then(|both| both.scheme_of(id)).unwrap_or(self.scheme);
+        scheme.layout.check(id).map(|()| scheme).map_err(Error::invalid)
+    }
+}
+
+/// The text form with this name: `decimal`, `hex`, `base32`, `base58`, `base62` or `uuid`.
+///
+/// # Errors
+/// If there is no such form.
+pub fn form(name: &str) -> Result<Form, Error> {
+    name.parse().map_err(Error::invalid)
+}
+
+/// The UUID of a name: version 3 (MD5), 5 (SHA-1) or 8 (SHA-256). The namespace is `dns`, `url`,
+/// `oid`, `x500`, or the text of a UUID.
+///
+/// # Errors
+/// If the version or the namespace is another one.
+pub fn uuid_of_name(version: u32, namespace: &str, name: &[u8]) -> Result<u128, Error> {
+    let namespace: Namespace = namespace.parse().map_err(Error::invalid)?;
+    match version {
+        3 => Ok(UuidV3::of_name(namespace, name).into()),
+        5 => Ok(UuidV5::of_name(namespace, name).into()),
+        8 => Ok(UuidV8::of_name(namespace, name).into()),
+        _ => Err(Error::invalid(format_args!(
+            "UUIDs of version {version} are not made from names; use 3, 5 or 8"
+        ))),
+    }
+}

@@ -1,0 +1,135 @@
+//! `Sequence`: a named sequence that can be closed.
+
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use idgen::sequence::{self, Options, Sequences};
+use idgen::{OpenError, Place};
+
+use crate::exit::{Close, Listed};
+use crate::{Error, Pending, Run, guard};
+
+/// Issues the numbers of one named sequence, of any kind. Numbers are below 2^63.
+///
+/// A call that waits for the store takes up to 10 s.
+#[derive(Clone)]
+pub struct Sequence(Arc<Shared>);
+
+struct Shared {
+    all: Sequences,
+    sequence: sequence::Sequence,
+    /// It guards no other memory: a number that is taken during `close` is still unique.
+    is_closed: AtomicBool,
+    listed: Listed,
+}
+
+impl Sequence {
+    /// Opens a sequence in this store, which is given as in [`Options::store`](crate::Options).
+    ///
+    /// With `create_at`, a missing sequence is created, and begins at that number. That can repeat
+    /// numbers if the store loses all its data, so it must not be a package's default.
+    pub fn open(name: String, store: Option<String>, create_at: Option<u64>) -> Pending<Self> {
+        Pending::blocking(move || {
+            let place = store.as_deref().map_or_else(Place::from_env, Place::at)?;
+            let place = place.following().map_err(OpenError::from)?;
+            let (store, options) = (place.sequence_store(), Options::new());
+            let all = match idgen::state_folder().filter(|_| place.folder().is_none()) {
+                Some(folder) => Sequences::after_folder(folder, store, options),
+                None => Sequences::new(store, options),
+            };
+            let sequence = match (all.open(&name), create_at) {
+                (Err(sequence::Error::Unknown { .. }), Some(first)) => {
+                    all.create_if_new(&name, first).and_then(|_| all.open(&name))?
+                }
+                (opened, _) => opened?,
+            };
+            let listed = Listed::default();
+            let shared = Arc::new(Shared { all, sequence, is_closed: false.into(), listed });
+            shared.listed.ensure(&shared);
+            Ok(Self(shared))
+        })
+    }
+
+    /// The name.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        self.0.sequence.name()
+    }
+
+    /// `count` neighbouring numbers, if they are in memory. After `None`, call
+    /// [`take`](Self::take).
+    #[must_use]
+    #[inline]
+    pub fn try_take(&self, count: u64) -> Option<Run> {
+        if self.is_closed() {
+            return None;
+        }
+        // In a forked child, this call can reserve numbers in the background.
+        self.0.listed.ensure(&self.0);
+        self.0.sequence.try_take(count)
+    }
+
+    /// `count` neighbouring numbers; at least 1.
+    pub fn take(&self, count: u64) -> Pending<Run> {
+        self.asking(move |sequence| sequence.take(count))
+    }
+
+    /// `count` numbers as texts. A dated sequence has only texts, such as `INV-2026-00001`. Get
+    /// `count` from [`batch_size`](crate::batch_size).
+    pub fn take_texts(&self, count: usize) -> Pending<Vec<String>> {
+        self.asking(move |sequence| Ok(sequence.take_texts(count as u64)?.iter().collect()))
+    }
+
+    /// Gives back the numbers in memory if it can, and waits for the store. A second call does
+    /// nothing. To close without blocking, put this into [`Pending::blocking`].
+    ///
+    /// # Errors
+    /// If the store is away. The handle is closed all the same, and its numbers become a gap.
+    pub fn close(&self) -> Result<(), Error> {
+        guard(|| self.0.close())
+    }
+
+    /// Whether the handle was closed.
+    #[must_use]
+    #[inline]
+    pub fn is_closed(&self) -> bool {
+        self.0.is_closed.load(Ordering::Relaxed)
+    }
+
+    fn asking<T: Send + 'static>(
+        &self,
+        ask: impl FnOnce(&sequence::Sequence) -> Result<T, sequence::Error> + Send + 'static,
+    ) -> Pending<T> {
+        let this = self.clone();
+        Pending::blocking(move || {
+            if this.is_closed() {
+                return Err(Error::closed());
+            }
+            this.0.listed.ensure(&this.0);
+            Ok(ask(&this.0.sequence)?)
+        })
+    }
+}
+
+impl Close for Shared {
+    fn close(&self) -> Result<(), Error> {
+        if self.is_closed.swap(true, Ordering::Relaxed) {
+            return Ok(());
+        }
+        Ok(self.all.close()?)
+    }
+}
+
+impl Drop for Shared {
+    fn drop(&mut self) {
+        // Numbers that are not given back become a gap.
+        let _ = guard(|| self.close());
+    }
+}
+
+impl fmt::Debug for Sequence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Sequence").field("name", &self.name()).finish_non_exhaustive()
+    }
+}

@@ -117,6 +117,17 @@ impl Sequence {
         status
     }
 
+    /// Does for this sequence what [`Sequences::close`](crate::Sequences::close) does for all. A
+    /// forked child needs it for the handles that it has inherited, because its `Sequences` begin
+    /// with no open sequence.
+    ///
+    /// # Errors
+    /// If the store is unavailable. Numbers that were not given back become a gap.
+    pub fn close(&self) -> Result<(), Error> {
+        self.checked_status(None)?;
+        self.give_back()
+    }
+
     /// Returns the status, given a record that the caller has just read from the store. `usable` is
     /// `None` if that record is missing or must not be used.
     ///

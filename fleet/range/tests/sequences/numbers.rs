@@ -124,3 +124,20 @@ fn a_child_of_fork_neither_uses_nor_gives_back_its_parents_range() {
     });
     assert_eq!((child, take(&sequences, 1)), (vec![11], Ok(2)));
 }
+
+#[test]
+#[cfg(unix)]
+fn a_child_of_fork_gives_back_its_own_range_of_an_inherited_handle() {
+    let orders = Store::new().process().open_or_create("orders").unwrap();
+    orders.take(1).unwrap();
+    let child = idgen_testkit::in_child(|| {
+        let first = orders.take(1).unwrap().first;
+        orders.close().unwrap();
+        vec![
+            first.into(),
+            orders.try_take(1).is_some().into(),
+            orders.take(1).unwrap().first.into(),
+        ]
+    });
+    assert_eq!(child, [11, 0, 12]);
+}

@@ -31,7 +31,11 @@ fn handle() -> io::Result<&'static Handle> {
     let running = RUNTIME.try_here(|| {
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let (handle, (end, ended)) = (runtime.handle().clone(), oneshot::channel());
-        let run = move || _ = runtime.block_on(ended);
+        let run = move || {
+            // The clients write with `writev`, which has no flag against the signal.
+            idgen_fork::block_sigpipe();
+            _ = runtime.block_on(ended);
+        };
         thread::Builder::new().name("idgen-store".into()).spawn(run)?;
         Ok::<_, io::Error>(Running { handle, _end: end })
     })?;

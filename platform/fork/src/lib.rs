@@ -57,6 +57,7 @@ mod exit;
 mod handler;
 mod page;
 mod restore;
+mod signal;
 mod slot;
 
 pub use cell::ForkCell;
@@ -64,4 +65,5 @@ pub use cursor::Cursor;
 pub use exit::at_exit;
 pub use handler::{era, generation};
 pub use restore::restored;
+pub use signal::block_sigpipe;
 pub use slot::Restore;

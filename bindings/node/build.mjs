@@ -1,0 +1,46 @@
+// Builds the package into the folder dist. npm runs this before it packs the package, and when it
+// installs the package from git. It needs Cargo and a C compiler.
+
+import { execFileSync } from "node:child_process";
+import { copyFileSync, rmSync } from "node:fs";
+import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+const here = dirname(fileURLToPath(import.meta.url));
+
+/** @returns {string} the path of the native library */
+function compileRust() {
+  const build = ["build", "--release", "--locked", "--package", "idgen-node"];
+  const manifest = ["--manifest-path", join(here, "..", "Cargo.toml")];
+  const target = process.env.CARGO_TARGET_DIR ?? join(here, "..", "..", "target", "bindings");
+  const messages = execFileSync(
+    "cargo",
+    [...build, ...manifest, "--target-dir", target, "--message-format", "json-render-diagnostics"],
+    { encoding: "utf8", stdio: ["ignore", "pipe", "inherit"], maxBuffer: 2 ** 28 },
+  );
+  return messages
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line))
+    .find(({ reason, target }) => reason === "compiler-artifact" && target.name === "idgen_node")
+    .filenames[0];
+}
+
+/** @returns {void} */
+function compileTypeScript() {
+  const typescript = dirname(createRequire(import.meta.url).resolve("typescript/package.json"));
+  const command = [join(typescript, "bin", "tsc"), "--project", here];
+  execFileSync(process.execPath, command, { stdio: "inherit" });
+}
+
+try {
+  execFileSync("cargo", ["--version"], { stdio: "ignore" });
+} catch {
+  console.error("idgen: building the package needs Rust; install it with rustup, or use the .tgz");
+  process.exit(1);
+}
+const library = compileRust();
+rmSync(join(here, "dist"), { recursive: true, force: true });
+compileTypeScript();
+copyFileSync(library, join(here, "dist", `idgen.${process.platform}-${process.arch}.node`));

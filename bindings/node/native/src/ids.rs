@@ -1,0 +1,145 @@
+//! The handle that makes ids.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use idgen_binding::{Error, Ids, Options, Pending, batch_size};
+use napi::Env;
+use napi::bindgen_prelude::{BigInt, Object};
+use napi_derive::napi;
+
+use crate::background::{promise, rejection};
+use crate::next::Next;
+use crate::scheme::NativeScheme;
+use crate::slot::Slot;
+use crate::value::{Code, Id, throwing, unsigned};
+
+#[napi]
+pub struct NativeIds {
+    slot: Rc<Slot<Ids>>,
+    is_bigint: bool,
+}
+
+#[napi(object, object_from_js = false)]
+pub struct Health {
+    pub state: &'static str,
+    pub message: String,
+    pub node: Option<u128>,
+    pub reserve: Option<f64>,
+}
+
+#[napi(catch_unwind)]
+pub fn open_ids(
+    env: &Env,
+    scheme: String,
+    store: Option<String>,
+    node: Option<BigInt>,
+    max_wait: Option<u32>,
+    is_bigint: bool,
+) -> napi::Result<Object<'_>> {
+    let node = node.map(|node| unsigned("the node id", &node)).transpose();
+    let options = Options {
+        store,
+        node: node.map_err(|error| rejection(*env, error))?,
+        max_wait: max_wait.map(|millis| Duration::from_millis(millis.into())),
+        ..Options::of(scheme)
+    };
+    promise(env, Ids::open(options), move |ids| NativeIds::new(ids, is_bigint))
+}
+
+/// Opens a built-in scheme that needs no node id, and so never waits.
+#[napi]
+pub fn random_ids(scheme: String) -> napi::Result<NativeIds, Code> {
+    throwing(|| Ok(NativeIds::new(Ids::open(Options::of(scheme)).block()?, false)))
+}
+
+#[napi]
+pub fn ids_for_test(
+    scheme: String,
+    seed: BigInt,
+    is_bigint: bool,
+) -> napi::Result<NativeIds, Code> {
+    throwing(|| {
+        Ok(NativeIds::new(Ids::for_test(&scheme, unsigned("the seed", &seed)?)?, is_bigint))
+    })
+}
+
+#[napi]
+impl NativeIds {
+    #[napi(catch_unwind)]
+    pub fn generate_function(&self) -> Next {
+        Next { slot: Rc::clone(&self.slot), is_bigint: self.is_bigint }
+    }
+
+    #[napi]
+    pub fn generate_batch(&self, count: i64) -> napi::Result<Vec<Id>, Code> {
+        throwing(|| {
+            let (ids, count) = (self.slot.get()?, batch_size(count)?);
+            let mut words = vec![0; count];
+            let mut made = 0;
+            while made < count {
+                words[made] = ids.generate_without_store()?;
+                made += 1 + ids.try_fill(&mut words[made + 1..]);
+            }
+            Ok(values(&ids, words, self.is_bigint))
+        })
+    }
+
+    #[napi(catch_unwind)]
+    pub fn try_generate(&self) -> Option<Id> {
+        let ids = self.slot.0.borrow();
+        let ids = ids.as_ref()?;
+        Some(value(ids, ids.try_generate()?, self.is_bigint))
+    }
+
+    #[napi(catch_unwind)]
+    pub fn generate_batch_async<'env>(
+        &self,
+        env: &'env Env,
+        count: i64,
+    ) -> napi::Result<Object<'env>> {
+        let is_bigint = self.is_bigint;
+        let call = |ids: &Ids| -> Result<_, Error> {
+            let (ids, words) = (ids.clone(), ids.generate_batch(batch_size(count)?));
+            Ok(Pending::new(async move { Ok(values(&ids, words.await?, is_bigint)) }))
+        };
+        self.slot.promise(env, call, |values| values)
+    }
+
+    #[napi(catch_unwind)]
+    pub fn scheme(&self) -> NativeScheme {
+        NativeScheme::of_handle(Rc::clone(&self.slot))
+    }
+
+    #[napi]
+    pub fn health(&self) -> napi::Result<Health, Code> {
+        let health = throwing(|| self.slot.get()?.health())?;
+        Ok(Health {
+            state: health.state.name(),
+            message: health.message,
+            node: health.node.map(u128::from),
+            reserve: health.reserve.map(|left| (left.as_secs_f64() * 1e3).floor()),
+        })
+    }
+
+    #[napi(catch_unwind)]
+    pub fn close<'env>(&self, env: &'env Env) -> napi::Result<Object<'env>> {
+        self.slot.close(env, Ids::close)
+    }
+}
+
+impl NativeIds {
+    fn new(ids: Ids, is_bigint: bool) -> Self {
+        // `generate` cannot wait for a lease to wake up.
+        ids.never_rest();
+        Self { slot: Rc::new(Slot::new(ids)), is_bigint }
+    }
+}
+
+fn value(ids: &Ids, id: u128, is_bigint: bool) -> Id {
+    if is_bigint { Id::Number(id) } else { Id::Text(ids.text(id)) }
+}
+
+fn values(ids: &Ids, words: Vec<u128>, is_bigint: bool) -> Vec<Id> {
+    words.into_iter().map(|id| value(ids, id, is_bigint)).collect()
+}

@@ -1,0 +1,79 @@
+//! The function `generate` of a handle. It is written against plain Node-API, because a method of a
+//! napi class spends more time on finding and checking `this` than on the id.
+
+use std::ffi::c_void;
+use std::ptr;
+use std::rc::Rc;
+
+use idgen_binding::{Error, Ids, guard};
+use napi::bindgen_prelude::ToNapiValue;
+use napi::{JsError, check_status, sys};
+
+use crate::slot::Slot;
+use crate::value::{bigint, exception, string};
+
+/// Becomes a function without arguments that returns the next id, and keeps the slot alive.
+pub struct Next {
+    pub(crate) slot: Rc<Slot<Ids>>,
+    pub(crate) is_bigint: bool,
+}
+
+impl ToNapiValue for Next {
+    unsafe fn to_napi_value(env: sys::napi_env, next: Self) -> napi::Result<sys::napi_value> {
+        let call: sys::napi_callback =
+            Some(if next.is_bigint { generate::<true> } else { generate::<false> });
+        let (name, slot) = (c"generate".as_ptr(), Rc::into_raw(next.slot).cast_mut().cast());
+        let (mut function, none) = (ptr::null_mut(), ptr::null_mut());
+        // SAFETY: the caller vouches for `env`, and the name has 8 bytes. The function owns one count
+        // of the `Rc`, which `release` gives up when the function is collected.
+        unsafe {
+            check_status!(sys::napi_create_function(env, name, 8, call, slot, &raw mut function))?;
+            let release: sys::napi_finalize = Some(release);
+            check_status!(sys::napi_add_finalizer(
+                env,
+                function,
+                slot,
+                release,
+                none,
+                none.cast()
+            ))?;
+        }
+        Ok(function)
+    }
+}
+
+unsafe extern "C" fn generate<const IS_BIGINT: bool>(
+    env: sys::napi_env,
+    call: sys::napi_callback_info,
+) -> sys::napi_value {
+    let (mut slot, none) = (ptr::null_mut::<c_void>(), ptr::null_mut::<c_void>());
+    // SAFETY: Node passes a valid `env` and `call`, and then this cannot fail. The function's data is
+    // its slot, which lives as long as the function and stays on this thread.
+    let slot = unsafe {
+        sys::napi_get_cb_info(env, call, none.cast(), none.cast(), none.cast(), &raw mut slot);
+        &*slot.cast::<Slot<Ids>>()
+    };
+    let made = guard(|| {
+        let ids = slot.0.borrow();
+        let ids = ids.as_ref().ok_or_else(Error::closed)?;
+        let id = ids.generate_without_store()?;
+        // SAFETY: Node opens a handle scope for each call.
+        let value = unsafe { if IS_BIGINT { bigint(env, id) } else { string(env, &ids.text(id)) } };
+        // Node refuses only while it terminates the thread.
+        if value.is_null() { Err(Error::closed()) } else { Ok(value) }
+    });
+    made.unwrap_or_else(|error| {
+        // SAFETY: Node passes a valid `env`.
+        unsafe { JsError::from(exception(error)).throw_into(env) };
+        ptr::null_mut()
+    })
+}
+
+unsafe extern "C" fn release(_: sys::napi_env, slot: *mut c_void, _: *mut c_void) {
+    // SAFETY: the pointer is from `Rc::into_raw`, and Node calls this once, on the function's thread.
+    let slot = unsafe { Rc::from_raw(slot.cast::<Slot<Ids>>()) };
+    let _ = guard(|| {
+        drop(slot);
+        Ok::<(), Error>(())
+    });
+}

@@ -1,0 +1,110 @@
+//! Reads, writes and inspects ids.
+
+use std::rc::Rc;
+
+use idgen_binding::{Error, Form, Ids, Scheme, form};
+use napi::bindgen_prelude::BigInt;
+use napi_derive::napi;
+
+use crate::slot::Slot;
+use crate::value::{Code, Id, throwing, unsigned};
+
+const NANOS_PER_MILLI: i128 = 1_000_000;
+
+#[napi]
+pub struct NativeScheme {
+    source: Source,
+}
+
+enum Source {
+    Fixed(Box<Scheme>),
+    /// The scheme of a handle changes if the fleet changes its layout.
+    Handle(Rc<Slot<Ids>>),
+}
+
+#[napi(object, object_from_js = false)]
+pub struct Inspection {
+    pub scheme: String,
+    pub text: String,
+    /// Milliseconds since 1970.
+    pub time: Option<i64>,
+    pub node: Option<u128>,
+    pub sequence: Option<u128>,
+    pub fields: Vec<(String, u128)>,
+}
+
+#[napi]
+pub fn find_scheme(scheme: String) -> napi::Result<NativeScheme, Code> {
+    throwing(|| Ok(NativeScheme { source: Source::Fixed(Scheme::find(&scheme)?.into()) }))
+}
+
+#[napi(catch_unwind)]
+pub fn scheme_names() -> Vec<&'static str> {
+    Scheme::names().collect()
+}
+
+#[napi]
+pub fn uuid_of_name(version: u32, namespace: String, name: &[u8]) -> napi::Result<Id, Code> {
+    let id = throwing(|| idgen_binding::uuid_of_name(version, &namespace, name))?;
+    Ok(Id::Text(Form::Uuid.encode(id)))
+}
+
+#[napi]
+impl NativeScheme {
+    #[napi]
+    pub fn name(&self) -> napi::Result<String, Code> {
+        throwing(|| Ok(self.now()?.name().to_owned()))
+    }
+
+    #[napi]
+    pub fn bits(&self) -> napi::Result<u8, Code> {
+        throwing(|| Ok(self.now()?.bits()))
+    }
+
+    #[napi]
+    pub fn parse(&self, text: String, form: Option<String>) -> napi::Result<Id, Code> {
+        throwing(|| self.now()?.parse(&text, named(form)?).map(Id::Number))
+    }
+
+    #[napi]
+    pub fn format(&self, id: BigInt, form: Option<String>) -> napi::Result<Id, Code> {
+        throwing(|| self.now()?.format(unsigned("the id", &id)?, named(form)?).map(Id::Text))
+    }
+
+    #[napi]
+    pub fn inspect(&self, id: BigInt) -> napi::Result<Inspection, Code> {
+        let found = throwing(|| self.now()?.inspect(unsigned("the id", &id)?))?;
+        Ok(Inspection {
+            scheme: found.scheme,
+            text: found.text,
+            time: found.time.and_then(|time| time.div_euclid(NANOS_PER_MILLI).try_into().ok()),
+            node: found.node.map(u128::from),
+            sequence: found.sequence.map(u128::from),
+            fields: found.fields.into_iter().map(|(name, value)| (name, value.into())).collect(),
+        })
+    }
+
+    /// The times are milliseconds since 1970.
+    #[napi]
+    pub fn between(&self, from: i64, to: i64) -> napi::Result<Option<(u128, u128)>, Code> {
+        let [from, to] = [from, to].map(|millis| i128::from(millis) * NANOS_PER_MILLI);
+        throwing(|| Ok(self.now()?.between(from, to)?.map(|range| range.into_inner())))
+    }
+}
+
+impl NativeScheme {
+    pub(crate) fn of_handle(handle: Rc<Slot<Ids>>) -> Self {
+        Self { source: Source::Handle(handle) }
+    }
+
+    fn now(&self) -> Result<Scheme, Error> {
+        match &self.source {
+            Source::Fixed(scheme) => Ok(**scheme),
+            Source::Handle(slot) => Ok(slot.get()?.scheme()),
+        }
+    }
+}
+
+fn named(name: Option<String>) -> Result<Option<Form>, Error> {
+    name.as_deref().map(form).transpose()
+}

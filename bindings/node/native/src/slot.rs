@@ -1,0 +1,51 @@
+//! `Slot`: the handle behind a JavaScript object.
+
+use std::cell::RefCell;
+
+use idgen_binding::{Error, Pending};
+use napi::Env;
+use napi::bindgen_prelude::{Object, ToNapiValue};
+
+use crate::background::{discard, promise, rejection};
+
+/// Holds a handle until it is closed. Closing frees the handle's memory and connection, and
+/// does not leave them to the garbage collector.
+pub(crate) struct Slot<T: Send + 'static>(pub(crate) RefCell<Option<T>>);
+
+impl<T: Clone + Send + 'static> Slot<T> {
+    pub(crate) fn new(handle: T) -> Self {
+        Self(Some(handle).into())
+    }
+
+    pub(crate) fn get(&self) -> Result<T, Error> {
+        self.0.borrow().clone().ok_or_else(Error::closed)
+    }
+
+    /// Starts a call on the handle, as [`promise`] does.
+    pub(crate) fn promise<'env, R: Send + 'static, V: ToNapiValue + 'static>(
+        &self,
+        env: &'env Env,
+        call: impl FnOnce(&T) -> Result<Pending<R>, Error>,
+        convert: impl FnOnce(R) -> V + Send + 'static,
+    ) -> napi::Result<Object<'env>> {
+        let call = self.get().and_then(|handle| call(&handle));
+        promise(env, call.map_err(|error| rejection(*env, error))?, convert)
+    }
+
+    pub(crate) fn close<'env>(
+        &self,
+        env: &'env Env,
+        close: fn(&T) -> Result<(), Error>,
+    ) -> napi::Result<Object<'env>> {
+        let handle = self.0.take();
+        promise(env, Pending::blocking(move || handle.as_ref().map_or(Ok(()), close)), |()| ())
+    }
+}
+
+impl<T: Send + 'static> Drop for Slot<T> {
+    fn drop(&mut self) {
+        if let Some(handle) = self.0.take() {
+            discard(handle);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! Numbers, ids and errors as JavaScript values.
+
+use std::ptr;
+
+use idgen_binding::{Error, TextBuf, guard};
+use napi::bindgen_prelude::{BigInt, ToNapiValue};
+use napi::sys;
+
+/// The status of an error, which becomes its `code` in JavaScript.
+pub(crate) type Code = String;
+
+/// Runs a call, and turns its error or its panic into an exception.
+pub(crate) fn throwing<T>(call: impl FnOnce() -> Result<T, Error>) -> napi::Result<T, Code> {
+    guard(call).map_err(exception)
+}
+
+pub(crate) fn exception(error: Error) -> napi::Error<Code> {
+    napi::Error::new(format!("ERR_IDGEN_{}", error.kind.name().to_uppercase()), error.message)
+}
+
+/// Reads a `bigint` argument. A number that `T` cannot hold is an error.
+pub(crate) fn unsigned<T: TryFrom<u128>>(what: &str, number: &BigInt) -> Result<T, Error> {
+    let (is_negative, value, is_exact) = number.get_u128();
+    T::try_from(value)
+        .ok()
+        .filter(|_| is_exact && !is_negative)
+        .ok_or_else(|| Error::invalid(format_args!("{what} is not in 0..2^{}", size_of::<T>() * 8)))
+}
+
+/// An id as a string or as a `bigint`. napi's own types for these allocate, which doubles the cost.
+pub enum Id {
+    Text(TextBuf),
+    Number(u128),
+}
+
+impl ToNapiValue for Id {
+    unsafe fn to_napi_value(env: sys::napi_env, id: Self) -> napi::Result<sys::napi_value> {
+        // SAFETY: this method has the same contract.
+        let value = unsafe {
+            match &id {
+                Self::Text(text) => string(env, text),
+                Self::Number(id) => bigint(env, *id),
+            }
+        };
+        if value.is_null() {
+            Err(napi::Error::from_reason("cannot create an id"))
+        } else {
+            Ok(value)
+        }
+    }
+}
+
+/// Returns null if Node refuses.
+///
+/// # Safety
+/// `env` must be the environment of this thread, inside a handle scope.
+#[inline(always)]
+pub(crate) unsafe fn string(env: sys::napi_env, text: &TextBuf) -> sys::napi_value {
+    let (mut value, text) = (ptr::null_mut(), text.as_bytes());
+    let (start, length) = (text.as_ptr().cast(), text.len().cast_signed());
+    // SAFETY: the caller vouches for `env`. Node copies the text during the call.
+    unsafe { sys::napi_create_string_latin1(env, start, length, &raw mut value) };
+    value
+}
+
+/// Returns null if Node refuses.
+///
+/// # Safety
+/// As for [`string`].
+#[inline(always)]
+#[expect(clippy::cast_possible_truncation, reason = "it takes the halves")]
+pub(crate) unsafe fn bigint(env: sys::napi_env, id: u128) -> sys::napi_value {
+    let mut value = ptr::null_mut();
+    // SAFETY: the caller vouches for `env`. Node copies the words during the call.
+    unsafe {
+        match [id as u64, (id >> 64) as u64] {
+            [low, 0] => sys::napi_create_bigint_uint64(env, low, &raw mut value),
+            words => sys::napi_create_bigint_words(env, 0, 2, words.as_ptr(), &raw mut value),
+        }
+    };
+    value
+}

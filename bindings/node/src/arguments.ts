@@ -1,0 +1,89 @@
+// Checks arguments, so that no number is rounded and no option is lost on its way to Rust.
+
+/** The `code` of an error from idgen. */
+export type ErrorCode =
+  /** An argument, a configuration file or an environment variable is wrong. */
+  | "ERR_IDGEN_INVALID"
+  /** There is no id at the moment. A retry may help. */
+  | "ERR_IDGEN_UNAVAILABLE"
+  /** An operator must act, for example because a sequence is stopped. */
+  | "ERR_IDGEN_REFUSED"
+  /** The handle was closed. */
+  | "ERR_IDGEN_CLOSED"
+  /** idgen has a bug. */
+  | "ERR_IDGEN_INTERNAL";
+
+/** An error from idgen. */
+export interface IdgenError extends Error {
+  code: ErrorCode;
+}
+
+/** Whether a caught value is an error from idgen. */
+export function isIdgenError(error: unknown): error is IdgenError {
+  // `instanceof` would fail in a test runner that gives each file its own `Error`.
+  return String((error as IdgenError | undefined)?.code).startsWith("ERR_IDGEN_");
+}
+
+/** A whole number. A `number` must be a safe integer, and a string must have only digits. */
+export type Integer = number | bigint | string;
+
+/** Chooses the type of ids, and of all other numbers that can have more than 53 bits. */
+export interface BigIntOption {
+  /** Return `bigint`s instead of strings. */
+  bigint?: boolean | undefined;
+}
+
+export function invalid(message: string): IdgenError {
+  return Object.assign(new TypeError(message), { code: "ERR_IDGEN_INVALID" as const });
+}
+
+export function integer(name: string, value: Integer): bigint {
+  const isDigits = typeof value === "string" && /^\d{1,39}$/.test(value);
+  if (typeof value === "bigint" || isDigits || Number.isSafeInteger(value)) {
+    return BigInt(value);
+  }
+  throw invalid(`${name} must be a safe integer, a bigint or a string of digits`);
+}
+
+export function count(name: string, value: number): number {
+  if (Number.isInteger(value) && value >= 0 && value < 2 ** 32) {
+    return value;
+  }
+  throw invalid(`${name} must be a whole number from 0 to 2^32 - 1`);
+}
+
+export function text(name: string, value: string): string {
+  if (typeof value === "string") {
+    return value;
+  }
+  throw invalid(`${name} must be a string, not ${value === null ? "null" : typeof value}`);
+}
+
+export function optional<T, R>(
+  check: (name: string, value: T) => R,
+  name: string,
+  value: T | undefined,
+): R | undefined {
+  return value === undefined ? undefined : check(name, value);
+}
+
+/**
+ * Refuses an unknown option, and returns the option `bigint`. A misspelt `store` would otherwise put
+ * each replica on its own folder.
+ */
+export function checkOptions(options: BigIntOption, ...others: string[]): boolean {
+  const known = [...others, "bigint"];
+  if (typeof options !== "object" || options === null) {
+    throw invalid(`the options must be an object, which may have ${known.join(", ")}`);
+  }
+  const unknown = Object.keys(options).find((key) => !known.includes(key));
+  if (unknown !== undefined) {
+    throw invalid(`${JSON.stringify(unknown)} is not an option; use ${known.join(", ")}`);
+  }
+  return Boolean(options.bigint);
+}
+
+/** A number as the caller has asked for it: as a `bigint`, or in decimal digits. */
+export function shown<T>(value: bigint | undefined, isBigint: boolean): T | null {
+  return value === undefined ? null : ((isBigint ? value : String(value)) as T);
+}

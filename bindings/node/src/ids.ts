@@ -1,0 +1,139 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+
+import {
+  type BigIntOption,
+  checkOptions,
+  count,
+  type Integer,
+  integer,
+  optional,
+  shown,
+  text,
+} from "./arguments.js";
+import { type NativeIds, native } from "./native.js";
+import { type Inspection, type Range, Scheme } from "./scheme.js";
+
+export interface IdsOptions extends BigIntOption {
+  /**
+   * The address of a server, or a folder whose path is absolute or begins with a dot. The default is
+   * `IDGEN_STORE`, or else the state folder.
+   */
+  store?: string | undefined;
+  /** The node id to lease. The default is any free one, or `IDGEN_NODE` if `store` is not given. */
+  node?: Integer | undefined;
+  /** How many milliseconds an asynchronous call may wait for an id. The default is 1,000. */
+  maxWait?: number | undefined;
+}
+
+/** The state of a handle's lease. */
+export interface Health<T = string> {
+  /**
+   * `degraded` means that the last renewal failed; ids go on until the window ends. `homeless` means
+   * that the handle has no node id, and keeps trying to get one.
+   */
+  state: "good" | "degraded" | "homeless";
+  /** The same in words, with the store's error if there is one. */
+  message: string;
+  /** The node id; `null` if the scheme needs none, or the handle has none at the moment. */
+  node: T | null;
+  /** For how many milliseconds ids can go on without the store; `null` without a reserve. */
+  reserve: number | null;
+}
+
+/**
+ * Makes ids of one scheme. Open one handle in each process or worker, and keep it.
+ *
+ * ```js
+ * const ids = await Ids.open("snowflake");
+ * ids.generate(); // "924381276358754304"
+ * ```
+ */
+export class Ids<T extends string | bigint = string> implements AsyncDisposable {
+  /**
+   * Returns the next id. It never waits for the store: if the lease has run out, it throws
+   * `ERR_IDGEN_UNAVAILABLE`. It needs no `this`, so it can be passed as a callback.
+   */
+  readonly generate: () => T;
+  /** Reads and writes this handle's ids, until the handle is closed. */
+  readonly scheme: Scheme<T>;
+  readonly #native: NativeIds;
+  readonly #isBigint: boolean;
+  #closing: Promise<void> | undefined;
+
+  private constructor(ids: NativeIds, isBigint: boolean) {
+    this.generate = ids.generateFunction() as () => T;
+    this.scheme = new Scheme(ids.scheme(), isBigint);
+    this.#native = ids;
+    this.#isBigint = isBigint;
+  }
+
+  /**
+   * Opens a handle for the scheme with this name, or for the configuration file with this path. The
+   * promise resolves when the first id can be made.
+   */
+  static open(scheme: string, options?: IdsOptions & { bigint?: false }): Promise<Ids<string>>;
+  static open(scheme: string, options: IdsOptions & { bigint: true }): Promise<Ids<bigint>>;
+  static open(scheme: string, options?: IdsOptions): Promise<Ids<string | bigint>>;
+  static async open(scheme: string, options: IdsOptions = {}): Promise<Ids<string | bigint>> {
+    const isBigint = checkOptions(options, "store", "node", "maxWait");
+    const ids = await native().openIds(
+      text("the scheme", scheme),
+      optional(text, "store", options.store),
+      optional(integer, "node", options.node),
+      optional(count, "maxWait", options.maxWait),
+      isBigint,
+    );
+    return new Ids(ids, isBigint);
+  }
+
+  /** A handle that makes the same ids in every run and every language. Use it only in tests. */
+  static forTest(scheme: string, seed: Integer, options?: { bigint?: false }): Ids<string>;
+  static forTest(scheme: string, seed: Integer, options: { bigint: true }): Ids<bigint>;
+  static forTest(scheme: string, seed: Integer, options?: BigIntOption): Ids<string | bigint>;
+  static forTest(scheme: string, seed: Integer, options: BigIntOption = {}): Ids<string | bigint> {
+    const isBigint = checkOptions(options);
+    const ids = native().idsForTest(text("the scheme", scheme), integer("seed", seed), isBigint);
+    return new Ids(ids, isBigint);
+  }
+
+  /** Returns up to 10,000,000 ids. Like `generate`, it never waits for the store. */
+  generateBatch(size: number): T[] {
+    return this.#native.generateBatch(count("the size of a batch", size)) as T[];
+  }
+
+  /** Returns the next id. If there is none, waits for up to `maxWait` without blocking. */
+  async generateAsync(): Promise<T> {
+    return (this.#native.tryGenerate() ?? (await this.#native.generateBatchAsync(1))[0]) as T;
+  }
+
+  /** Returns up to 10,000,000 ids. It waits as `generateAsync` does. */
+  async generateBatchAsync(size: number): Promise<T[]> {
+    return (await this.#native.generateBatchAsync(count("the size of a batch", size))) as T[];
+  }
+
+  /** Takes an id apart. */
+  inspect(id: string | bigint): Inspection<T> {
+    return this.scheme.inspect(id);
+  }
+
+  /** The ids whose time is at or after `from`, and before `to`; `null` if there are none. */
+  between(from: Date, to: Date): Range<T> | null {
+    return this.scheme.between(from, to);
+  }
+
+  /** Tells of a failing store before ids stop. It does not wait. */
+  health(): Health<T> {
+    const { state, message, node, reserve } = this.#native.health();
+    return { state, message, node: shown(node, this.#isBigint), reserve: reserve ?? null };
+  }
+
+  /** Gives back the node id. The end of the process or worker does that too. */
+  close(): Promise<void> {
+    this.#closing ??= this.#native.close();
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

@@ -1,0 +1,5 @@
+export { type ErrorCode, type IdgenError, type Integer, isIdgenError } from "./arguments.js";
+export { type Health, Ids, type IdsOptions } from "./ids.js";
+export { ulid, uuid4, uuid7, uuidOfName } from "./random.js";
+export { type Form, type Inspection, type Range, Scheme } from "./scheme.js";
+export { Sequence, type SequenceOptions } from "./sequence.js";

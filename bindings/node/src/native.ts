@@ -1,0 +1,98 @@
+// Loads the native library, and declares what `bindings/node/native` exports.
+
+import { channel } from "node:diagnostics_channel";
+import { join } from "node:path";
+
+export interface NativeIds {
+  generateFunction(): () => string | bigint;
+  generateBatch(count: number): (string | bigint)[];
+  tryGenerate(): string | bigint | null;
+  generateBatchAsync(count: number): Promise<(string | bigint)[]>;
+  scheme(): NativeScheme;
+  health(): {
+    state: "good" | "degraded" | "homeless";
+    message: string;
+    node?: bigint;
+    reserve?: number;
+  };
+  close(): Promise<void>;
+}
+
+export interface NativeScheme {
+  name(): string;
+  bits(): 64 | 128;
+  parse(text: string, form?: string): bigint;
+  format(id: bigint, form?: string): string;
+  inspect(id: bigint): {
+    scheme: string;
+    text: string;
+    time?: number;
+    node?: bigint;
+    sequence?: bigint;
+    fields: [string, bigint][];
+  };
+  between(from: number, to: number): [bigint, bigint] | null;
+}
+
+export interface NativeSequence {
+  tryTake(count: number): bigint[] | null;
+  take(count: number): Promise<bigint[]>;
+  takeTexts(count: number): Promise<string[]>;
+  close(): Promise<void>;
+}
+
+interface Native {
+  watchEndOfThread(): void;
+  listen(listener: (level: string, message: string) => void): void;
+  openIds(
+    scheme: string,
+    store: string | undefined,
+    node: bigint | undefined,
+    maxWait: number | undefined,
+    isBigint: boolean,
+  ): Promise<NativeIds>;
+  randomIds(scheme: string): NativeIds;
+  idsForTest(scheme: string, seed: bigint, isBigint: boolean): NativeIds;
+  findScheme(scheme: string): NativeScheme;
+  schemeNames(): string[];
+  uuidOfName(version: number, namespace: string, name: Uint8Array): string;
+  openSequence(
+    name: string,
+    store: string | undefined,
+    createAt: bigint | undefined,
+  ): Promise<NativeSequence>;
+}
+
+let loaded: Native | undefined;
+
+/** The native library. The first call loads it, so importing the package does nothing. */
+export function native(): Native {
+  if (loaded === undefined) {
+    loaded = load();
+    loaded.watchEndOfThread();
+    loaded.listen(report);
+  }
+  return loaded;
+}
+
+function load(): Native {
+  const platform = `${process.platform}-${process.arch}`;
+  try {
+    return require(join(__dirname, `idgen.${platform}.node`));
+  } catch (cause) {
+    const advice = "install it from git, which compiles the library for this machine";
+    throw new Error(`this package of idgen has no library that loads on ${platform}; ${advice}`, {
+      cause,
+    });
+  }
+}
+
+const events = channel("idgen");
+
+function report(level: string, message: string): void {
+  if (events.hasSubscribers) {
+    events.publish({ level, message });
+  } else if (level !== "info") {
+    process.emitWarning(message, "IdgenWarning");
+  }
+}

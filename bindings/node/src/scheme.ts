@@ -1,0 +1,109 @@
+import { isDate } from "node:util/types";
+import { type BigIntOption, checkOptions, invalid, optional, shown, text } from "./arguments.js";
+import { type NativeScheme, native } from "./native.js";
+
+/** A way to write an id as text. */
+export type Form = "decimal" | "hex" | "base32" | "base58" | "base62" | "uuid";
+
+/** What an id consists of. */
+export interface Inspection<T = string> {
+  /** The name of the id's scheme. */
+  scheme: string;
+  /** The id in the scheme's text form. */
+  text: string;
+  /** When the id's tick began; `null` if the scheme keeps no time. */
+  time: Date | null;
+  /** The node id; `null` if the layout has none. */
+  node: T | null;
+  /** The number within the tick; `null` if the layout has none. */
+  sequence: T | null;
+  /** The fields of the layout, from the highest bits to the lowest. */
+  fields: Record<string, T>;
+}
+
+/** The least and the greatest id of a range of time. Both belong to the range. */
+export interface Range<T = string> {
+  first: T;
+  last: T;
+}
+
+/** Reads, writes and inspects the ids of one scheme. It needs no store, and never waits. */
+export class Scheme<T extends string | bigint = string> {
+  readonly #native: NativeScheme;
+  readonly #isBigint: boolean;
+
+  /** @internal */
+  constructor(scheme: NativeScheme, isBigint: boolean) {
+    this.#native = scheme;
+    this.#isBigint = isBigint;
+  }
+
+  /** The scheme with this name, or that of the configuration file with this path. */
+  static of(scheme: string, options?: { bigint?: false }): Scheme<string>;
+  static of(scheme: string, options: { bigint: true }): Scheme<bigint>;
+  static of(scheme: string, options?: BigIntOption): Scheme<string | bigint>;
+  static of(scheme: string, options: BigIntOption = {}): Scheme<string | bigint> {
+    return new Scheme(native().findScheme(text("the scheme", scheme)), checkOptions(options));
+  }
+
+  /** The names of the built-in schemes. */
+  static names(): string[] {
+    return native().schemeNames();
+  }
+
+  get name(): string {
+    return this.#native.name();
+  }
+
+  get bits(): 64 | 128 {
+    return this.#native.bits();
+  }
+
+  /** Reads an id from this text form, or from the scheme's own. */
+  parse(id: string, form?: Form): T {
+    return this.#id(this.#native.parse(text("the id", id), optional(text, "the form", form)));
+  }
+
+  /** Writes an id in this text form, or in the scheme's own. */
+  format(id: string | bigint, form?: Form): string {
+    return this.#native.format(this.#number(id), optional(text, "the form", form));
+  }
+
+  /** Takes an id apart. */
+  inspect(id: string | bigint): Inspection<T> {
+    const found = this.#native.inspect(this.#number(id));
+    const fields = found.fields.map(([name, value]) => [name, shown(value, this.#isBigint)]);
+    return {
+      scheme: found.scheme,
+      text: found.text,
+      time: found.time === undefined ? null : new Date(found.time),
+      node: shown(found.node, this.#isBigint),
+      sequence: shown(found.sequence, this.#isBigint),
+      fields: Object.fromEntries(fields),
+    };
+  }
+
+  /** The ids whose time is at or after `from`, and before `to`; `null` if there are none. */
+  between(from: Date, to: Date): Range<T> | null {
+    const ends = this.#native.between(milliseconds(from), milliseconds(to));
+    return ends && { first: this.#id(ends[0]), last: this.#id(ends[1]) };
+  }
+
+  #id(id: bigint): T {
+    return (this.#isBigint ? id : this.#native.format(id)) as T;
+  }
+
+  #number(id: string | bigint): bigint {
+    if (typeof id === "number") {
+      throw invalid("an id must be a string or a bigint, because a number may have been rounded");
+    }
+    return typeof id === "bigint" ? id : this.#native.parse(text("the id", id));
+  }
+}
+
+function milliseconds(time: Date): number {
+  if (!isDate(time) || Number.isNaN(time.getTime())) {
+    throw invalid("a time must be a valid Date");
+  }
+  return time.getTime();
+}

@@ -1,0 +1,104 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+
+import {
+  type BigIntOption,
+  checkOptions,
+  count,
+  type Integer,
+  integer,
+  isIdgenError,
+  optional,
+  text,
+} from "./arguments.js";
+import { type NativeSequence, native } from "./native.js";
+
+export interface SequenceOptions extends BigIntOption {
+  /** The address of a server, or a folder. The default is `IDGEN_STORE`, or else the state folder. */
+  store?: string | undefined;
+  /**
+   * Create the sequence if it is missing, with this first number. Numbers then repeat if the store
+   * loses all its data, so prefer the command `idgen sequence create`.
+   */
+  createAt?: Integer | undefined;
+}
+
+/** Issues the numbers of a named sequence: 1, 2, 3. No number comes twice, but some can be missing. */
+export class Sequence<T extends string | bigint = string> implements AsyncDisposable {
+  readonly name: string;
+  readonly #native: NativeSequence;
+  readonly #isBigint: boolean;
+  /** The last call in the queue for the store. */
+  #last: Promise<unknown> | undefined;
+  #closing: Promise<void> | undefined;
+
+  private constructor(name: string, sequence: NativeSequence, isBigint: boolean) {
+    this.name = name;
+    this.#native = sequence;
+    this.#isBigint = isBigint;
+  }
+
+  static open(name: string, options?: SequenceOptions & { bigint?: false }): Promise<Sequence>;
+  static open(name: string, options: SequenceOptions & { bigint: true }): Promise<Sequence<bigint>>;
+  static open(name: string, options?: SequenceOptions): Promise<Sequence<string | bigint>>;
+  static async open(
+    name: string,
+    options: SequenceOptions = {},
+  ): Promise<Sequence<string | bigint>> {
+    const isBigint = checkOptions(options, "store", "createAt");
+    const sequence = await native().openSequence(
+      text("the name", name),
+      optional(text, "store", options.store),
+      optional(integer, "createAt", options.createAt),
+    );
+    return new Sequence(name, sequence, isBigint);
+  }
+
+  /** Returns the next number. A dated sequence has only strings, such as `INV-2026-00001`. */
+  async next(): Promise<T> {
+    return (await this.nextBatch(1))[0] as T;
+  }
+
+  /** Returns from 1 to 10,000,000 neighbouring numbers. */
+  async nextBatch(size: number): Promise<T[]> {
+    count("the size of a batch", size);
+    return ((this.#last ? null : this.#fromMemory(size)) ?? (await this.#enqueue(size))) as T[];
+  }
+
+  /** Gives back the unused numbers if it can. The end of the process or worker does that too. */
+  close(): Promise<void> {
+    this.#closing ??= this.#native.close();
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #fromMemory(size: number): (string | bigint)[] | null {
+    const numbers = this.#native.tryTake(size);
+    return numbers && (this.#isBigint ? numbers : numbers.map(String));
+  }
+
+  /**
+   * A call that waits for the store takes a thread, so such calls run one at a time. If the store is
+   * away, the calls behind share that error, instead of each waiting for its own.
+   */
+  async #enqueue(size: number): Promise<(string | bigint)[]> {
+    const take = async (): Promise<(string | bigint)[]> =>
+      this.#fromMemory(size) ??
+      (this.#isBigint ? this.#native.take(size) : this.#native.takeTexts(size));
+    const turn = (this.#last ?? Promise.resolve()).then(take, (error: unknown) =>
+      isIdgenError(error) && error.code === "ERR_IDGEN_UNAVAILABLE"
+        ? Promise.reject(error)
+        : take(),
+    );
+    this.#last = turn;
+    try {
+      return await turn;
+    } finally {
+      if (this.#last === turn) {
+        this.#last = undefined;
+      }
+    }
+  }
+}

@@ -1,0 +1,111 @@
+//! What all native methods share: exceptions, waits, and the conversion of values.
+
+use idgen_binding::{Error, Kind, Pending, SLICE, guard};
+use jni::errors::ThrowRuntimeExAndDefault;
+use jni::objects::{JLongArray, JObjectArray, JString};
+use jni::sys::jlong;
+use jni::{Env, EnvUnowned, jni_sig, jni_str};
+
+pub(crate) type Strings<'local> = JObjectArray<'local, JString<'local>>;
+
+pub(crate) enum Failure {
+    Idgen(Error),
+    Jvm(jni::errors::Error),
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        Self::Idgen(error)
+    }
+}
+
+impl From<jni::errors::Error> for Failure {
+    fn from(error: jni::errors::Error) -> Self {
+        Self::Jvm(error)
+    }
+}
+
+/// Runs the body of a native method. Its error or its panic becomes an exception.
+#[inline(never)]
+pub(crate) fn run<'local, T: Default>(
+    mut env: EnvUnowned<'local>,
+    body: impl FnOnce(&mut Env<'local>) -> Result<T, Failure>,
+) -> T {
+    let outcome = env.with_env(|env| match guard(|| body(env)) {
+        Ok(value) => Ok(value),
+        Err(Failure::Jvm(error)) => Err(error),
+        Err(Failure::Idgen(error)) => {
+            let (kind, message) =
+                (env.new_string(error.kind.name())?, env.new_string(error.message)?);
+            let (class, arguments) =
+                (jni_str!("idgen/Native"), [(&kind).into(), (&message).into()]);
+            let signature = jni_sig!((JString, JString) -> void);
+            env.call_static_method(class, jni_str!("fail"), signature, &arguments)?;
+            Ok(T::default())
+        }
+    });
+    // This leaves an exception in place if one was thrown.
+    outcome.resolve::<ThrowRuntimeExAndDefault>()
+}
+
+/// Waits for the call to end, or for the Java thread to be interrupted.
+pub(crate) fn wait<T: Send + 'static>(
+    env: &mut Env<'_>,
+    mut call: Pending<T>,
+) -> Result<T, Failure> {
+    loop {
+        if let Some(result) = call.wait(SLICE) {
+            return Ok(result?);
+        }
+        let (class, name) = (jni_str!("idgen/Native"), jni_str!("isInterrupted"));
+        if env.call_static_method(class, name, jni_sig!(() -> bool), &[])?.z()? {
+            let message = "the thread was interrupted while it waited";
+            return Err(Error::new(Kind::Unavailable, message).into());
+        }
+    }
+}
+
+pub(crate) fn text(env: &Env<'_>, text: &JString<'_>) -> Result<String, Failure> {
+    Ok(text.try_to_string(env)?)
+}
+
+pub(crate) fn optional_text(
+    env: &Env<'_>,
+    string: &JString<'_>,
+) -> Result<Option<String>, Failure> {
+    (!string.is_null()).then(|| text(env, string)).transpose()
+}
+
+/// Makes a `String[]`, in which `None` is `null`.
+pub(crate) fn strings<'local>(
+    env: &mut Env<'local>,
+    texts: Vec<Option<String>>,
+) -> Result<Strings<'local>, Failure> {
+    let array = Strings::new(env, texts.len(), JString::null())?;
+    for (index, text) in texts.into_iter().enumerate() {
+        let Some(text) = text else { continue };
+        let text = env.new_string(text)?;
+        array.set_element(env, index, &text)?;
+        env.delete_local_ref(text);
+    }
+    Ok(array)
+}
+
+pub(crate) fn longs<'local>(
+    env: &mut Env<'local>,
+    values: &[jlong],
+) -> Result<JLongArray<'local>, Failure> {
+    let array = JLongArray::new(env, values.len())?;
+    array.set_region(env, 0, values)?;
+    Ok(array)
+}
+
+#[inline(always)]
+#[expect(clippy::cast_possible_truncation, reason = "it takes the halves")]
+pub(crate) fn halves(id: u128) -> [jlong; 2] {
+    [(id >> 64) as jlong, id as jlong]
+}
+
+pub(crate) fn whole(high: jlong, low: jlong) -> u128 {
+    u128::from(high.cast_unsigned()) << 64 | u128::from(low.cast_unsigned())
+}

@@ -1,0 +1,166 @@
+//! The methods behind the class `Ids`.
+
+use std::cell::RefCell;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+use idgen_binding::{Error, Ids, Options, guard};
+use jni::objects::{JByteBuffer, JClass, JLongArray, JString};
+use jni::sys::{jboolean, jint, jlong};
+use jni::{EnvUnowned, jni_mangle};
+
+use crate::call::{Failure, Strings, halves, optional_text, run, strings, text, wait};
+use crate::handle::{Address, Handle};
+use crate::slot::Slot;
+
+/// The address of the calling thread's `Scratch`: [`Self::BYTES`] bytes that Java reads after the call.
+/// Writing there is much faster than a call to the JVM.
+#[derive(Clone, Copy)]
+#[repr(transparent)]
+pub(crate) struct Scratch(jlong);
+
+impl Scratch {
+    const BYTES: usize = 64;
+
+    #[inline(always)]
+    fn write(self, bytes: &[u8]) {
+        let length = bytes.len().min(Self::BYTES);
+        // SAFETY: `scratch_address` has checked the size. Only this thread has the buffer, and it
+        // keeps the buffer reachable.
+        unsafe { (self.0 as *mut u8).copy_from_nonoverlapping(bytes.as_ptr(), length) };
+    }
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn scratch_address(env: EnvUnowned<'_>, _: JClass<'_>, buffer: JByteBuffer<'_>) -> jlong {
+    run(env, |env| {
+        assert!(env.get_direct_buffer_capacity(&buffer)? >= Scratch::BYTES);
+        Ok(env.get_direct_buffer_address(&buffer)? as jlong)
+    })
+}
+
+/// A negative `max_wait_nanos` means the default.
+#[jni_mangle("idgen.Native")]
+pub fn open_ids(
+    env: EnvUnowned<'_>,
+    _: JClass<'_>,
+    scheme: JString<'_>,
+    store: JString<'_>,
+    has_node: jboolean,
+    node: jlong,
+    max_wait_nanos: jlong,
+) -> Address {
+    run(env, |env| {
+        let options = Options {
+            store: optional_text(env, &store)?,
+            node: has_node.then_some(node.cast_unsigned()),
+            max_wait: max_wait_nanos.try_into().ok().map(Duration::from_nanos),
+            ..Options::of(text(env, &scheme)?)
+        };
+        Ok(Address::of(Handle::Ids(Slot::new(wait(env, Ids::open(options))?))))
+    })
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn ids_for_test(
+    env: EnvUnowned<'_>,
+    _: JClass<'_>,
+    scheme: JString<'_>,
+    seed: jlong,
+) -> Address {
+    run(env, |env| {
+        let ids = Ids::for_test(&text(env, &scheme)?, seed.cast_unsigned())?;
+        Ok(Address::of(Handle::Ids(Slot::new(ids))))
+    })
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn next_long(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address) -> jlong {
+    next(env, ids, |_, id| halves(id)[1])
+}
+
+/// Returns the low half, and writes the high half to `scratch`.
+#[jni_mangle("idgen.Native")]
+pub fn next_wide(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, scratch: Scratch) -> jlong {
+    next(env, ids, move |_, id| {
+        let [high, low] = halves(id);
+        scratch.write(&high.to_ne_bytes());
+        low
+    })
+}
+
+/// Writes the text to `scratch`, and returns its length.
+#[jni_mangle("idgen.Native")]
+pub fn next_text(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, scratch: Scratch) -> jint {
+    next(env, ids, move |ids, id| {
+        let text = ids.text(id);
+        scratch.write(text.as_bytes());
+        text.as_bytes().len().try_into().unwrap_or_default()
+    })
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn fill(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, out: JLongArray<'_>) {
+    run(env, |env| {
+        let (count, env) = (out.len(env)?, RefCell::new(env));
+        let (mut filled, mut chunk) = (0, Vec::new());
+        let write = |words: &[u128]| -> Result<(), Failure> {
+            chunk.clear();
+            chunk.extend(words.iter().map(|&id| halves(id)[1]));
+            out.set_region(&env.borrow(), filled, &chunk)?;
+            filled += jint::try_from(words.len()).map_err(Error::invalid)?;
+            Ok(())
+        };
+        ids.ids()?.get()?.fill(count, write, |call| wait(&mut env.borrow_mut(), call))
+    });
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn check_batch(env: EnvUnowned<'_>, _: JClass<'_>, count: jint) {
+    run(env, |_| Ok(idgen_binding::batch_size(count.into()).map(drop)?));
+}
+
+/// Returns the state, the message, the node id, and the reserve in milliseconds.
+#[jni_mangle("idgen.Native")]
+pub fn health<'local>(env: EnvUnowned<'local>, _: JClass<'local>, ids: Address) -> Strings<'local> {
+    run(env, |env| {
+        let health = ids.ids()?.get()?.health()?;
+        let node = health.node.map(|node| node.to_string());
+        let reserve = health.reserve.map(|left| left.as_millis().to_string());
+        strings(env, vec![Some(health.state.name().into()), Some(health.message), node, reserve])
+    })
+}
+
+#[inline(always)]
+fn next<T: Default>(
+    env: EnvUnowned<'_>,
+    ids: Address,
+    convert: impl Fn(&Ids, u128) -> T + Copy,
+) -> T {
+    // An `Error` would pass through memory. After a panic, the second attempt reports it.
+    let at_once = catch_unwind(AssertUnwindSafe(|| {
+        let ids = ids.pinned_ids()?;
+        Some(convert(ids, ids.try_generate()?))
+    }));
+    match at_once {
+        Ok(Some(value)) => value,
+        _ => next_with_lock(env, ids, convert),
+    }
+}
+
+#[inline(never)]
+fn next_with_lock<T: Default>(
+    env: EnvUnowned<'_>,
+    ids: Address,
+    convert: impl Fn(&Ids, u128) -> T,
+) -> T {
+    let at_once = guard(|| {
+        let ids = ids.ids()?.get()?;
+        Ok::<_, Error>(ids.try_generate().map(|id| convert(&ids, id)).ok_or(ids))
+    });
+    match at_once {
+        Ok(Ok(value)) => value,
+        Ok(Err(ids)) => run(env, |env| Ok(convert(&ids, wait(env, ids.generate())?))),
+        Err(error) => run(env, |_| Err(error.into())),
+    }
+}

@@ -1,0 +1,121 @@
+//! The methods behind the classes `Scheme` and `Uuids`.
+
+use idgen_binding::{Form, Scheme};
+use jni::objects::{JByteArray, JClass, JLongArray, JString};
+use jni::sys::{jint, jlong};
+use jni::{Env, EnvUnowned, jni_mangle};
+
+use crate::call::{Failure, Strings, halves, longs, optional_text, run, strings, text, whole};
+use crate::handle::{Address, Handle};
+
+#[jni_mangle("idgen.Native")]
+pub fn find_scheme(env: EnvUnowned<'_>, _: JClass<'_>, scheme: JString<'_>) -> Address {
+    run(env, |env| Ok(Address::of(Handle::Scheme(Scheme::find(&text(env, &scheme)?)?.into()))))
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn scheme_names<'local>(env: EnvUnowned<'local>, _: JClass<'local>) -> Strings<'local> {
+    run(env, |env| strings(env, Scheme::names().map(|name| Some(name.into())).collect()))
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn name<'local>(env: EnvUnowned<'local>, _: JClass<'local>, of: Address) -> JString<'local> {
+    run(env, |env| Ok(env.new_string(of.scheme()?.name())?))
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn bits(env: EnvUnowned<'_>, _: JClass<'_>, of: Address) -> jint {
+    run(env, |_| Ok(of.scheme()?.bits().into()))
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn parse<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    of: Address,
+    id: JString<'local>,
+    form: JString<'local>,
+) -> JLongArray<'local> {
+    run(env, |env| {
+        let id = of.scheme()?.parse(&text(env, &id)?, named(env, &form)?)?;
+        longs(env, &halves(id))
+    })
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn format<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    of: Address,
+    high: jlong,
+    low: jlong,
+    form: JString<'local>,
+) -> JString<'local> {
+    run(env, |env| {
+        let text = of.scheme()?.format(whole(high, low), named(env, &form)?)?;
+        Ok(env.new_string(text.as_str())?)
+    })
+}
+
+/// Returns the scheme, the text, the time in nanoseconds, the node id and the sequence, and then
+/// the name and the value of each field.
+#[jni_mangle("idgen.Native")]
+pub fn inspect<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    of: Address,
+    high: jlong,
+    low: jlong,
+) -> Strings<'local> {
+    run(env, |env| {
+        let found = of.scheme()?.inspect(whole(high, low))?;
+        let mut parts = vec![Some(found.scheme), Some(found.text)];
+        parts.push(found.time.map(|nanos| nanos.to_string()));
+        parts.extend([found.node, found.sequence].map(|it| it.map(|number| number.to_string())));
+        for (name, value) in found.fields {
+            parts.extend([Some(name), Some(value.to_string())]);
+        }
+        strings(env, parts)
+    })
+}
+
+/// Returns the halves of the first and the last id, or an empty array.
+#[jni_mangle("idgen.Native")]
+pub fn between<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    of: Address,
+    from_seconds: jlong,
+    from_nanos: jint,
+    to_seconds: jlong,
+    to_nanos: jint,
+) -> JLongArray<'local> {
+    let time = |seconds, nanos| i128::from(seconds) * 1_000_000_000 + i128::from(nanos);
+    run(env, |env| {
+        let range =
+            of.scheme()?.between(time(from_seconds, from_nanos), time(to_seconds, to_nanos))?;
+        let ends = range.iter().flat_map(|range| [*range.start(), *range.end()]);
+        longs(env, &ends.flat_map(halves).collect::<Vec<_>>())
+    })
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn uuid_of_name<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    version: jint,
+    namespace: JString<'local>,
+    name: JByteArray<'local>,
+) -> JLongArray<'local> {
+    run(env, |env| {
+        let (namespace, name) = (text(env, &namespace)?, env.convert_byte_array(&name)?);
+        longs(
+            env,
+            &halves(idgen_binding::uuid_of_name(version.cast_unsigned(), &namespace, &name)?),
+        )
+    })
+}
+
+fn named(env: &Env<'_>, form: &JString<'_>) -> Result<Option<Form>, Failure> {
+    Ok(optional_text(env, form)?.as_deref().map(idgen_binding::form).transpose()?)
+}

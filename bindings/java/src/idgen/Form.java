@@ -1,0 +1,17 @@
+package idgen;
+
+/** A way to write an id as text. */
+public enum Form {
+    /** Digits, without a sign. */
+    DECIMAL,
+    /** Hexadecimal digits. */
+    HEX,
+    /** Crockford's base 32, as in a ULID. */
+    BASE32,
+    /** Base 58, with Bitcoin's alphabet. */
+    BASE58,
+    /** Digits and letters. */
+    BASE62,
+    /** Five groups of hexadecimal digits. */
+    UUID
+}

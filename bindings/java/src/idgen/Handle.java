@@ -1,0 +1,36 @@
+package idgen;
+
+import java.lang.ref.Cleaner;
+import java.lang.ref.Reference;
+import java.util.function.LongFunction;
+
+/**
+ * Owns native memory, and frees it when this object has become unreachable. A method that passes
+ * {@link #address} on must call {@link Reference#reachabilityFence} afterwards.
+ */
+final class Handle {
+    private static final Cleaner CLEANER = Cleaner.create();
+
+    final long address;
+
+    Handle(long address) {
+        this.address = address;
+        CLEANER.register(this, () -> Native.free(address));
+    }
+
+    <T> T call(LongFunction<T> method) {
+        try {
+            return method.apply(address);
+        } finally {
+            Reference.reachabilityFence(this);
+        }
+    }
+
+    synchronized void close() {
+        try {
+            Native.close(address);
+        } finally {
+            Reference.reachabilityFence(this);
+        }
+    }
+}

@@ -1,0 +1,13 @@
+package idgen;
+
+/**
+ * idgen issues no id. Unless this is an {@link UnavailableException}, a retry does not help: an
+ * operator must act, for example because a sequence is stopped. The message says how.
+ */
+public class IdgenException extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    IdgenException(String message) {
+        super(message);
+    }
+}

@@ -1,0 +1,191 @@
+package idgen;
+
+import java.lang.ref.Reference;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/**
+ * Makes ids of one scheme. Open one handle when the program starts, and share it among all threads.
+ *
+ * <pre>{@code
+ * try (Ids ids = Ids.open("snowflake")) {
+ *     long id = ids.nextLong();
+ * }
+ * }</pre>
+ *
+ * <p>If there is no id at the moment, a call waits for up to {@link Builder#maxWait}, and then
+ * throws {@link UnavailableException}. A closed handle throws {@link IllegalStateException}.
+ */
+public final class Ids implements AutoCloseable, LongSupplier {
+    private final Handle handle;
+    private final Scheme scheme;
+
+    private Ids(long address) {
+        handle = new Handle(address);
+        scheme = new Scheme(handle);
+    }
+
+    /**
+     * Opens a handle for the scheme with this name, or for the configuration file with this path. The
+     * node id comes from the store in {@code IDGEN_STORE}, or else from the state folder. The call
+     * returns when the first id can be made.
+     */
+    public static Ids open(String scheme) {
+        return builder(scheme).open();
+    }
+
+    /** Prepares {@link #open} with other settings than the environment's. */
+    public static Builder builder(String scheme) {
+        return new Builder(scheme);
+    }
+
+    /** Returns a handle that makes the same ids in every run and every language. Use it only in tests. */
+    public static Ids forTest(String scheme, long seed) {
+        return new Ids(Native.idsForTest(Objects.requireNonNull(scheme, "scheme"), seed));
+    }
+
+    /**
+     * Returns the next id of a scheme with 64 bits. If the layout uses all 64, the id is unsigned, and
+     * Java can show it as negative.
+     */
+    public long nextLong() {
+        scheme.require(Long.SIZE);
+        try {
+            return Native.nextLong(handle.address);
+        } finally {
+            Reference.reachabilityFence(handle);
+        }
+    }
+
+    /** The same as {@link #nextLong}. */
+    @Override
+    public long getAsLong() {
+        return nextLong();
+    }
+
+    /** Returns the next id of a scheme with 128 bits. */
+    public UUID nextUuid() {
+        scheme.require(2 * Long.SIZE);
+        Scratch scratch = Scratch.ofThread();
+        try {
+            long low = Native.nextWide(handle.address, scratch.address());
+            return new UUID(scratch.firstLong(), low);
+        } finally {
+            Reference.reachabilityFence(handle);
+        }
+    }
+
+    /** Returns the next id in the scheme's text form. */
+    public String nextString() {
+        Scratch scratch = Scratch.ofThread();
+        try {
+            return scratch.text(Native.nextText(handle.address, scratch.address()));
+        } finally {
+            Reference.reachabilityFence(handle);
+        }
+    }
+
+    /** Fills the array with ids of a scheme with 64 bits. This is the fastest way to get many. */
+    public void fill(long[] ids) {
+        scheme.require(Long.SIZE);
+        try {
+            Native.fill(handle.address, Objects.requireNonNull(ids, "ids"));
+        } finally {
+            Reference.reachabilityFence(handle);
+        }
+    }
+
+    /** Returns up to 10,000,000 ids of a scheme with 64 bits. */
+    public long[] nextLongs(int count) {
+        Native.checkBatch(count);
+        long[] ids = new long[count];
+        fill(ids);
+        return ids;
+    }
+
+    /** Returns up to 10,000,000 ids of a scheme with 128 bits. */
+    public List<UUID> nextUuids(int count) {
+        return batch(count, this::nextUuid);
+    }
+
+    /** Returns up to 10,000,000 ids in the scheme's text form. */
+    public List<String> nextStrings(int count) {
+        return batch(count, this::nextString);
+    }
+
+    /**
+     * Returns the scheme, which reads, writes and inspects this handle's ids until the handle is closed.
+     * It follows if the fleet changes its layout.
+     */
+    public Scheme scheme() {
+        return scheme;
+    }
+
+    /** Tells of a failing store before ids stop. The call does not wait. */
+    public Health health() {
+        return Health.of(handle.call(Native::health));
+    }
+
+    /**
+     * Gives back the node id. The end of the process does that too, after all shutdown hooks. A second
+     * call does nothing.
+     */
+    @Override
+    public void close() {
+        handle.close();
+    }
+
+    private static <T> List<T> batch(int count, Supplier<T> next) {
+        Native.checkBatch(count);
+        return Stream.generate(next).limit(count).toList();
+    }
+
+    /** The settings of a handle. */
+    public static final class Builder {
+        private final String scheme;
+        private String store;
+        private boolean hasNode;
+        private long node;
+        private long maxWaitNanos = -1;
+
+        private Builder(String scheme) {
+            this.scheme = Objects.requireNonNull(scheme, "scheme");
+        }
+
+        /** Sets the store: the address of a server, or a folder whose path is absolute or begins with a dot. */
+        public Builder store(String store) {
+            this.store = Objects.requireNonNull(store, "store");
+            return this;
+        }
+
+        /** Leases this node id. The default is any free one, or {@code IDGEN_NODE} if no store is set. */
+        public Builder node(long node) {
+            if (node < 0) {
+                throw new IllegalArgumentException("the node id " + node + " is negative");
+            }
+            this.hasNode = true;
+            this.node = node;
+            return this;
+        }
+
+        /** Sets how long a call may wait for an id. The default is 1 s. */
+        public Builder maxWait(Duration maxWait) {
+            if (maxWait.isNegative()) {
+                throw new IllegalArgumentException("the longest wait, " + maxWait + ", is negative");
+            }
+            this.maxWaitNanos = TimeUnit.NANOSECONDS.convert(maxWait);
+            return this;
+        }
+
+        /** Opens the handle. The call returns when the first id can be made. */
+        public Ids open() {
+            return new Ids(Native.openIds(scheme, store, hasNode, node, maxWaitNanos));
+        }
+    }
+}

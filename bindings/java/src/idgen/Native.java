@@ -1,0 +1,91 @@
+package idgen;
+
+import java.nio.ByteBuffer;
+
+/** The methods of the native library, and those that it calls. Its source describes each. */
+final class Native {
+    private static final System.Logger LOG = System.getLogger("idgen");
+
+    static {
+        Library.load();
+        connectLog();
+        try {
+            // The handles stay open, because other hooks may need ids. The library closes them last.
+            Runtime.getRuntime().addShutdownHook(new Thread(Native::disconnectLog, "idgen-exit"));
+        } catch (IllegalStateException shuttingDown) {
+            disconnectLog();
+        }
+    }
+
+    private Native() {
+    }
+
+    static native long openIds(String scheme, String store, boolean hasNode, long node, long maxWaitNanos);
+
+    static native long idsForTest(String scheme, long seed);
+
+    static native long nextLong(long ids);
+
+    static native long nextWide(long ids, long scratch);
+
+    static native int nextText(long ids, long scratch);
+
+    static native void fill(long ids, long[] out);
+
+    static native String[] health(long ids);
+
+    static native long findScheme(String scheme);
+
+    static native String[] schemeNames();
+
+    static native String name(long scheme);
+
+    static native int bits(long scheme);
+
+    static native long[] parse(long scheme, String text, String form);
+
+    static native String format(long scheme, long high, long low, String form);
+
+    static native String[] inspect(long scheme, long high, long low);
+
+    static native long[] between(long scheme, long fromSeconds, int fromNanos, long toSeconds, int toNanos);
+
+    static native long[] uuidOfName(int version, String namespace, byte[] name);
+
+    static native long openSequence(String name, String store, long createAt);
+
+    static native long nextNumber(long sequence);
+
+    static native long[] nextNumbers(long sequence, int count);
+
+    static native String[] nextTexts(long sequence, int count);
+
+    static native void checkBatch(int count);
+
+    static native long scratchAddress(ByteBuffer buffer);
+
+    static native void close(long handle);
+
+    static native void free(long handle);
+
+    private static native void connectLog();
+
+    private static native void disconnectLog();
+
+    private static void fail(String kind, String message) {
+        throw switch (kind) {
+            case "invalid" -> new IllegalArgumentException(message);
+            case "closed" -> new IllegalStateException(message);
+            case "unavailable" -> new UnavailableException(message);
+            default -> new IdgenException(message);
+        };
+    }
+
+    private static boolean isInterrupted() {
+        return Thread.currentThread().isInterrupted();
+    }
+
+    private static void log(String level, String message) {
+        LOG.log(System.Logger.Level.valueOf(level), message);
+    }
+}

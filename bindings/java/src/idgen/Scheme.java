@@ -1,0 +1,157 @@
+package idgen;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * Reads, writes and inspects the ids of one scheme. It needs no store, and never waits.
+ *
+ * <p>An id of 64 bits is a {@code long}, and an id of 128 bits is a {@link UUID}, also if it is a
+ * ULID. The methods for the other width throw {@link UnsupportedOperationException}. A text or a
+ * number that is no id of the scheme causes an {@link IllegalArgumentException}.
+ */
+public final class Scheme {
+    private final Handle handle;
+    private final int bits;
+
+    Scheme(Handle handle) {
+        this.handle = handle;
+        this.bits = handle.call(Native::bits);
+    }
+
+    /** Returns the scheme with this name, or that of the configuration file with this path. */
+    public static Scheme of(String scheme) {
+        return new Scheme(new Handle(Native.findScheme(Objects.requireNonNull(scheme, "scheme"))));
+    }
+
+    /** Returns the names of the built-in schemes. */
+    public static List<String> names() {
+        return List.of(Native.schemeNames());
+    }
+
+    /** Returns the name. */
+    public String name() {
+        return handle.call(Native::name);
+    }
+
+    /** Returns the width of the ids: 64 or 128. */
+    public int bits() {
+        return bits;
+    }
+
+    /** Reads an id from the scheme's text form. */
+    public long parseLong(String text) {
+        return parse(Long.SIZE, text, null)[1];
+    }
+
+    /** Reads an id from this text form. */
+    public long parseLong(String text, Form form) {
+        return parse(Long.SIZE, text, nameOf(form))[1];
+    }
+
+    /** Reads an id from the scheme's text form. */
+    public UUID parseUuid(String text) {
+        return uuid(parse(2 * Long.SIZE, text, null), 0);
+    }
+
+    /** Reads an id from this text form. */
+    public UUID parseUuid(String text, Form form) {
+        return uuid(parse(2 * Long.SIZE, text, nameOf(form)), 0);
+    }
+
+    /** Writes an id in the scheme's text form. */
+    public String format(long id) {
+        return write(halves(id), null);
+    }
+
+    /** Writes an id in this text form. */
+    public String format(long id, Form form) {
+        return write(halves(id), nameOf(form));
+    }
+
+    /** Writes an id in the scheme's text form. */
+    public String format(UUID id) {
+        return write(halves(id), null);
+    }
+
+    /** Writes an id in this text form. */
+    public String format(UUID id, Form form) {
+        return write(halves(id), nameOf(form));
+    }
+
+    /** Takes an id apart. */
+    public Inspection inspect(long id) {
+        return takeApart(halves(id));
+    }
+
+    /** Takes an id apart. */
+    public Inspection inspect(UUID id) {
+        return takeApart(halves(id));
+    }
+
+    /** Takes an id apart that is given in the scheme's text form. */
+    public Inspection inspect(String text) {
+        return takeApart(parse(bits, text, null));
+    }
+
+    /** Returns the ids whose time is at or after {@code from}, and before {@code to}, if there are any. */
+    public Optional<Range<Long>> longsBetween(Instant from, Instant to) {
+        return between(Long.SIZE, from, to).map(ends -> new Range<>(ends[1], ends[3]));
+    }
+
+    /** Returns the ids whose time is at or after {@code from}, and before {@code to}, if there are any. */
+    public Optional<Range<UUID>> uuidsBetween(Instant from, Instant to) {
+        return between(2 * Long.SIZE, from, to).map(ends -> new Range<>(uuid(ends, 0), uuid(ends, 2)));
+    }
+
+    void require(int width) {
+        if (bits != width) {
+            String type = bits == Long.SIZE ? "long" : "UUID";
+            throw new UnsupportedOperationException(
+                "the ids of " + name() + " have " + bits + " bits; use the method for a " + type + " or a String");
+        }
+    }
+
+    private long[] parse(int width, String text, String form) {
+        require(width);
+        Objects.requireNonNull(text, "text");
+        return handle.call(scheme -> Native.parse(scheme, text, form));
+    }
+
+    private String write(long[] id, String form) {
+        return handle.call(scheme -> Native.format(scheme, id[0], id[1], form));
+    }
+
+    private Inspection takeApart(long[] id) {
+        return Inspection.of(handle.call(scheme -> Native.inspect(scheme, id[0], id[1])));
+    }
+
+    private Optional<long[]> between(int width, Instant from, Instant to) {
+        require(width);
+        long[] ends = handle.call(scheme ->
+            Native.between(scheme, from.getEpochSecond(), from.getNano(), to.getEpochSecond(), to.getNano()));
+        return ends.length == 0 ? Optional.empty() : Optional.of(ends);
+    }
+
+    private long[] halves(long id) {
+        require(Long.SIZE);
+        return new long[] {0, id};
+    }
+
+    private long[] halves(UUID id) {
+        require(2 * Long.SIZE);
+        return new long[] {id.getMostSignificantBits(), id.getLeastSignificantBits()};
+    }
+
+    private static UUID uuid(long[] halves, int at) {
+        return new UUID(halves[at], halves[at + 1]);
+    }
+
+    private static String nameOf(Form form) {
+        return form.name().toLowerCase(Locale.ROOT);
+    }
+}

@@ -1,0 +1,185 @@
+package idgen;
+
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.fasterxml.jackson.annotation.JsonFormat;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.stream.LongStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
+
+class IdsTest {
+    @TempDir
+    static Path folder;
+
+    record Order(@JsonFormat(shape = JsonFormat.Shape.STRING) long id, UUID token) {
+    }
+
+    @Test
+    void anIdHasThePresentTimeAndTheNodeId() {
+        try (Ids ids = snowflakes().node(5).open()) {
+            Inspection found = ids.scheme().inspect(ids.nextLong());
+            assertTrue(Duration.between(found.time().orElseThrow(), Instant.now()).abs().toSeconds() < 10);
+            assertEquals(5, found.node().orElseThrow());
+            assertEquals(found.node(), ids.health().node());
+            assertEquals(Health.State.GOOD, ids.health().state());
+        }
+    }
+
+    @Test
+    void allCallsShareOneOrderAlsoBeyondTheLayoutsRate() {
+        try (Ids ids = snowflakes().open()) {
+            long[] made = Stream.of(
+                LongStream.generate(ids).limit(200_000).toArray(),
+                ids.nextLongs(200_000),
+                ids.nextStrings(1_000).stream().mapToLong(ids.scheme()::parseLong).toArray()
+            ).flatMapToLong(LongStream::of).toArray();
+            assertArrayEquals(LongStream.of(made).sorted().distinct().toArray(), made);
+        }
+    }
+
+    @Test
+    void threadsGetWholeUuidsInOrder() throws Exception {
+        Callable<List<String>> make = () -> Stream.generate(Uuids::v7).limit(50_000).map(UUID::toString).toList();
+        var all = new HashSet<String>();
+        for (Future<List<String>> thread : Stream.generate(() -> inThread(make)).limit(4).toList()) {
+            assertEquals(thread.get().stream().sorted().toList(), thread.get());
+            all.addAll(thread.get());
+        }
+        assertEquals(200_000, all.size());
+        assertEquals(List.of(7, 4), List.of(Uuids.v7().version(), Uuids.v4().version()));
+    }
+
+    @Test
+    void aConfigurationFileIsAScheme() throws IOException {
+        String settings = "[scheme]\nname = \"orders\"\nlike = \"snowflake\"\n";
+        String file = Files.writeString(folder.resolve("orders.toml"), settings).toString();
+        try (Ids ids = Ids.builder(file).store(folder.toString()).open()) {
+            assertEquals("orders", Scheme.of(file).inspect(ids.nextLong()).scheme());
+        }
+    }
+
+    @Test
+    void aClosedHandleIsAnErrorAndItsNodeIdIsFree() {
+        Ids ids = snowflakes().node(9).open();
+        assertThrows(UnavailableException.class, snowflakes().node(9)::open);
+        ids.close();
+        ids.close();
+        assertEach(IllegalStateException.class, ids::nextLong, ids::nextString, () -> ids.nextLongs(1), ids::health);
+        snowflakes().node(9).open().close();
+    }
+
+    @Test
+    void closingStopsThreadsThatUseTheHandle() throws InterruptedException {
+        // The native library frees a handle in another way after 100,000 calls.
+        for (int calls : new int[] {10, 1_000, 60_000, 150_000}) {
+            Ids ids = Ids.open("uuid-v7");
+            var busy = new CountDownLatch(2);
+            Callable<Object> use = () -> {
+                ids.nextUuids(calls);
+                busy.countDown();
+                return Stream.generate(ids::nextUuid).allMatch(id -> id.version() == 7);
+            };
+            List<Future<Object>> threads = List.of(inThread(use), inThread(use));
+            busy.await();
+            ids.close();
+            System.gc();
+            for (Future<Object> thread : threads) {
+                Throwable ended = assertThrows(ExecutionException.class, thread::get).getCause();
+                assertInstanceOf(IllegalStateException.class, ended);
+            }
+        }
+    }
+
+    @Test
+    void wrongArgumentsAreRefused() {
+        Ids ids = Ids.forTest("snowflake", 1);
+        assertEach(IllegalArgumentException.class,
+            () -> Ids.open("snowflak"),
+            () -> snowflakes().node(1024).open(),
+            () -> snowflakes().node(-1),
+            () -> snowflakes().store("").open(),
+            () -> snowflakes().maxWait(Duration.ofSeconds(-1)),
+            () -> ids.nextLongs(-1),
+            () -> ids.nextStrings(10_000_001),
+            () -> ids.scheme().inspect(-1),
+            () -> ids.scheme().inspect("1\0\ud800"),
+            () -> ids.scheme().longsBetween(Instant.MAX, Instant.MIN));
+        assertEach(NullPointerException.class, () -> Ids.open(null), () -> ids.fill(null));
+    }
+
+    @Test
+    void noIdIsCutToFitAType() {
+        Ids wide = Ids.forTest("ulid", 1);
+        assertEach(UnsupportedOperationException.class,
+            wide::nextLong,
+            () -> wide.nextLongs(1),
+            () -> wide.scheme().parseLong(wide.nextString()),
+            Ids.forTest("snowflake", 1)::nextUuid);
+    }
+
+    @Test
+    void aPanicIsAnException() {
+        var tooSmall = ByteBuffer.allocateDirect(1);
+        String message = assertThrows(IdgenException.class, () -> Native.scratchAddress(tooSmall)).getMessage();
+        assertTrue(message.contains("idgen has a bug"), message);
+    }
+
+    @Test
+    void aSequenceGoesOnAfterClose() {
+        Sequence.Builder orders = Sequence.builder("orders").store(folder.toString());
+        assertThrows(IllegalArgumentException.class, orders::open);
+        Sequence first = orders.createAt(1000).open();
+        assertEquals(1000, first.getAsLong());
+        assertArrayEquals(LongStream.range(1001, 6001).toArray(), first.nextLongs(5_000));
+        first.close();
+        assertEach(IllegalStateException.class, first::nextLong, first::nextString);
+        try (Sequence second = orders.open()) {
+            assertEquals(List.of("6001", "6002"), second.nextStrings(2));
+        }
+    }
+
+    @Test
+    void jacksonWritesAnIdAsAString() throws IOException {
+        var order = new Order(Ids.forTest("snowflake", 7).nextLong(), Uuids.v7());
+        String json = new ObjectMapper().writeValueAsString(order);
+        assertEquals("{\"id\":\"" + order.id() + "\",\"token\":\"" + order.token() + "\"}", json);
+        assertEquals(order, new ObjectMapper().readValue(json, Order.class));
+    }
+
+    private static Ids.Builder snowflakes() {
+        return Ids.builder("snowflake").store(folder.toString());
+    }
+
+    private static void assertEach(Class<? extends Throwable> expected, Executable... calls) {
+        for (int at = 0; at < calls.length; at++) {
+            assertThrows(expected, calls[at], "call " + at);
+        }
+    }
+
+    private static <T> Future<T> inThread(Callable<T> call) {
+        var task = new FutureTask<>(call);
+        new Thread(task).start();
+        return task;
+    }
+}

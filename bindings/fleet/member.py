@@ -1,0 +1,21 @@
+"""A member of the mixed fleet: see fleet.py. It forks after its first id."""
+
+import contextlib
+import os
+import time
+
+import idgen
+
+ids = idgen.Ids("snowflake")
+
+
+def print_id() -> None:
+    with contextlib.suppress(idgen.UnavailableError):
+        os.write(1, f"{os.getpid()} {ids.generate()}\n".encode())
+
+
+print_id()
+os.fork()
+while True:
+    print_id()
+    time.sleep(0.001)

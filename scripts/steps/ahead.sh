@@ -13,6 +13,7 @@ build_ahead() {
         self=$BASHPID
         chrt --idle --pid 0 "$self" || renice 19 -p "$self"
         light_command
+        build_bindings
         loom_tests --no-run
         model_tests --no-run
         build_simulator

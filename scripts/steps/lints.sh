@@ -5,7 +5,7 @@
 
 step_fmt() {
     local manifest
-    for manifest in Cargo.toml benches/Cargo.toml testing/{databases,fuzz,models,wasm}/Cargo.toml; do
+    for manifest in Cargo.toml {benches,bindings}/Cargo.toml testing/{databases,fuzz,models,wasm}/Cargo.toml; do
         # Skip a missing workspace here. The step that builds it will report that it is missing.
         [[ ! -f $manifest ]] || run cargo fmt --all --manifest-path "$manifest" -- --check
     done

@@ -33,6 +33,7 @@ MANIFESTS = "\n".join(texts(r"Cargo\.toml$").values())
 # The words of each file, without comments.
 WORDS = {path: set(re.findall(r"\w+", re.sub(r"//.*", "", text))) for path, text in CODE.items()}
 ALL_WORDS = set().union(*WORDS.values())
+ALL_WORDS |= set(re.findall(r"\w+", "\n".join(texts(r"^bindings/.*\.(h|java|py|pyi|ts)$").values())))
 DEFINED = set(re.findall(r"\b(?:fn|mod|as|macro_rules!) (\w+)", "\n".join(CODE.values())))
 
 # Names that belong to database servers, and one table name that our code builds at run time.
@@ -180,7 +181,8 @@ def arguments(inside, module):
 
 
 IDGEN = arguments(TYPES["Cli"]["cli"], "cli")
-EVERY_FLAG = set(re.findall(r"--?[a-z][a-z-]*", str(IDGEN)))
+# The last flag is Java's.
+EVERY_FLAG = set(re.findall(r"--?[a-z][a-z-]*", str(IDGEN))) | {"--enable-native-access"}
 STEPS = set(re.findall(r"^step_(\w+)", SCRIPTS, re.MULTILINE)) | {"--thorough", "--list", "--help"}
 
 

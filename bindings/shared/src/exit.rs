@@ -22,11 +22,21 @@ static IS_HOOKED: AtomicBool = AtomicBool::new(false);
 #[derive(Debug, Default)]
 pub(crate) struct Listed(AtomicU64);
 
+#[inline]
+fn here() -> u64 {
+    idgen_fork::generation().wrapping_add(1)
+}
+
 impl Listed {
+    /// Whether this process has opened or used the handle.
+    #[inline]
+    pub(crate) fn is_here(&self) -> bool {
+        self.0.load(Ordering::Relaxed) == here()
+    }
+
     /// Adds the handle to this process's list, unless it is there.
     pub(crate) fn ensure<T: Close>(&self, handle: &Arc<T>) {
-        let here = idgen_fork::generation().wrapping_add(1);
-        if self.0.load(Ordering::Relaxed) == here || self.0.swap(here, Ordering::Relaxed) == here {
+        if self.is_here() || self.0.swap(here(), Ordering::Relaxed) == here() {
             return;
         }
         if !IS_HOOKED.swap(true, Ordering::Relaxed) {

@@ -4,15 +4,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use idgen::clock::{Clock as _, SystemClock};
 use idgen::generator::ErasedGenerator;
 use idgen::succession::Succession;
-use idgen::{AnyIds, Place, Recipe, lease};
+use idgen::{AnyIds, GenerateError, Place, Recipe, lease};
 
 use crate::exit::{Close, Listed};
-use crate::{Error, Pending, Scheme, TextBuf, log};
+use crate::{Error, Pending, SLICE, Scheme, TextBuf, log};
 
 /// How many ids [`Ids::fill`] makes at a time. They fit into the processor's first cache.
 const CHUNK: usize = 1_024;
+
+/// The pause between two attempts of [`Ids::generate_without_store`].
+const CLOCK_POLL: Duration = Duration::from_micros(100);
 
 /// What to open.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -91,7 +95,7 @@ impl Ids {
         if self.is_closed() {
             return None;
         }
-        self.0.ids.try_generate_word().inspect_err(|_| self.stalled()).ok()
+        self.0.ids.try_generate_word_now().or_else(|| self.try_again())
     }
 
     /// The next id. The call waits for up to [`Options::max_wait`].
@@ -101,6 +105,25 @@ impl Ids {
             let mut word = [0];
             this.fill_async(&mut word).await.map(|()| word[0])
         })
+    }
+
+    /// The next id, for a thread that must not wait for the store. If the ids of this tick are used
+    /// up, the call waits for the clock, for about one [`SLICE`] at most. Call
+    /// [`never_rest`](Self::never_rest) first.
+    ///
+    /// # Errors
+    /// If the handle is closed, or there is no id within that time.
+    #[inline(always)]
+    pub fn generate_without_store(&self) -> Result<u128, Error> {
+        match self.try_generate() {
+            Some(id) => Ok(id),
+            None => self.wait_for_clock(),
+        }
+    }
+
+    /// Keeps the window renewed while no ids are made, also in a folder.
+    pub fn never_rest(&self) {
+        self.0.ids.never_rest();
     }
 
     /// Fills the front of `out` with the ids that there are now, and returns their number.
@@ -159,7 +182,12 @@ impl Ids {
     #[must_use]
     #[inline(always)]
     pub fn text(&self, id: u128) -> TextBuf {
-        self.0.ids.scheme_of(id).format(id)
+        // `Scheme::format` is not inlined, and its result would be copied.
+        let form = self.0.ids.scheme_of(id).text;
+        match u64::try_from(id) {
+            Ok(id) if self.bits() == 64 => form.encode(id),
+            _ => form.encode(id),
+        }
     }
 
     /// The scheme, which reads, writes and inspects ids. It changes if the fleet changes its layout,
@@ -206,12 +234,48 @@ impl Ids {
         self.0.is_closed.load(Ordering::Relaxed)
     }
 
+    /// Whether this is the only clone, so that dropping it would close the handle.
+    #[must_use]
+    pub fn is_last(&self) -> bool {
+        Arc::strong_count(&self.0) == 1
+    }
+
     async fn fill_async(&self, out: &mut [u128]) -> Result<(), Error> {
         self.check_open()?;
         self.stalled();
         let filled = self.0.ids.fill_words_async(out).await;
         self.check_open()?;
         filled.map_err(|failed| failed.error.into())
+    }
+
+    #[cold]
+    fn wait_for_clock(&self) -> Result<u128, Error> {
+        let (ids, begun) = (&self.0.ids, SystemClock.monotonic());
+        loop {
+            self.check_open()?;
+            let waited = SystemClock.monotonic().saturating_sub(begun);
+            let stall = match ids.try_generate_word() {
+                Ok(id) => return Ok(id),
+                Err(stall) => stall,
+            };
+            if stall.retry_tick().is_some() && waited < SLICE {
+                SystemClock.wait(CLOCK_POLL);
+                continue;
+            }
+            let mut error =
+                Error::from(GenerateError::from_stall(ids.scheme().name, stall, waited));
+            if !ids.health().is_good() {
+                error.message += &format!("; {}", ids.health());
+            }
+            return Err(error);
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn try_again(&self) -> Option<u128> {
+        self.stalled();
+        self.0.ids.try_generate_word().ok()
     }
 
     fn check_open(&self) -> Result<(), Error> {

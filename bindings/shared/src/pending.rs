@@ -6,7 +6,9 @@ use std::sync::mpsc::{self, TryRecvError};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll, Wake, Waker};
 use std::thread::{self, Thread};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+
+use idgen::clock::{Clock, SystemClock};
 
 use crate::{Error, Kind, guard};
 
@@ -62,13 +64,16 @@ impl<T: Send + 'static> Pending<T> {
 
     /// Waits for at most this long. Returns `None` if the call goes on; then call this again.
     pub fn wait(&mut self, at_most: Duration) -> Option<Result<T, Error>> {
-        let (begun, waker) = (Instant::now(), Waker::from(Arc::new(Unpark(thread::current()))));
+        let end = SystemClock.monotonic().saturating_add(at_most);
+        let waker = Waker::from(Arc::new(Unpark(thread::current())));
         loop {
             if let Poll::Ready(result) = Pin::new(&mut *self).poll(&mut Context::from_waker(&waker))
             {
                 return Some(result);
             }
-            thread::park_timeout(at_most.checked_sub(begun.elapsed())?);
+            thread::park_timeout(
+                end.checked_sub(SystemClock.monotonic()).filter(|left| !left.is_zero())?,
+            );
         }
     }
 }

@@ -17,7 +17,6 @@ use crate::{Error, Pending, Run, guard};
 pub struct Sequence(Arc<Shared>);
 
 struct Shared {
-    all: Sequences,
     sequence: sequence::Sequence,
     /// It guards no other memory: a number that is taken during `close` is still unique.
     is_closed: AtomicBool,
@@ -45,7 +44,7 @@ impl Sequence {
                 (opened, _) => opened?,
             };
             let listed = Listed::default();
-            let shared = Arc::new(Shared { all, sequence, is_closed: false.into(), listed });
+            let shared = Arc::new(Shared { sequence, is_closed: false.into(), listed });
             shared.listed.ensure(&shared);
             Ok(Self(shared))
         })
@@ -97,6 +96,12 @@ impl Sequence {
         self.0.is_closed.load(Ordering::Relaxed)
     }
 
+    /// Whether this is the only clone, so that dropping it would close the handle.
+    #[must_use]
+    pub fn is_last(&self) -> bool {
+        Arc::strong_count(&self.0) == 1
+    }
+
     fn asking<T: Send + 'static>(
         &self,
         ask: impl FnOnce(&sequence::Sequence) -> Result<T, sequence::Error> + Send + 'static,
@@ -114,10 +119,11 @@ impl Sequence {
 
 impl Close for Shared {
     fn close(&self) -> Result<(), Error> {
-        if self.is_closed.swap(true, Ordering::Relaxed) {
+        // A forked child that has not used the handle has nothing to give back.
+        if self.is_closed.swap(true, Ordering::Relaxed) || !self.listed.is_here() {
             return Ok(());
         }
-        Ok(self.all.close()?)
+        Ok(self.sequence.close()?)
     }
 }
 

@@ -1,5 +1,7 @@
 //! Checks `vectors.json` against Rust. Each package checks the same file.
 
+#![allow(clippy::unwrap_used, reason = "a test ends where it fails")]
+
 use idgen_binding::{Ids, Kind, Scheme, form, uuid_of_name};
 use serde_json::Value;
 

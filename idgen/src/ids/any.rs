@@ -258,6 +258,12 @@ impl AnyIds {
         self.lease()?.reserve()
     }
 
+    /// Keeps the window renewed while no ids are made, also in a folder. A call that does not wait
+    /// then finds an id after any pause, unless the store fails.
+    pub fn never_rest(&self) {
+        self.lease().inspect(|leased| leased.never_rest());
+    }
+
     /// Gives back the node id, as [`Ids::close`](crate::Ids::close) does.
     pub fn close(&self) {
         self.lease().inspect(|leased| leased.close());
@@ -272,6 +278,17 @@ impl AnyIds {
     #[must_use]
     pub fn installed() -> Option<&'static Self> {
         installed::get()
+    }
+
+    /// The first attempt of `try_generate_word`. It wakes no lease, so call that method after `None`.
+    #[doc(hidden)]
+    #[must_use]
+    #[inline(always)]
+    pub fn try_generate_word_now(&self) -> Option<u128> {
+        match &self.engine {
+            Engine::Leased(leased) => leased.try_generate_word_now(),
+            Engine::Unleased { generator, .. } => generator.try_generate_word().ok(),
+        }
     }
 
     pub(super) fn leased(leased: Leased<AnyGenerator>) -> Self {
@@ -372,11 +389,7 @@ impl ErasedGenerator for AnyIds {
     fn generate_word(&self) -> Result<u128, GenerateError> {
         // The result of a single attempt stays in registers. If the two arms shared a `Result` with
         // the large error, it would pass through memory, which costs half as much again as the id.
-        let word = match &self.engine {
-            Engine::Leased(leased) => leased.try_generate_word_now(),
-            Engine::Unleased { generator, .. } => generator.try_generate_word().ok(),
-        };
-        match word {
+        match self.try_generate_word_now() {
             Some(word) => Ok(word),
             None => self.wait_for_word(),
         }

@@ -1,0 +1,176 @@
+//! How arguments, results and errors cross between C and Rust.
+
+use std::ffi::{CStr, c_char, c_int};
+use std::mem::MaybeUninit;
+
+use idgen_binding::{Error, Kind, TextBuf, guard};
+
+/// `idgen_status`.
+pub(crate) type Status = c_int;
+
+/// A pointer to a result. C need not have initialised the memory.
+pub(crate) type Out<'a, T> = Option<&'a mut MaybeUninit<T>>;
+
+/// `IDGEN_MESSAGE_SIZE` bytes.
+pub(crate) type Message = Chars<1024>;
+
+/// `IDGEN_TEXT_SIZE` bytes.
+pub(crate) type IdText = Chars<40>;
+
+/// `idgen_error`.
+#[repr(C)]
+pub(crate) struct Failure {
+    status: Status,
+    message: Message,
+}
+
+/// `idgen_id`.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub(crate) struct Id {
+    high: u64,
+    low: u64,
+}
+
+impl From<u128> for Id {
+    #[inline(always)]
+    fn from(id: u128) -> Self {
+        Self { high: low_half(id >> 64), low: low_half(id) }
+    }
+}
+
+impl From<Id> for u128 {
+    fn from(id: Id) -> Self {
+        Self::from(id.high) << 64 | Self::from(id.low)
+    }
+}
+
+#[inline(always)]
+#[expect(clippy::cast_possible_truncation, reason = "it is the purpose")]
+pub(crate) const fn low_half(id: u128) -> u64 {
+    id as u64
+}
+
+/// An array of `char` that ends with a zero byte.
+#[repr(transparent)]
+pub(crate) struct Chars<const SIZE: usize>([u8; SIZE]);
+
+impl<const SIZE: usize> Chars<SIZE> {
+    /// Copies as many whole characters as fit.
+    pub(crate) fn new(text: &str) -> Self {
+        let len = (0..=text.len().min(SIZE - 1)).rfind(|&len| text.is_char_boundary(len));
+        Self::of_bytes(&text.as_bytes()[..len.unwrap_or(0)])
+    }
+
+    #[inline(always)]
+    fn of_bytes(bytes: &[u8]) -> Self {
+        let mut chars = [0; SIZE];
+        chars[..bytes.len()].copy_from_slice(bytes);
+        Self(chars)
+    }
+}
+
+impl From<TextBuf> for IdText {
+    #[inline(always)]
+    fn from(text: TextBuf) -> Self {
+        Self::of_bytes(text.as_bytes())
+    }
+}
+
+/// A `const char *` from the caller. Only C can make one.
+#[repr(transparent)]
+pub(crate) struct Text(*const c_char);
+
+impl Text {
+    pub(crate) fn optional(&self, name: &str) -> Result<Option<&str>, Error> {
+        // SAFETY: the header asks for null, or for a text with a zero byte that lasts for the call.
+        let text = (!self.0.is_null()).then(|| unsafe { CStr::from_ptr(self.0) }.to_str());
+        text.transpose().map_err(|_| Error::invalid(format_args!("{name} is not UTF-8")))
+    }
+
+    pub(crate) fn required(&self, name: &str) -> Result<&str, Error> {
+        required(self.optional(name)?, name)
+    }
+}
+
+/// A pointer from the caller to as many items as another argument says. Only C can make one.
+#[repr(transparent)]
+pub(crate) struct Array<T>(*mut T);
+
+impl<T> Array<T> {
+    /// The start of the array, after the checks that a slice needs.
+    pub(crate) fn start(&self, count: usize, name: &str) -> Result<*mut T, Error> {
+        if count == 0 {
+            return Ok(std::ptr::dangling_mut());
+        }
+        if std::alloc::Layout::array::<T>(count).is_err() {
+            return Err(Error::invalid(format_args!("{name} cannot have {count} items")));
+        }
+        required((!self.0.is_null()).then_some(self.0), name)
+    }
+}
+
+#[inline(always)]
+pub(crate) fn required<T>(pointer: Option<T>, name: &str) -> Result<T, Error> {
+    pointer.ok_or_else(|| null(name))
+}
+
+#[cold]
+fn null(name: &str) -> Error {
+    Error::invalid(format_args!("{name} is NULL"))
+}
+
+/// Runs a call, and reports its error or its panic.
+#[inline(always)]
+pub(crate) fn status(error: Out<'_, Failure>, call: impl FnOnce() -> Result<(), Error>) -> Status {
+    guard(call).map_or_else(|failure| report(failure, error), |()| 0)
+}
+
+/// Like [`status`], and writes the result. If `out` is null, the call does not run.
+#[inline(always)]
+pub(crate) fn answer<T>(
+    out: Out<'_, T>,
+    error: Out<'_, Failure>,
+    call: impl FnOnce() -> Result<T, Error>,
+) -> Status {
+    status(error, || {
+        required(out, "the pointer for the result")?.write(call()?);
+        Ok(())
+    })
+}
+
+/// Like [`answer`], for a call that makes a handle. After a failure the handle is null.
+pub(crate) fn handle<T>(
+    mut out: Out<'_, Option<Box<T>>>,
+    error: Out<'_, Failure>,
+    call: impl FnOnce() -> Result<T, Error>,
+) -> Status {
+    if let Some(out) = &mut out {
+        out.write(None);
+    }
+    answer(out, error, || call().map(|handle| Some(Box::new(handle))))
+}
+
+/// Frees a handle.
+pub(crate) fn free<T>(handle: Option<Box<T>>) {
+    status(None, || {
+        drop(handle);
+        Ok(())
+    });
+}
+
+#[cold]
+#[inline(never)]
+fn report(failure: Error, error: Out<'_, Failure>) -> Status {
+    let status = match failure.kind {
+        Kind::Invalid => 1,
+        Kind::Unavailable => 2,
+        Kind::Refused => 3,
+        Kind::Closed => 4,
+        Kind::Internal => 5,
+    };
+    if let Some(error) = error {
+        error.write(Failure { status, message: Message::new(&failure.message) });
+    }
+    status
+}

@@ -1,0 +1,37 @@
+//! idgen's library for C. `include/idgen.h` is its documentation, and has the types of this crate.
+//!
+//! **Invariant:** no function is `unsafe` by itself. An argument's type says what the header asks of
+//! the caller: `Option<&T>` for a pointer that is null or valid, and the types of [`boundary`] for
+//! texts, results and errors.
+
+mod boundary;
+mod ids;
+mod log;
+mod scheme;
+mod sequence;
+
+use std::ffi::{c_char, c_int};
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_version() -> *const c_char {
+    concat!(env!("CARGO_PKG_VERSION"), "\0").as_ptr().cast()
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_status_text(status: c_int) -> *const c_char {
+    match status {
+        0 => c"success",
+        1 => c"an argument or a setting is wrong",
+        2 => c"there is no id at the moment",
+        3 => c"an operator must act",
+        4 => c"the handle is closed",
+        5 => c"idgen has a bug",
+        _ => c"unknown status",
+    }
+    .as_ptr()
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_close_all() {
+    idgen_binding::close_all();
+}

@@ -1,0 +1,181 @@
+//! The functions of `idgen_scheme`.
+
+use std::ffi::c_uint;
+
+use idgen_binding::{Error, Form, Ids, Scheme};
+
+use crate::boundary::{
+    Array, Chars, Failure, Id, IdText, Out, Status, Text, answer, free, handle, required,
+};
+
+const NANOS: i128 = 1_000_000_000;
+
+/// `IDGEN_NAME_SIZE` bytes.
+type Name = Chars<24>;
+
+/// `idgen_time`.
+#[repr(C)]
+struct Time {
+    seconds: i64,
+    nanoseconds: u32,
+}
+
+impl Time {
+    fn of(nanos: i128) -> Option<Self> {
+        let seconds = nanos.div_euclid(NANOS).try_into().ok()?;
+        Some(Self { seconds, nanoseconds: nanos.rem_euclid(NANOS).try_into().ok()? })
+    }
+
+    fn nanos(&self) -> Result<i128, Error> {
+        match i128::from(self.nanoseconds) {
+            part @ ..NANOS => Ok(i128::from(self.seconds) * NANOS + part),
+            part => Err(Error::invalid(format_args!("{part} nanoseconds are a second or more"))),
+        }
+    }
+}
+
+/// `idgen_field`.
+#[repr(C)]
+struct Field {
+    name: Name,
+    value: u64,
+}
+
+/// `idgen_inspection`.
+#[repr(C)]
+struct Inspection {
+    scheme: Name,
+    has_time: bool,
+    has_node: bool,
+    has_sequence: bool,
+    time: Time,
+    node: u64,
+    sequence: u64,
+    field_count: usize,
+    fields: [Field; 12],
+}
+
+/// `idgen_range`.
+#[repr(C)]
+struct Range {
+    is_empty: bool,
+    first: Id,
+    last: Id,
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_scheme_find(
+    name: Text,
+    scheme: Out<'_, Option<Box<Scheme>>>,
+    error: Out<'_, Failure>,
+) -> Status {
+    handle(scheme, error, || Scheme::find(name.required("name")?))
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_scheme_of(
+    ids: Option<&Ids>,
+    scheme: Out<'_, Option<Box<Scheme>>>,
+    error: Out<'_, Failure>,
+) -> Status {
+    handle(scheme, error, || required(ids, "ids").map(Ids::scheme))
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_scheme_bits(scheme: Option<&Scheme>) -> c_uint {
+    scheme.map_or(0, |scheme| scheme.bits().into())
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_scheme_free(scheme: Option<Box<Scheme>>) {
+    free(scheme);
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_parse(
+    scheme: Option<&Scheme>,
+    text: Text,
+    form: Text,
+    id: Out<'_, Id>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(id, error, || {
+        required(scheme, "scheme")?.parse(text.required("text")?, form_of(&form)?).map(Id::from)
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_format(
+    scheme: Option<&Scheme>,
+    id: Id,
+    form: Text,
+    text: Out<'_, IdText>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(text, error, || {
+        Ok(required(scheme, "scheme")?.format(id.into(), form_of(&form)?)?.into())
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_inspect(
+    scheme: Option<&Scheme>,
+    id: Id,
+    inspection: Out<'_, Inspection>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(inspection, error, || {
+        let found = required(scheme, "scheme")?.inspect(id.into())?;
+        let time = found.time.and_then(Time::of);
+        let fields: [Field; _] = std::array::from_fn(|index| match found.fields.get(index) {
+            Some((name, value)) => Field { name: Name::new(name), value: *value },
+            None => Field { name: Name::new(""), value: 0 },
+        });
+        Ok(Inspection {
+            scheme: Name::new(&found.scheme),
+            has_time: time.is_some(),
+            has_node: found.node.is_some(),
+            has_sequence: found.sequence.is_some(),
+            time: time.unwrap_or(Time { seconds: 0, nanoseconds: 0 }),
+            node: found.node.unwrap_or(0),
+            sequence: found.sequence.unwrap_or(0),
+            field_count: found.fields.len().min(fields.len()),
+            fields,
+        })
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_between(
+    scheme: Option<&Scheme>,
+    from: Time,
+    to: Time,
+    range: Out<'_, Range>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(range, error, || {
+        let ids = required(scheme, "scheme")?.between(from.nanos()?, to.nanos()?)?;
+        let (first, last) = ids.map_or((1, 0), std::ops::RangeInclusive::into_inner);
+        Ok(Range { is_empty: first > last, first: first.into(), last: last.into() })
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_uuid_of_name(
+    version: u32,
+    space: Text,
+    name: Array<u8>,
+    size: usize,
+    id: Out<'_, Id>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(id, error, || {
+        // SAFETY: the header asks for `size` bytes.
+        let name = unsafe { std::slice::from_raw_parts(name.start(size, "name")?, size) };
+        idgen_binding::uuid_of_name(version, space.required("space")?, name).map(Id::from)
+    })
+}
+
+fn form_of(name: &Text) -> Result<Option<Form>, Error> {
+    name.optional("form")?.map(idgen_binding::form).transpose()
+}

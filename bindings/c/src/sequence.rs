@@ -1,0 +1,66 @@
+//! The functions of `idgen_sequence`.
+
+use idgen_binding::Sequence;
+
+use crate::boundary::{Chars, Failure, Out, Status, Text, answer, free, handle, required, status};
+
+/// `IDGEN_NUMBER_TEXT_SIZE` bytes. A format has at most 64 bytes; its count adds at most 16, and each
+/// `{date}` 2.
+type NumberText = Chars<128>;
+
+/// `idgen_run`.
+#[repr(C)]
+struct Run {
+    first: u64,
+    count: u64,
+    step: u64,
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_sequence_open(
+    name: Text,
+    store: Text,
+    create_at: Option<&u64>,
+    sequence: Out<'_, Option<Box<Sequence>>>,
+    error: Out<'_, Failure>,
+) -> Status {
+    handle(sequence, error, || {
+        let (name, store) = (name.required("name")?, store.optional("store")?);
+        Sequence::open(name.into(), store.map(String::from), create_at.copied()).block()
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_sequence_take(
+    sequence: Option<&Sequence>,
+    count: u64,
+    run: Out<'_, Run>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(run, error, || {
+        let sequence = required(sequence, "sequence")?;
+        let run = sequence.try_take(count).map_or_else(|| sequence.take(count).block(), Ok)?;
+        Ok(Run { first: run.first, count: run.count, step: run.step })
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_sequence_take_text(
+    sequence: Option<&Sequence>,
+    text: Out<'_, NumberText>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(text, error, || {
+        Ok(NumberText::new(&required(sequence, "sequence")?.take_texts(1).block()?.concat()))
+    })
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_sequence_close(sequence: Option<&Sequence>, error: Out<'_, Failure>) -> Status {
+    status(error, || sequence.map_or(Ok(()), Sequence::close))
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_sequence_free(sequence: Option<Box<Sequence>>) {
+    free(sequence);
+}

@@ -1,0 +1,210 @@
+/* Tests handles with threads, forks and exits. The argument is the address of a store. */
+#define _DEFAULT_SOURCE
+#include "check.h"
+#include <dirent.h>
+#include <malloc.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { EACH = 20000, WORKERS = 4 };
+
+static idgen_options options = {.max_wait_ms = 20000};
+static const uint64_t one = 1;
+
+static idgen_ids *open_ids(const char *scheme) {
+    idgen_ids *ids;
+    OK(idgen_open(scheme, &options, &ids, &error));
+    return ids;
+}
+
+static void await(pid_t child) {
+    int status;
+    CHECK(waitpid(child, &status, 0) == child && status == 0);
+}
+
+static void wrong_arguments_are_errors(void) {
+    idgen_ids *ids = open_ids("uuid-v7"), *none = ids;
+    uint64_t id;
+    FAILS(IDGEN_INVALID, "is not a scheme", idgen_open("snowfake", NULL, &none, &error));
+    CHECK(none == NULL);
+    FAILS(IDGEN_INVALID, "scheme is NULL", idgen_open(NULL, NULL, &none, &error));
+    FAILS(IDGEN_INVALID, "not UTF-8", idgen_open("\xff", NULL, &none, &error));
+    FAILS(IDGEN_INVALID, "is NULL", idgen_open("ulid", NULL, NULL, &error));
+    FAILS(IDGEN_INVALID, "ids is NULL", idgen_generate64(NULL, &id, &error));
+    FAILS(IDGEN_INVALID, "128 bits", idgen_generate64(ids, &id, &error));
+    FAILS(IDGEN_INVALID, "128 bits", idgen_fill64(ids, &id, 1, &error));
+    FAILS(IDGEN_INVALID, "out is NULL", idgen_fill(ids, NULL, 1, &error));
+    FAILS(IDGEN_INVALID, "cannot have", idgen_fill(ids, &(idgen_id){0, 0}, SIZE_MAX, &error));
+    OK(idgen_fill(ids, NULL, 0, &error));
+    CHECK(idgen_generate(ids, NULL, NULL) == IDGEN_INVALID && !idgen_try_generate(NULL, NULL));
+    char name[3000] = {0};
+    memset(name, 'x', sizeof name - 1);
+    FAILS(IDGEN_INVALID, "xxx", idgen_open(name, NULL, &none, &error));
+    CHECK(strlen(error.message) == IDGEN_MESSAGE_SIZE - 1);
+    CHECK(strcmp(idgen_status_text(IDGEN_CLOSED), "the handle is closed") == 0 && idgen_version()[0] != 0);
+    idgen_free(ids);
+    idgen_free(NULL);
+}
+
+typedef struct {
+    const idgen_ids *ids;
+    uint64_t *out;
+} work;
+
+static void *make(void *argument) {
+    const work *it = argument;
+    for (int i = 0; i < EACH / 2; i++) OK(idgen_generate64(it->ids, &it->out[i], &error));
+    OK(idgen_fill64(it->ids, it->out + EACH / 2, EACH / 2, &error));
+    for (int i = 1; i < EACH; i++) CHECK(it->out[i - 1] < it->out[i]);
+    return NULL;
+}
+
+static int compare(const void *left, const void *right) {
+    return (*(const uint64_t *)left > *(const uint64_t *)right) - (*(const uint64_t *)left < *(const uint64_t *)right);
+}
+
+static void threads_and_forked_children_repeat_nothing(void) {
+    const size_t count = 2 * WORKERS * EACH;
+    uint64_t *all = mmap(NULL, count * 8, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    idgen_ids *ids = open_ids("snowflake");
+    pthread_t threads[WORKERS];
+    pid_t children[WORKERS];
+    work works[WORKERS];
+    for (int i = 0; i < WORKERS; i++) {
+        works[i] = (work){ids, all + 2 * i * EACH};
+        CHECK(pthread_create(&threads[i], NULL, make, &works[i]) == 0);
+        if ((children[i] = fork()) == 0) {
+            make(&(work){ids, works[i].out + EACH});
+            exit(0);
+        }
+    }
+    for (int i = 0; i < WORKERS; i++) {
+        pthread_join(threads[i], NULL);
+        await(children[i]);
+    }
+    qsort(all, count, 8, compare);
+    for (size_t i = 1; i < count; i++) CHECK(all[i - 1] < all[i]);
+    munmap(all, count * 8);
+    idgen_free(ids);
+}
+
+static void *make_until_closed(void *ids) {
+    idgen_id id;
+    while (idgen_generate(ids, &id, &error) == IDGEN_OK) continue;
+    CHECK(error.status == IDGEN_CLOSED && !idgen_try_generate(ids, &id));
+    return NULL;
+}
+
+static void a_handle_can_be_closed_while_it_is_used(void) {
+    idgen_ids *ids = open_ids("snowflake");
+    idgen_health health;
+    idgen_id id;
+    pthread_t thread;
+    OK(idgen_generate(ids, &id, &error));
+    CHECK(idgen_try_generate(ids, &id));
+    OK(idgen_get_health(ids, &health, &error));
+    CHECK(health.state == IDGEN_GOOD && health.has_node && health.node == (id.low >> 12 & 1023) && !health.has_reserve);
+    CHECK(strcmp(health.message, "windows are renewed") == 0);
+    CHECK(pthread_create(&thread, NULL, make_until_closed, ids) == 0);
+    usleep(10000);
+    idgen_close(ids);
+    pthread_join(thread, NULL);
+    FAILS(IDGEN_CLOSED, "closed", idgen_get_health(ids, &health, &error));
+    idgen_free(ids);
+}
+
+static void exit_gives_back_node_and_numbers(void) {
+    idgen_options fixed = options;
+    fixed.has_node = true;
+    fixed.node = 700;
+    idgen_ids *ids, *second;
+    idgen_sequence *numbers;
+    idgen_run run;
+    char text[IDGEN_NUMBER_TEXT_SIZE];
+    FAILS(IDGEN_INVALID, "no sequence", idgen_sequence_open("missing", options.store, NULL, &numbers, &error));
+    OK(idgen_sequence_open("orders", options.store, &one, &numbers, &error));
+    OK(idgen_sequence_take(numbers, 3, &run, &error));
+    const uint64_t first = run.first;
+    CHECK(run.count == 3 && run.step == 1);
+    OK(idgen_sequence_close(numbers, &error));
+    FAILS(IDGEN_CLOSED, "closed", idgen_sequence_take(numbers, 1, &run, &error));
+    idgen_sequence_free(numbers);
+
+    OK(idgen_sequence_open("orders", options.store, NULL, &numbers, &error));
+    const pid_t child = fork();
+    if (child == 0) {
+        OK(idgen_open("snowflake", &fixed, &ids, &error));
+        OK(idgen_sequence_take(numbers, 1, &run, &error));
+        exit(0);
+    }
+    await(child);
+    OK(idgen_sequence_take_text(numbers, text, &error));
+    CHECK(strtoull(text, NULL, 10) == first + 4);
+    OK(idgen_open("snowflake", &fixed, &ids, &error));
+    FAILS(IDGEN_UNAVAILABLE, "held by another process", idgen_open("snowflake", &fixed, &second, &error));
+    idgen_close_all();
+    FAILS(IDGEN_CLOSED, "closed", idgen_generate_text(ids, text, &error));
+    idgen_free(ids);
+    idgen_sequence_free(numbers);
+}
+
+static void count_event(idgen_level level, const char *message, void *count) {
+    if (level == IDGEN_INFO && strstr(message, "took a node id")) atomic_fetch_add((atomic_int *)count, 1);
+}
+
+static void events_reach_the_log_function(void) {
+    static atomic_int count;
+    idgen_set_log(IDGEN_INFO, count_event, &count);
+    idgen_free(open_ids("snowflake"));
+    idgen_set_log(IDGEN_WARNING, count_event, &count);
+    idgen_free(open_ids("snowflake"));
+    idgen_set_log(IDGEN_WARNING, NULL, NULL);
+    CHECK(count == 1);
+}
+
+static int entries(const char *path) {
+    int count = 0;
+    DIR *folder = opendir(path);
+    while (readdir(folder)) count++;
+    closedir(folder);
+    return count;
+}
+
+static void open_use_and_free(int handles) {
+    char text[IDGEN_TEXT_SIZE];
+    for (int i = 0; i < handles; i++) {
+        idgen_ids *ids = open_ids("snowflake");
+        for (int call = 0; call < 1000; call++) OK(idgen_generate_text(ids, text, &error));
+        idgen_free(ids);
+    }
+}
+
+static void a_thousand_handles_and_a_million_calls_leave_resources_flat(void) {
+    open_use_and_free(100);
+    const int threads = entries("/proc/self/task"), descriptors = entries("/proc/self/fd");
+    const size_t memory = mallinfo2().uordblks;
+    open_use_and_free(1000);
+    for (int tries = 0; entries("/proc/self/task") > threads || entries("/proc/self/fd") > descriptors; tries++) {
+        CHECK(tries < 3000);
+        usleep(10000);
+    }
+    printf("after 1,000 handles: %+ld bytes of memory\n", (long)mallinfo2().uordblks - (long)memory);
+    CHECK(mallinfo2().uordblks < memory + 100000);
+}
+
+#define RUN(test) (puts(#test), fflush(stdout), test())
+
+int main(int count, char **arguments) {
+    CHECK(count == 2 && entries("/proc/self/task") == 3); /* ".", ".." and this thread */
+    options.store = arguments[1];
+    RUN(wrong_arguments_are_errors);
+    RUN(threads_and_forked_children_repeat_nothing);
+    RUN(a_handle_can_be_closed_while_it_is_used);
+    RUN(exit_gives_back_node_and_numbers);
+    RUN(events_reach_the_log_function);
+    RUN(a_thousand_handles_and_a_million_calls_leave_resources_flat);
+    return 0;
+}

@@ -1,0 +1,100 @@
+/* Checks the vectors that Rust and all packages share. vectors.py writes vectors.inc. */
+#include "check.h"
+#include <inttypes.h>
+
+__extension__ typedef unsigned __int128 u128;
+
+static idgen_id id_of(const char *digits) {
+    u128 number = 0;
+    for (; *digits; digits++) number = number * 10 + (unsigned)(*digits - '0');
+    return (idgen_id){(uint64_t)(number >> 64), (uint64_t)number};
+}
+
+static bool is(idgen_id id, const char *digits) { return id.high == id_of(digits).high && id.low == id_of(digits).low; }
+
+static idgen_scheme *find(const char *name) {
+    idgen_scheme *scheme;
+    OK(idgen_scheme_find(name, &scheme, &error));
+    return scheme;
+}
+
+static void repeatable(const char *name, uint64_t seed, unsigned bits, const char *first, const char *second,
+                       const char *third) {
+    idgen_ids *ids;
+    idgen_scheme *scheme;
+    idgen_id id;
+    char text[IDGEN_TEXT_SIZE];
+    OK(idgen_open_for_test(name, seed, &ids, &error));
+    OK(idgen_scheme_of(ids, &scheme, &error));
+    CHECK(idgen_scheme_bits(scheme) == bits);
+    OK(idgen_generate(ids, &id, &error));
+    CHECK(is(id, first));
+    OK(idgen_generate_text(ids, text, &error));
+    CHECK(strcmp(text, second) == 0);
+    OK(idgen_fill(ids, &id, 1, &error));
+    CHECK(is(id, third));
+    idgen_scheme_free(scheme);
+    idgen_free(ids);
+}
+
+static int part(char *out, bool has, uint64_t value) {
+    return has ? sprintf(out, " %" PRIu64, value) : sprintf(out, " -");
+}
+
+static void inspect(const char *name, const char *text, const char *number, const char *expected) {
+    idgen_scheme *scheme = find(name);
+    idgen_id id;
+    idgen_inspection it;
+    char found[1024], *end = found;
+    OK(idgen_parse(scheme, text, NULL, &id, &error));
+    OK(idgen_inspect(scheme, id, &it, &error));
+    end += part(end, it.has_time, (uint64_t)it.time.seconds * 1000 + it.time.nanoseconds / 1000000);
+    end += part(end, it.has_node, it.node);
+    end += part(end, it.has_sequence, it.sequence);
+    for (size_t i = 0; i < it.field_count; i++) end += sprintf(end, " %s=%" PRIu64, it.fields[i].name, it.fields[i].value);
+    CHECK(is(id, number) && strcmp(it.scheme, name) == 0 && strcmp(found + 1, expected) == 0);
+    idgen_scheme_free(scheme);
+}
+
+static void forms(const char *name, const char *number, const char *form, const char *expected) {
+    idgen_scheme *scheme = find(name);
+    idgen_id id;
+    char text[IDGEN_TEXT_SIZE];
+    OK(idgen_format(scheme, id_of(number), form, text, &error));
+    OK(idgen_parse(scheme, expected, form, &id, &error));
+    CHECK(strcmp(text, expected) == 0 && is(id, number));
+    idgen_scheme_free(scheme);
+}
+
+static idgen_time at(int64_t millis) { return (idgen_time){millis / 1000, (uint32_t)(millis % 1000) * 1000000}; }
+
+static void between(const char *name, int64_t from, int64_t to, const char *first, const char *last) {
+    idgen_scheme *scheme = find(name);
+    idgen_range range;
+    OK(idgen_between(scheme, at(from), at(to), &range, &error));
+    CHECK(first ? !range.is_empty && is(range.first, first) && is(range.last, last) : range.is_empty);
+    idgen_scheme_free(scheme);
+}
+
+static void names(uint32_t version, const char *space, const char *name, const char *expected) {
+    idgen_scheme *scheme = find(version == 3 ? "uuid-v3" : version == 5 ? "uuid-v5" : "uuid-v8");
+    idgen_id id;
+    char text[IDGEN_TEXT_SIZE];
+    OK(idgen_uuid_of_name(version, space, name, strlen(name), &id, &error));
+    OK(idgen_format(scheme, id, NULL, text, &error));
+    CHECK(strcmp(text, expected) == 0);
+    idgen_scheme_free(scheme);
+}
+
+static void invalid(const char *name, const char *text) {
+    idgen_scheme *scheme = find(name);
+    idgen_id id;
+    FAILS(IDGEN_INVALID, "", idgen_parse(scheme, text, NULL, &id, &error));
+    idgen_scheme_free(scheme);
+}
+
+int main(void) {
+#include "vectors.inc"
+    puts("the vectors agree");
+    return 0;
+}

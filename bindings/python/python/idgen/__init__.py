@@ -1,0 +1,34 @@
+"""Distributed unique ids: snowflakes, UUIDs, ULIDs and sequences that do not repeat after a fork.
+
+>>> import idgen
+>>> ids = idgen.Ids.for_test("snowflake", seed=7)  # in production: idgen.Ids("snowflake")
+>>> ids.inspect(ids.generate()).node
+7
+>>> idgen.uuid7().version
+7
+"""
+
+from idgen._native import Ids, Scheme, Sequence, __version__, close_all, ulid, uuid4, uuid7, uuid_of_name
+from idgen._shared import install, shared
+from idgen._types import ClosedError, Error, Health, Inspection, InvalidError, RefusedError, UnavailableError
+
+__all__ = [
+    "ClosedError",
+    "Error",
+    "Health",
+    "Ids",
+    "Inspection",
+    "InvalidError",
+    "RefusedError",
+    "Scheme",
+    "Sequence",
+    "UnavailableError",
+    "__version__",
+    "close_all",
+    "install",
+    "shared",
+    "ulid",
+    "uuid4",
+    "uuid7",
+    "uuid_of_name",
+]

@@ -1,0 +1,132 @@
+"""The exceptions and results of the native module, and what it leaves to Python."""
+
+import sys
+from datetime import datetime, timedelta, timezone
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeVar
+
+if TYPE_CHECKING:
+    from idgen._native import Call
+
+T = TypeVar("T")
+
+EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+MICROSECOND = timedelta(microseconds=1)
+# The shortest and the longest pause of a coroutine that waits, in seconds.
+PAUSES = (0.0005, 0.02)
+
+
+class Error(Exception):
+    """The base of idgen's exceptions."""
+
+    __module__ = "idgen"
+
+
+class InvalidError(Error, ValueError):
+    """An argument, a configuration file or an environment variable is wrong."""
+
+    __module__ = "idgen"
+
+
+class UnavailableError(Error):
+    """There is no id at the moment, for example because the store is away. A retry may help."""
+
+    __module__ = "idgen"
+
+
+class RefusedError(Error):
+    """An operator must act, for example because the layout has ended or a sequence is stopped."""
+
+    __module__ = "idgen"
+
+
+class ClosedError(Error):
+    """The handle was closed."""
+
+    __module__ = "idgen"
+
+
+class Inspection(NamedTuple):
+    """What an id consists of. A part that the scheme lacks is None."""
+
+    scheme: str
+    number: int
+    text: str
+    time: datetime | None
+    """When the id's tick began, in UTC. Also None after the year 9999."""
+    unix_ns: int | None
+    """The same time in nanoseconds since 1970."""
+    node: int | None
+    sequence: int | None
+    fields: dict[str, int]
+    """Each field of the layout, from the highest bits to the lowest."""
+
+
+class Health(NamedTuple):
+    """The state of a lease."""
+
+    state: Literal["good", "degraded", "homeless"]
+    """If degraded, ids go on until the window and the reserve end. If homeless, there is no node id."""
+    message: str
+    node: int | None
+    reserve: timedelta | None
+    """How long ids can go on without the store, if the store has a reserve."""
+
+
+def inspection(
+    scheme: str,
+    number: int,
+    text: str,
+    nanos: int | None,
+    node: int | None,
+    sequence: int | None,
+    fields: list[tuple[str, int]],
+) -> Inspection:
+    try:
+        time = None if nanos is None else EPOCH + nanos // 1000 * MICROSECOND
+    except OverflowError:
+        time = None
+    return Inspection(scheme, number, text, time, nanos, node, sequence, dict(fields))
+
+
+def unix_ns(time: datetime) -> int:
+    if not isinstance(time, datetime):
+        raise TypeError(f"a time must be a datetime, not {type(time).__name__}")
+    if time.utcoffset() is None:
+        raise InvalidError(f"{time} has no time zone; add one, such as tzinfo=timezone.utc")
+    return (time - EPOCH) // MICROSECOND * 1000
+
+
+def memory_of(array: Any, bits: int) -> tuple[object, int, int, bool]:
+    """Returns an object that pins the buffer, its address, how many ids fit, and whether it is signed."""
+    import ctypes
+
+    view = memoryview(array)
+    if view.readonly or not view.c_contiguous:
+        raise InvalidError("the array must be writable, and contiguous in C order")
+    item = view.format.lstrip("@=<" if sys.byteorder == "little" else "@=>!")
+    if bits == 64 and (item not in ("Q", "L", "q", "l") or view.itemsize != 8):
+        raise InvalidError(f"64-bit ids need an array of uint64 or int64, not of the format {view.format!r}")
+    if bits == 128 and (item not in ("B", "16s", "16x") or view.nbytes % 16):
+        raise InvalidError("128-bit ids need 16 bytes each: an array of V16, or bytes in a multiple of 16")
+    if view.nbytes == 0:
+        return view, 0, 0, False
+    first = ctypes.c_char.from_buffer(view)
+    return first, ctypes.addressof(first), view.nbytes * 8 // bits, item in ("q", "l")
+
+
+async def finish(call: "Call") -> Any:
+    """Polls a call until it ends. A call that need not wait does not yield."""
+    pause = PAUSES[0]
+    try:
+        while (result := call.poll()) is None:
+            import asyncio
+
+            await asyncio.sleep(pause)
+            pause = min(pause * 1.5, PAUSES[1])
+    finally:
+        call.cancel()
+    return result[0]
+
+
+async def ready(value: T) -> T:
+    return value

@@ -1,0 +1,110 @@
+//! Calls that wait, with or without `await`, and their exceptions.
+
+use std::sync::Mutex;
+use std::time::Duration;
+
+use idgen_binding::{Kind, Pending, SLICE};
+use pyo3::prelude::*;
+use pyo3::types::{PyDict, PyType};
+
+pub(crate) type Result<T> = std::result::Result<T, Error>;
+
+/// What a pickle has of a handle: its scheme or name, its store, and its keywords.
+pub(crate) type Arguments<'a, 'py> = ((&'a str, Option<&'a str>), Bound<'py, PyDict>);
+
+/// An exception. It is boxed, so that the result of the usual call fits into registers.
+pub(crate) struct Error(Box<PyErr>);
+
+impl Error {
+    /// Raises the exception.
+    pub(crate) fn restore(self, py: Python<'_>) {
+        self.0.restore(py);
+    }
+}
+
+impl From<idgen_binding::Error> for Error {
+    #[cold]
+    fn from(error: idgen_binding::Error) -> Self {
+        let class = match error.kind {
+            Kind::Invalid => "InvalidError",
+            Kind::Unavailable => "UnavailableError",
+            Kind::Refused => "RefusedError",
+            Kind::Closed => "ClosedError",
+            Kind::Internal => "Error",
+        };
+        let exception = Python::attach(|py| {
+            let class = helper(py, class)?.cast_into::<PyType>()?;
+            Ok(PyErr::from_type(class, error.message))
+        });
+        exception.unwrap_or_else(|failed: PyErr| failed).into()
+    }
+}
+
+impl From<PyErr> for Error {
+    #[cold]
+    fn from(error: PyErr) -> Self {
+        Self(Box::new(error))
+    }
+}
+
+impl From<Error> for PyErr {
+    #[cold]
+    fn from(error: Error) -> Self {
+        *error.0
+    }
+}
+
+pub(crate) fn invalid(message: impl std::fmt::Display) -> Error {
+    idgen_binding::Error::invalid(message).into()
+}
+
+/// A class or function of `idgen._types`.
+pub(crate) fn helper<'py>(py: Python<'py>, name: &str) -> PyResult<Bound<'py, PyAny>> {
+    py.import("idgen._types")?.getattr(name)
+}
+
+/// Waits without the interpreter lock. An exception from a signal handler cancels the call.
+#[cold]
+pub(crate) fn wait<T: Send + 'static>(py: Python<'_>, mut pending: Pending<T>) -> Result<T> {
+    loop {
+        if let Some(result) = py.detach(|| pending.wait(SLICE)) {
+            return Ok(result?);
+        }
+        py.check_signals()?;
+    }
+}
+
+/// A coroutine that returns the call's result, converted by `convert`.
+pub(crate) fn coroutine<'py, T: Send + 'static>(
+    py: Python<'py>,
+    pending: Pending<T>,
+    convert: impl FnOnce(Python<'_>, T) -> PyResult<Py<PyAny>> + Send + 'static,
+) -> Result<Bound<'py, PyAny>> {
+    let pending = Pending::new(async move {
+        let value = pending.await?;
+        Ok(Box::new(move |py: Python<'_>| convert(py, value)) as Outcome)
+    });
+    Ok(helper(py, "finish")?.call1((Call(Mutex::new(Some(pending))),))?)
+}
+
+type Outcome = Box<dyn FnOnce(Python<'_>) -> PyResult<Py<PyAny>> + Send>;
+
+/// A call that the event loop polls. A waker would need the interpreter lock, and the thread that
+/// renews a lease must never wait for that.
+#[pyclass(frozen, module = "idgen._native")]
+pub(crate) struct Call(Mutex<Option<Pending<Outcome>>>);
+
+#[pymethods]
+impl Call {
+    /// Returns the result in a tuple, or `None` if the call goes on.
+    fn poll(&self, py: Python<'_>) -> Result<Option<(Py<PyAny>,)>> {
+        let polled =
+            self.0.try_lock().ok().and_then(|mut call| call.as_mut()?.wait(Duration::ZERO));
+        Ok(polled.transpose()?.map(|outcome| outcome(py)).transpose()?.map(|value| (value,)))
+    }
+
+    /// Cancels the call, unless it has ended.
+    fn cancel(&self) {
+        drop(self.0.try_lock().map(|mut call| call.take()));
+    }
+}

@@ -1,0 +1,264 @@
+//! The class `Ids`. Its method `generate` is in `fast.rs`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use idgen_binding::{self as shared, Options, Pending, batch_size};
+use pyo3::exceptions::PyTypeError;
+use pyo3::prelude::*;
+use pyo3::types::{PyDict, PyList, PyTuple};
+
+use crate::call::{Arguments, Result, coroutine, helper, invalid, wait};
+use crate::scheme::{Scheme, path_text, store_text};
+use crate::value::IdType;
+use crate::{array, process};
+
+type Any<'py> = Bound<'py, PyAny>;
+
+/// Makes ids of one scheme, for any number of threads and forked children.
+///
+/// `scheme` is a name such as "snowflake", or the path of a configuration file. `store` is the
+/// address of a server, or a folder; the default is IDGEN_STORE, or else the state folder. `node`
+/// asks for one particular node id. `max_wait` is how many seconds a call may wait for an id.
+#[pyclass(frozen, generic, weakref, module = "idgen")]
+pub(crate) struct Ids {
+    pub(crate) ids: shared::Ids,
+    pub(crate) id_type: IdType,
+    options: Options,
+    is_for_test: bool,
+}
+
+fn options(
+    scheme: PathBuf,
+    store: Option<&Any<'_>>,
+    node: Option<i128>,
+    max_wait: Option<f64>,
+) -> Result<Options> {
+    let node = node.map(|node| {
+        u64::try_from(node).map_err(|_| invalid(format_args!("{node} is not a node id")))
+    });
+    let max_wait = max_wait.map(|seconds| {
+        let wrong =
+            |_| invalid(format_args!("max_wait is {seconds}; it must be 0 or more seconds"));
+        Duration::try_from_secs_f64(seconds).map_err(wrong)
+    });
+    let (scheme, store) = (path_text(scheme)?, store_text(store)?);
+    Ok(Options { scheme, store, node: node.transpose()?, max_wait: max_wait.transpose()? })
+}
+
+impl Ids {
+    fn of(ids: shared::Ids, id_type: Option<IdType>, options: Options, is_for_test: bool) -> Self {
+        let id_type = id_type.unwrap_or_else(|| IdType::default_of(&ids.scheme()));
+        Self { ids, id_type, options, is_for_test }
+    }
+
+    fn closing(&self) -> Pending<()> {
+        let ids = self.ids.clone();
+        Pending::blocking(move || ids.close())
+    }
+}
+
+#[pymethods]
+impl Ids {
+    #[new]
+    #[pyo3(signature = (scheme, store = None, *, id_type = None, node = None, max_wait = None))]
+    fn new(
+        py: Python<'_>,
+        scheme: PathBuf,
+        store: Option<&Any<'_>>,
+        id_type: Option<&Any<'_>>,
+        node: Option<i128>,
+        max_wait: Option<f64>,
+    ) -> Result<Self> {
+        let (options, id_type) = (options(scheme, store, node, max_wait)?, IdType::of(id_type)?);
+        process::prepare(py)?;
+        let ids = wait(py, shared::Ids::open(options.clone()))?;
+        process::flush_log(py);
+        Ok(Self::of(ids, id_type, options, false))
+    }
+
+    /// Opens a handle without blocking the event loop.
+    #[staticmethod]
+    #[pyo3(signature = (scheme, store = None, *, id_type = None, node = None, max_wait = None))]
+    fn open_async<'py>(
+        py: Python<'py>,
+        scheme: PathBuf,
+        store: Option<&Any<'_>>,
+        id_type: Option<&Any<'_>>,
+        node: Option<i128>,
+        max_wait: Option<f64>,
+    ) -> Result<Any<'py>> {
+        let (options, id_type) = (options(scheme, store, node, max_wait)?, IdType::of(id_type)?);
+        process::prepare(py)?;
+        coroutine(py, shared::Ids::open(options.clone()), move |py, ids| {
+            Py::new(py, Self::of(ids, id_type, options, false)).map(Py::into_any)
+        })
+    }
+
+    /// Returns a handle that makes the same ids in every run, without a store or a clock.
+    #[staticmethod]
+    #[pyo3(signature = (scheme, seed = 0, *, id_type = None))]
+    fn for_test(scheme: PathBuf, seed: u64, id_type: Option<&Any<'_>>) -> Result<Self> {
+        let options = Options::of(path_text(scheme)?);
+        let ids = shared::Ids::for_test(&options.scheme, seed)?;
+        Ok(Self::of(ids, IdType::of(id_type)?, options, true))
+    }
+
+    /// Returns the next id, without blocking the event loop.
+    fn generate_async<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
+        let (ids, id_type) = (self.ids.clone(), self.id_type);
+        coroutine(py, ids.generate(), move |py, id| {
+            id_type.make(py, id, || ids.text(id)).map(Bound::unbind)
+        })
+    }
+
+    /// Returns a list of ids; at most 10,000,000.
+    fn generate_batch<'py>(&self, py: Python<'py>, count: i64) -> Result<Bound<'py, PyList>> {
+        let count = batch_size(count)?;
+        let mut batch = Vec::with_capacity(count);
+        let write = |made: &[u128]| -> Result<()> {
+            for &id in made {
+                batch.push(self.id_type.make(py, id, || self.ids.text(id))?);
+            }
+            Ok(py.check_signals()?)
+        };
+        self.ids.fill(count, write, |pending| wait(py, pending))?;
+        Ok(PyList::new(py, batch)?)
+    }
+
+    /// Returns a list of ids, without blocking the event loop while it waits.
+    fn generate_batch_async<'py>(&self, py: Python<'py>, count: i64) -> Result<Any<'py>> {
+        let (ids, id_type) = (self.ids.clone(), self.id_type);
+        coroutine(py, ids.generate_batch(batch_size(count)?), move |py, made| {
+            let batch = made.iter().map(|&id| id_type.make(py, id, || ids.text(id)));
+            Ok(PyList::new(py, batch.collect::<PyResult<Vec<_>>>()?)?.into_any().unbind())
+        })
+    }
+
+    /// Fills a NumPy array or another writable buffer with ids, and returns it.
+    ///
+    /// 64-bit ids need items of uint64 or int64. Each 128-bit id takes 16 bytes, as in `UUID.bytes`.
+    fn fill<'py>(&self, array: Any<'py>) -> Result<Any<'py>> {
+        array::fill(&self.ids, &array).map(|()| array)
+    }
+
+    /// The scheme of the ids that are made now.
+    #[getter]
+    fn scheme(&self) -> Scheme {
+        Scheme { scheme: self.ids.scheme(), id_type: self.id_type }
+    }
+
+    /// The argument `scheme`.
+    #[getter]
+    fn _source(&self) -> &str {
+        &self.options.scheme
+    }
+
+    /// Reads an id from this text form, or from the scheme's own.
+    #[pyo3(signature = (text, form = None))]
+    fn parse<'py>(&self, py: Python<'py>, text: &str, form: Option<&str>) -> Result<Any<'py>> {
+        self.scheme().parse(py, text, form)
+    }
+
+    /// Writes an id in this text form, or in the scheme's own.
+    #[pyo3(signature = (id, form = None))]
+    fn format(&self, id: &Any<'_>, form: Option<&str>) -> Result<String> {
+        self.scheme().format(id, form)
+    }
+
+    /// Takes an id apart.
+    fn inspect<'py>(&self, id: &Any<'py>) -> Result<Any<'py>> {
+        self.scheme().inspect(id)
+    }
+
+    /// Returns the least and the greatest id from `start` until before `end`, or None if there is none.
+    fn between<'py>(
+        &self,
+        start: &Any<'py>,
+        end: &Any<'py>,
+    ) -> Result<Option<(Any<'py>, Any<'py>)>> {
+        self.scheme().between(start, end)
+    }
+
+    /// Returns the state of the lease, without waiting.
+    fn health<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
+        let it = self.ids.health()?;
+        Ok(helper(py, "Health")?.call1((it.state.name(), it.message, it.node, it.reserve))?)
+    }
+
+    /// Whether the handle was closed.
+    #[getter]
+    fn closed(&self) -> bool {
+        self.ids.is_closed()
+    }
+
+    /// Gives back the node id. Later calls for ids raise ClosedError.
+    fn close(&self, py: Python<'_>) -> Result<()> {
+        wait(py, self.closing()).map(|()| process::flush_log(py))
+    }
+
+    /// Closes the handle without blocking the event loop.
+    fn aclose<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
+        coroutine(py, self.closing(), |py, ()| Ok(py.None()))
+    }
+
+    fn __enter__(this: Bound<'_, Self>) -> Bound<'_, Self> {
+        this
+    }
+
+    #[pyo3(signature = (*_exception))]
+    fn __exit__(&self, py: Python<'_>, _exception: &Bound<'_, PyTuple>) -> Result<()> {
+        self.close(py)
+    }
+
+    fn __aenter__(this: Bound<'_, Self>) -> PyResult<Any<'_>> {
+        helper(this.py(), "ready")?.call1((this,))
+    }
+
+    #[pyo3(signature = (*_exception))]
+    fn __aexit__<'py>(&self, py: Python<'py>, _exception: &Bound<'_, PyTuple>) -> Result<Any<'py>> {
+        self.aclose(py)
+    }
+
+    /// A pickle has only the arguments, so loading it opens a lease of its own.
+    fn __getnewargs_ex__<'py>(&self, py: Python<'py>) -> Result<Arguments<'_, 'py>> {
+        if self.is_for_test {
+            let why = "cannot pickle a handle from for_test: each copy would make the same ids";
+            return Err(PyTypeError::new_err(why).into());
+        }
+        if self.closed() {
+            return Err(shared::Error::closed().into());
+        }
+        let (options, keywords) = (&self.options, PyDict::new(py));
+        keywords.set_item("id_type", self.id_type.class(py)?)?;
+        keywords.set_item("node", options.node)?;
+        keywords.set_item("max_wait", options.max_wait.map(|it| it.as_secs_f64()))?;
+        Ok(((&options.scheme, options.store.as_deref()), keywords))
+    }
+
+    /// Frameworks copy their settings. A copy must not take another node id.
+    fn __copy__(this: Bound<'_, Self>) -> Bound<'_, Self> {
+        this
+    }
+
+    fn __deepcopy__<'py>(this: Bound<'py, Self>, _memo: &Any<'_>) -> Bound<'py, Self> {
+        this
+    }
+
+    fn __repr__(&self) -> String {
+        let state = match self.ids.health() {
+            Ok(health) => health.node.map(|node| format!(" node={node}")).unwrap_or_default(),
+            Err(_) => " closed".into(),
+        };
+        format!("<idgen.Ids {}{state}>", self.ids.scheme().name())
+    }
+}
+
+impl Drop for Ids {
+    fn drop(&mut self) {
+        // A coroutine of `generate_async` can outlive this object, and then closes the handle itself.
+        if !self.ids.is_closed() && self.ids.is_last() {
+            process::close_collected(|| self.ids.close());
+        }
+    }
+}

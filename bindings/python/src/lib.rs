@@ -1,0 +1,47 @@
+//! The module `idgen._native`. `python/idgen/_native.pyi` has its types and its documentation.
+//!
+//! **Invariant:** a call holds the interpreter lock unless it waits, because releasing the lock costs
+//! more than an id.
+
+mod array;
+mod call;
+mod fast;
+mod ids;
+mod process;
+mod scheme;
+mod sequence;
+mod value;
+
+use pyo3::prelude::*;
+
+use call::Result;
+
+/// Returns the UUID of a name: version 3 (MD5), 5 (SHA-1) or 8 (SHA-256).
+///
+/// The namespace is a UUID, or "dns", "url", "oid" or "x500".
+#[pyfunction]
+#[pyo3(signature = (namespace, name, *, version = 5))]
+fn uuid_of_name<'py>(
+    namespace: &Bound<'py, PyAny>,
+    name: &Bound<'py, PyAny>,
+    version: u32,
+) -> Result<Bound<'py, PyAny>> {
+    let bytes = name.extract::<&[u8]>().or_else(|_| name.extract::<&str>().map(str::as_bytes))?;
+    let id = idgen_binding::uuid_of_name(version, namespace.str()?.to_str()?, bytes)?;
+    Ok(value::IdType::Uuid.make(name.py(), id, || idgen_binding::Form::Uuid.encode(id))?)
+}
+
+#[pymodule(gil_used = false)]
+fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    value::find_uuid_class(module.py())?;
+    module.add("__version__", idgen_binding::VERSION)?;
+    module.add_class::<call::Call>()?;
+    module.add_class::<ids::Ids>()?;
+    module.add_class::<scheme::Scheme>()?;
+    module.add_class::<sequence::Sequence>()?;
+    module.add_function(wrap_pyfunction!(process::close_all, module)?)?;
+    module.add_function(wrap_pyfunction!(process::flush_log, module)?)?;
+    module.add_function(wrap_pyfunction!(process::end_log, module)?)?;
+    module.add_function(wrap_pyfunction!(uuid_of_name, module)?)?;
+    fast::add_to(module)
+}

@@ -1,0 +1,54 @@
+//! What concerns the whole process: logging, and the exit.
+
+use idgen_binding::log::{self, Level};
+use pyo3::prelude::*;
+
+/// Connects the log, and sets the hooks for forks and the exit. Call it before a handle is opened.
+pub(crate) fn prepare(py: Python<'_>) -> PyResult<()> {
+    if py.import("idgen._process")?.call_method0("prepare")?.is_truthy()? {
+        log::connect(Level::Debug, to_logging);
+    }
+    Ok(())
+}
+
+fn to_logging(level: Level, message: &str) {
+    let level = match level {
+        Level::Debug => 10,
+        Level::Info => 20,
+        Level::Warning => 30,
+        Level::Error => 40,
+    };
+    Python::try_attach(|py| {
+        let logger = py.import("logging").and_then(|it| it.call_method1("getLogger", ("idgen",)));
+        if let Err(error) = logger.and_then(|it| it.call_method1("log", (level, "%s", message))) {
+            error.write_unraisable(py, None);
+        }
+    });
+}
+
+/// Closes a handle that Python has collected, without the interpreter lock.
+pub(crate) fn close_collected(close: impl FnOnce() -> Result<(), idgen_binding::Error> + Send) {
+    // If the interpreter is ending, the handle closes itself when it is dropped. What is not given
+    // back expires, or becomes a gap.
+    Python::try_attach(|py| drop(py.detach(close)));
+}
+
+/// Closes all handles of this process. Call it before `os._exit`.
+#[pyfunction]
+pub(crate) fn close_all(py: Python<'_>) {
+    py.detach(idgen_binding::close_all);
+    flush_log(py);
+}
+
+/// Waits until `logging` has had all events.
+#[pyfunction]
+pub(crate) fn flush_log(py: Python<'_>) {
+    py.detach(log::flush);
+}
+
+/// Stops calling `logging`, before the interpreter ends.
+#[pyfunction]
+pub(crate) fn end_log(py: Python<'_>) {
+    flush_log(py);
+    py.detach(log::disconnect);
+}

@@ -1,0 +1,118 @@
+//! The class `Scheme`.
+
+use std::path::PathBuf;
+
+use pyo3::prelude::*;
+
+use crate::call::{Result, helper, invalid};
+use crate::value::{self, IdType};
+
+type Id<'py> = Bound<'py, PyAny>;
+
+/// Reads, writes and inspects the ids of a scheme. It needs no store.
+///
+/// `scheme` is a name such as "twitter", or the path of a configuration file.
+#[pyclass(frozen, generic, module = "idgen")]
+pub(crate) struct Scheme {
+    pub(crate) scheme: idgen_binding::Scheme,
+    pub(crate) id_type: IdType,
+}
+
+/// The text of an argument that is a `str` or a path.
+pub(crate) fn path_text(path: PathBuf) -> Result<String> {
+    path.into_os_string().into_string().map_err(|_| invalid("the path is not valid Unicode"))
+}
+
+/// The text of the argument `store`.
+pub(crate) fn store_text(store: Option<&Bound<'_, PyAny>>) -> Result<Option<String>> {
+    let Some(store) = store else { return Ok(None) };
+    if let Ok(text) = store.extract() {
+        return Ok(Some(text));
+    }
+    // pathlib drops the leading `./` that marks a folder.
+    let folder = std::path::absolute(store.extract::<PathBuf>()?).map_err(invalid)?;
+    path_text(folder).map(Some)
+}
+
+impl Scheme {
+    fn make<'py>(&self, py: Python<'py>, id: u128) -> Result<Id<'py>> {
+        let text = self.scheme.format(id, None)?;
+        Ok(self.id_type.make(py, id, || text)?)
+    }
+}
+
+#[pymethods]
+impl Scheme {
+    #[new]
+    #[pyo3(signature = (scheme, *, id_type = None))]
+    fn new(scheme: PathBuf, id_type: Option<&Bound<'_, PyAny>>) -> Result<Self> {
+        let scheme = idgen_binding::Scheme::find(&path_text(scheme)?)?;
+        Ok(Self { scheme, id_type: IdType::of(id_type)?.unwrap_or(IdType::default_of(&scheme)) })
+    }
+
+    /// Returns the names of the built-in schemes.
+    #[staticmethod]
+    fn names() -> Vec<&'static str> {
+        idgen_binding::Scheme::names().collect()
+    }
+
+    /// The scheme's name.
+    #[getter]
+    fn name(&self) -> &str {
+        self.scheme.name()
+    }
+
+    /// The width of the ids: 64 or 128.
+    #[getter]
+    fn bits(&self) -> u8 {
+        self.scheme.bits()
+    }
+
+    /// The type of the ids that the methods return.
+    #[getter]
+    fn id_type<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {
+        self.id_type.class(py).map(Bound::into_any)
+    }
+
+    /// Reads an id from this text form, or from the scheme's own.
+    #[pyo3(signature = (text, form = None))]
+    pub(crate) fn parse<'py>(
+        &self,
+        py: Python<'py>,
+        text: &str,
+        form: Option<&str>,
+    ) -> Result<Id<'py>> {
+        self.make(py, self.scheme.parse(text, form.map(idgen_binding::form).transpose()?)?)
+    }
+
+    /// Writes an id in this text form, or in the scheme's own.
+    #[pyo3(signature = (id, form = None))]
+    pub(crate) fn format(&self, id: &Id<'_>, form: Option<&str>) -> Result<String> {
+        let form = form.map(idgen_binding::form).transpose()?;
+        Ok(self.scheme.format(value::read(id, &self.scheme)?, form)?.to_string())
+    }
+
+    /// Takes an id apart.
+    pub(crate) fn inspect<'py>(&self, id: &Id<'py>) -> Result<Bound<'py, PyAny>> {
+        let number = value::read(id, &self.scheme)?;
+        let it = self.scheme.inspect(number)?;
+        let parts = (it.scheme, number, it.text, it.time, it.node, it.sequence, it.fields);
+        Ok(helper(id.py(), "inspection")?.call1(parts)?)
+    }
+
+    /// Returns the least and the greatest id from `start` until before `end`, or None if there is none.
+    pub(crate) fn between<'py>(
+        &self,
+        start: &Bound<'py, PyAny>,
+        end: &Bound<'py, PyAny>,
+    ) -> Result<Option<(Id<'py>, Id<'py>)>> {
+        let py = start.py();
+        let nanos = |time| helper(py, "unix_ns")?.call1((time,))?.extract::<i128>();
+        let Some(ids) = self.scheme.between(nanos(start)?, nanos(end)?)? else { return Ok(None) };
+        Ok(Some((self.make(py, *ids.start())?, self.make(py, *ids.end())?)))
+    }
+
+    fn __repr__(&self) -> String {
+        format!("<idgen.Scheme {}>", self.scheme.name())
+    }
+}

@@ -1,0 +1,191 @@
+//! The class `Sequence`.
+
+use idgen_binding::{self as shared, Pending, Run, batch_size};
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+use pyo3::types::{PyDict, PyRange, PyTuple};
+
+use crate::call::{Arguments, Result, coroutine, helper, invalid, wait};
+use crate::process;
+use crate::scheme::store_text;
+
+type Any<'py> = Bound<'py, PyAny>;
+
+/// Issues the plain numbers of a named sequence, for any number of threads and forked children.
+///
+/// `store` is as for Ids. With `create_at`, a missing sequence is created and begins at that number.
+/// That repeats numbers if the store loses all its data; `idgen sequence create` is the safe way.
+#[pyclass(frozen, weakref, module = "idgen")]
+pub(crate) struct Sequence {
+    sequence: shared::Sequence,
+    store: Option<String>,
+}
+
+fn natural(name: &str, number: i128) -> Result<u64> {
+    u64::try_from(number).map_err(|_| invalid(format_args!("{name} cannot be {number}")))
+}
+
+fn opening(
+    py: Python<'_>,
+    name: String,
+    store: Option<String>,
+    create_at: Option<i128>,
+) -> Result<Pending<Sequence>> {
+    let create_at = create_at.map(|first| natural("create_at", first)).transpose()?;
+    process::prepare(py)?;
+    let opening = shared::Sequence::open(name, store.clone(), create_at);
+    Ok(Pending::new(async move { Ok(Sequence { sequence: opening.await?, store }) }))
+}
+
+fn range(py: Python<'_>, run: Run) -> PyResult<Any<'_>> {
+    py.get_type::<PyRange>().call1((run.first, run.last() + 1, run.step))
+}
+
+impl Sequence {
+    #[inline]
+    fn run(&self, py: Python<'_>, count: u64) -> Result<Run> {
+        self.sequence.try_take(count).map_or_else(|| wait(py, self.sequence.take(count)), Ok)
+    }
+
+    fn taking(&self, count: u64) -> Pending<Run> {
+        let sequence = self.sequence.clone();
+        Pending::new(async move {
+            match sequence.try_take(count) {
+                Some(run) => Ok(run),
+                None => sequence.take(count).await,
+            }
+        })
+    }
+
+    fn closing(&self) -> Pending<()> {
+        let sequence = self.sequence.clone();
+        Pending::blocking(move || sequence.close())
+    }
+}
+
+#[pymethods]
+impl Sequence {
+    #[new]
+    #[pyo3(signature = (name, store = None, *, create_at = None))]
+    fn new(
+        py: Python<'_>,
+        name: String,
+        store: Option<&Any<'_>>,
+        create_at: Option<i128>,
+    ) -> Result<Self> {
+        wait(py, opening(py, name, store_text(store)?, create_at)?)
+    }
+
+    /// Opens a sequence without blocking the event loop.
+    #[staticmethod]
+    #[pyo3(signature = (name, store = None, *, create_at = None))]
+    fn open_async<'py>(
+        py: Python<'py>,
+        name: String,
+        store: Option<&Any<'_>>,
+        create_at: Option<i128>,
+    ) -> Result<Any<'py>> {
+        coroutine(py, opening(py, name, store_text(store)?, create_at)?, |py, it| {
+            it.into_py_any(py)
+        })
+    }
+
+    /// The sequence's name.
+    #[getter]
+    fn name(&self) -> &str {
+        self.sequence.name()
+    }
+
+    /// Returns the next number.
+    fn next(&self, py: Python<'_>) -> Result<u64> {
+        self.run(py, 1).map(|run| run.first)
+    }
+
+    /// Returns the next number, without blocking the event loop.
+    fn next_async<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
+        coroutine(py, self.taking(1), |py, run| run.first.into_py_any(py))
+    }
+
+    /// Returns a range of neighbouring numbers; at least one.
+    fn take<'py>(&self, py: Python<'py>, count: i128) -> Result<Any<'py>> {
+        Ok(range(py, self.run(py, natural("count", count)?)?)?)
+    }
+
+    /// Returns a range of neighbouring numbers, without blocking the event loop.
+    fn take_async<'py>(&self, py: Python<'py>, count: i128) -> Result<Any<'py>> {
+        let taking = self.taking(natural("count", count)?);
+        coroutine(py, taking, |py, run| range(py, run).map(Bound::unbind))
+    }
+
+    /// Returns numbers as texts. A sequence with a count for each day, month or year has only texts.
+    fn take_texts(&self, py: Python<'_>, count: i64) -> Result<Vec<String>> {
+        wait(py, self.sequence.take_texts(batch_size(count)?))
+    }
+
+    /// Returns numbers as texts, without blocking the event loop.
+    fn take_texts_async<'py>(&self, py: Python<'py>, count: i64) -> Result<Any<'py>> {
+        coroutine(py, self.sequence.take_texts(batch_size(count)?), |py, it| it.into_py_any(py))
+    }
+
+    /// Whether the handle was closed.
+    #[getter]
+    fn closed(&self) -> bool {
+        self.sequence.is_closed()
+    }
+
+    /// Gives back the numbers in memory if it can. Later calls for numbers raise ClosedError.
+    fn close(&self, py: Python<'_>) -> Result<()> {
+        wait(py, self.closing())
+    }
+
+    /// Closes the handle without blocking the event loop.
+    fn aclose<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
+        coroutine(py, self.closing(), |py, ()| Ok(py.None()))
+    }
+
+    fn __enter__(this: Bound<'_, Self>) -> Bound<'_, Self> {
+        this
+    }
+
+    #[pyo3(signature = (*_exception))]
+    fn __exit__(&self, py: Python<'_>, _exception: &Bound<'_, PyTuple>) -> Result<()> {
+        self.close(py)
+    }
+
+    fn __aenter__(this: Bound<'_, Self>) -> PyResult<Any<'_>> {
+        helper(this.py(), "ready")?.call1((this,))
+    }
+
+    #[pyo3(signature = (*_exception))]
+    fn __aexit__<'py>(&self, py: Python<'py>, _exception: &Bound<'_, PyTuple>) -> Result<Any<'py>> {
+        self.aclose(py)
+    }
+
+    /// A pickle has no numbers, and never creates the sequence.
+    fn __getnewargs_ex__<'py>(&self, py: Python<'py>) -> Result<Arguments<'_, 'py>> {
+        if self.closed() {
+            return Err(shared::Error::closed().into());
+        }
+        Ok(((self.name(), self.store.as_deref()), PyDict::new(py)))
+    }
+
+    fn __copy__(this: Bound<'_, Self>) -> Bound<'_, Self> {
+        this
+    }
+
+    fn __deepcopy__<'py>(this: Bound<'py, Self>, _memo: &Any<'_>) -> Bound<'py, Self> {
+        this
+    }
+
+    fn __repr__(&self) -> String {
+        format!("<idgen.Sequence {}{}>", self.name(), if self.closed() { " closed" } else { "" })
+    }
+}
+
+impl Drop for Sequence {
+    fn drop(&mut self) {
+        if !self.sequence.is_closed() && self.sequence.is_last() {
+            process::close_collected(|| self.sequence.close());
+        }
+    }
+}

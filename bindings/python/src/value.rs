@@ -1,0 +1,164 @@
+//! Converts ids to and from `int`, `str` and `uuid.UUID`.
+
+use idgen_binding::{Form, Scheme, TextBuf};
+use pyo3::exceptions::{PyRuntimeError, PyTypeError};
+use pyo3::ffi;
+use pyo3::prelude::*;
+use pyo3::sync::PyOnceLock;
+use pyo3::types::{PyBool, PyInt, PyString, PyType};
+
+use crate::call::{Result, invalid};
+
+/// The Python type of the ids that a handle or a scheme returns.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum IdType {
+    Int,
+    Str,
+    Uuid,
+}
+
+impl IdType {
+    /// Reads the argument `id_type`. The default depends on the scheme.
+    pub(crate) fn of(class: Option<&Bound<'_, PyAny>>) -> Result<Option<Self>> {
+        let Some(class) = class else { return Ok(None) };
+        for id_type in [Self::Int, Self::Str, Self::Uuid] {
+            if class.is(id_type.class(class.py())?) {
+                return Ok(Some(id_type));
+            }
+        }
+        Err(invalid(format_args!("id_type is {class}; it must be int, str or uuid.UUID")))
+    }
+
+    pub(crate) fn default_of(scheme: &Scheme) -> Self {
+        match (scheme.bits(), scheme.form()) {
+            (64, _) => Self::Int,
+            (_, Form::Uuid) => Self::Uuid,
+            _ => Self::Str,
+        }
+    }
+
+    pub(crate) fn class(self, py: Python<'_>) -> PyResult<Bound<'_, PyType>> {
+        Ok(match self {
+            Self::Int => py.get_type::<PyInt>(),
+            Self::Str => py.get_type::<PyString>(),
+            Self::Uuid => uuid_class(py)?.class.bind(py).clone(),
+        })
+    }
+
+    #[inline(always)]
+    pub(crate) fn make(
+        self,
+        py: Python<'_>,
+        id: u128,
+        text: impl FnOnce() -> TextBuf,
+    ) -> PyResult<Bound<'_, PyAny>> {
+        self.try_make(py, id, text).ok_or_else(|| PyErr::fetch(py))
+    }
+
+    /// Returns `None` after Python has raised an exception.
+    #[inline(always)]
+    pub(crate) fn try_make(
+        self,
+        py: Python<'_>,
+        id: u128,
+        text: impl FnOnce() -> TextBuf,
+    ) -> Option<Bound<'_, PyAny>> {
+        match self {
+            Self::Int => int(py, id),
+            Self::Str => string(py, &Aligned(text())),
+            Self::Uuid => uuid(py, id),
+        }
+    }
+}
+
+/// Reads an id that is given as `int`, as `str` in the scheme's text form, or as `uuid.UUID`.
+pub(crate) fn read(id: &Bound<'_, PyAny>, scheme: &Scheme) -> Result<u128> {
+    if let Ok(text) = id.cast::<PyString>() {
+        return Ok(scheme.parse(&text.to_string_lossy(), None)?);
+    }
+    if id.is_instance(uuid_class(id.py())?.class.bind(id.py()))? {
+        return Ok(id.getattr("int")?.extract()?);
+    }
+    // NumPy's integers have `__index__`. A float has lost digits.
+    if id.is_instance_of::<PyBool>() || !id.hasattr("__index__")? {
+        let found = id.get_type().name()?;
+        let message = format!("an id is an int, a str or a uuid.UUID, not {found}");
+        return Err(PyTypeError::new_err(message).into());
+    }
+    let number = id.call_method0("__index__")?;
+    number.extract().map_err(|_| invalid("an id is not negative, and has at most 128 bits"))
+}
+
+#[inline(always)]
+fn int(py: Python<'_>, id: u128) -> Option<Bound<'_, PyAny>> {
+    match u64::try_from(id) {
+        // SAFETY: the thread is attached, and the function returns a new reference or null.
+        Ok(id) => unsafe { Bound::from_owned_ptr_or_opt(py, ffi::PyLong_FromUnsignedLongLong(id)) },
+        Err(_) => Some(wide_int(py, id)),
+    }
+}
+
+#[inline(never)]
+fn wide_int(py: Python<'_>, id: u128) -> Bound<'_, PyAny> {
+    let Ok(number) = id.into_pyobject(py);
+    number.into_any()
+}
+
+/// Python checks and copies an aligned text in one pass.
+#[repr(align(8))]
+struct Aligned(TextBuf);
+
+#[inline(always)]
+fn string<'py>(py: Python<'py>, text: &Aligned) -> Option<Bound<'py, PyAny>> {
+    let bytes = text.0.as_bytes();
+    let (start, len) = (bytes.as_ptr().cast(), bytes.len().cast_signed());
+    // SAFETY: the thread is attached, and the function reads `len` bytes. It returns a new reference
+    // or null.
+    unsafe { Bound::from_owned_ptr_or_opt(py, ffi::PyUnicode_FromStringAndSize(start, len)) }
+}
+
+/// Makes a `uuid.UUID` as unpickling does, without `__init__`, which is written in Python.
+#[inline(never)]
+fn uuid(py: Python<'_>, id: u128) -> Option<Bound<'_, PyAny>> {
+    let (found, number) = (UUID.get(py)?, int(py, id)?);
+    // SAFETY: the class is written in Python, so its instances begin as zeros. The function returns a
+    // new reference or null.
+    let uuid = unsafe {
+        Bound::from_owned_ptr_or_opt(py, ffi::PyType_GenericAlloc(found.class.as_ptr().cast(), 0))?
+    };
+    for (name, value) in [(&found.int, number.as_ptr()), (&found.is_safe, found.unknown.as_ptr())] {
+        // SAFETY: all three are live objects, and the name is a string.
+        if unsafe { ffi::PyObject_GenericSetAttr(uuid.as_ptr(), name.as_ptr(), value) } != 0 {
+            return None;
+        }
+    }
+    Some(uuid)
+}
+
+/// `uuid.UUID`, the names of its two attributes, and `SafeUUID.unknown`.
+struct UuidClass {
+    class: Py<PyType>,
+    int: Py<PyString>,
+    is_safe: Py<PyString>,
+    unknown: Py<PyAny>,
+}
+
+/// It is set at import, so no forked child can find it half set.
+static UUID: PyOnceLock<UuidClass> = PyOnceLock::new();
+
+pub(crate) fn find_uuid_class(py: Python<'_>) -> PyResult<()> {
+    let module = py.import("uuid")?;
+    let found = UuidClass {
+        class: module.getattr("UUID")?.cast_into::<PyType>()?.unbind(),
+        int: PyString::intern(py, "int").unbind(),
+        is_safe: PyString::intern(py, "is_safe").unbind(),
+        unknown: module.getattr("SafeUUID")?.getattr("unknown")?.unbind(),
+    };
+    UUID.get_or_init(py, || found);
+    Ok(())
+}
+
+#[inline]
+fn uuid_class(py: Python<'_>) -> PyResult<&UuidClass> {
+    UUID.get(py).ok_or_else(|| PyRuntimeError::new_err("idgen was not imported"))
+}

@@ -1,0 +1,51 @@
+//! What the packages' own tests cannot reach: panics, and a change of the layout.
+
+use std::sync::mpsc;
+use std::time::Duration;
+
+use idgen_binding::{Error, Kind, Pending, Scheme, guard};
+
+#[test]
+fn a_panic_becomes_an_error_however_the_call_is_driven() {
+    fn bug() -> Result<(), Error> {
+        panic!("on purpose")
+    }
+    let errors = [
+        guard(bug),
+        Pending::new(async { bug() }).block(),
+        Pending::blocking(bug).block(),
+        Pending::blocking(bug).wait(Duration::from_secs(60)).unwrap(),
+    ];
+    for error in errors.map(Result::unwrap_err) {
+        assert_eq!(error.kind, Kind::Internal);
+        assert!(error.message.ends_with("on purpose"));
+    }
+}
+
+#[test]
+fn a_slice_ends_while_the_call_goes_on() {
+    let (sender, receiver) = mpsc::channel();
+    let mut pending = Pending::blocking(move || Ok(receiver.recv().unwrap()));
+    assert_eq!(pending.wait(Duration::from_millis(1)), None);
+    sender.send(7).unwrap();
+    assert_eq!(pending.block(), Ok(7));
+}
+
+#[test]
+fn a_successor_reads_the_ids_of_its_predecessor() {
+    let file = concat!(env!("CARGO_TARGET_TMPDIR"), "/successor.toml");
+    let text = "[scheme]\nname = 'new'\nlayout = '43:10:10'\nepoch = '1998-09-02T00:00:00Z'\ntick = '1ms'\n\
+        [predecessor]\nname = 'old'\nlayout = '41:10:12'\nepoch = '2020-01-01'\ntick = '1ms'\n\
+        first-id = '0'\nlast-id = '937497408307199999'\nchange = '2027-01-01'";
+    std::fs::write(file, text).unwrap();
+    let scheme = Scheme::find(file).unwrap();
+
+    // 2026-01-01 and 2028-01-01.
+    let (before, after) = (1_767_225_600_000_000_000, 1_830_297_600_000_000_000);
+    let ids = scheme.between(before, after + 1).unwrap().unwrap();
+    for (id, name, time) in [(*ids.start(), "old", before), (*ids.end(), "new", after)] {
+        let found = scheme.inspect(id).unwrap();
+        assert_eq!((found.scheme.as_str(), found.time), (name, Some(time)));
+        assert_eq!(scheme.parse(&found.text, None), Ok(id));
+    }
+}

@@ -1,0 +1,190 @@
+# The steps `bindings`, `python`, `pythons` and `c`. Sourced by scripts/test.
+
+# on_bindings SUBCOMMAND ARGUMENT...: runs Cargo on the workspace of the packages for other languages.
+on_bindings() {
+    run cargo "$1" --locked --release --manifest-path bindings/Cargo.toml --target-dir "$target_dir/bindings" "${@:2}"
+}
+
+lint_bindings() {
+    on_bindings clippy --workspace --lib --bins --tests -- -D warnings
+}
+
+# Builds what does not depend on a Python. maturin would compile the rest again, with its own variables.
+build_bindings() {
+    on_bindings build --workspace --exclude idgen-python
+    lint_bindings
+}
+
+# features_of PACKAGE: prints each dependency of a package of the bindings, with its features.
+features_of() {
+    cargo tree --locked --manifest-path bindings/Cargo.toml -p "$1" -e normal,build --prefix none -f '{p} {f}' |
+        sed 's/ (\*)$//' | sort -u
+}
+
+step_bindings() {
+    local name changed
+    need_debian python3 python3
+    for name in python node java c; do
+        changed=$(comm -23 <(features_of idgen-binding) <(features_of "idgen-$name"))
+        [[ -z $changed ]] || fail "idgen-$name adds features to these crates, so they and all that depends on" \
+            "them are compiled again; enable the features in bindings/shared/Cargo.toml too:" "$changed"
+    done
+    lint_bindings
+    on_bindings test -p idgen-binding
+}
+
+# first_block LANGUAGE PAGE: prints the page's first block of code in this language.
+first_block() {
+    sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{/^\`\`\`\$/q; /^\`\`\`/!p}" "$2"
+}
+
+# ---- Python --------------------------------------------------------------------------
+
+# new_venv FOLDER PYTHON PIP_ARGUMENT...: makes a virtual environment, and installs packages there.
+new_venv() {
+    "$2" -c 'import ensurepip' 2>/dev/null || need_debian python3-venv /usr/share/python-wheels
+    run "$2" -m venv "$1"
+    run "$1/bin/pip" install --quiet --disable-pip-version-check --no-compile "${@:3}"
+}
+
+# build_wheel [PYTHON]: builds the wheel in $scratch, and sets `wheel` to its path.
+build_wheel() {
+    wheel=$(CARGO_TARGET_DIR=$(realpath -m "$target_dir")/bindings run bindings/python/package "$scratch" "$@")
+}
+
+# Puts an environment with the wheel, the frameworks, the linters and the peers first in PATH.
+enter_python() {
+    local wheel
+    need_debian python3 python3
+    new_venv "$scratch/venv" python3 -r bindings/python/requirements.txt
+    build_wheel
+    export PATH=$scratch/venv/bin:$PATH PYTHONPYCACHEPREFIX=$scratch/cache
+    run pip install --quiet --disable-pip-version-check "$wheel"
+}
+
+# python_page PYTHON: runs the first programs of the README and of the manual, outside the checkout.
+python_page() {
+    local page
+    for page in README.md docs/bindings/python.md; do
+        first_block python "$page" >"$scratch/first.py"
+        (cd "$scratch" && run "$1" first.py) | grep -E '[0-9]{18}' || fail "the program of $page printed no id"
+    done
+}
+
+step_python() {
+    need_debian redis-tools redis-check-rdb
+    enter_python
+    python_page python
+    (
+        cd bindings/python
+        run ruff format --no-cache --diff --config pyproject.toml . ../c
+        run ruff check --no-cache --config pyproject.toml . ../c
+        run mypy --cache-dir "$scratch/mypy"
+        IDGEN_TEST_HANDLES=${IDGEN_TEST_HANDLES:-$(form 100 1000)} run timeout 600 pytest --quiet --numprocesses 3
+    )
+    ((thorough)) || return 0
+    (cd "$scratch" && run python -m mypy.stubtest --concise idgen._native)
+    python_benchmark
+    # The README's line. It compiles the last commit from the beginning.
+    (
+        unset CARGO_TARGET_DIR
+        new_venv "$scratch/git" python3 "git+file://$PWD@$(git rev-parse HEAD)#subdirectory=bindings/python"
+    )
+    python_page "$scratch/git/bin/python"
+}
+
+python_benchmark() {
+    run python bindings/python/bench.py
+}
+
+# The same tests, without the frameworks. Free-threaded Python needs a wheel of its own.
+step_pythons() {
+    local programs wheel package
+    need_debian redis-tools redis-check-rdb
+    for package in python=3.10 $(form '' python-freethreading=3.14); do
+        rm -rf "$scratch/conda" "$scratch/venv"
+        from_conda "$package"
+        if [[ $package == *freethreading* ]]; then build_wheel "$programs/python"; else build_wheel; fi
+        new_venv "$scratch/venv" "$programs/python" -c bindings/python/requirements.txt pytest "$wheel"
+        PYTHONPYCACHEPREFIX=$scratch/cache run timeout 600 "$scratch/venv/bin/pytest" --quiet \
+            bindings/python/tests/test_{vectors,ids}.py $(form '' bindings/python/tests/test_processes.py)
+    done
+}
+
+# ---- C and Go ------------------------------------------------------------------------
+
+# Installs the library in $scratch, where the compiler and programs then find it.
+enter_c() {
+    need_debian pkg-config pkg-config
+    CARGO_TARGET_DIR=$target_dir run bindings/c/install "$scratch/prefix"
+    export PKG_CONFIG_PATH=$scratch/prefix/lib/pkgconfig LD_LIBRARY_PATH=$scratch/prefix/lib
+}
+
+# compile_c SOURCE LINKER_ARGUMENT...: compiles with warnings denied, to $scratch/NAME.
+compile_c() {
+    run cc -std=c11 -O2 -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -pthread -I "$scratch" \
+        $(pkg-config --cflags idgen) -o "$scratch/$(basename "$1" .c)" "$@"
+}
+
+step_c() {
+    local shared static
+    need_debian cppcheck cppcheck
+    need_debian python3 python3
+    need_debian uuid-dev /usr/include/uuid/uuid.h
+    enter_c
+    read -ra shared <<<"$(pkg-config --libs idgen)"
+    read -ra static <<<"$(pkg-config --static --libs idgen | sed 's/-lidgen/-l:libidgen.a/')"
+    python3 bindings/c/tests/vectors.py >"$scratch/vectors.inc"
+    first_block c docs/bindings/c.md >"$scratch/first.c"
+    run cppcheck --quiet --error-exitcode=1 --enable=warning,portability,performance --library=posix \
+        -I bindings/c/include -I "$scratch" bindings/c "$scratch/first.c"
+    run c++ -fsyntax-only -Wall -Wextra -Wpedantic -Werror -x c++ bindings/c/include/idgen.h
+    # The header declares exactly what each library exports.
+    grep -oP '^\w.*?\b\Kidgen_\w+(?=\()' bindings/c/include/idgen.h | sort >"$scratch/declared"
+    nm -jD --defined-only "$LD_LIBRARY_PATH/libidgen.so" | grep -v '^__st\(art\|op\)_' | sort | run diff "$scratch/declared" -
+    nm -jg --defined-only "$LD_LIBRARY_PATH/libidgen.a" | grep '^\w*\w$' | sort | run diff "$scratch/declared" -
+
+    compile_c "$scratch/first.c" "${static[@]}"
+    LD_LIBRARY_PATH='' run "$scratch/first"
+    compile_c bindings/c/tests/vectors.c "${shared[@]}"
+    run "$scratch/vectors"
+    compile_c bindings/c/tests/handles.c "${shared[@]}"
+    run timeout 300 "$scratch/handles" "$IDGEN_STATE"
+    compile_c bindings/c/bench.c "${shared[@]}" -luuid
+    c_from_go
+    ((thorough)) || return 0
+    need_debian valgrind valgrind
+    run valgrind --quiet --error-exitcode=1 --leak-check=full --show-leak-kinds=definite \
+        --errors-for-leak-kinds=definite "$scratch/vectors"
+    c_benchmark
+}
+
+# Runs the Go program of the manual, and its tests.
+c_from_go() (
+    need_debian golang-go go
+    mkdir "$scratch/go"
+    first_block go docs/bindings/c.md >"$scratch/go/main.go"
+    cp bindings/c/tests/main_test.go "$scratch/go"
+    cd "$scratch/go"
+    export GOCACHE=$scratch/go-cache GOPATH=$scratch/go-path GOPROXY=off
+    run go mod init example
+    [[ -z $(gofmt -d . | tee /dev/stderr) ]] || fail "the Go code is not formatted"
+    run go vet .
+    run go run .
+    run go test .
+)
+
+c_benchmark() {
+    need_debian uuid-dev /usr/include/uuid/uuid.h
+    compile_c bindings/c/bench.c $(pkg-config --libs idgen uuid)
+    run "$scratch/bench" bindings/roomy.toml 21
+}
+
+# ---- all languages -------------------------------------------------------------------
+
+step_figures() {
+    (enter_python && python_benchmark)
+    (enter_c && c_benchmark)
+    node_benchmark
+    java_benchmark
+}

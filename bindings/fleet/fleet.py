@@ -1,10 +1,13 @@
 """Forks, kills and pauses Rust, Python, Node, Java and C processes on one Redis, and fails it over.
 
-usage: fleet.py REDIS_PROGRAM SCRATCH_FOLDER ROUNDS LANGUAGE=COMMAND...
+usage: fleet.py REDIS_PROGRAM SCRATCH_FOLDER WINDOW_SECONDS LANGUAGE=COMMAND...
 
 A member prints `PID ID` about once a millisecond, with one write for each line. A *team* has one
 member of each language. The store has only as many node ids as two teams need. So a new process
 must get a node id that a killed or paused one had, and two holders of one node id repeat ids.
+
+A short window makes the test fast. A window of 10 s outlasts the failover, and so also tests the
+wait after lost writes.
 """
 
 import os
@@ -20,11 +23,10 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-REDIS, SCRATCH, ROUNDS = sys.argv[1], Path(sys.argv[2]), int(sys.argv[3])
+REDIS, SCRATCH, WINDOW_SECONDS = sys.argv[1], Path(sys.argv[2]), int(sys.argv[3])
 COMMANDS = dict(argument.split("=", 1) for argument in sys.argv[4:])
 PROCESSES = {"rust": 2, "python": 2, "node": 2, "java": 1, "c": 2}
 NODE_IDS = 2 * sum(PROCESSES.values())
-WINDOW_SECONDS = 2
 
 # The ids of each process, by its language and its process id.
 made: dict[tuple[str, int], list[int]] = defaultdict(list)
@@ -66,7 +68,7 @@ class Redis(Process):
     def __init__(self, name: str, settings: str = "", *flags: str) -> None:
         with socket.create_server(("127.0.0.1", 0)) as probe:
             self.port: int = probe.getsockname()[1]
-        folder = SCRATCH / f"{name}-{self.port}"
+        folder = SCRATCH / name
         folder.mkdir()
         (folder / "conf").write_text(f'bind 127.0.0.1\nport {self.port}\ndir "{folder}"\n{settings}\n')
         super().__init__(name, [REDIS, str(folder / "conf"), *flags])
@@ -128,7 +130,7 @@ def outlast_windows() -> None:
     time.sleep(WINDOW_SECONDS + 1.5)
 
 
-def run_round() -> None:
+def run_faults() -> None:
     primary = Redis("primary", 'save ""\nrepl-diskless-sync-delay 0')
     replica = Redis("replica", f'save ""\nreplicaof 127.0.0.1 {primary.port}')
     wait_until("the replica is in step", lambda: "master_link_status:up" in replica.ask("INFO replication"))
@@ -181,8 +183,6 @@ def check_ids() -> None:
 
 BEGUN = time.monotonic()
 signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
-for _ in range(ROUNDS):
-    with cleanup:
-        run_round()
-    check_ids()
-    made.clear()
+with cleanup:
+    run_faults()
+check_ids()

@@ -57,8 +57,8 @@ enter_python() {
     local wheel
     need_debian python3 python3
     new_venv "$scratch/venv" python3 -r bindings/python/requirements.txt
-    build_wheel
     export PATH=$scratch/venv/bin:$PATH PYTHONPYCACHEPREFIX=$scratch/cache
+    build_wheel
     run pip install --quiet --disable-pip-version-check "$wheel"
 }
 
@@ -136,7 +136,7 @@ step_c() {
     read -ra static <<<"$(pkg-config --static --libs idgen | sed 's/-lidgen/-l:libidgen.a/')"
     python3 bindings/c/tests/vectors.py >"$scratch/vectors.inc"
     first_block c docs/bindings/c.md >"$scratch/first.c"
-    run cppcheck --quiet --error-exitcode=1 --enable=warning,portability,performance --library=posix \
+    run cppcheck --quiet --error-exitcode=1 --enable=warning,portability,performance \
         -I bindings/c/include -I "$scratch" bindings/c "$scratch/first.c"
     run c++ -fsyntax-only -Wall -Wextra -Wpedantic -Werror -x c++ bindings/c/include/idgen.h
     # The header declares exactly what each library exports.

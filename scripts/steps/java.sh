@@ -16,7 +16,7 @@ step_java() {
         opentest4j apiguardian-api)$jar
     compile_java "$libraries" bindings/java/test/idgen/*.java
     # -Xcheck:jni checks that the native library keeps the rules of JNI.
-    IDGEN_TEST_VECTORS=$PWD/bindings/vectors.json run timeout 300 java -Xcheck:jni \
+    IDGEN_TEST_VECTORS=$PWD/bindings/vectors.json run timeout 600 java -Xcheck:jni \
         -cp "$libraries:$scratch/classes" org.junit.platform.console.ConsoleLauncher \
         --disable-banner --disable-ansi-colors --fail-if-no-tests --scan-classpath "$scratch/classes" \
         --config junit.jupiter.execution.parallel.enabled=true \

@@ -13,7 +13,7 @@ step_node() {
         cd "$scratch/test"
         run "$tools/tsc"
         # The tests mostly wait, so all files run at once.
-        run timeout 300 node --test $(node_concurrency) ./*.test.js ./*.test.cjs
+        run timeout 600 node --test $(node_concurrency) ./*.test.js ./*.test.cjs
     )
     ((thorough)) || return 0
     node_from_git

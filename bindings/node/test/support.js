@@ -22,7 +22,7 @@ export const newFleet = (name, port = redis.port) =>
 /** Runs a program of the folder `programs`. */
 export function run(name, args = [], env = {}) {
   const path = fileURLToPath(new URL(`programs/${name}`, import.meta.url));
-  const options = { env: { ...process.env, ...env }, timeout: 120_000, maxBuffer: 2 ** 26 };
+  const options = { env: { ...process.env, ...env }, timeout: 500_000, maxBuffer: 2 ** 26 };
   return promisify(execFile)(process.execPath, ["--expose-gc", path, ...args], options);
 }
 

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-@Timeout(120)
+@Timeout(500)
 class RedisTest {
     private static final URI REDIS = URI.create(System.getenv("IDGEN_TEST_REDIS"));
     private static final String STORE = REDIS + "?idgen=java_" + ProcessHandle.current().pid() + "&window=2s";

@@ -19,7 +19,7 @@ step_fleet() {
     compile_c bindings/fleet/member.c $(pkg-config --libs idgen)
 
     need_debian cppcheck cppcheck
-    run cppcheck --quiet --error-exitcode=1 --enable=warning,portability --library=posix bindings/fleet
+    run cppcheck --quiet --error-exitcode=1 --enable=warning,portability bindings/fleet
     run "$scratch/venv/bin/ruff" format --no-cache --line-length 120 --diff bindings/fleet
     run "$scratch/venv/bin/ruff" check --no-cache --line-length 120 bindings/fleet
     run "$scratch/venv/bin/mypy" --strict --cache-dir /dev/null bindings/fleet

@@ -27,7 +27,7 @@ def models(id_type, is_partitioned):
     sa.Table(
         "users",
         metadata,
-        sa.Column("id", id_type, primary_key=True, autoincrement=False),
+        sa.Column("id", id_type, primary_key=True, autoincrement=False, comment="the user's key"),
         sa.Column("boss_id", id_type, sa.ForeignKey("users.id", name="users_boss", ondelete="SET NULL"), index=True),
         sa.Column("name", sa.String(20), nullable=False, unique=True),
     )

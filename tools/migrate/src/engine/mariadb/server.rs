@@ -98,8 +98,10 @@ async fn refresh_columns(
     let is_marked = |row: &Row, word| row.optional(1).is_some_and(|extra| extra.contains(word));
     plan.set(Property::Virtual(table), rows.iter().any(|row| is_marked(row, "VIRTUAL")));
     plan.set(Property::LacksBlanks(table), false);
-    for new in plan.carriers_of(table).map(|carrier| carrier.new.clone()).collect::<Vec<_>>() {
-        let row = rows.iter().find(|row| row.optional(0).as_ref() == Some(&new));
+    let row_of = |name: &String| rows.iter().find(|row| row.optional(0).as_ref() == Some(name));
+    let names = plan.carriers_of(table).map(|it| (it.column.name.clone(), it.new.clone()));
+    for (old, new) in names.collect::<Vec<_>>() {
+        let row = row_of(&new);
         plan.set(
             Property::Visible(table, &new),
             row.is_some_and(|row| !is_marked(row, "INVISIBLE")),
@@ -119,7 +121,8 @@ async fn refresh_columns(
                 added += &format!(" DEFAULT {default}");
             }
         }
-        if let Some(comment) = row.and_then(|row| row.optional(3)) {
+        // A new column without a comment gets that of the old one.
+        if let Some(comment) = [row, row_of(&old)].into_iter().find_map(|row| row?.optional(3)) {
             added += &format!(" COMMENT {}", MariaDb.literal(&comment));
         }
         plan.set_text(Property::Added(table, &new), Some(added).filter(|added| !added.is_empty()));

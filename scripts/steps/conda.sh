@@ -52,8 +52,8 @@ migrations_on_mysql() {
     local port gtids=(--gtid-mode=ON --enforce-gtid-consistency=ON --sql-require-primary-key=ON)
     if ((!thorough)); then
         IDGEN_TEST_MIGRATE_ROWS=200 tests --test databases -- --ignored --test-threads 6 \
-            course::mariadb::sequence_to rollback::mariadb renamed::mariadb ending::mariadb \
-            copied::mariadb_only only_mysql_an_expression
+            course::mariadb::sequence_to rollback::mariadb::a_rollback_restores_all renamed::mariadb \
+            ending::mariadb copied::mariadb_only only_mysql_an_expression
         return
     fi
     new_mysql "logging-$1" IDGEN_TEST_MYSQL_LOGGING

@@ -230,6 +230,11 @@ fn instead(wish: Wish, judged: &Judged, load: &Load) -> String {
         Wish::Private | Wish::Unguessable => "Show a second, random id to outsiders.".into(),
         Wish::FromNames => "Keep a table of names and their ids.".into(),
         Wish::Years => format!("Ids end on {}.", capacity.last_day.as_deref().unwrap_or_default()),
+        Wish::Peak if capacity.burst.is_some_and(|it| it.at_once < load.burst as f64) => format!(
+            "A generator absorbs {} at once, and a burst has {}.",
+            counted(capacity.burst.map_or(0.0, |it| it.at_once), "id"),
+            amount(load.burst as f64)
+        ),
         Wish::Peak => {
             let in_process = capacity.burst.map(|burst| (burst.sustained_rate, fleet.busiest_rate));
             let (most, needed) = in_process.unwrap_or((load.server_rate, load.peak));

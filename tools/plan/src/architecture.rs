@@ -16,8 +16,7 @@ pub struct Deployment {
     pub architecture: Architecture,
     /// Requests over the network at the average rate.
     pub requests_per_second: f64,
-    /// The number of machines needed in addition to those of the application. For a database, this
-    /// can be a fraction: the share of its capacity that issuing ids takes at the peak.
+    /// The number of machines needed in addition to those of the application.
     pub machines: f64,
     /// Whether the servers can answer the requests of the peak.
     pub carries_peak: bool,
@@ -45,8 +44,9 @@ impl Deployment {
     pub(crate) fn new(architecture: Architecture, candidate: &Candidate, load: &Load) -> Self {
         let in_database = Self {
             architecture,
-            requests_per_second: load.rate,
-            machines: load.peak / load.server_rate,
+            // The id is a column's default, so the database makes it during the insert.
+            requests_per_second: 0.0,
+            machines: 0.0,
             carries_peak: load.peak <= load.server_rate,
             failure: "database down: no ids".into(),
             order: "strict".into(),

@@ -1,5 +1,7 @@
 //! Describes the candidates: the ways to generate ids that the planner compares.
 
+use std::time::Duration;
+
 use idgen_core::catalog::{Entry, Settings};
 use idgen_core::layout::{Kind, Layout};
 use idgen_core::{Scheme, Timebase, UnixTime};
@@ -13,6 +15,12 @@ const COUNTED_TICK_BITS: u32 = 44;
 /// The number of random bits in a UUID of version 1 or 6 if no node id is set. The planner relies
 /// on these bits to keep two generators' UUIDs of the same tick apart.
 const GREGORIAN_RANDOM_BITS: u32 = 57;
+
+/// The default drift: how far a generator's ids are allowed to run ahead of the clock.
+pub(crate) const DEFAULT_DRIFT: Duration = Duration::from_millis(10);
+
+/// The default drift of a hybrid logical clock.
+const HLC_DRIFT: Duration = Duration::from_millis(500);
 
 /// What makes ids unique.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -106,6 +114,11 @@ impl Candidate {
 
     pub(crate) fn timebase(&self) -> Option<Timebase> {
         self.scheme.filter(|scheme| scheme.layout.tick_bits() > 0)?.timebase
+    }
+
+    pub(crate) fn drift(&self) -> Duration {
+        let usual = if self.is_one_of(&["hlc"]) { HLC_DRIFT } else { DEFAULT_DRIFT };
+        self.settings.max_drift.unwrap_or(usual)
     }
 
     pub(crate) fn tick_seconds(&self) -> Option<f64> {

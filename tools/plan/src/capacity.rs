@@ -1,7 +1,5 @@
 //! Computes how much of each field a load uses, which bursts fit, and when the ids run out.
 
-use std::time::Duration;
-
 use idgen_core::UnixTime;
 use serde::Serialize;
 
@@ -10,12 +8,6 @@ use crate::candidate::{Basis, Candidate, seconds_between};
 use crate::fleet::Fleet;
 use crate::load::{Load, YEAR_SECONDS};
 use crate::spelling::day;
-
-/// The default drift: how far a generator's ids are allowed to run ahead of the clock.
-const DEFAULT_DRIFT: Duration = Duration::from_millis(10);
-
-/// The default drift of a hybrid logical clock.
-const HLC_DRIFT: Duration = Duration::from_millis(500);
 
 /// If ids last for this many years or more, the plan shows no last day.
 const FORESEEABLE_YEARS: f64 = 10_000.0;
@@ -96,14 +88,15 @@ impl Capacity {
                 time.map(|room| (room.available - room.needed + load.years) * YEAR_SECONDS);
             day_after(today, by_time.or(counter.map(|counter| counter.seconds_left(rate)))?)
         };
-        let per_tick = candidate.ids_per_tick().zip(candidate.tick_seconds());
+        let per_tick = candidate.ids_per_tick().zip(candidate.timebase());
+        let needed = |tick| fleet.ids_per_tick(load, tick, candidate.drift());
         Self {
             ids_per_year: load.rate * YEAR_SECONDS,
             ids_total: load.total_ids(),
             time,
             counter: counter.map(|counter| counter.room(load)),
             node: candidate.max_generators().map(|most| Room::new(fleet.node_ids, most)),
-            sequence: per_tick.map(|(ids, tick)| Room::new(fleet.busiest_rate * tick, ids)),
+            sequence: per_tick.map(|(ids, base)| Room::new(needed(base.tick()), ids)),
             last_day: last_day(load.rate),
             last_day_at_peak: last_day(load.peak),
             burst: Burst::compute(candidate, fleet.busiest_rate, load.peak),
@@ -131,8 +124,7 @@ impl Room {
 impl Burst {
     fn compute(candidate: &Candidate, busiest_rate: f64, peak: f64) -> Option<Self> {
         let (per_tick, base) = (candidate.ids_per_tick()?, candidate.timebase()?);
-        let drift = if candidate.is_one_of(&["hlc"]) { HLC_DRIFT } else { DEFAULT_DRIFT };
-        let borrowed = base.ticks_in(candidate.settings.max_drift.unwrap_or(drift)) as f64;
+        let borrowed = base.ticks_in(candidate.drift()) as f64;
         let sustained_rate = per_tick * 1e9 / base.tick_nanos() as f64;
         let at_once = per_tick * (borrowed + 1.0);
         // Compute how long the generator can keep up with `rate`.

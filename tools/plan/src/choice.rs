@@ -170,8 +170,9 @@ fn candidates(catalog: &[Entry], load: &Load, today: UnixTime) -> Vec<Candidate>
 /// Gives each generator a block of node ids if a single node id does not provide enough ids per
 /// tick.
 fn with_block(mut candidate: Candidate, load: &Load) -> Candidate {
-    if let Some((&layout, tick)) = candidate.layout().zip(candidate.tick_seconds()) {
-        let needed = bits_for(Fleet::compute(&candidate, load).busiest_rate * tick);
+    if let Some((&layout, base)) = candidate.layout().zip(candidate.timebase()) {
+        let fleet = Fleet::compute(&candidate, load);
+        let needed = bits_for(fleet.ids_per_tick(load, base.tick(), candidate.drift()));
         candidate.settings.block_bits =
             needed.saturating_sub(layout.sequence_bits()).min(layout.node_bits());
     }

@@ -7,7 +7,7 @@ use idgen_core::text::Form;
 use idgen_core::{Name, Scheme, Timebase, UnixTime};
 
 use crate::bits::bits_for;
-use crate::candidate::seconds_between;
+use crate::candidate::{DEFAULT_DRIFT, seconds_between};
 use crate::fleet::Fleet;
 use crate::load::{Load, YEAR_SECONDS};
 use crate::spelling::day;
@@ -40,7 +40,9 @@ pub(crate) fn design(load: &Load, today: UnixTime, bits: u32) -> Option<Scheme> 
         let timebase = Timebase::new(epoch, tick);
         if time_bits(load.years) <= left {
             let ample = time_bits(AMPLE_YEARS.max(2.0 * load.years));
-            let fields = with_spare_bits([time_bits(load.years), node, sequence], bits, ample);
+            // Rows keep their logical shard for good, so the number of shards never grows.
+            let most = [ample, if load.shards.is_some() { node } else { bits }, bits];
+            let fields = with_spare_bits([time_bits(load.years), node, sequence], bits, most);
             return scheme(load, fields, timebase);
         }
         too_short.extend(scheme(load, [left, node, sequence], timebase));
@@ -51,7 +53,7 @@ pub(crate) fn design(load: &Load, today: UnixTime, bits: u32) -> Option<Scheme> 
 /// The bits that the load needs for the node id and for the sequence.
 pub(crate) fn needed_bits(load: &Load, tick: Duration) -> [u32; 2] {
     let fleet = Fleet::as_wished(load);
-    let sequence = bits_for(fleet.busiest_rate * tick.as_secs_f64());
+    let sequence = bits_for(fleet.ids_per_tick(load, tick, DEFAULT_DRIFT));
     [bits_for(fleet.node_ids).max(1), sequence.max(MIN_SEQUENCE_BITS)]
 }
 
@@ -61,12 +63,12 @@ pub(crate) fn layout(load: &Load, [time, node, sequence]: [u32; 3]) -> Option<La
     format!("tick={time}:{kind}={node}:sequence={sequence}").parse().ok()
 }
 
-/// Hands out the unused bits, one at a time, to the time, node and sequence fields in turn. The
-/// time field gets no more once it is `ample_time_bits` wide.
-fn with_spare_bits(mut fields: [u32; 3], bits: u32, ample_time_bits: u32) -> [u32; 3] {
+/// Hands out the unused bits, one at a time, to the time, node and sequence fields in turn. A field
+/// gets no more once it has its width in `most`.
+fn with_spare_bits(mut fields: [u32; 3], bits: u32, most: [u32; 3]) -> [u32; 3] {
     let mut turn = 0;
     while fields.iter().sum::<u32>() < bits {
-        if turn != 0 || fields[0] < ample_time_bits {
+        if fields[turn] < most[turn] {
             fields[turn] += 1;
         }
         turn = (turn + 1) % 3;

@@ -1,5 +1,7 @@
 //! Computes how many node ids a fleet needs, and how often the fleet writes to its store.
 
+use std::time::Duration;
+
 use serde::Serialize;
 
 use crate::bits::round_up;
@@ -34,6 +36,13 @@ pub struct Fleet {
 }
 
 impl Fleet {
+    /// How many ids a tick must hold for the busiest generator, and for the load's burst. A burst
+    /// may also use the ticks within the `drift`.
+    pub(crate) fn ids_per_tick(&self, load: &Load, tick: Duration, drift: Duration) -> f64 {
+        let ticks = (drift.as_nanos() / tick.as_nanos() + 1) as f64;
+        (self.busiest_rate * tick.as_secs_f64()).max(load.burst as f64 / ticks)
+    }
+
     /// Computes the fleet for a candidate. If the load has shards, each shard counts as one
     /// generator, but only if the candidate's layout has a shard field.
     pub(crate) fn compute(candidate: &Candidate, load: &Load) -> Self {

@@ -71,6 +71,8 @@ pub struct Load {
     pub copies: u64,
     /// What storage, requests and machines cost.
     pub prices: Prices,
+    /// How many ids one process needs at once, as in a bulk insert: 1 to 1e12, by default 1.
+    pub burst: u64,
 }
 
 /// Prices in dollars, 0 to 1e9. Each is 0.10 by default: a round figure, not a vendor's offer.
@@ -144,6 +146,7 @@ impl Load {
             references: 0.0,
             copies: 1,
             prices: Prices { gigabyte_month: 0.1, million_requests: 0.1, machine_hour: 0.1 },
+            burst: 1,
         }
     }
 
@@ -173,6 +176,7 @@ impl Load {
         let limits = [
             ("rate", self.rate, 1e-9, 1e12),
             ("peak", self.peak, 1e-9, 1e12),
+            ("burst", self.burst as f64, 1.0, 1e12),
             ("machines", self.machines as f64, 1.0, 1e10),
             ("processes", self.processes as f64, 1.0, 1e4),
             ("shards", self.shards.unwrap_or(1) as f64, 1.0, 1e9),

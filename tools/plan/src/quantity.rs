@@ -23,20 +23,57 @@ pub fn parse_count(text: &str) -> Result<u64, LoadError> {
     }
 }
 
-/// Reads a rate and returns it per second: `200k/s`, `3 million a day`, `50 per minute`, `10k qps`.
-/// A number alone is per second.
+/// Reads a rate and returns it per second: `200k/s`, `3 million a day`, `~2300/s`, `10k qps`,
+/// `200M uploads/day`, `5k daily orders`. A number alone is per second.
 ///
 /// # Errors
 /// If the text is no such rate.
 pub fn parse_rate(text: &str) -> Result<f64, LoadError> {
+    const ROUGHLY: [&str; 8] =
+        ["~", "≈", "about ", "around ", "roughly ", "approx. ", "approximately ", "up to "];
+    const ADVERBS: [(&str, &str); 5] =
+        [("hourly", "h"), ("daily", "d"), ("weekly", "w"), ("monthly", "mo"), ("yearly", "y")];
     let text = text.trim().to_lowercase();
-    let separators = ["/", " per ", " a ", " an ", " every "];
+    let text = ROUGHLY.iter().find_map(|word| text.strip_prefix(word)).unwrap_or(&text);
+    let separators = ["/", " per ", " a ", " an ", " every ", " each "];
     let parts = separators.iter().find_map(|separator| text.split_once(separator));
-    let (count, span) = parts.unwrap_or((without_suffix(&text, &["qps", "rps", "tps"]), "s"));
-    let count = number(without_suffix(count, &["ids", "id", "rows"]));
+    let adverb = ADVERBS.iter().find(|(adverb, _)| text.split(' ').any(|word| word == *adverb));
+    let (count, span) = match (parts, adverb) {
+        (Some((count, span)), None) => (things(count), span),
+        (None, Some((adverb, span))) => (things(&text.replacen(adverb, "", 1)), *span),
+        // Other things need a span: `200M uploads` is hardly meant per second.
+        _ => (number(without_suffix(text, &["qps", "rps", "tps", "ids", "id", "rows"])), "s"),
+    };
     let rate = count.zip(seconds(span.trim())).map(|(count, seconds)| count / seconds);
     rate.filter(|rate| rate.is_finite())
-        .ok_or_else(|| expected("a rate such as 200k/s, 50/min or '3 million a day'"))
+        .ok_or_else(|| expected("a rate such as 200k/s, 50/min or '3 million uploads a day'"))
+}
+
+/// Reads a number that may be followed by what it counts, as in `200M photo uploads`.
+///
+/// An unknown word could be a factor, such as `lakh`. So the last word must be a plural, and other
+/// words may only follow a known factor.
+fn things(text: &str) -> Option<f64> {
+    const SINGULARS: [&str; 7] = ["id", "row", "req", "msg", "tx", "txn", "request"];
+    const UNITS: [&str; 14] = [
+        "dozen", "hundred", "thousand", "lakh", "crore", "million", "billion", "trillion", "mil",
+        "byte", "bit", "qp", "rp", "tp",
+    ];
+    let words: Vec<_> = text.split_whitespace().collect();
+    let is_noun = |word: &&str| {
+        word.chars().all(|letter| letter.is_alphabetic() || letter == '-')
+            && !UNITS.contains(&word.trim_end_matches('s'))
+    };
+    (1..=words.len()).rev().find_map(|length| {
+        let (figure, nouns) = (words[..length].join(" "), &words[length..]);
+        let figure = without_suffix(&figure, &["+", "ids", "rows"]);
+        let has_factor = figure.ends_with(char::is_alphabetic);
+        let fits = nouns.split_last().is_none_or(|(last, others)| {
+            (SINGULARS.contains(last) || (last.len() > 3 || *last == "ids") && last.ends_with('s'))
+                && (has_factor || others.iter().all(|word| *word == "new"))
+        });
+        number(figure).filter(|_| fits && nouns.iter().all(is_noun))
+    })
 }
 
 /// Reads a span of time and returns it in years: `15`, `15y`, `18 months`, `90d`.
@@ -115,7 +152,9 @@ mod tests {
     #[test]
     fn one_rate_has_many_spellings() {
         let spellings = "200k/s|200K|200,000|200_000 ids / sec|2e5|0.2M per second|200k QPS|\
-                         12 million a minute|720m an hour|17.28bn/day|200/ms|2M/10s|200 000";
+                         12 million a minute|720m an hour|17.28bn/day|200/ms|2M/10s|200 000|\
+                         ~200k/s|200k+ writes/s|about 200,000 new orders each second|200k req/s|\
+                         17.28B photo uploads/day|720 million hourly events|200k ids";
         for text in spellings.split('|') {
             assert_eq!(parse_rate(text), Ok(200_000.0), "{text}");
         }
@@ -124,6 +163,11 @@ mod tests {
     #[test]
     fn doubtful_rates_are_refused() {
         for text in "|k|1,5M|0,500|1.000,5|-1|nan|inf|1e999|5/m|5/0s|5/|5 qps/day|５".split('|') {
+            assert!(parse_rate(text).is_err(), "{text}");
+        }
+        for text in
+            "200M uploads|5 lakh/day|5 lakhs/day|2 mio uploads/day|200 MB/s|2-3k/s".split('|')
+        {
             assert!(parse_rate(text).is_err(), "{text}");
         }
     }

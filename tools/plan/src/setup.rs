@@ -43,6 +43,14 @@ impl Setup {
         };
         let needs_store = is_shared && matches!(candidate.basis, Basis::NodeIds | Basis::Ranges);
         let store = if needs_store { " --store \"$IDGEN_STORE\"" } else { "" };
+        let init = |scheme: &str| match needs_store {
+            true => {
+                format!(
+                    "# Once. Deploy the address that it prints.\nidgen store init{scheme}{store}\n"
+                )
+            }
+            false => String::new(),
+        };
         let serve = |flags: &str, path: &str| {
             let batch = load.batch;
             format!("idgen serve{store}{flags}\ncurl '127.0.0.1:7474/v1/{path}?count={batch}'")
@@ -62,7 +70,8 @@ impl Setup {
                 bits @ ..63 => format!(" --limit {}", (1_u64 << bits) - 1),
                 _ => String::new(),
             };
-            let shell = Some(format!("idgen sequence create orders{limit}{place}\n{take}"));
+            let shell =
+                Some(format!("{}idgen sequence create orders{limit}{place}\n{take}", init("")));
             return Self { shell, rust: Some(rust), needs_store, ..Self::default() };
         };
         // idgen generates custom layouts only if they consist of time, node and sequence.
@@ -106,7 +115,8 @@ impl Setup {
         // A copy of a successor's file would lack the predecessor, and so the guard of its start.
         let has_file = !from_names && candidate.settings.not_before.is_none();
         let configuration = has_file.then(|| configuration(candidate, scheme));
-        Self { configuration, needs_file, needs_store, shell: Some(shell), rust, sql: None }
+        let shell = Some(init(&selected) + &shell);
+        Self { configuration, needs_file, needs_store, shell, rust, sql: None }
     }
 }
 

@@ -11,12 +11,15 @@ use idgen::plan::{
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Load")]
 pub(super) struct Demand {
-    /// Average rate of new ids across all machines, such as 200k/s or '3 million a day'
+    /// Average rate of new ids across all machines, such as 200k/s or '3M uploads a day'
     #[arg(long, alias = "qps", value_parser = parse_rate)]
     pub(super) rate: Option<f64>,
     /// The rate at the busiest time, such as 5M/s or 10x [default: the average]
     #[arg(long, value_name = "RATE", value_parser = peak)]
     peak: Option<Peak>,
+    /// Ids that one process needs at once, as in a bulk insert [default: 1]
+    #[arg(long, value_name = "N", value_parser = parse_count)]
+    burst: Option<u64>,
     /// Maximum number of machines or containers that run at once [default: 1]
     #[arg(long, alias = "nodes", value_name = "N", value_parser = parse_count)]
     machines: Option<u64>,
@@ -127,6 +130,7 @@ impl Demand {
             Some(Peak::TimesAverage(factor)) => factor * load.rate,
             None => load.rate,
         };
+        load.burst = self.burst.unwrap_or(load.burst);
         load.machines = self.machines.unwrap_or(load.machines);
         load.processes = self.processes.unwrap_or(load.processes);
         load.years = self.years.unwrap_or(load.years);

@@ -114,3 +114,19 @@ fn integers_are_a_saving_only_if_they_meet_the_wishes() {
         assert_eq!(savings.contains("64 bits"), is_saving, "{load}");
     }
 }
+
+#[test]
+fn a_column_default_costs_only_its_storage() {
+    let plan = json("--rate 200M/day --shards 8192 --sorted");
+    assert_eq!(plan["answer"]["name"], "41:13:9");
+    assert_eq!(plan["cost"]["dollars_per_year"], plan["cost"]["terms"][0]["dollars_per_year"]);
+}
+
+#[test]
+fn one_generator_absorbs_the_burst() {
+    for load in ["--rate 1k/s --bits 64", "--rate 1k/s --js", "--rate 1k/s --shards 64"] {
+        let at_once =
+            |flag| json(&format!("{load}{flag}"))["capacity"]["burst"]["at_once"].as_f64();
+        assert!(at_once("") < Some(1e6) && at_once(" --burst 1M") >= Some(1e6), "{load}");
+    }
+}

@@ -192,11 +192,10 @@ fn an_archive_outlives_snowflake() {
 /// its epoch in 2011).
 ///
 /// A custom layout needs 39 bits for time, 11 for the shard and 4 for the sequence, which leaves 9
-/// spare bits. Time gets 2 of them and then lasts 69 years. The shard gets 4, and the sequence
-/// gets 3.
+/// spare bits. Time gets 2 of them and then lasts 69 years. The sequence gets the other 7.
 #[test]
 fn shards_make_their_own_ids() {
-    let plan = assert_answer("--rate 10k/s --shards 2000", "41:15:7", &[]);
+    let plan = assert_answer("--rate 10k/s --shards 2000", "41:11:11", &[]);
     assert_eq!(plan["answer"]["architecture"], "sharded-database");
     assert_eq!(plan["runner_up"]["name"], "instagram");
     assert!(text("--rate 10k/s --shards 16 --database mysql").contains("one process for each"));

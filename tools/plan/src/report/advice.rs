@@ -130,6 +130,7 @@ fn tightness(plan: &Plan) -> Option<String> {
 fn load(load: &Load) -> String {
     let mut parts = vec![rate(load.rate, "id")];
     parts.extend((load.peak > load.rate).then(|| format!("{} at the peak", rate(load.peak, "id"))));
+    parts.extend((load.burst > 1).then(|| format!("bursts of {}", amount(load.burst as f64))));
     parts.push(counted(load.machines as f64, "machine"));
     parts.extend((load.processes > 1).then(|| format!("{} processes on each", load.processes)));
     parts.extend(load.shards.map(|shards| counted(shards as f64, "shard")));

@@ -24,8 +24,8 @@ pub(super) fn architectures(plan: &Plan) -> Section {
     ];
     let mut note = format!(
         "Assumed: a server answers {} a second, and a batch has {}. The yearly cost counts \
-         requests and machines, at the prices below. An id that is a column's default needs no \
-         request of its own, and costs less than shown.",
+         requests and machines, at the prices below. A database makes an id as a column's \
+         default, which needs neither.",
         counted(plan.load.server_rate, "request"),
         counted(plan.load.batch as f64, "id"),
     );

@@ -13,7 +13,7 @@ use idgen::layout::Layout;
 use idgen::plan::{YEAR_SECONDS, parse_years};
 use idgen::text::Form;
 use idgen::{Scheme, UnixTime};
-use idgen_guess::{Format, PRESETS};
+use idgen_guess::{Codec, Format, PRESETS};
 
 /// Flags that define a custom scheme, or that change the epoch or tick length of a built-in scheme.
 #[derive(Args, Clone, Debug)]
@@ -74,9 +74,9 @@ pub(crate) fn format_names() -> PossibleValuesParser {
     PossibleValuesParser::new(names(|_| true, |_| true))
 }
 
-/// Accepts every scheme and every format with a layout.
-pub(crate) fn layout_names() -> PossibleValuesParser {
-    PossibleValuesParser::new(names(|_| true, |format| format.scheme.is_some()))
+/// The names of the codecs for which `fits` is true.
+pub(crate) fn codec_names(fits: fn(&Codec) -> bool) -> impl Iterator<Item = PossibleValue> {
+    Codec::all().filter(move |it| fits(it)).map(|it| PossibleValue::new(it.name).help(it.about))
 }
 
 /// Accepts every scheme of the catalog and every preset, but lists in the help only those for which

@@ -1,6 +1,5 @@
 //! Reads ids and names from the arguments or from standard input, and reads configuration files.
 
-use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
@@ -9,12 +8,13 @@ use clap::{Args, ValueEnum};
 use idgen::config::{MAX_CONFIG_BYTES, Validated, validate_config};
 pub(crate) use idgen::input::Value as Id;
 use idgen::input::{Encoding, Error, Fault, Invalid, Options, Reader, Value, escaped, read_text};
+use idgen_loops::{Batch, Quick};
 use serde::Serialize;
 
 use crate::exit::{Failure, complain};
 
 /// Maximum number of ids that are handled in one batch.
-const BATCH: usize = 4_096;
+const BATCH: usize = 512;
 
 /// The text to print for a value, or an error.
 type Answer = Result<String, String>;
@@ -25,8 +25,8 @@ type Handle<'a> = &'a mut dyn FnMut(&[Value]) -> Vec<Answer>;
 /// Flags that say where to find the values in the input.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct Source {
-    /// Read this column of CSV, TSV or an SQL client's table. Give its name, or its number counting
-    /// from 1
+    /// Read this column of CSV, TSV, an SQL client's table or an SQL dump. Give its name, or its
+    /// number counting from 1; in a dump, also TABLE.NAME
     #[arg(long, value_name = "NAME")]
     column: Option<String>,
     /// Read this key of JSON objects or of a log, such as order_id or order.id
@@ -67,6 +67,15 @@ impl Source {
         }
     }
 
+    /// The same flags, but with another column or key.
+    pub(crate) fn with(&self, name: &str) -> Self {
+        let name = Some(name.to_owned());
+        match self.key {
+            Some(_) => Self { key: name, ..self.clone() },
+            None => Self { column: name, ..self.clone() },
+        }
+    }
+
     /// Whether a column is selected by its number.
     pub(crate) fn is_by_number(&self) -> bool {
         self.column.as_ref().is_some_and(|column| column.parse::<usize>().is_ok())
@@ -80,23 +89,17 @@ impl Source {
 
 /// Prints the answer for each id in the arguments. Without arguments, reads the ids from standard
 /// input. If an id fails, prints its error and continues.
-pub(crate) fn each_id(
-    given: &[String],
-    source: &Source,
-    mut handle: impl FnMut(&Id) -> Answer,
-) -> Result<(), Failure> {
-    each_batch(given, source, |ids| ids.iter().map(&mut handle).collect())
-}
-
-/// Like [`each_id`], but passes the ids to `handle` in batches, as they arrive. `handle` must
-/// return one answer for each id.
+///
+/// `handle` gets the ids in batches, as they arrive, and must return one answer for each id. It does
+/// not get those that `quick` has answered.
 pub(crate) fn each_batch(
     given: &[String],
     source: &Source,
+    quick: Option<&dyn Quick>,
     mut handle: impl FnMut(&[Id]) -> Vec<Answer>,
 ) -> Result<(), Failure> {
     if given.is_empty() {
-        return each_piped(source.applied_to(Options::ids()), &mut handle);
+        return each_piped(source.applied_to(Options::ids()), quick, &mut handle);
     }
     let mut ids = Vec::new();
     for argument in given {
@@ -106,7 +109,7 @@ pub(crate) fn each_batch(
 }
 
 /// The ids in an argument, which may be pasted JSON or a list.
-fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, Invalid>>, Failure> {
+pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, Invalid>>, Failure> {
     if argument.contains(['.', '/']) && Path::new(argument).is_file() {
         let file = escaped(argument);
         return Err(Failure::Data(format!("'{file}' is a file; to read its ids, write < {file}")));
@@ -132,28 +135,39 @@ fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, Invalid>>, F
 }
 
 /// Prints the answer for each value of standard input.
-pub(crate) fn each_piped(mut options: Options, handle: Handle<'_>) -> Result<(), Failure> {
+pub(crate) fn each_piped(
+    mut options: Options,
+    quick: Option<&dyn Quick>,
+    handle: Handle<'_>,
+) -> Result<(), Failure> {
     if io::stdin().is_terminal() {
         options = options.line_by_line();
     }
     let failed = |error| unreadable("standard input", &error);
     let mut reader = Reader::new(io::stdin().lock(), &options).map_err(failed)?;
-    let (mut records, mut has_more, mut is_good) = (VecDeque::new(), true, true);
+    let (mut batch, mut has_more, mut is_good) = (Batch::new(quick), true, true);
     while has_more {
-        has_more = reader.read(&mut records).map_err(failed)?;
+        has_more = batch.read(&mut reader).map_err(failed)?;
         // If the input ends without a newline, the reader does not know yet that the last line is
         // complete. Read once more, so that this line joins the current batch instead of forming a
         // batch of its own.
-        if reader.is_inside_line() && records.back().is_some_and(|last| last.value.is_ok()) {
-            has_more = reader.read(&mut records).map_err(failed)?;
+        if reader.is_inside_line() && batch.records.last().is_some_and(|it| it.1.value.is_ok()) {
+            has_more = batch.read(&mut reader).map_err(failed)?;
         }
-        let values: Vec<_> = records.drain(..).map(|found| (found.number, found.value)).collect();
-        // Make the batches about equally large, so that no id is left alone in the last batch. For
-        // example, 4,097 ids are split into 2,049 and 2,048.
-        let batches = values.len().div_ceil(BATCH).max(1);
-        for batch in values.chunks(values.len().div_ceil(batches).max(1)) {
-            is_good &= answer(Some(reader.unit()), batch, handle)?;
+        let (mut records, mut written) = (batch.records.drain(..).peekable(), 0);
+        while let Some(&(offset, _)) = records.peek() {
+            io::stdout().write_all(&batch.text[written..offset])?;
+            written = offset;
+            let next = std::iter::from_fn(|| records.next_if(|(at, _)| *at == offset));
+            let values: Vec<_> = next.map(|(_, found)| (found.number, found.value)).collect();
+            // Make the batches about equally large, so that no id is left alone in the last batch.
+            // For example, 513 ids are split into 257 and 256.
+            for part in values.chunks(values.len().div_ceil(values.len().div_ceil(BATCH))) {
+                is_good &= answer(Some(reader.unit()), part, handle)?;
+            }
         }
+        io::stdout().write_all(&batch.text[written..])?;
+        batch.text.clear();
     }
     if is_good { Ok(()) } else { Err(Failure::Reported) }
 }
@@ -166,7 +180,7 @@ fn answer(
 ) -> Result<bool, Failure> {
     let values: Vec<_> = records.iter().filter_map(|(_, value)| value.clone().ok()).collect();
     let mut answers = if values.is_empty() { Vec::new() } else { handle(&values) }.into_iter();
-    let (mut out, mut text, mut is_good) = (anstream::stdout().lock(), String::new(), true);
+    let (mut text, mut is_good) = (String::new(), true);
     for (number, value) in records {
         let answer = match value {
             Ok(_) => answers.next(),
@@ -175,7 +189,7 @@ fn answer(
         match answer {
             Some(Ok(answer)) => text += &answer,
             Some(Err(message)) => {
-                out.write_all(std::mem::take(&mut text).as_bytes())?;
+                print(&std::mem::take(&mut text))?;
                 let place = unit.map(|unit| format!("{unit} {number}: ")).unwrap_or_default();
                 complain(&format!("{place}{message}"));
                 is_good = false;
@@ -183,8 +197,17 @@ fn answer(
             None => {}
         }
     }
-    out.write_all(text.as_bytes())?;
+    print(&text)?;
     Ok(is_good)
+}
+
+/// Prints answers. Only an answer for a person has styles, and it begins with one. Other answers
+/// bypass the slow filter that removes styles.
+fn print(text: &str) -> io::Result<()> {
+    match text.starts_with('\x1b') {
+        true => anstream::stdout().write_all(text.as_bytes()),
+        false => io::stdout().write_all(text.as_bytes()),
+    }
 }
 
 /// Returns a hint about the flag that avoids this fault, to be appended to the error message.
@@ -203,6 +226,7 @@ pub(crate) fn unreadable(name: &str, error: &Error) -> Failure {
         Error::Column { has_header: true, .. } => "; select one with --column NAME or NUMBER",
         Error::Column { .. } => "; select a column with --column NUMBER, or a value with --key",
         Error::Key { .. } => "; select one with --key NAME",
+        Error::Dump { .. } => "; select one with --column NAME, TABLE.NAME or NUMBER",
         _ => "",
     };
     Failure::Data(format!("cannot read {}: {error}{advice}", escaped(name)))

@@ -100,7 +100,8 @@ fn the_scheme_is_guessed_from_the_whole_set() {
 #[test]
 fn rounding_is_explained() {
     expect(VERIFY, "1763493252823300000\n".repeat(6), 1, "ids ending in 0000");
-    expect(VERIFY, "1763493252823306240\n".repeat(3), 1, "as in JavaScript");
+    expect(VERIFY, "1763493252823306200\n".repeat(3), 1, "as in JavaScript");
+    assert!(!expect(VERIFY, "1763493252823306240\n".repeat(3), 1, "3 times").contains("rounded"));
     assert!(!expect(VERIFY, format!("{ID}\n{ID}\n"), 1, "2 times").contains("rounded"));
 }
 
@@ -148,4 +149,100 @@ fn the_page_lists_events_and_escapes_html() {
     }
     assert!(page.contains("content=\"default-src 'none';") && page.contains("style-src-attr"));
     expect("verify --html in", ID, 2, "--html would replace in");
+}
+
+#[test]
+fn rival_epochs_are_shown_alike() {
+    let shown = expect("inspect 1399697232491446272 --now 2026-12-01", "", 0, "does not know");
+    for row in ["2021-06-01T12:00:00Z, 5 years 5 months ago, if hutool", "2025-07-29T10:17:05.343Z"]
+    {
+        assert!(shown.contains(&format!("  time      {row}")), "{shown}");
+    }
+    let link = "inspect https://x.com/someone/status/1399697232491446272";
+    assert!(!expect(link, "", 0, "twitter 1399697232491446272").contains("guess"));
+}
+
+#[test]
+fn the_printed_flags_decode_an_unknown_system() {
+    let id = |seconds: u64| (((seconds - 1_500_000_000) * 100) << 19) + seconds % 999;
+    let rows = (0..40).map(|i| 1_700_000_000 + i * 86_413).map(|at| format!("{};{at}\n", id(at)));
+    let table = format!("id;made\n{}", rows.collect::<String>());
+    for (arguments, input) in [
+        ("--time-column made".into(), &*table),
+        (
+            format!("{} {} --at 1700000000 --at 1760000000", id(1_700_000_000), id(1_760_000_000)),
+            "",
+        ),
+    ] {
+        let shown = expect(&format!("inspect {arguments}"), input, 0, "--tick 10ms");
+        let flags = shown.lines().next().unwrap();
+        expect(&format!("inspect {flags} {}", id(1_709_284_530)), "", 0, "2024-03-01T09:15:3");
+    }
+    expect(&format!("inspect {ID} --at 2024-03-01"), "", 0, "--scheme twitter");
+}
+
+#[test]
+fn the_ids_of_other_systems_convert_and_have_ranges() {
+    let uuid = "4067c358-4ee2-47f8-9a94-e3e8ab73738f";
+    for (arguments, code, part) in [
+        ("convert shortuuid uuid 8Xh3k5zY9t2rfTvXQCM9KH", 0, uuid),
+        ("convert base58 uuid 8Xh3k5zY9t2rfTvXQCM9KH", 0, "use flickr58 as FROM"),
+        ("convert base64 uuid QGfDWE7iR_ialOPoq3Nzjw", 0, uuid),
+        ("convert uuid hex QGfDWE7iR_ialOPoq3Nzjw", 1, "it may be base64url"),
+        ("convert instagram decimal CrsyH8TnSRN", 0, "3093067492212155469\n"),
+        ("convert instagram shortcode 3093067492212155469_12345", 0, "CrsyH8TnSRN\n"),
+        ("convert ksuid hex aWgEPTl1tmebfsQzFP4bxwgy80V", 0, &"f".repeat(40)),
+        ("convert ksuid uuid aWgEPTl1tmebfsQzFP4bxwgy80V", 2, "160 bits"),
+        ("name uuid-v3 hello", 0, "5d41402a-bc4b-3a76-b971-9d911017c592"),
+        ("name uuid-v5 hello", 2, "--namespace"),
+        ("range objectid --at 2024-01-01", 0, "659200800000000000000000\n65920080ffffffffffffffff"),
+        ("range ksuid --at 2024-01-01 --form hex", 0, &format!("121fb280{}\n", "f".repeat(32))),
+        ("range ksuid --at 2024-01-01 --sql id", 2, "add --dialect"),
+    ] {
+        expect(arguments, "", code, part);
+    }
+}
+
+#[test]
+fn the_ids_of_other_systems_are_verified() {
+    for [id, other] in [
+        ["6592008029c8c3e4dc76256c", "6592008029c8c3e4dc76256d"],
+        ["1HCpXwx2EK9oYluWbacgeCnFcLf", "1HCpXwx2EK9oYluWbacgeCnFcLg"],
+        ["8Xh3k5zY9t2rfTvXQCM9KH", "mhvXdrZT4jP5T8vBxuvm75"],
+        ["QGfDWE7iR_ialOPoq3Nzjw", "QGfDWE7iR_ialOPoq3Nzkw"],
+        ["V1StGXR8_Z5jdHi6B-myT", "V1StGXR8_Z5jdHi6B-myU"],
+    ] {
+        expect("verify", format!("{id}\n{other}\n"), 0, "duplicates  none");
+        let shown =
+            expect("verify", format!("{id}\n{other}\n{id}\n"), 1, &format!("{id}, 2 times"));
+        assert!(shown.contains("rows exported twice"), "{shown}");
+    }
+    expect("verify", "CrsyH8TnSRN\nCZzllSTk0g4\n3093067492212155469_7\n", 1, "469, 2 times");
+}
+
+#[test]
+fn intact_duplicates_get_a_cause_and_a_remedy() {
+    let ids = "1399697232492896256\n1399697232492896256\n1399697232505479168\n";
+    let shown = expect("verify", ids, 1, "two generators with one node id: 1 duplicate");
+    assert!(shown.contains("node 354 and sequence 0") && shown.contains("  remedy  "), "{shown}");
+    assert!(!shown.contains("rounded"), "{shown}");
+}
+
+/// After the first values, most are answered on a faster path.
+#[test]
+fn late_values_get_the_same_answers_as_early_ones() {
+    for (command, values, code) in [
+        ("convert uuid base62 --braces", format!("{V4}\n'{V7}'\nbad\n{V7}\n"), 1),
+        ("convert shortuuid hex", "8Xh3k5zY9t2rfTvXQCM9KH\nmhvXdrZT4jP5T8vBxuvm75\n".into(), 0),
+        ("inspect --json --scheme twitter", format!("{ID}\n0x1565a11f6217a000\n{ID}L\n"), 0),
+        (NAME, "a.example\n\n\u{feff}b c\ncafé\n".into(), 0),
+    ] {
+        let answers = |input| {
+            let shown = expect(command, input, code, "");
+            shown.lines().filter(|it| !it.starts_with("error")).collect::<Vec<_>>().join("\n")
+                + "\n"
+        };
+        assert!(answers(values.repeat(300)) == answers(values).repeat(300), "{command}");
+    }
+    expect(NAME, "a\n".repeat(500) + "b \n", 0, "'b ' is hashed with the blanks");
 }

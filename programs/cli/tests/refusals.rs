@@ -90,7 +90,7 @@ fn rejected_command_lines_record_nothing() {
 fn help_lists_only_usable_schemes() {
     for (command, usable, others) in [
         ("generate", "snowflake ulid lamport", "uuid-v3 uuid-v5 uuid-v8 baidu"),
-        ("convert", "uuid uuid-v7 ulid baidu lamport hex", "objectid"),
+        ("convert", "uuid uuid-v7 ulid baidu lamport hex objectid", "nanoid"),
         ("range", "snowflake baidu uuid-v6 ulid", "uuid-v1 uuid-v4 lamport"),
         ("sql", "mastodon js53 sonyflake-v2 instagram", "baidu nano128 lamport uuid-v7"),
     ] {

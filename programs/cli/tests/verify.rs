@@ -178,3 +178,17 @@ fn unreadable_input_exits_with_1() {
     }
     assert_eq!(verify(&["--scheme", "twitter"], "").0, 0);
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_limit_of_memory_leads_to_sorting_on_disk() {
+    let folder = TempDir::new().unwrap();
+    let words: Vec<_> = (0..3_000_000_u128).flat_map(u128::to_le_bytes).collect();
+    let script =
+        "ulimit -d 30000 && exec \"$0\" verify --scheme ulid --binary u128le --json \"$1\"";
+    let mut shell = Command::new("sh");
+    shell.args(["-c", script]).arg(cargo_bin!("idgen")).arg(file(&folder, "words", words));
+    let report: Value =
+        serde_json::from_slice(&shell.assert().success().get_output().stdout).unwrap();
+    assert!(report["distinct"] == 3_000_000 && report["spilled"].as_u64() > Some(0), "{report}");
+}

@@ -1,16 +1,21 @@
 //! The loops of the command `idgen` that run once for each id.
 //!
 //! `cargo idgen` compiles the command without optimisation, which shortens the build. It
-//! optimises this crate, so ids are written and measured as fast as in a release build.
+//! optimises this crate, so ids are written, converted and measured as fast as in a release build.
 //!
 //! Invariant: no public function is generic or inline. Its code would be compiled in the command.
 
+mod batch;
+pub mod convert;
+pub mod inspect;
 mod line;
+pub mod name;
 pub mod timing;
 
 use idgen::AnyIds;
 use idgen::generator::ErasedGenerator;
 
+pub use batch::{Batch, Quick};
 pub use line::Line;
 
 /// Returns the generator as a trait object whose inline methods are compiled in this crate.

@@ -1,5 +1,6 @@
 //! Describes a kind of id: its name, where it is published, and how to decode it.
 
+use idgen_core::layout::Layout;
 use idgen_core::text::Form;
 use idgen_core::{Name, Scheme, UnixTime};
 
@@ -79,6 +80,8 @@ impl Format {
             nodes: &[],
             sequences: &[],
             is_running: false,
+            ticks: &[],
+            apparent: None,
             is_copied: false,
             early: None,
             counted_below: None,
@@ -113,6 +116,16 @@ impl Format {
 
     pub(crate) const fn sequences(mut self, usual: Usual) -> Self {
         self.habits.sequences = usual;
+        self
+    }
+
+    pub(crate) const fn ticks(mut self, usual: Usual) -> Self {
+        self.habits.ticks = usual;
+        self
+    }
+
+    pub(crate) const fn apparent(mut self, layout: &'static Layout) -> Self {
+        self.habits.apparent = Some(layout);
         self
     }
 

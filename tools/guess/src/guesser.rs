@@ -4,6 +4,8 @@
 //! every 64-bit layout. Instead, each format gets a score: how common the format is, multiplied by
 //! the probability that it produces exactly this text.
 
+use std::mem;
+
 use idgen_core::UnixTime;
 
 use crate::format::Format;
@@ -22,6 +24,10 @@ const UNKNOWN_COST: f64 = 4.0;
 /// The threshold for dropping unlikely guesses, as a fraction of the best guess's probability. It
 /// does not apply if the id is written in the guessed scheme's own text form.
 const NEGLIGIBLE: f64 = 1e-6;
+
+/// The share of a format's probability that goes to an unknown system, if only the epoch would tell
+/// that system's ids from the format's own. It keeps such a guess below 90 %.
+const COPY_SHARE: f64 = 0.11;
 
 /// Guesses the formats of ids.
 #[derive(Clone, Debug)]
@@ -76,7 +82,8 @@ impl Guesser {
         let mut names: Vec<_> = strays.iter().map(|id| id[0].format.name()).collect();
         names.sort_unstable();
         let others = names.chunk_by(|a, b| a == b).map(|run| (run[0], run.len())).collect();
-        Some(Verdict { format, spelling, certainty: Certainty::of(&average(&fitting)), others })
+        let certainty = Certainty::of_set(&average(&fitting));
+        Some(Verdict { format, spelling, certainty, others })
     }
 
     fn single<'t>(&self, text: Text<'t>) -> Single<'t> {
@@ -110,7 +117,10 @@ fn unknown_cost(text: &str) -> f64 {
 
 /// Ranks the interpretations (`readings`) of one id by probability. Keeps one for each format, and
 /// drops the negligible ones.
-fn ranked(readings: Vec<Reading<'static>>) -> Vec<Reading<'static>> {
+fn ranked(mut readings: Vec<Reading<'static>>) -> Vec<Reading<'static>> {
+    for reading in readings.iter_mut().filter(|it| it.may_be_of_copy()) {
+        reading.probability *= 1.0 - COPY_SHARE;
+    }
     let mut ranked = merged(readings);
     let best = ranked.first().map_or(0.0, |best| best.probability);
     ranked.retain(|it| match it.spelling.form() {
@@ -125,18 +135,26 @@ fn ranked(readings: Vec<Reading<'static>>) -> Vec<Reading<'static>> {
 /// Keeps only the most probable reading of each format, and adds to it the probabilities of that
 /// format's other readings. Returns the readings with the most probable first.
 fn merged(mut readings: Vec<Reading<'static>>) -> Vec<Reading<'static>> {
-    let order = |a: &Reading<'_>, b: &Reading<'_>| b.probability.total_cmp(&a.probability);
-    readings.sort_by(order);
-    let mut merged: Vec<Reading<'static>> = Vec::new();
-    for mut reading in readings {
-        reading.probability = reading.probability.min(1.0);
-        match merged.iter_mut().find(|first| std::ptr::eq(first.format, reading.format)) {
-            Some(first) => first.probability = (first.probability + reading.probability).min(1.0),
-            None => merged.push(reading),
+    // A reading is large, so sort references to them.
+    let mut order: Vec<_> = readings.iter().map(|it| it.probability).zip(0..).collect();
+    let descending = |a: &(f64, usize), b: &(f64, usize)| b.0.total_cmp(&a.0);
+    order.sort_by(descending);
+    let mut sums: Vec<(f64, usize)> = Vec::with_capacity(order.len());
+    for (probability, at) in order {
+        let format = readings[at].format;
+        match sums.iter_mut().find(|(_, first)| std::ptr::eq(readings[*first].format, format)) {
+            Some((sum, _)) => *sum += probability,
+            None => sums.push((probability, at)),
         }
     }
-    merged.sort_by(order);
-    merged
+    sums.sort_by(descending);
+    let reading = |(sum, at): (f64, usize)| Reading {
+        probability: sum.min(1.0),
+        fields: mem::take(&mut readings[at].fields),
+        note: readings[at].note.take(),
+        ..readings[at]
+    };
+    sums.into_iter().map(reading).collect()
 }
 
 /// A reading for each format, with its average probability over these ids.

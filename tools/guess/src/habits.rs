@@ -6,11 +6,15 @@
 //! the most probable one.
 
 use idgen_core::UnixTime;
+use idgen_core::layout::Layout;
 
 use crate::decoded::Tick;
 
 const MINUTE_NANOS: i128 = 60_000_000_000;
 const DAY_NANOS: i128 = 24 * 60 * MINUTE_NANOS;
+
+/// A new system makes few ids. The model lets their number grow for this long.
+const GROWTH_NANOS: i128 = 60 * DAY_NANOS;
 
 /// How far another machine's clock may be ahead of this machine's clock.
 const CLOCKS_DISAGREE_NANOS: i128 = MINUTE_NANOS;
@@ -27,11 +31,20 @@ const IMPLAUSIBLE_SHARE: f64 = 0.001;
 pub(crate) type Usual = &'static [(u64, u64, f64)];
 
 /// A sequence that restarts at 0 in each tick.
-pub(crate) const FROM_ZERO: Usual = &[(0, 0, 0.55), (1, 3, 0.15), (0, 31, 0.1)];
+pub(crate) const FROM_ZERO: Usual =
+    &[(0, 0, 0.52), (1, 1, 0.13), (2, 3, 0.09), (0, 31, 0.08), (0, 127, 0.05)];
 
-/// Typical node ids of a private installation. Some are numbered by hand: 0 to 7, or 32 to 35 (the
-/// first workers of datacenter 1). Half are drawn at random from 0 to 1023.
-pub(crate) const FEW_NODES: Usual = &[(0, 7, 0.3), (32, 35, 0.08), (0, 1023, 0.5)];
+/// Typical node ids of a private installation. Many keep the default 0, or copy an example with
+/// node 1 or 33 (worker 1 of datacenter 1). Some are numbered by hand, and some drawn at random.
+pub(crate) const FEW_NODES: Usual =
+    &[(0, 0, 0.25), (1, 1, 0.05), (33, 33, 0.08), (0, 7, 0.16), (32, 39, 0.03), (0, 1023, 0.35)];
+
+const YEAR_MILLIS: u64 = 31_557_600_000;
+
+/// The milliseconds since an unknown epoch. Most systems count from about the time when they were
+/// built. The last range stands for systems with shorter ids, such as 53 bits.
+pub(crate) const OWN_EPOCH: Usual =
+    &[(0, 6 * YEAR_MILLIS, 0.42), (0, 17 * YEAR_MILLIS, 0.42), (0, 1 << 31, 0.08)];
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Habits {
@@ -42,9 +55,14 @@ pub(crate) struct Habits {
     pub(crate) nodes: Usual,
     pub(crate) sequences: Usual,
     /// Whether the sequence keeps counting across ticks instead of restarting at 0. If so, a set of
-    /// ids whose sequences are all 0 is unlikely to have this format.
+    /// ids whose sequences are mostly 0 is unlikely to have this format.
     pub(crate) is_running: bool,
-    /// Whether many other companies use the same layout and epoch, with different node ids.
+    /// The usual ticks of a format without an epoch. If this is empty, the tick is a plain counter.
+    pub(crate) ticks: Usual,
+    /// Where node id and sequence seem to be, if the system does not document its low bits.
+    pub(crate) apparent: Option<&'static Layout>,
+    /// Whether a copy of the system with another epoch makes ids that look just the same. No number
+    /// of ids can then confirm the epoch.
     pub(crate) is_copied: bool,
     /// `(limit, nodes, sequences)` for a system that used different node ids or sequences in its
     /// early years. For an id below `limit`, these values replace the fields `nodes` and
@@ -87,11 +105,17 @@ impl Habits {
     /// The model assumes that 20 % of the ids that users inspect are from the last ten minutes, and
     /// 5 % from the last day. The other 75 % are spread evenly over the format's years of use.
     pub(crate) fn tick_cost(&self, tick: Tick, now: UnixTime) -> f64 {
-        let Some((time, nanos)) = tick.time else { return count_cost(tick.value) };
-        let mut probability = IMPLAUSIBLE_SHARE / f64::from(tick.bits).exp2();
+        let (time, nanos) = match tick.time {
+            Some(time) => time,
+            None if self.ticks.is_empty() => return count_cost(tick.value),
+            None => return -probability(self.ticks, tick.value, tick.bits).log2(),
+        };
+        let mut probability = IMPLAUSIBLE_SHARE / values_of(tick.bits);
         if matches!(self.period(time, now), Period::InUse | Period::LastDay) {
             let in_use = (now.as_nanos() - self.since.as_nanos()).max(DAY_NANOS);
-            for (span, share) in [(10 * MINUTE_NANOS, 0.2), (DAY_NANOS, 0.05), (in_use, 0.75)] {
+            let grown = (time.as_nanos() - self.since.as_nanos()) as f64 / GROWTH_NANOS as f64;
+            let old = 0.75 * grown.min(1.0);
+            for (span, share) in [(10 * MINUTE_NANOS, 0.2), (DAY_NANOS, 0.05), (in_use, old)] {
                 if now.as_nanos() - time.as_nanos() <= span {
                     probability += share * nanos as f64 / span as f64;
                 }
@@ -99,12 +123,22 @@ impl Habits {
         }
         -probability.log2()
     }
+
+    /// The year of [`Self::since`], if that is in 1970..=2099.
+    pub(crate) fn first_year(&self) -> i128 {
+        1970 + (4 * (self.since.as_nanos() / DAY_NANOS) + 2) / 1_461
+    }
+}
+
+/// Returns 2 to the power of `bits`, which is at most 128.
+pub(crate) fn values_of(bits: u32) -> f64 {
+    f64::from_bits(u64::from(1_023 + bits) << 52)
 }
 
 /// Returns the probability of `value` in a field that is `bits` wide and has these usual values.
 pub(crate) fn probability(usual: Usual, value: u64, bits: u32) -> f64 {
     let (mut rest, mut probability) = (1.0, 0.0);
-    let values = f64::from(bits).exp2();
+    let values = values_of(bits);
     for &(first, last, share) in usual {
         rest -= share;
         if (first..=last).contains(&value) {

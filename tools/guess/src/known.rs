@@ -16,14 +16,15 @@ use idgen_uuid::{AnyUuid, UuidV1, UuidV3, UuidV4, UuidV5, UuidV6, UuidV7, UuidV8
 
 use crate::foreign::FOREIGN;
 use crate::format::Format;
-use crate::habits::{FEW_NODES, FROM_ZERO, Usual};
+use crate::habits::{FEW_NODES, FROM_ZERO, OWN_EPOCH, Usual};
+use crate::java::JAVA;
 use crate::presets::{PRESETS, SIGNED, millis, tick};
 use crate::spelling::Spelling;
 use crate::uuid::Swap;
 
 /// All formats: the schemes of this workspace, the presets, and the ids of other systems.
 pub fn formats() -> impl Iterator<Item = &'static Format> {
-    [SCHEMES, PRESETS, FOREIGN, GENERAL].into_iter().flatten()
+    [SCHEMES, PRESETS, JAVA, FOREIGN, GENERAL].into_iter().flatten()
 }
 
 /// The format with this name.
@@ -32,16 +33,18 @@ pub fn find(name: &str) -> Option<&'static Format> {
     formats().find(|format| format.name() == name)
 }
 
+/// The name of the format for snowflakes of a system that this crate does not know.
+pub(crate) const UNKNOWN_SNOWFLAKE: &str = "snowflake-like";
+
 const DISCORD_SEQUENCES: Usual = &[(0, 0, 0.17), (0, 31, 0.42), (0, 199, 0.4)];
 
 static SCHEMES: &[Format] = &[
     // Written in base 32, a snowflake looks like a TSID. The only difference is that a snowflake
     // usually has a small sequence number.
-    ours::<Snowflake>().spelled(&[(Spelling::Form(Form::Base32), 7.0)]),
+    ours::<Snowflake>().weight(2.0).spelled(&[(Spelling::Form(Form::Base32), 7.0)]),
     // Twitter's ids come from datacenters 10 and 11, and recently also from 13. Each datacenter has
     // 32 node ids.
-    scheme::<Twitter>(30.0)
-        .copied()
+    scheme::<Twitter>(40.0)
         .nodes(&[(10 * 32, 12 * 32 - 1, 0.86), (13 * 32, 14 * 32 - 1, 0.05)])
         .sequences(&[(0, 0, 0.35), (1, 7, 0.3), (0, 31, 0.12), (0, 511, 0.225)])
         // Until March 2015, most ids came from eight workers in datacenter 1. Datacenter 4 appeared
@@ -54,7 +57,7 @@ static SCHEMES: &[Format] = &[
         .counted_below(1 << 35, "ids from before November 2010 are sequential and hold no time"),
     // Discord's node id is `worker * 32 + process`. Most ids come from workers 0 to 2, and each
     // worker has few processes.
-    scheme::<Discord>(40.0)
+    scheme::<Discord>(50.0)
         .running()
         .nodes(&[
             (0, 1, 0.18),
@@ -81,14 +84,17 @@ static SCHEMES: &[Format] = &[
         ),
     scheme::<Mastodon>(8.0).since(2016),
     // The sequence starts at a random number below 100.
-    scheme::<Leaf>(0.2).since(2017).nodes(FEW_NODES).sequences(&[(0, 99, 0.85)]),
+    scheme::<Leaf>(2.0).copied().since(2017).nodes(FEW_NODES).sequences(&[(0, 99, 0.85)]),
     // Baidu's generator takes a new worker id every time a process starts, so worker ids can be
     // large.
-    scheme::<Baidu>(0.2).nodes(&[(0, 1023, 0.7), (0, 65_535, 0.29)]).sequences(FROM_ZERO),
+    scheme::<Baidu>(0.2).copied().nodes(&[(0, 1023, 0.7), (0, 65_535, 0.29)]).sequences(FROM_ZERO),
     ours::<Js53>(),
-    scheme::<Sonyflake>(1.0).since(2015).nodes(&[(0, 1023, 0.3)]).sequences(FROM_ZERO),
-    scheme::<SonyflakeV2>(0.2).nodes(&[(0, 1023, 0.3)]).sequences(FROM_ZERO),
-    scheme::<Instagram>(20.0).spelled(&[(Spelling::Base64, 0.0)]),
+    scheme::<Sonyflake>(1.0).copied().since(2015).nodes(&[(0, 1023, 0.3)]).sequences(FROM_ZERO),
+    scheme::<SonyflakeV2>(0.2).copied().nodes(&[(0, 1023, 0.3)]).sequences(FROM_ZERO),
+    // The low bits look random, so nothing in a decimal id confirms the epoch.
+    scheme::<Instagram>(30.0)
+        .copied()
+        .spelled(&[(Spelling::Base64, 0.6), (Spelling::WithUser, 3.0)]),
     scheme::<UuidV1>(10.0).since(1990).spelled(&[
         (Spelling::Swapped(Swap::Mysql, Form::Hex), 3.0),
         (Spelling::Swapped(Swap::Mysql, Form::Uuid), 6.0),
@@ -108,7 +114,7 @@ static SCHEMES: &[Format] = &[
     scheme::<Ulid>(15.0)
         .since(2016)
         .spelled(&[(Spelling::Form(Form::Uuid), 8.0), (Spelling::Form(Form::Hex), 9.0)]),
-    scheme::<Lamport>(0.1).nodes(FEW_NODES),
+    scheme::<Lamport>(0.1).copied().nodes(FEW_NODES),
     ours::<Hlc>(),
 ];
 
@@ -118,18 +124,21 @@ static GENERAL: &[Format] = &[
         "a UUID of any version or variant, also nil, max and Microsoft's",
         "RFC 9562, sections 4, 5.9 and 5.10",
     ),
-    timeless("snowflake-like", SIGNED)
+    timeless(UNKNOWN_SNOWFLAKE, SIGNED)
         .described(
             "a snowflake with an unknown epoch, and so with an unknown time",
             "github.com/twitter-archive/snowflake, with any epoch",
         )
-        .weight(4.0)
+        .weight(8.0)
+        .copied()
+        .ticks(OWN_EPOCH)
         .nodes(FEW_NODES)
         .sequences(FROM_ZERO)
-        .counted_below(1 << 52, "too small for a snowflake"),
+        .counted_below(1 << 40, "too small for a snowflake"),
     timeless("number", Layout::new(64, &[tick(64).named("value")]))
         .described("a plain number, such as a row number; it holds no time", "none")
         .weight(20.0)
+        .copied()
         .spelled(&[(Spelling::Form(Form::Uuid), 32.0)]),
 ];
 
@@ -139,7 +148,7 @@ const fn scheme<S: IdScheme>(weight: f64) -> Format {
 
 /// A scheme that this workspace introduced.
 const fn ours<S: IdScheme>() -> Format {
-    scheme::<S>(1.0).since(2026).nodes(FEW_NODES).sequences(FROM_ZERO)
+    scheme::<S>(1.0).copied().since(2026).nodes(FEW_NODES).sequences(FROM_ZERO)
 }
 
 const fn timeless(name: &str, layout: Layout) -> Format {

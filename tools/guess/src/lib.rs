@@ -5,6 +5,8 @@
 //! - A [`Reading`] is what a text means if it is decoded in one format.
 //! - A [`Guesser`] ranks all readings of a text by probability. It can judge a text alone, or use
 //!   other ids from the same source as evidence.
+//! - [`fit`] finds the epoch and the tick of an unknown system, from ids whose times are known.
+//! - A [`Codec`] reads and writes the ids of another system, such as ObjectIds.
 //!
 //! ```
 //! use idgen_core::UnixTime;
@@ -25,11 +27,14 @@
 #[doc = include_str!("../README.md")]
 pub struct Readme;
 
+mod codec;
 mod decoded;
+mod fit;
 mod foreign;
 mod format;
 mod guesser;
 mod habits;
+mod java;
 mod known;
 mod presets;
 mod radix;
@@ -39,7 +44,9 @@ mod spelling;
 mod uuid;
 mod verdict;
 
+pub use codec::{Codec, is_usual_uuid};
 pub use decoded::Value;
+pub use fit::{Dated, Fit, fit};
 pub use format::Format;
 pub use guesser::Guesser;
 pub use known::{find, formats};

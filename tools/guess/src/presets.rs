@@ -41,11 +41,11 @@ const fn described(entry: &Entry) -> Format {
 const fn yitter(entry: &Entry) -> Format {
     /// The sequence numbers 0 to 4 are reserved.
     const FROM_FIVE: Usual = &[(5, 5, 0.7), (6, 9, 0.15), (5, 63, 0.14)];
-    described(entry).since(2021).nodes(FEW_NODES).sequences(FROM_FIVE)
+    described(entry).copied().since(2021).nodes(FEW_NODES).sequences(FROM_FIVE)
 }
 
 const fn postgres(entry: &Entry) -> Format {
-    described(entry).weight(0.2).nodes(FEW_NODES)
+    described(entry).copied().weight(0.6).nodes(FEW_NODES)
 }
 
 pub(crate) const fn tick(bits: u8) -> Field {

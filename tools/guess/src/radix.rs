@@ -1,10 +1,55 @@
 //! Parses numbers that are written in the alphabets of other systems, such as base 36.
 
-pub(crate) const HEX: &[u8] = b"0123456789abcdef";
-pub(crate) const BASE36: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyz";
-pub(crate) const BASE62: &[u8] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-pub(crate) const BASE64_URL: &[u8] =
-    b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+pub(crate) const HEX: Alphabet = Alphabet::new(b"0123456789abcdef").in_any_case();
+pub(crate) const BASE36: Alphabet = Alphabet::new(b"0123456789abcdefghijklmnopqrstuvwxyz");
+pub(crate) const BASE62: Alphabet =
+    Alphabet::new(b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");
+pub(crate) const BASE64_URL: Alphabet =
+    Alphabet::new(b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_");
+
+/// Up to 64 digits, with a table of their values.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Alphabet {
+    pub(crate) digits: &'static [u8],
+    /// The value of each ASCII character, if it is a digit.
+    values: [Option<u8>; 128],
+}
+
+impl Alphabet {
+    pub(crate) const fn new(digits: &'static [u8]) -> Self {
+        Self { digits, values: [None; 128] }.with(digits)
+    }
+
+    /// Also reads `others` in place of the last digits.
+    #[expect(clippy::cast_possible_truncation, reason = "there are at most 64 digits")]
+    pub(crate) const fn with(mut self, others: &[u8]) -> Self {
+        let mut i = 0;
+        while i < others.len() {
+            self.values[others[i] as usize] = Some((self.digits.len() - others.len() + i) as u8);
+            i += 1;
+        }
+        self
+    }
+
+    /// Also reads upper case in place of lower case.
+    pub(crate) const fn in_any_case(mut self) -> Self {
+        let mut letter = b'a';
+        while letter <= b'z' {
+            self.values[letter.to_ascii_uppercase() as usize] = self.values[letter as usize];
+            letter += 1;
+        }
+        self
+    }
+
+    pub(crate) fn value(&self, byte: u8) -> Option<u8> {
+        *self.values.get(usize::from(byte))?
+    }
+
+    /// Whether the text has only digits of this alphabet.
+    pub(crate) fn spells(&self, text: &str) -> bool {
+        text.bytes().all(|byte| self.value(byte).is_some())
+    }
+}
 
 /// The value of a digit; `None` if the alphabet lacks it.
 pub(crate) fn digit(alphabet: &[u8], byte: u8) -> Option<usize> {
@@ -17,15 +62,6 @@ pub(crate) fn number(alphabet: &[u8], digits: &[u8]) -> Option<u128> {
     digits.iter().try_fold(0_u128, |value, &byte| {
         value.checked_mul(alphabet.len() as u128)?.checked_add(digit(alphabet, byte)? as u128)
     })
-}
-
-/// The value of a text of exactly `length` digits.
-pub(crate) fn fixed(alphabet: &[u8], length: usize, text: &str) -> Option<u128> {
-    (text.len() == length).then(|| number(alphabet, text.as_bytes()))?
-}
-
-pub(crate) fn consists_of(alphabet: &[u8], text: &str) -> bool {
-    text.bytes().all(|byte| alphabet.contains(&byte))
 }
 
 /// The bits of information in `length` random digits.

@@ -1,12 +1,15 @@
 //! Decodes a text as an id of one format, and rates how plausible the result is.
 
+use std::fmt::{self, Write};
+
 use idgen_core::text::Form;
 use idgen_core::{IdScheme, Scheme, UnixTime};
 use idgen_uuid::AnyUuid;
 
+use crate::codec::media_and_user;
 use crate::decoded::{Decoded, Tick, Value};
 use crate::format::Format;
-use crate::habits::{Period, probability};
+use crate::habits::{Period, probability, values_of};
 use crate::spelling::{Spelled, Spelling, Text};
 use crate::uuid;
 
@@ -38,7 +41,7 @@ pub struct Reading<'f> {
 ///
 /// The parts are kept separate so that a whole set of ids can be rated. What the ids have in
 /// common, such as their format, must count only once for the set.
-#[derive(Clone, Debug)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct Evidence {
     /// The cost of format and spelling. It counts only once for a whole set.
     pub(crate) prior: f64,
@@ -97,7 +100,7 @@ pub(crate) fn readings<'f>(
     text: Text<'_>,
     now: UnixTime,
 ) -> Vec<Reading<'f>> {
-    let mut found = Vec::new();
+    let mut found = Vec::with_capacity(formats.len().min(32));
     if !(1..=MAX_ID_BYTES).contains(&text.id.len()) {
         return found;
     }
@@ -115,6 +118,10 @@ pub(crate) fn readings<'f>(
             found.extend(decode(text.id).map(|decoded| Reading::new(format, decoded, now)));
         }
     }
+    for reading in found.iter_mut().filter(|it| it.spelling == Spelling::WithUser) {
+        let user = media_and_user(text.id).map(|(_, user)| ("user", Value::Number(user)));
+        reading.fields.extend(user);
+    }
     found
 }
 
@@ -122,46 +129,64 @@ impl<'f> Reading<'f> {
     /// The reasons for and against this reading, in words.
     #[must_use]
     pub fn why(&self) -> String {
+        let mut why = String::with_capacity(96);
+        // Writing to a string cannot fail.
+        let _ = self.write_why(&mut why);
+        why
+    }
+
+    fn write_why(&self, why: &mut String) -> fmt::Result {
         let Evidence { node, sequence, period, .. } = self.evidence;
         let habits = &self.format.habits;
-        let mut why = vec![match period.filter(|_| self.time.is_some()) {
-            None => "has no time".to_owned(),
-            Some(Period::Future) => "time in the future".into(),
-            Some(Period::LastDay) => "time within the last 24 hours".into(),
-            Some(Period::InUse) => "plausible time".into(),
-            Some(Period::TooEarly) => format!("time before {:.4}", habits.since.to_string()),
-        }];
+        match period.filter(|_| self.time.is_some()) {
+            None => *why += "has no time",
+            Some(Period::Future) => *why += "time in the future",
+            Some(Period::LastDay) => *why += "time within the last 24 hours",
+            Some(Period::InUse) => *why += "plausible time",
+            Some(Period::TooEarly) => write!(why, "time before {}", habits.first_year())?,
+        }
         match &self.format.scheme {
-            None => why.push("length and alphabet fit".into()),
+            None => *why += "; length and alphabet fit",
             Some(Scheme { layout, text, .. }) => {
                 for (name, usual, (value, probability), bits) in [
-                    ("sequence", habits.sequences, sequence, layout.sequence_bits()),
-                    ("node", habits.nodes, node, layout.node_bits()),
+                    ("; sequence ", habits.sequences, sequence, layout.sequence_bits()),
+                    ("; node ", habits.nodes, node, layout.node_bits()),
                 ] {
-                    match probability * f64::from(bits).exp2() {
-                        _ if usual.is_empty() => {}
-                        1.0.. => why.push(format!("{name} {value} is common")),
-                        ..0.5 => why.push(format!("{name} {value} is rare")),
-                        _ => {}
-                    }
+                    let verdict = match probability * values_of(bits) {
+                        _ if usual.is_empty() => continue,
+                        1.0.. => " is common",
+                        ..0.5 => " is rare",
+                        _ => continue,
+                    };
+                    why.extend([name, &Form::Decimal.encode(value), verdict]);
                 }
-                if layout.field("ver").is_some() {
-                    why.push("version and variant bits match".into());
+                if layout.width() == 128 && layout.field("ver").is_some() {
+                    *why += "; version and variant bits match";
                 }
                 match self.spelling {
-                    Spelling::Swapped(swap, _) => why.push(swap.explanation().into()),
-                    Spelling::Base64 => why.push("written as in URLs".into()),
+                    Spelling::Swapped(swap, _) => write!(why, "; {}", swap.explanation())?,
+                    Spelling::Base64 => *why += "; written as in URLs",
+                    Spelling::WithUser => *why += "; followed by the id of a user",
                     Spelling::Form(form) if form != *text => {
-                        why.push(format!("usually written in {text}, not {form}"));
+                        why.extend(["; usually written in ", text.name(), ", not ", form.name()]);
                     }
                     _ => {}
                 }
             }
         }
         if habits.weight < 1.0 {
-            why.push("rarely seen in public".into());
+            *why += "; rarely seen in public";
         }
-        why.join("; ")
+        Ok(())
+    }
+
+    /// Whether a copy of this format's system with another epoch can have made the id just as well.
+    /// A time within the last day speaks against that, and so does a small number.
+    pub(crate) fn may_be_of_copy(&self) -> bool {
+        self.format.habits.is_copied
+            && self.spelling.form().is_some()
+            && self.evidence.period != Some(Period::LastDay)
+            && self.word.is_some_and(|word| word >> 40 > 0)
     }
 
     /// Whether the id was written in its format's own text form.
@@ -210,8 +235,9 @@ impl<'f> Reading<'f> {
             Spelling::Form(_) if is_form_known => 0.0,
             _ => format.spelling_cost(spelling)?,
         };
+        let layout = habits.apparent.unwrap_or(layout);
         let parts = layout.unpack(word);
-        let mut decoded = match *layout == AnyUuid::LAYOUT {
+        let mut decoded = match width == 128 && *layout == AnyUuid::LAYOUT {
             true => uuid::any(word, matches!(spelling.form(), Some(Form::Hex | Form::Uuid))),
             false => Decoded::costing(layout.payload_bits().into()),
         };

@@ -19,7 +19,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use idgen_core::Scheme;
 use idgen_core::layout::Layout;
 
-use crate::habits::{FEW_NODES, FROM_ZERO, either, probability};
+use crate::habits::either;
 use crate::reading::{Evidence, Reading};
 
 /// At most this many ids of a set are used as evidence. We only have estimates of what is typical
@@ -44,10 +44,10 @@ const PERIOD_COST: f64 = 5.0;
 /// number is equally likely.
 const FULL_LOAD_COST: f64 = 4.0;
 
-/// The penalty for assuming that another company copied the layout and epoch of a public system.
-const COPY_COST: f64 = 4.0;
+/// The penalty for assuming that bits without documentation are random.
+const RANDOM_COST: f64 = 2.0;
 
-/// The upper limit of the penalty for a set in which every sequence number is 0. The penalty
+/// The upper limit of the penalty for a set in which most sequence numbers are 0. The penalty
 /// applies only to formats whose sequence keeps counting across ticks. In other formats, 0 is
 /// normal.
 const STANDSTILL_COST: f64 = 12.0;
@@ -180,18 +180,15 @@ fn cost(origin: &Reading<'static>, sample: &[&Single<'_>]) -> f64 {
     }
     cost += ticks_cost(&ticks);
     let Some(Scheme { layout, .. }) = &origin.format.scheme else { return cost };
-    if origin.format.habits.is_running && sequences.iter().all(|&(sequence, _)| sequence == 0) {
+    let zeros = sequences.iter().filter(|&&(sequence, _)| sequence == 0).count();
+    if origin.format.habits.is_running && 4 * zeros >= 3 * sequences.len() {
         cost += (sequences.len() as f64 / 2.0).min(STANDSTILL_COST);
     }
-    let mut ways = vec![generators_cost(&nodes, &sequences, layout)];
-    if origin.format.habits.is_copied {
-        for ((node, of_node), (sequence, of_sequence)) in nodes.iter_mut().zip(&mut sequences) {
-            *of_node = probability(FEW_NODES, *node, layout.node_bits());
-            *of_sequence = probability(FROM_ZERO, *sequence, layout.sequence_bits());
-        }
-        ways.push(COPY_COST + generators_cost(&nodes, &sequences, layout));
-    }
-    cost + either(&ways)
+    let Some(apparent) = origin.format.habits.apparent else {
+        return cost + generators_cost(&nodes, &sequences, layout);
+    };
+    let bits = f64::from(apparent.node_bits() + apparent.sequence_bits()) * nodes.len() as f64;
+    cost + either(&[generators_cost(&nodes, &sequences, apparent), RANDOM_COST + bits])
 }
 
 /// How improbable these node ids and sequence numbers are, in bits.

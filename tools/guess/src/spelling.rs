@@ -1,9 +1,10 @@
 //! Finds every integer that a text may encode: in decimal, in hex, with swapped bytes, and so on.
 
 use idgen_core::text::Form;
-use idgen_core::typed;
+use idgen_core::{Word, typed};
 
-use crate::radix::{self, BASE64_URL};
+use crate::codec::{SHORTCODE, media_and_user};
+use crate::habits::count_cost;
 use crate::uuid::Swap;
 
 /// The text of an id, without quotes or other wrappers.
@@ -34,25 +35,28 @@ pub enum Spelling {
     /// In a notation that belongs to the id format itself. This is the only spelling for formats
     /// that have no bit layout.
     Native,
+    /// In decimal, followed by `_` and the id of a user, as Instagram's API writes media ids.
+    WithUser,
 }
 
 impl Spelling {
-    /// The text form; `None` for base 64 and for formats without a layout.
+    /// The text form; `None` for the other spellings.
     #[must_use]
     pub const fn form(self) -> Option<Form> {
         match self {
             Self::Form(form) | Self::Swapped(_, form) => Some(form),
-            Self::Base64 | Self::Native => None,
+            Self::Base64 | Self::Native | Self::WithUser => None,
         }
     }
 
-    /// Returns `base64`, `native`, or the name of the text form, such as `hex`.
+    /// Returns `base64`, `native`, `media_user`, or the name of the text form, such as `hex`.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Form(form) | Self::Swapped(_, form) => form.name(),
             Self::Base64 => "base64",
             Self::Native => "native",
+            Self::WithUser => "media_user",
         }
     }
 }
@@ -87,6 +91,7 @@ impl<'t> Text<'t> {
             Some(prefix) => (&self.id[prefix.len() + 1..], Some(Form::Base32)),
             None => (self.id, self.form),
         };
+        let is_digits = id.bytes().all(|byte| byte.is_ascii_digit());
         let mut words = Vec::new();
         let mut add = |word, width, spelling, cost| {
             let looks_rounded = spelling == Spelling::Form(Form::Decimal) && looks_rounded(word);
@@ -104,6 +109,7 @@ impl<'t> Text<'t> {
             .filter(|form| known_form.is_none_or(|known_form| known_form == *form))
         {
             let canonical = match form {
+                Form::Decimal if is_digits && !id.starts_with('0') => None,
                 Form::Decimal => idgen_input::decimal(id).ok().flatten(),
                 // Programs print 0x1f without leading zeros.
                 Form::Hex if known_form.is_some() && !id.is_empty() => Some(format!("{id:0>16}")),
@@ -111,10 +117,10 @@ impl<'t> Text<'t> {
             };
             let digits = canonical.as_deref().unwrap_or(id);
             let cost = id.len().saturating_sub(digits.len()) as f64;
-            if let Ok(word) = form.decode::<u64>(digits) {
+            if let Some(word) = decoded::<u64>(form, digits) {
                 add(word.into(), 64, Spelling::Form(form), cost);
             }
-            let Ok(word) = form.decode::<u128>(digits) else { continue };
+            let Some(word) = decoded::<u128>(form, digits) else { continue };
             add(word, 128, Spelling::Form(form), cost);
             if matches!(form, Form::Hex | Form::Uuid) {
                 for swap in [Swap::Microsoft, Swap::Mysql] {
@@ -124,12 +130,20 @@ impl<'t> Text<'t> {
         }
         if known_form.is_none()
             && (9..=11).contains(&id.len())
-            && let Some(word) = radix::number(BASE64_URL, id.as_bytes())
+            && let Some((word, _)) = SHORTCODE.parse(id)
         {
             add(word, 64, Spelling::Base64, 0.0);
         }
+        if let Some((media, user)) = media_and_user(id).filter(|_| known_form.is_none()) {
+            add(media.into(), 64, Spelling::WithUser, count_cost(user));
+        }
         words
     }
+}
+
+/// Decodes digits. It checks their number first, because the decoder is slow to explain a failure.
+fn decoded<W: Word>(form: Form, digits: &str) -> Option<W> {
+    form.width::<W>().is_none_or(|width| width == digits.len()).then(|| form.decode(digits).ok())?
 }
 
 /// Whether the number seems to have been rounded by a program that stores numbers as `f64`.

@@ -95,8 +95,8 @@ pub(crate) fn any(word: u128, is_hex: bool) -> Decoded {
     // `11111111-1111-1111-1111-111111111112`. The more often its commonest digit occurs, the
     // likelier that explanation is.
     let count = |digit| (0..32).filter(|at| bits(word, 4 * at, 4) == digit).count();
-    let alike = (0..16).map(count).max().unwrap_or(0) as f64;
-    let by_hand = if is_hex { 4.0 + 0.3 * alike + 6.3 * (32.0 - alike) } else { f64::INFINITY };
+    let alike = is_hex.then(|| (0..16).map(count).max().unwrap_or(0) as f64);
+    let by_hand = alike.map_or(f64::INFINITY, |alike| 4.0 + 0.3 * alike + 6.3 * (32.0 - alike));
     let decoded = Decoded::costing(either(&[by_hand, 128.0])).text("kind", uuid_kind(word));
     match (word, version(word), variant(word)) {
         (0, ..) => decoded.note("the nil UUID: all bits are 0; it stands for no value"),

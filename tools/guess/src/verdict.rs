@@ -2,7 +2,10 @@
 
 use std::fmt;
 
+use idgen_core::Scheme;
+
 use crate::format::Format;
+use crate::known::UNKNOWN_SNOWFLAKE;
 use crate::reading::Reading;
 use crate::spelling::Spelling;
 
@@ -13,10 +16,15 @@ const RIVAL_RATIO: f64 = 0.1;
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Certainty<'f> {
-    /// The probability of the most probable format, in 0..=1.
+    /// The probability that the first answer is right, in 0..=1. If the answer has a time, this is
+    /// the probability of that time: it includes all formats that give the same time.
     pub probability: f64,
-    /// The other formats that are at least a tenth as probable.
+    /// The other formats that are at least a tenth as probable, and give another time or none.
     pub rivals: Vec<&'f str>,
+    /// The other formats that are at least a tenth as probable, and give the same time.
+    pub alike: Vec<&'f str>,
+    /// The probability of a system that this crate does not know, in 0..=1.
+    pub unknown: f64,
 }
 
 /// The most probable format of a set of ids.
@@ -38,9 +46,38 @@ impl<'f> Certainty<'f> {
     /// first.
     #[must_use]
     pub fn of(ranked: &[Reading<'f>]) -> Self {
-        let probability = ranked.first().map_or(0.0, |best| best.probability);
-        let rivals = ranked.iter().skip(1).filter(|it| it.probability >= probability * RIVAL_RATIO);
-        Self { probability, rivals: rivals.map(|rival| rival.format.name()).collect() }
+        Self::with(ranked, |best, other| best.time.is_some() && best.time == other.time)
+    }
+
+    /// Like [`of`](Self::of) for the readings of a set, which come from different ids.
+    pub(crate) fn of_set(ranked: &[Reading<'f>]) -> Self {
+        let clock = |reading: &Reading<'_>| {
+            let Scheme { layout, timebase, .. } = reading.format.scheme.as_ref()?;
+            Some(((*timebase)?, layout.field("tick")?.offset(), reading.spelling))
+        };
+        Self::with(ranked, |best, other| clock(best).is_some() && clock(best) == clock(other))
+    }
+
+    fn with(ranked: &[Reading<'f>], agree: impl Fn(&Reading<'_>, &Reading<'_>) -> bool) -> Self {
+        let mut found =
+            Self { probability: 0.0, rivals: Vec::new(), alike: Vec::new(), unknown: 1.0 };
+        let Some((best, others)) = ranked.split_first() else { return found };
+        found.probability = best.probability;
+        for other in others {
+            let agrees = agree(best, other);
+            if agrees {
+                found.probability = (found.probability + other.probability).min(1.0);
+            }
+            if other.probability >= best.probability * RIVAL_RATIO {
+                let names = if agrees { &mut found.alike } else { &mut found.rivals };
+                names.push(other.format.name());
+            }
+        }
+        let is_known =
+            |it: &&Reading<'_>| it.time.is_some() || it.format.name() != UNKNOWN_SNOWFLAKE;
+        let known: f64 = ranked.iter().filter(is_known).map(|it| it.probability).sum();
+        found.unknown = (1.0 - known).max(0.0);
+        found
     }
 
     /// The probability in words: `almost certain`, `likely`, `uncertain` or `doubtful`.
@@ -60,6 +97,9 @@ impl fmt::Display for Certainty<'_> {
         write!(f, "{} ({} %)", self.label(), (self.probability * 100.0).floor().min(99.0))?;
         if !self.rivals.is_empty() {
             write!(f, "; cannot be told apart from {}", self.rivals.join(" or "))?;
+        }
+        if !self.alike.is_empty() {
+            write!(f, "; the time is the same for {}", self.alike.join(" and "))?;
         }
         Ok(())
     }

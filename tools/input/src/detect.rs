@@ -16,6 +16,7 @@ use crate::lines::{Kind, Lines};
 use crate::log::values_of;
 use crate::number::is_digits;
 use crate::options::{Content, Options};
+use crate::sql::{self, Dump};
 use crate::table::Table;
 use crate::text::{Text, unmarked};
 use crate::words::{is_comment, is_decoration, is_rule, is_same_name, looks_like_id};
@@ -49,6 +50,7 @@ pub(crate) enum Structure {
     Table(Table),
     /// Input that is parsed as one stream: JSON that is not one value per line, or a one-line list.
     Document(Json),
+    Dump(Box<Dump>),
 }
 
 pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> {
@@ -65,6 +67,13 @@ pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Struct
     let mut head = Head { text, lines: Vec::new(), offset: 0, number: 0 };
     let Some(first) = head.first(1)?.first() else { return Ok(plain()) };
     let first = first.text.clone();
+    if sql::may_begin(&first) && head.is_dump()? {
+        return Ok(Structure::Dump(Box::new(Dump::new(selection, content))));
+    }
+    if options.key.is_none() && begins_markup(&first) {
+        let advice = "export the ids as CSV, or name an attribute with --key";
+        return Err(Error::NotText { kind: "XML or HTML", advice });
+    }
     if begins_json(&first) {
         return json(&mut head, &first, options);
     }
@@ -91,7 +100,14 @@ pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Struct
     {
         return Err(Error::AlignedNames);
     }
-    Ok(Structure::Table(Table::new(column, content)))
+    Ok(Structure::Table(Table::new(column, content, &after_rules(head))))
+}
+
+/// The number and the text of each line that directly follows a rule.
+fn after_rules(head: &[Line]) -> Vec<(u64, &str)> {
+    let pairs =
+        head.windows(2).filter(|it| it[0].rule.is_some() && it[0].number + 2 == it[1].number);
+    pairs.map(|pair| (pair[1].number, &*pair[1].text)).collect()
 }
 
 /// Detects a list or a table when no column is selected. Returns `None` if each line should be read
@@ -107,7 +123,8 @@ fn unselected(head: &[Line]) -> Result<Option<Structure>, Error> {
     if head.iter().any(|line| begins_object(&line.text) || line.text.len() > MAX_LINE_BYTES) {
         return Ok(None);
     }
-    Ok(only_column(head)?.map(|column| Structure::Table(Table::new(column, Content::Ids))))
+    let table = |column| Structure::Table(Table::new(column, Content::Ids, &after_rules(head)));
+    Ok(only_column(head)?.map(table))
 }
 
 /// Whether the line is a list of ids of about the same length, as from SQL's `IN (…)` or `echo`.
@@ -116,6 +133,11 @@ fn is_list(line: &str) -> bool {
     let words: Vec<_> = words.filter(|word| !word.is_empty()).take(100).collect();
     let is_alike = |word: &&str| looks_like_id(word) && word.len().abs_diff(words[0].len()) <= 2;
     words.len() > 1 && words.iter().all(is_alike)
+}
+
+fn begins_markup(line: &str) -> bool {
+    let start = line.trim_start().chars().take(9).collect::<String>().to_ascii_lowercase();
+    ["<?xml", "<!doctype", "<html", "<table"].iter().any(|tag| start.starts_with(tag))
 }
 
 fn begins_json(line: &str) -> bool {
@@ -234,6 +256,18 @@ struct Head<'t, 'a> {
 }
 
 impl Head<'_, '_> {
+    /// Whether an SQL statement begins in the first lines, before any line that is just an id.
+    fn is_dump(&mut self) -> Result<bool, Error> {
+        for count in 1..=TABLE_LINES {
+            match self.first(count)?.get(count - 1) {
+                Some(line) if sql::is_statement(&line.text) => return Ok(true),
+                Some(line) if !looks_like_id(bare(&line.text).text) => {}
+                _ => break,
+            }
+        }
+        Ok(false)
+    }
+
     /// Reads ahead until it has `count` lines, and returns all lines read so far. There may be
     /// fewer, because it stops at the end of the input or after the first megabyte.
     fn first(&mut self, count: usize) -> Result<&[Line], Error> {

@@ -78,14 +78,34 @@ pub(crate) fn lenient(bytes: &[u8]) -> Cow<'_, str> {
 /// Checks the first line, and refuses binary files that people often mistake for text.
 pub(crate) fn check_is_text(line: &[u8]) -> Result<(), Error> {
     const EXPORT: &str = "export the ids as CSV";
+    const UNPACK: &str = "unpack it first";
     let is_binary = |byte: &&u8| **byte < 7;
     let (kind, advice) = match line {
-        [b'P', b'K', 3, 4, ..] => ("a workbook (xlsx, ods) or a zip archive", EXPORT),
+        [b'P', b'K', 3, 4, ..] => {
+            ("a workbook (xlsx, ods) or a zip archive", "export the ids as CSV, or unpack it")
+        }
         [0xD0, 0xCF, 0x11, 0xE0, ..] => ("a workbook (xls)", EXPORT),
         [b'P', b'A', b'R', b'1', 0x15, ..] => ("a Parquet file", EXPORT),
         [0x1F, 0x8B, ..] => ("a gzip file", "pipe it through gzip -dc"),
         [0x28, 0xB5, 0x2F, 0xFD, ..] => ("a Zstandard file", "pipe it through zstd -dc"),
         [0xFD, b'7', b'z', b'X', b'Z', ..] => ("an xz file", "pipe it through xz -dc"),
+        [b'B', b'Z', b'h', _, b'1', b'A', b'Y', b'&', ..] => {
+            ("a bzip2 file", "pipe it through bzip2 -dc")
+        }
+        [4, 0x22, 0x4D, 0x18, ..] => ("an LZ4 file", "pipe it through lz4 -dc"),
+        [0x1F, 0x9D, ..] => ("a file of compress (.Z)", "pipe it through gzip -dc"),
+        [b'7', b'z', 0xBC, 0xAF, ..] => ("a 7-Zip archive", UNPACK),
+        [b'R', b'a', b'r', b'!', 0x1A, ..] => ("a RAR archive", UNPACK),
+        [b'P', b'G', b'D', b'M', b'P', 1, ..] => {
+            ("a PostgreSQL dump in the custom format", "pipe it through pg_restore -f -")
+        }
+        [b'O', b'b', b'j', 1, ..] => ("an Avro file", EXPORT),
+        [b'O', b'R', b'C'] | [b'O', b'R', b'C', ..0x20, ..] => ("an ORC file", EXPORT),
+        _ if line.starts_with(b"ARROW1\0") => ("an Arrow file", EXPORT),
+        _ if line.starts_with(b"%PDF-") => ("a PDF document", EXPORT),
+        _ if line.starts_with(b"REDIS00") => ("a Redis snapshot (RDB)", EXPORT),
+        _ if line.get(8..13) == Some(b"DUCK@") => ("a DuckDB database", EXPORT),
+        _ if line.get(257..262) == Some(b"ustar") && line.contains(&0) => ("a tar archive", UNPACK),
         _ if line.starts_with(b"SQLite format 3\0") => ("an SQLite database", EXPORT),
         _ if line.iter().take(256).filter(is_binary).count() > 4 => {
             ("binary data", "if it is UTF-16 or UTF-32, save it with a byte-order mark")

@@ -56,6 +56,12 @@ pub enum Error {
         /// An excerpt of the input.
         start: String,
     },
+    /// The input is an SQL dump, and the options do not select one column of one table.
+    #[error("it is an SQL dump, and {problem}")]
+    Dump {
+        /// What is missing or ambiguous.
+        problem: String,
+    },
 }
 
 /// Why a record has no usable value.
@@ -106,6 +112,12 @@ pub enum Fault {
     /// The record has several values, and the options do not say which of them is the id.
     #[error("has several values or keys, and it is unclear which is the id")]
     Several,
+    /// A statement of an SQL dump cannot be read, for this reason.
+    #[error("cannot read this SQL: {0}")]
+    Sql(&'static str),
+    /// The selected cell of an aligned table continues in the next line.
+    #[error("the cell has a line break; export the table as CSV")]
+    BrokenCell,
 }
 
 fn no_column(wanted: Option<&str>, found: &[String], has_header: bool) -> String {
@@ -121,7 +133,7 @@ fn keys(found: &[String]) -> String {
     if found.is_empty() { String::new() } else { format!(" (keys: {})", listed(found)) }
 }
 
-fn listed(names: &[String]) -> String {
+pub(crate) fn listed(names: &[String]) -> String {
     const MAX_LISTED: usize = 30;
     let shown: Vec<_> = names.iter().take(MAX_LISTED).map(|name| excerpt(name)).collect();
     shown.join(", ") + if names.len() > MAX_LISTED { ", …" } else { "" }

@@ -214,7 +214,7 @@ impl Json {
             let is_named = (1..=MAX_ID_BYTES).contains(&self.scheme.len());
             let scheme = is_named.then(|| lenient(&self.scheme).into_owned());
             let value = Value::read(text, self.content).map(|value| Value {
-                scheme,
+                scheme: scheme.or(value.scheme),
                 form: value.form.or(self.form),
                 ..value
             });

@@ -1,4 +1,5 @@
-//! Extracts ids from text: plain lines, CSV, the tables of SQL clients, JSON or logs.
+//! Extracts ids from text: plain lines, CSV, the tables of SQL clients, SQL dumps, JSON or logs.
+//! With the feature `compressed`, the text may be compressed with gzip, Zstandard, xz or bzip2.
 //!
 //! ```
 //! use idgen_input::{Options, Reader};
@@ -21,15 +22,18 @@
 //!
 //! # Limits
 //! An id may be at most [`MAX_ID_BYTES`] long, and a line at most [`MAX_LINE_BYTES`]. A JSON
-//! document may have any size, even if it is all on one line. A reader uses a few megabytes of
-//! memory, however large the input is.
+//! document or an SQL dump may have any size, even if it is all on one line. A reader uses a few megabytes of
+//! memory, however large the input is. Compressed input also needs its window, of up to 128 MiB.
 
 /// The crate's README, with its example as a test.
 #[cfg(doctest)]
 #[doc = include_str!("../README.md")]
 pub struct Readme;
 
+mod bars;
 mod cells;
+#[cfg(feature = "compressed")]
+mod compressed;
 mod detect;
 mod encoding;
 mod error;
@@ -39,6 +43,7 @@ mod header;
 pub mod html;
 mod json;
 mod lines;
+mod link;
 mod log;
 mod number;
 mod options;
@@ -46,6 +51,7 @@ mod options;
 pub mod prose;
 mod reader;
 mod record;
+mod sql;
 mod table;
 mod text;
 mod tokens;
@@ -60,4 +66,4 @@ pub use options::Options;
 pub use reader::Reader;
 pub use record::{Invalid, Record, Sink, Value};
 pub use text::read_text;
-pub use wrapper::{Bare, bare};
+pub use wrapper::{Bare, bare, is_plain};

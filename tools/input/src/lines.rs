@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use idgen_core::text::Form;
 
 use crate::encoding::lenient;
-use crate::error::Fault;
+use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::header::is_single;
 use crate::json::{Json, begins_object};
 use crate::log;
@@ -69,6 +69,10 @@ impl Lines {
     #[inline]
     pub(crate) fn likely_id<'a>(&self, line: &'a str) -> Option<(&'a str, Option<Form>)> {
         match &self.frame {
+            None if matches!(self.kind, Kind::Names) => {
+                let is_name = line.as_bytes().first().is_some_and(u8::is_ascii_graphic);
+                (is_name && line.len() <= MAX_LINE_BYTES).then_some((line, None))
+            }
             None => matches!(self.kind, Kind::Ids).then_some((line, None)),
             Some(Frame { before, after, form }) => {
                 Some((line.strip_prefix(&**before)?.strip_suffix(&**after)?, *form))

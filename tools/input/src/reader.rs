@@ -1,7 +1,9 @@
 //! The entry point of the crate: detects an input's structure, and feeds the matching parser.
 
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::io::Read;
+use std::rc::Rc;
 use std::{fmt, mem};
 
 use crate::detect::{Structure, structure};
@@ -14,6 +16,8 @@ use crate::text::{Text, unmarked};
 /// [the crate](crate) for an example.
 pub struct Reader<'a> {
     text: Text<'a>,
+    /// For compressed input, the number of bytes that the source has returned.
+    compressed_bytes: Option<Rc<Cell<u64>>>,
     structure: Structure,
     /// Number of the last complete line.
     number: u64,
@@ -33,10 +37,17 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// If the source fails or is not text, or if it is unclear which column or key has the values.
     pub fn new(source: impl Read + 'a, options: &Options) -> Result<Self, Error> {
-        let mut text = Text::new(Box::new(source), options.encoding)?;
+        let source: Box<dyn Read + 'a> = Box::new(source);
+        let (source, compressed_bytes) = match options.is_by_line {
+            #[cfg(feature = "compressed")]
+            false => crate::compressed::decompressed(source)?,
+            _ => (source, None),
+        };
+        let mut text = Text::new(source, options.encoding)?;
         Ok(Self {
             structure: structure(&mut text, options)?,
             text,
+            compressed_bytes,
             number: 0,
             searched: 0,
             is_skipping: false,
@@ -60,7 +71,7 @@ impl<'a> Reader<'a> {
     /// Number of bytes that the source has returned.
     #[must_use]
     pub fn bytes_read(&self) -> u64 {
-        self.text.bytes_read
+        self.compressed_bytes.as_ref().map_or(self.text.bytes_read, |count| count.get())
     }
 
     /// Whether the start of a further line has arrived.
@@ -74,7 +85,8 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     /// If the source fails. Also if the input is a log, and none of its lines had the key that
-    /// [`Options::key`] selects.
+    /// [`Options::key`] selects, or if it is an SQL dump in which not exactly one table has the
+    /// selected column.
     pub fn read(&mut self, sink: &mut impl Sink) -> Result<bool, Error> {
         self.waiting.drain(..).for_each(|record| sink.record(record));
         if self.is_done {
@@ -88,6 +100,9 @@ impl<'a> Reader<'a> {
         if let Structure::Document(json) = &mut self.structure {
             json.feed(&held, sink);
             self.is_done |= json.has_failed;
+            held.clear();
+        } else if let Structure::Dump(dump) = &mut self.structure {
+            dump.feed(&held, sink).inspect_err(|_| self.is_done = true)?;
             held.clear();
         } else {
             if self.is_done && held.last().is_some_and(|&last| last != b'\n') {
@@ -142,13 +157,14 @@ impl<'a> Reader<'a> {
             }
             Structure::Lines(lines) => lines.line(number, unmarked(line), sink),
             Structure::Table(table) => table.line(number, unmarked(line), sink),
-            Structure::Document(json) => json.feed(line, sink),
+            Structure::Document(_) | Structure::Dump(_) => {} // not read by lines
         }
     }
 
     fn end(&mut self, sink: &mut dyn Sink) -> Result<(), Error> {
         match &mut self.structure {
             Structure::Document(json) => json.end(sink),
+            Structure::Dump(dump) => dump.end(sink)?,
             Structure::Table(table) => table.end(self.number, sink),
             Structure::Lines(lines) => {
                 if let Some(key) = lines.missing_key() {

@@ -33,8 +33,10 @@ pub struct Value {
     /// precedes `id`.
     pub form: Option<Form>,
     /// The value of the JSON key `scheme`, if it precedes `id`, as in the output of
-    /// `idgen generate`.
+    /// `idgen generate`. For a link, the name of the format that its site uses.
     pub scheme: Option<String>,
+    /// Whether `scheme` comes from a link.
+    pub is_from_link: bool,
 }
 
 /// A record without a usable value.
@@ -61,7 +63,14 @@ pub trait Sink {
     fn take_plain(&mut self, _number: u64, _text: &str, _form: Option<Form>) -> bool {
         false
     }
+
+    /// Receives bytes that stand for the whole row of the next value: equal rows give equal bytes.
+    /// The reader calls this only for tables and SQL dumps with at least three columns.
+    fn row(&mut self, _row: &[u8]) {}
 }
+
+/// With fewer columns, the rows of two different things are often equal.
+pub(crate) const MIN_ROW_COLUMNS: usize = 3;
 
 impl Sink for VecDeque<Record> {
     fn record(&mut self, record: Record) {
@@ -78,14 +87,17 @@ impl Value {
         Self::of_bare(bare(text)).map_err(|fault| Invalid::new(text.as_bytes(), fault))
     }
 
-    pub(crate) fn of_bare(Bare { text, form, .. }: Bare<'_>) -> Result<Self, Fault> {
+    pub(crate) fn of_bare(Bare { text, form, site, .. }: Bare<'_>) -> Result<Self, Fault> {
         Err(match text {
             "" | "NULL" | "null" | "\\N" => Fault::Empty,
             _ if text.len() > MAX_ID_BYTES => Fault::LongId,
             _ if text.contains('\0') => Fault::ZeroBytes,
             _ if text.contains(is_hidden) => Fault::Control,
             _ if is_scientific(text) => Fault::Rounded,
-            _ => return Ok(Self { text: text.into(), form, scheme: None }),
+            _ => {
+                let (scheme, is_from_link) = (site.map(Into::into), site.is_some());
+                return Ok(Self { text: text.into(), form, scheme, is_from_link });
+            }
         })
     }
 
@@ -96,7 +108,12 @@ impl Value {
             (Ok(text), Content::Ids) => return Self::id(text),
             (Ok(""), Content::Names) => Fault::Empty,
             (Ok(text), Content::Names) => {
-                return Ok(Self { text: text.into(), form: None, scheme: None });
+                return Ok(Self {
+                    text: text.into(),
+                    form: None,
+                    scheme: None,
+                    is_from_link: false,
+                });
             }
             // The bytes are not UTF-8. The invalid ones may just be quotes or blanks around the id,
             // so decode as Latin-1, and accept the result if the id itself is ASCII.

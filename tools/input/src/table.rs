@@ -1,12 +1,14 @@
 //! Reads one column of a table.
 
+use std::borrow::Cow;
 use std::mem;
 
+use crate::bars::{Borders, INNER_BAR, is_continued};
 use crate::cells::{Quotes, Separator, closing_quote};
 use crate::encoding::lenient;
 use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::options::Content;
-use crate::record::{Record, Sink, deliver};
+use crate::record::{MIN_ROW_COLUMNS, Record, Sink, deliver};
 use crate::words::{is_decoration, is_rule, looks_like_id};
 use crate::wrapper::bare;
 
@@ -33,9 +35,15 @@ pub(crate) struct Table {
     open: Option<OpenRow>,
     /// The selected cell of the present row.
     cell: Vec<u8>,
+    /// The borders, if the table has bars and a header.
+    borders: Option<Borders>,
+    /// Whether the present line may be the rest of the row above, as psql and SQLite print it.
+    may_continue: bool,
+    /// Whether a rule stands between any two rows. SQLite prints those if a cell has a line break.
+    has_row_rules: bool,
 }
 
-/// A row with a quoted cell that continues in the next line.
+/// A row with a cell that continues in the next line.
 #[derive(Debug)]
 struct OpenRow {
     number: u64,
@@ -44,11 +52,63 @@ struct OpenRow {
 }
 
 impl Table {
-    pub(crate) fn new(column: Column, content: Content) -> Self {
-        Self { column, content, open: None, cell: Vec::new() }
+    /// `ruled` has the number and the text of each of the first lines that follow a rule.
+    pub(crate) fn new(column: Column, content: Content, ruled: &[(u64, &str)]) -> Self {
+        let header =
+            column.header.as_ref().filter(|_| matches!(column.separator, Separator::Bars { .. }));
+        let borders = header.map(|(_, text)| Borders::of(text));
+        let has_row_rules = header.is_some_and(|(at, text)| {
+            ruled.iter().any(|(number, line)| *number > at + 2 && line != text)
+        });
+        let (open, cell, may_continue) = (None, Vec::new(), false);
+        Self { column, content, open, cell, borders, may_continue, has_row_rules }
+    }
+
+    /// Reads a line of a table with borders.
+    fn bordered_line(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) {
+        let text = lenient(line);
+        let is_whole =
+            |table: &Self, row: &str| table.borders.as_ref().is_some_and(|it| it.is_whole(row));
+        if let Some(mut open) = self.open.take() {
+            let is_rest = !is_whole(self, &text) && !text.starts_with("+-");
+            if is_rest {
+                open.text.push(b'\n');
+                open.text.extend_from_slice(line);
+                open.broken_cells += 1;
+            }
+            let has_room =
+                open.text.len() <= MAX_LINE_BYTES && open.broken_cells <= MAX_BROKEN_CELLS;
+            if is_rest && has_room && !is_whole(self, &lenient(&open.text)) {
+                self.open = Some(open);
+            } else {
+                self.bordered_row(open.number, &open.text, sink);
+            }
+            if is_rest {
+                return;
+            }
+        }
+        if self.is_skipped(number, &text) {
+            self.may_continue &= !is_rule(&text);
+        } else if self.borders.as_ref().is_some_and(|it| it.is_open(&text)) {
+            self.open = Some(OpenRow { number, text: line.into(), broken_cells: 1 });
+        } else {
+            self.bordered_row(number, line, sink);
+        }
+    }
+
+    fn bordered_row(&mut self, number: u64, row: &[u8], sink: &mut dyn Sink) {
+        let text = lenient(row);
+        match self.borders.as_ref().map(|borders| borders.masked(&text)) {
+            Some(Cow::Owned(masked)) => self.row(number, number, masked.as_bytes(), sink),
+            _ => self.row(number, number, row, sink),
+        };
+        self.may_continue = self.has_row_rules || is_continued(&text);
     }
 
     pub(crate) fn line(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) {
+        if self.borders.is_some() {
+            return self.bordered_line(number, line, sink);
+        }
         let Some(mut open) = self.open.take() else {
             if !self.is_skipped(number, &lenient(line))
                 && self.row(number, number, line, sink) == Quotes::Open
@@ -75,8 +135,14 @@ impl Table {
     /// Gives up on a row whose quoted cell is still not closed after line `last`, and reports the
     /// row as invalid.
     pub(crate) fn end(&mut self, last: u64, sink: &mut dyn Sink) {
-        if let Some(open) = self.open.take() {
-            sink.record(Record::invalid(open.number, &open.text, Fault::OpenQuote(last)));
+        match self.open.take() {
+            Some(open) if self.borders.is_some() => {
+                self.bordered_row(open.number, &open.text, sink)
+            }
+            Some(open) => {
+                sink.record(Record::invalid(open.number, &open.text, Fault::OpenQuote(last)));
+            }
+            None => {}
         }
     }
 
@@ -138,16 +204,34 @@ impl Table {
         // a label in front of the row. If blanks separate the cells, reject a row with too few
         // cells as well.
         let is_uneven = filled > expected || (found < expected && *separator == Separator::Blanks);
+        let mut is_broken = false;
+        if self.borders.is_some() {
+            cell.iter_mut().filter(|byte| **byte == INNER_BAR).for_each(|byte| *byte = b'|');
+            // A name that continues in the next line must not be taken for a whole one.
+            let is_marked = cell.ends_with(b"+") || cell.ends_with("↵".as_bytes());
+            is_broken = self.content == Content::Names && is_marked && {
+                let (text, cell) = (lenient(row), lenient(&cell));
+                ["|", "│"].iter().any(|bar| text.contains(&format!("{cell}{bar}")))
+                    || cell.ends_with(" +")
+            };
+        }
         let mut refuse = |fault| sink.record(Record::invalid(first, row, fault));
         match quotes {
             Quotes::Stray if first < last => refuse(Fault::OpenQuote(last)),
             _ if quotes == Quotes::Open || filled == 0 => {}
             _ if first < last && self.has_several_rows(row) => refuse(Fault::OpenQuote(last)),
+            _ if self.may_continue && cell.is_empty() && !is_uneven => {}
+            _ if is_broken => refuse(Fault::BrokenCell),
             _ if found <= index || is_uneven => {
                 refuse(Fault::Cells { found, expected });
             }
             _ if cell.is_empty() => refuse(Fault::Empty),
-            _ => deliver(first, &cell, self.content, sink),
+            _ => {
+                if expected >= MIN_ROW_COLUMNS {
+                    sink.row(row);
+                }
+                deliver(first, &cell, self.content, sink);
+            }
         }
         self.cell = cell;
         quotes

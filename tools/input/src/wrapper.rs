@@ -2,7 +2,9 @@
 
 use idgen_core::text::Form;
 
+use crate::error::MAX_ID_BYTES;
 use crate::escape::is_invisible;
+use crate::link;
 use crate::number::is_digits;
 use crate::words::is_id_name;
 
@@ -16,6 +18,8 @@ pub struct Bare<'a> {
     pub form: Option<Form>,
     /// The name before it, as in `order_id=42`.
     pub label: Option<&'a str>,
+    /// The name of its format, if the id was in a link to a known site.
+    pub site: Option<&'static str>,
 }
 
 /// Greatest number of nested wrappers. It bounds the work for a long line.
@@ -55,7 +59,8 @@ const PAIRS: [(&str, &str); 23] = [
 const HEX_PAIRS: [(&str, &str); 4] = [("0x", ""), ("\\x", ""), ("\\\\x", ""), ("x'", "'")];
 
 /// Removes blanks, quotes, brackets, prefixes and punctuation around an id. Leading zeros, a minus
-/// sign and the prefix of a typed id stay, because they are part of some ids.
+/// sign and the prefix of a typed id stay, because they are part of some ids. A link to a post yields
+/// the id of that post.
 ///
 /// # Example
 /// ```
@@ -67,9 +72,12 @@ const HEX_PAIRS: [(&str, &str); 4] = [("0x", ""), ("\\x", ""), ("\\\\x", ""), ("
 /// ```
 #[must_use]
 pub fn bare(text: &str) -> Bare<'_> {
-    let mut found = Bare { text: trimmed(text), form: None, label: None };
+    let mut found = Bare { text: trimmed(text), form: None, label: None, site: None };
     for _ in 0..MAX_WRAPPERS {
         let text = found.text;
+        if is_plain(text) {
+            break;
+        }
         if let Some(digits) = hex_digits(text) {
             return Bare { text: digits, form: Some(Form::Hex), ..found };
         }
@@ -86,7 +94,23 @@ pub fn bare(text: &str) -> Bare<'_> {
             None => break,
         }
     }
-    found
+    match found.text.contains('/').then(|| link::id_in(found.text)).flatten() {
+        Some((text, site)) => Bare { text, site, ..found },
+        None => found,
+    }
+}
+
+/// Whether the text is a single word that a reader would return unchanged as an id. This test is
+/// fast, and may return `false` for some such words.
+#[must_use]
+pub fn is_plain(text: &str) -> bool {
+    let is_word =
+        |all: bool, byte: u8| all & (byte.is_ascii_alphanumeric() | b"-_".contains(&byte));
+    match text.as_bytes() {
+        [] | [b'-', ..] | [b'0', b'x' | b'X', ..] | b"NULL" | b"null" => false,
+        [digits @ .., b'n' | b'L'] if (16..=20).contains(&digits.len()) => false,
+        bytes => bytes.len() <= MAX_ID_BYTES && text.bytes().fold(true, is_word),
+    }
 }
 
 fn trimmed(text: &str) -> &str {

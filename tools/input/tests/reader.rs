@@ -242,3 +242,89 @@ proptest! {
         prop_assert_eq!(decimal(&format!("{word:.5E}")), Err(Fault::Rounded));
     }
 }
+
+#[test]
+fn links_yield_their_ids_and_formats() {
+    for (link, id, site) in [
+        ("https://x.com/a12345678901/status/20/photo/1?s=12345678901", "20", Some("twitter")),
+        ("<https://discord.com/channels/175928847299117063/@/%>", "%", Some("discord")),
+        ("instagram.com/reel/CrsyH8TnSRN/?igsh=MTc4MmM1YmI2Ng==", "CrsyH8TnSRN", Some("instagram")),
+        ("https://www.tiktok.com/a/video/@?lang=en", "@", Some("tiktok")),
+        ("https://www.youtube.com/watch?t=3&v=dQw4w9WgXcQ", "dQw4w9WgXcQ", Some("youtube")),
+        ("https://youtu.be/dQw4w9WgXcQ#t=3", "dQw4w9WgXcQ", Some("youtube")),
+        ("https://www.linkedin.com/posts/a_b-activity-@-AbCd", "@", Some("linkedin")),
+        ("https://notx.com/orders/@", "@", None),
+        ("https://example.com/@/%", "https://example.com/@/%", None),
+    ] {
+        let [link, id] = [link, id].map(|text| text.replace('@', ONE).replace('%', TWO));
+        assert_eq!((bare(&link).text, bare(&link).site), (&*id, site));
+    }
+}
+
+#[test]
+fn bars_and_line_breaks_in_cells_hide_no_id() {
+    let rule = "+-------+---------------------+\n";
+    let boxed = |rows: &str| format!("{rule}| name  | id                  |\n{rule}{rows}{rule}");
+    for text in [
+        " name  | id\n-------+---\n a     | @\n b | c | %\n(2 rows)\n".into(),
+        " name  | id\n-------+---\n 名|前 | @\n b    +| %\n c|d   | \n(2 rows)\n".into(),
+        " id | name\n----+-----\n @ | a +\n    | b\n % | c\n".into(),
+        "| name | id |\n|---|---|\n| a \\| b | @ |\n| c | % |\n".into(),
+        boxed("| a|b|c | @ |\n| a\n\nbc | % |\n"),
+        boxed(&format!("| a     | @ |\n| b     |                     |\n{rule}| c     | % |\n")),
+    ] {
+        assert_eq!(ids(&text, &Options::ids().column("id")), "@ / %", "{text}");
+    }
+    let null = " name | id\n------+---\n a    | @\n b    | \n";
+    assert_eq!(ids(null, &Options::ids().column("id")), "@ / 4: the value is empty");
+}
+
+#[test]
+fn sql_dumps_are_read() {
+    for (column, text) in [
+        ("1", "INSERT INTO t VALUES (@,'a');\nINSERT INTO t VALUES (%,'b');\n"),
+        (
+            "id",
+            "insert into t (note, id) values ('a''),(', '@'),\n (f(1, 2), %) on conflict (id) do nothing",
+        ),
+        (
+            "t.id",
+            "-- MySQL dump\n/*!40101 SET a='b' */;\nCREATE TABLE `t` (\n `n` decimal(3,1),\n `id` bigint,\n\
+             KEY `k` (`n`,`id`));\nINSERT INTO `u` VALUES (1);\nINSERT INTO `t` VALUES ('a\\',',@),('\\\\',%);\n\
+             DELIMITER ;;\nCREATE PROCEDURE p() BEGIN SELECT 1;\nINSERT INTO t VALUES (1,2); END ;;\nDELIMITER ;\n",
+        ),
+        (
+            "t.id",
+            "--\n-- PostgreSQL database dump\n--\nSET a = 0;\nCREATE FUNCTION f() AS $_$ BEGIN x;\n\
+             INSERT INTO t (id) VALUES (1); END $_$;\nCOPY public.u (id) FROM stdin;\n'\n\\. \n\
+             COPY public.t (note, id) FROM stdin;\na\\tb;'\t@\n\\.\n\
+             INSERT INTO public.t (note, id) VALUES ('C:\\', '%'::bigint);\n",
+        ),
+        (
+            "id",
+            "PRAGMA foreign_keys=OFF;\nCREATE TABLE t(key, id);\nINSERT INTO t VALUES('\\',@);\n\
+             CREATE TRIGGER g AFTER DELETE ON t BEGIN SELECT 1;\nINSERT INTO t VALUES(1,2); END;\n\
+             INSERT INTO t VALUES(NULL,%);\n",
+        ),
+        (
+            "t*.id",
+            "INSERT [dbo].[t1] ([id]) VALUES (N'@')\nGO\nINSERT [dbo].[t2] ([id]) VALUES (%)\n",
+        ),
+    ] {
+        assert_eq!(ids(text, &Options::ids().column(column)), "@ / %", "{text}");
+    }
+}
+
+#[test]
+fn doubtful_sql_dumps_are_reported() {
+    for (text, expected) in [
+        ("INSERT INTO t VALUES (@,'a');", "SQL dump, and it does not name the columns of t"),
+        ("INSERT INTO t (id) VALUES (@);\nINSERT INTO u (id) VALUES (@);", "both t and u have"),
+        ("INSERT INTO t (no) VALUES (@);", "has the column 'id' (t.no)"),
+        ("INSERT INTO t (id, a) VALUES (@, 1), (%, 'cut", "@ / 1: cannot read this SQL: it ends"),
+        ("INSERT INTO t (id, a) VALUES (@), (NULL, 1);", "this row has 1 / 1: the value is empty"),
+    ] {
+        let found = ids(text, &Options::ids());
+        assert!(found.contains(expected), "{text}: {found}");
+    }
+}

@@ -40,13 +40,13 @@ impl Layouts {
         let scheme = both.any_word();
         let undressing = Undressing::new(&scheme.layout)?;
         let memory_bytes = options.memory_bytes / both.parts().count();
-        let shared = Options { memory_bytes, ..options.clone() };
+        let shared = Options { memory_bytes, notation: None, ..options.clone() };
         let part = |(scheme, ids): (Scheme, _)| {
             Undressing::new(&scheme.layout).map(|undressing| Part { ids, undressing })
         };
         let check = |(scheme, _)| Typed::new(scheme, &shared);
         Ok(Self {
-            expected: Expected { scheme, undressing, input: options.input.clone() },
+            expected: Expected { scheme, undressing, input: options.input.clone(), notation: None },
             parts: both.parts().map(part).collect::<Result<_, _>>()?,
             checks: both.parts().map(check).collect::<Result<_, _>>()?,
             inversions: Vec::new(),
@@ -161,6 +161,7 @@ fn add(total: &mut Report, next: &Report) {
     total.order.of_nodes += next.order.of_nodes;
     total.order.first.extend_from_slice(&next.order.first);
     total.other_node_ids += next.other_node_ids;
+    total.causes.extend_from_slice(&next.causes);
     total.spilled += next.spilled;
     total.rounded = total.rounded.take().or_else(|| next.rounded.clone());
     total.span = [total.span.take(), next.span.clone()].into_iter().flatten().reduce(joined);

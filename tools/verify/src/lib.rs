@@ -25,7 +25,7 @@
 //! allowed memory. At the end, all chunks are merged into one sorted stream. In that stream,
 //! duplicates are adjacent and ticks ascend, so one pass finds both duplicates and gaps.
 //!
-//! Files are read a second time only to find out where duplicates occur. Ids that are already in
+//! Files are read a second time only to find out where and why duplicates occur. Ids that are already in
 //! order are not sorted again, and chunks that do not overlap are merged without comparing their
 //! ids.
 //!
@@ -38,14 +38,18 @@
 #[doc = include_str!("../README.md")]
 pub struct Readme;
 
+mod causes;
 mod checker;
 mod error;
 mod format;
 mod json;
 mod layouts;
 mod lines;
+mod locate;
+mod memory;
 mod merge;
 mod nodes;
+mod notation;
 mod options;
 mod order;
 mod profile;
@@ -59,11 +63,14 @@ mod source;
 mod tally;
 mod versions;
 mod work;
+mod writing;
 
+pub use causes::{Cause, Diagnosis};
 pub use checker::Checker;
 pub use error::Error;
 pub use format::{Endian, Format, UnknownFormat};
 pub use lines::{guess_form, id_of_line};
+pub use notation::Notation;
 pub use options::{Options, Progress};
 pub use profile::{Event, EventKind, Moment, NodeColumns, Profile};
 pub use report::{

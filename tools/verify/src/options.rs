@@ -1,7 +1,16 @@
 //! Settings of a check, and its progress.
 
 use std::env;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use crate::memory::Room;
+use crate::notation::Notation;
+
+/// The bytes that a check needs besides [`Options::memory_bytes`], and the least for sorting that
+/// [`Options::fit_memory`] chooses.
+const BUFFER_BYTES: usize = 10 << 20;
+const MIN_FITTED_BYTES: usize = 1 << 20;
 
 /// Settings of a check.
 #[derive(Clone, Debug)]
@@ -21,6 +30,24 @@ pub struct Options {
     pub input: idgen_input::Options,
     /// Whether the report gets a [`Profile`](crate::Profile). The default is false.
     pub profile: bool,
+    /// Whether other threads sort while the calling thread reads. The default is true.
+    pub uses_threads: bool,
+    /// How ids are written in text files, if not in a text form. By default there is none.
+    pub notation: Option<Arc<dyn Notation>>,
+}
+
+impl Options {
+    /// Sets the memory for sorting to `wanted` bytes, or else to half of the free memory. On Linux,
+    /// it stays within half of what `ulimit` and the process's control groups still allow.
+    pub fn fit_memory(&mut self, wanted: Option<usize>) {
+        let Room { machine, group, addresses } = Room::below(Path::new("/"));
+        let half = |room: usize| (room.saturating_sub(BUFFER_BYTES) / 2).max(MIN_FITTED_BYTES);
+        let wanted = wanted.or(machine.map(half)).unwrap_or(self.memory_bytes);
+        self.memory_bytes =
+            [group, addresses].into_iter().flatten().map(half).fold(wanted, usize::min);
+        // The allocator reserves up to 128 MB of addresses for each thread, whatever it uses.
+        self.uses_threads &= addresses.is_none();
+    }
 }
 
 impl Default for Options {
@@ -31,6 +58,8 @@ impl Default for Options {
             listed: 10,
             input: idgen_input::Options::ids().line_by_line(),
             profile: false,
+            uses_threads: true,
+            notation: None,
         }
     }
 }

@@ -1,14 +1,17 @@
 //! Reads the ids of a file in order. They are stored as text or as fixed-width binary integers.
 
+use std::hash::{DefaultHasher, Hasher};
 use std::io::{self, Read};
+use std::sync::Arc;
 
 use idgen_core::layout::Undressing;
 use idgen_core::text::Form;
 use idgen_core::{Scheme, Word};
-use idgen_input::{Error, Invalid, Options, Reader, Record, Sink, Value};
+use idgen_input::{Error, Invalid, Options, Reader, Record, Sink, Value, is_plain};
 
 use crate::format::{Endian, Format};
 use crate::lines::{plain_word, typed_parts, word};
+use crate::notation::Notation;
 
 /// Number of bytes to read from a binary file at once. A chunk is small enough to stay in the
 /// processor's cache while it is processed.
@@ -46,6 +49,23 @@ pub(crate) trait Visitor<W> {
 
     /// Turns a read error into the reason to stop.
     fn failed(&mut self, error: Error) -> Self::Stop;
+
+    /// The ids for which the visitor wants a [`Quote`] of each record, in ascending order.
+    fn quoted(&self) -> Vec<W> {
+        Vec::new()
+    }
+
+    /// Receives a record of one of those ids. Only text files have quotes.
+    fn quote(&mut self, _quote: Quote<W>) {}
+}
+
+/// How a record writes its id.
+#[derive(Debug)]
+pub(crate) struct Quote<W> {
+    pub(crate) id: W,
+    pub(crate) text: String,
+    /// A hash of the record's whole row, if the file is a table.
+    pub(crate) row: Option<u64>,
 }
 
 /// The scheme and the reader settings with which all files are parsed.
@@ -54,6 +74,7 @@ pub(crate) struct Expected<W> {
     pub(crate) scheme: Scheme,
     pub(crate) undressing: Undressing<W>,
     pub(crate) input: Options,
+    pub(crate) notation: Option<Arc<dyn Notation>>,
 }
 
 /// Records of a file that are passed on together.
@@ -98,15 +119,49 @@ struct Texts<'a, W> {
     /// The prefix of the last id, such as `order_` in `order_01h4…`. Empty if that id had none.
     prefix: String,
     batch: Batch<W>,
+    /// See [`Visitor::quoted`].
+    quoted: Vec<W>,
+    quotes: Vec<Quote<W>>,
+    /// The row of the next value, if there are ids to quote.
+    row: Vec<u8>,
+}
+
+impl<W: Word> Texts<'_, W> {
+    #[inline]
+    fn push(&mut self, number: u64, id: W, text: &str) {
+        self.batch.push(number, id);
+        if !self.quoted.is_empty() && self.quoted.binary_search(&id).is_ok() {
+            let mut hash = DefaultHasher::new();
+            hash.write(&self.row);
+            let row = (!self.row.is_empty()).then(|| hash.finish());
+            self.quotes.push(Quote { id, text: text.into(), row });
+        }
+    }
+
+    fn word(&self, value: &Value) -> Result<u128, String> {
+        let Expected { scheme, notation, .. } = self.expected;
+        let Some(notation) = notation else { return word(value, scheme, self.form) };
+        let word = notation.word(&value.text).filter(|&word| scheme.layout.check(word).is_ok());
+        word.ok_or_else(|| format!("not a valid {} id", notation.name()))
+    }
 }
 
 impl<W: Word> Sink for Texts<'_, W> {
     #[inline]
     fn take_plain(&mut self, number: u64, text: &str, form: Option<Form>) -> bool {
         let prefix = if form.is_none() { &*self.prefix } else { "" };
-        let word = plain_word(text, form.unwrap_or(self.form), prefix);
+        let word = match &self.expected.notation {
+            None => plain_word(text, form.unwrap_or(self.form), prefix),
+            Some(notation) => is_plain(text).then(|| W::from_u128(notation.word(text)?)).flatten(),
+        };
         let id = word.filter(|&word| self.expected.undressing.is_id(word));
-        id.map(|id| self.batch.push(number, id)).is_some()
+        id.map(|id| self.push(number, id, text)).is_some()
+    }
+
+    fn row(&mut self, row: &[u8]) {
+        if !self.quoted.is_empty() {
+            row.clone_into(&mut self.row);
+        }
     }
 
     fn record(&mut self, Record { number, value, .. }: Record) {
@@ -114,11 +169,11 @@ impl<W: Word> Sink for Texts<'_, W> {
             Ok(value) => value,
             Err(invalid) => return self.batch.refused.push((number, Refused::Invalid(invalid))),
         };
-        match word(&value, &self.expected.scheme, self.form) {
+        match self.word(&value) {
             Ok(word) => {
                 typed_parts(&value.text).unwrap_or_default().0.clone_into(&mut self.prefix);
                 // Cannot fail: the id passed the check of its layout.
-                self.batch.push(number, W::from_u128(word).unwrap_or_default());
+                self.push(number, W::from_u128(word).unwrap_or_default(), &value.text);
             }
             Err(reason) => self.batch.refused.push((number, Refused::Value(value, reason))),
         }
@@ -194,7 +249,15 @@ fn each_text<W: Word, S>(
     visitor: &mut dyn Visitor<W, Stop = S>,
 ) -> Result<&'static str, S> {
     let mut reader = Reader::new(source, &expected.input).map_err(|error| visitor.failed(error))?;
-    let mut texts = Texts { expected, form, prefix: String::new(), batch: Batch::default() };
+    let mut texts = Texts {
+        expected,
+        form,
+        prefix: String::new(),
+        batch: Batch::default(),
+        quoted: visitor.quoted(),
+        quotes: Vec::new(),
+        row: Vec::new(),
+    };
     let (mut reported, mut has_more) = (0, true);
     while has_more {
         has_more = reader.read(&mut texts).map_err(|error| visitor.failed(error))?;
@@ -202,6 +265,7 @@ fn each_text<W: Word, S>(
             reported = reader.bytes_read();
             visitor.read(reported)?;
         }
+        texts.quotes.drain(..).for_each(|quote| visitor.quote(quote));
         texts.batch.hand_over(visitor)?;
     }
     Ok(reader.unit())

@@ -3,6 +3,7 @@
 use idgen_core::UnixTime;
 use serde::Serialize;
 
+use crate::causes::Diagnosis;
 use crate::json::{number, time};
 use crate::profile::Profile;
 
@@ -46,6 +47,8 @@ pub struct Report {
     /// totals. Empty for a check of one scheme.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub layouts: Vec<Report>,
+    /// The probable causes of the duplicates, the one that explains most first.
+    pub causes: Vec<Diagnosis>,
 }
 
 impl Report {

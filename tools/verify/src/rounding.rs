@@ -4,9 +4,12 @@
 //! counts how many ids end in zeros, both among the duplicates and in a sample of all ids.
 //!
 //! Rounding to a double also leaves zero bits at the end. But so does a sequence number of 0, which
-//! is common. Zero bits can therefore suggest rounding, but never prove it.
+//! is common. So an id whose whole sequence is 0 is no sign of rounding. Other zero bits can suggest
+//! rounding, but never prove it.
 
 #![expect(clippy::cast_precision_loss, reason = "this module is about that loss")]
+
+use idgen_core::layout::Layout;
 
 use crate::report::{Rounded, Rounding};
 
@@ -17,8 +20,10 @@ const CERTAIN: f64 = 1e-6;
 const CAUSES: [Rounding; 2] = [Rounding::Spreadsheet, Rounding::Double];
 
 /// The evidence for each cause of rounding, from a set of distinct ids.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Evidence {
+    /// An id with this many trailing zero bits may just be the first of its tick.
+    natural_zeros: u32,
     ids: u64,
     causes: [Signs; 2],
 }
@@ -27,6 +32,8 @@ pub(crate) struct Evidence {
 struct Signs {
     /// Number of ids that could be the result of this rounding, and the first such id.
     fitting: u64,
+    /// Number of those ids that are not just the first of their tick.
+    odd: u64,
     example: Option<u64>,
     /// `with_zeros` counts the ids that end in as many decimal zeros as this rounding leaves.
     /// `expected` is how many would do so by chance.
@@ -35,6 +42,12 @@ struct Signs {
 }
 
 impl Evidence {
+    pub(crate) fn new(layout: &Layout) -> Self {
+        let bits = layout.sequence_bits();
+        let natural_zeros = if bits == 0 { 12 } else { bits.clamp(8, 12) };
+        Self { natural_zeros, ids: 0, causes: Default::default() }
+    }
+
     pub(crate) fn see(&mut self, word: u128) {
         let Ok(word @ 1_000_000_000_000_000..) = u64::try_from(word) else { return };
         self.ids += 1;
@@ -54,16 +67,16 @@ impl Evidence {
                 }
             };
             signs.fitting += u64::from(fits);
+            signs.odd += u64::from(fits && word.trailing_zeros() < self.natural_zeros);
             signs.example = signs.example.or(fits.then_some(word));
-            // Leave ids with 16 or more trailing zero bits out of the statistics. Such an id may
-            // have been computed from a round time, and can then end in decimal zeros although it
-            // was never rounded.
+            // Leave the first ids of a tick out of the statistics. Such an id may come from a round
+            // time or a coarse clock, and can then end in decimal zeros although it is intact.
             //
             // For the other ids, add up how likely they are to end in zeros by chance. To end in
             // three zeros, for example, an id must be divisible by both 8 and 125. Real ids are
             // often divisible by powers of 2, so we take the 8 for granted, and use a probability
             // of 1/125 instead of 1/1000.
-            if word.trailing_zeros() < 16 {
+            if word.trailing_zeros() < self.natural_zeros {
                 signs.with_zeros += f64::from(fits && has_zeros);
                 signs.expected += 1.0 / f64::from(5_u32.pow(zeros));
             }
@@ -88,13 +101,13 @@ impl Signs {
 pub(crate) fn rounded(mut words: Vec<u128>, duplicates: &Evidence) -> Option<Rounded> {
     words.sort_unstable();
     words.dedup();
-    let mut sample = Evidence::default();
+    let mut sample = Evidence { ids: 0, causes: Default::default(), ..*duplicates };
     words.into_iter().for_each(|word| sample.see(word));
     let explain = |i: usize| {
         let (all, repeated) = (sample.causes[i], duplicates.causes[i]);
         let is_certain = all.chance().min(repeated.chance()) < CERTAIN;
         let is_suspected = repeated.fitting > 0
-            && (all.fitting == sample.ids
+            && ((all.fitting == sample.ids && all.odd + repeated.odd > 0)
                 || (repeated.fitting == duplicates.ids && repeated.chance() < 0.01));
         let example = repeated.example.or(all.example).filter(|_| is_certain || is_suspected)?;
         let (by, example) = (CAUSES[i], example.to_string());

@@ -4,14 +4,27 @@
 use crate::nodes::{Nodes, Ticks};
 use crate::order::{Order, Record};
 
+/// An id that occurs more than once.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Repeated<W> {
+    pub(crate) word: W,
+    pub(crate) times: u64,
+    /// Its position among the distinct ids, from 1 on.
+    pub(crate) rank: u64,
+    /// The distinct id before it.
+    pub(crate) before: Option<W>,
+}
+
 /// The results of a scan so far.
 pub(crate) struct Scan<'a, W> {
     order: Order<W>,
     nodes: &'a mut Nodes<W>,
     listed: usize,
     /// Called once for each id that occurs more than once.
-    on_duplicate: &'a mut dyn FnMut(u128),
+    on_duplicate: &'a mut dyn FnMut(Repeated<W>),
     last: Option<W>,
+    /// The greatest id below `last`.
+    before: Option<W>,
     /// Number of times that the last id occurred.
     times: u64,
     pub(crate) words: u64,
@@ -34,7 +47,7 @@ impl<'a, W: Record> Scan<'a, W> {
         order: Order<W>,
         nodes: &'a mut Nodes<W>,
         listed: usize,
-        on_duplicate: &'a mut dyn FnMut(u128),
+        on_duplicate: &'a mut dyn FnMut(Repeated<W>),
     ) -> Self {
         Self {
             order,
@@ -42,6 +55,7 @@ impl<'a, W: Record> Scan<'a, W> {
             listed,
             on_duplicate,
             last: None,
+            before: None,
             times: 0,
             words: 0,
             distinct: 0,
@@ -69,6 +83,7 @@ impl<'a, W: Record> Scan<'a, W> {
             }
             let len = if self.order.sequence_ascends { self.order.run_of_tick(words) } else { 1 };
             let last = words[len - 1];
+            self.before = if len > 1 { Some(words[len - 2]) } else { self.last };
             (self.last, self.times) = (Some(last), 1);
             self.distinct += len as u64;
             if self.order.has_ticks {
@@ -134,7 +149,8 @@ impl<'a, W: Record> Scan<'a, W> {
         self.repeated += 1;
         self.further += self.times - 1;
         let Some(word) = self.last else { return };
-        (self.on_duplicate)(word.into());
+        let (times, rank, before) = (self.times, self.distinct, self.before);
+        (self.on_duplicate)(Repeated { word, times, rank, before });
         if self.first.len() < self.listed {
             self.first.push((word, self.times));
         }

@@ -8,6 +8,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 
 use crate::error::Error;
 use crate::merge::{Merge, Run, Spill};
+use crate::options::Options;
 use crate::order::{Order, Record};
 
 /// Smallest memory to work with, in bytes.
@@ -29,6 +30,7 @@ const MIN_FILE_PIECE: usize = 1 << 12;
 pub(crate) struct Sorter<W> {
     order: Order<W>,
     folder: PathBuf,
+    uses_threads: bool,
     /// The number of ids in a piece. `room` is the number of pieces that fit in memory.
     piece: usize,
     room: usize,
@@ -46,15 +48,17 @@ pub(crate) struct Sorter<W> {
 }
 
 impl<W: Record> Sorter<W> {
-    pub(crate) fn new(order: Order<W>, memory_bytes: usize, folder: PathBuf) -> Self {
-        let memory = memory_bytes.max(MIN_MEMORY);
+    pub(crate) fn new(order: Order<W>, options: &Options) -> Self {
+        let memory = options.memory_bytes.max(MIN_MEMORY);
         let piece_bytes = (memory / 16).min(MAX_PIECE);
         // Sorting needs extra memory: half a piece on each thread.
-        let in_use = rayon_core::current_num_threads().min(4).div_ceil(2);
+        let threads = if options.uses_threads { rayon_core::current_num_threads() } else { 1 };
+        let in_use = threads.min(4).div_ceil(2);
         let room = (memory / piece_bytes).saturating_sub(1 + in_use).max(2);
         Self {
             order,
-            folder,
+            folder: options.folder.clone(),
+            uses_threads: options.uses_threads,
             piece: piece_bytes / size_of::<W>(),
             room,
             memory,
@@ -118,9 +122,10 @@ impl<W: Record> Sorter<W> {
         };
         // If the caller is itself a thread of rayon's pool, sort here. A spawned job might never
         // run, because the pool may have no other free thread.
-        match rayon_core::current_thread_index() {
-            Some(_) => sort(),
-            None => rayon_core::spawn(sort),
+        if self.uses_threads && rayon_core::current_thread_index().is_none() {
+            rayon_core::spawn(sort);
+        } else {
+            sort();
         }
         while let Ok(piece) = self.finished.1.try_recv() {
             self.add_sorted(piece);

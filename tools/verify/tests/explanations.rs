@@ -131,7 +131,9 @@ proptest! {
         let cut = cause(|id| (id - id % 10_000).to_string());
         prop_assert_eq!(cut, Some((Rounding::Spreadsheet, true)));
         prop_assert_eq!(cause(|&id| (id as f64).to_string()), Some((Rounding::Double, true)));
-        let exact = cause(|&id| format!("{:.0}", id as f64));
+        // A double clears a small sequence, as an idle generator does. It leaves traces in a large one.
+        prop_assert_eq!(cause(|&id| format!("{:.0}", id as f64)), None);
+        let exact = cause(|&id| format!("{:.0}", (id + 300) as f64));
         prop_assert_eq!(exact, Some((Rounding::Double, false)));
     }
 

@@ -1,7 +1,6 @@
 //! `idgen inspect` shows the fields of an id, and the schemes that could have generated it.
 
-mod answer;
-mod json;
+mod fit;
 mod text;
 
 use std::io::{self, IsTerminal};
@@ -13,8 +12,8 @@ use idgen::succession::Succession;
 use idgen::text::Form;
 use idgen::{UnixTime, typed};
 use idgen_guess::{Certainty, Format, Guesser, Reading, Text};
+use idgen_loops::inspect::{Answer, KnownJson};
 
-use self::answer::Answer;
 use self::text::View;
 use crate::arguments::{Custom, form, form_names, format_names};
 use crate::choice::with_succession;
@@ -33,11 +32,16 @@ Examples:
   idgen inspect order_01h455vb4pex5vsknk084sn02q
   idgen inspect 6592008029c8c3e4dc76256c
   idgen inspect 136169504773242881 --layout 41:10:12 --epoch 2023-01-01
+  idgen inspect https://x.com/someone/status/1399697232492896257
+  idgen inspect 683603311722524672 --at 2024-03-01T09:15:30Z
   idgen generate -n 3 | idgen inspect --scheme snowflake
 
 Without --scheme, the command guesses and says how sure it is. It ranks the schemes and the \
 formats of other systems by how common each is, and by how plausible time, node and sequence are. \
 Several ids of one system give a better guess than one. idgen schemes lists the names.
+
+If you know when an id was made, give --at. The command then works out the epoch and the tick, \
+and prints the flags that decode such ids. For a table with times, give --column and --time-column.
 
 If the file of --config is a successor's, each id is decoded with the layout that made it.
 
@@ -71,18 +75,33 @@ pub(crate) struct Arguments {
     /// Show all details for every scheme that fits
     #[arg(long)]
     pub(crate) all: bool,
+    /// When the id was made; finds the flags that decode it. Give it once for each id
+    #[arg(long, value_name = "TIME", value_parser = fit::Recorded::parse, requires = "ids")]
+    #[arg(conflicts_with_all = ["scheme", "config", "layout", "epoch", "tick"])]
+    at: Vec<fit::Recorded>,
+    /// Like --at, with the times from this column or key of standard input
+    #[arg(long, value_name = "NAME", alias = "time-key")]
+    #[arg(conflicts_with_all = ["ids", "scheme", "config", "layout", "epoch", "tick"])]
+    time_column: Option<String>,
     /// Use this as the current time
     #[arg(long, hide = true, value_parser = idgen::config::parse_epoch)]
     pub(crate) now: Option<UnixTime>,
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    if !arguments.at.is_empty() || arguments.time_column.is_some() {
+        return fit::run(arguments);
+    }
     let inspector = Inspector::new(arguments)?;
+    let Inspector { format, guesser, succession, form, view: View { now, .. }, .. } = &inspector;
+    let is_known = arguments.json && guesser.is_none() && succession.is_none();
+    let quick = format.as_ref().filter(|_| is_known);
+    let quick = quick.map(|format| KnownJson { format, form: *form, now: *now });
     // Earlier ids help to guess the scheme of piped ids. Ids that are typed at a terminal are
     // unrelated to each other, so do not remember those.
     let remembered = if io::stdin().is_terminal() { 0 } else { REMEMBERED };
     let mut set = Vec::new();
-    input::each_batch(&arguments.ids, &arguments.source, |ids| {
+    input::each_batch(&arguments.ids, &arguments.source, quick.as_ref().map(|it| it as _), |ids| {
         set.drain(..set.len().saturating_sub(remembered));
         set.extend_from_slice(ids);
         inspector.inspect(&set, set.len() - ids.len())
@@ -138,7 +157,7 @@ impl Inspector {
             }
             let guessed = ranked.get(i).filter(|found| !found.is_empty());
             match (&self.format, &set[i].scheme, guessed) {
-                (None, Some(name), _) => self.recorded(name, texts[i]),
+                (None, Some(name), _) => self.recorded(name, texts[i], set[i].is_from_link),
                 (.., Some(found)) => Ok(self.show(texts[i], found, Some(Certainty::of(found)))),
                 (Some(format), ..) => {
                     Ok(self.show(texts[i], &[self.read(format, texts[i])?], None))
@@ -183,14 +202,14 @@ impl Inspector {
     }
 
     /// Returns the output for an input record that names its own scheme, such as a line from
-    /// `idgen generate --json`.
-    fn recorded(&self, name: &str, text: Text<'_>) -> Result<String, String> {
+    /// `idgen generate --json` or a link.
+    fn recorded(&self, name: &str, text: Text<'_>, is_from_link: bool) -> Result<String, String> {
         let format = idgen_guess::find(name).ok_or_else(|| {
             let name = excerpt(name);
             format!("the record's scheme '{name}' is unknown; give --layout, --config or --scheme")
         })?;
         let mut reading = self.read(format, text)?;
-        if reading.time.is_some() {
+        if reading.time.is_some() && !is_from_link {
             let note = "scheme from the record; repeat any --epoch or --tick given to generate";
             reading.note = Some(note.into());
         }
@@ -208,7 +227,7 @@ impl Inspector {
         guess: Option<Certainty<'_>>,
     ) -> String {
         let answer = Answer { given, readings, guess };
-        if self.json { json::line(&answer) } else { self.view.show(&answer) }
+        if self.json { answer.json() } else { self.view.show(&answer) }
     }
 }
 
@@ -244,13 +263,11 @@ fn near_miss(text: &str) -> String {
     let (length, hex) = (text.len(), count(u8::is_ascii_hexdigit));
     let upper = count(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit());
     if text.contains("://") {
-        "it is a link; give only the id in it".into()
+        "it is a link without exactly one id; give only the id".into()
     } else if matches!(hex, 28..=31 | 33..=36) && hex + count(|byte| *byte == b'-') == length {
         format!("it has {hex} hex digits, and a UUID has 32")
     } else if matches!(length, 24 | 25 | 27 | 28) && upper == length {
         format!("it has {length} characters, and a ULID has 26")
-    } else if length == 24 && text.ends_with("==") {
-        "it may be a UUID in base 64; give its 16 bytes in hex".into()
     } else {
         "give its text form with --form, or see idgen schemes".into()
     }

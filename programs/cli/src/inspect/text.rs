@@ -4,13 +4,13 @@ use anstyle::Style;
 use idgen::UnixTime;
 use idgen::text::Form;
 use idgen_guess::{Reading, Spelling};
+use idgen_loops::inspect::{Answer, successor, word};
 
-use super::answer::{Answer, successor, word};
 use crate::age::Age;
 use crate::paint;
 use crate::width::hanging;
 
-const BOLD: Style = Style::new().bold();
+pub(super) const BOLD: Style = Style::new().bold();
 
 /// Without `--all`, at most this many alternatives are listed after the most probable format.
 const OTHERS: usize = 4;
@@ -53,10 +53,17 @@ impl View {
                 rows.push(("node id", format!("{node} of 0..={last}")));
             }
         }
-        rows.extend(self.contents(reading));
+        rows.extend(self.times(answer, rank).into_iter().map(|time| ("time", time)));
+        rows.extend(contents(reading));
         if let Some(guess) = &answer.guess {
-            rows.push(("guess", if rank == 0 { guess.to_string() } else { percent(reading) }));
+            rows.push((
+                "guess",
+                if rank == 0 { guess.to_string() } else { percent(reading.probability) },
+            ));
             rows.push(("why", reading.why()));
+            if rank == 0 {
+                rows.push(("unknown", unknown(guess.unknown, reading)));
+            }
         }
         let widest = rows.iter().map(|(label, _)| label.len()).fold(8, usize::max);
         for (label, text) in rows {
@@ -65,27 +72,27 @@ impl View {
         shown
     }
 
-    /// Rows for the time, the parts, and the id in each form.
-    fn contents(&self, reading: &Reading<'_>) -> Vec<(&'static str, String)> {
-        let mut rows = Vec::new();
-        if let Some(time) = reading.time {
-            rows.push(("time", format!("{time}, {}", Age { time, now: self.now })));
-        }
-        rows.extend(reading.fields.iter().map(|(name, value)| (*name, value.to_string())));
-        if let Some(next) = successor(reading) {
-            rows.push((
-                "next",
-                next.unwrap_or("none in this tick: all random bits are ones".into()),
-            ));
-        }
-        if let Some((scheme, word)) = word(reading) {
-            for form in Form::ALL {
-                let is_given = reading.spelling == Spelling::Form(form) && form != scheme.text;
-                let note = if is_given { " (as given)" } else { "" };
-                rows.push((form.name(), format!("{}{note}", scheme.format_as(word, form))));
+    /// The time of a reading. If the first reading has rivals, the times of all of them follow in the
+    /// same way, because the bits do not decide between them.
+    fn times(&self, answer: &Answer<'_>, rank: usize) -> Vec<String> {
+        let rivals = answer.guess.as_ref().filter(|_| rank == 0).map_or(&[][..], |it| &it.rivals);
+        let others = answer.readings.iter().filter(|it| rivals.contains(&it.format.name()));
+        let mut times: Vec<(UnixTime, Vec<&str>)> = Vec::new();
+        for reading in [&answer.readings[rank]].into_iter().chain(others) {
+            let Some(time) = reading.time else { continue };
+            match times.iter_mut().find(|(other, _)| *other == time) {
+                Some((_, names)) => names.push(reading.format.name()),
+                None => times.push((time, vec![reading.format.name()])),
             }
         }
-        rows
+        let row = |(time, names): (UnixTime, Vec<&str>)| {
+            let age = Age { time, now: self.now };
+            match rivals {
+                [] => format!("{time}, {age}"),
+                _ => format!("{time}, {age}, if {}", names.join(" or ")),
+            }
+        };
+        times.into_iter().map(row).collect()
     }
 
     /// A table of the less probable formats: name, probability, time and reasons.
@@ -96,7 +103,7 @@ impl View {
         };
         let mut table = String::from("\n  it could also be\n");
         for other in listed {
-            let (name, percent) = (other.format.name(), percent(other));
+            let (name, percent) = (other.format.name(), percent(other.probability));
             let label = format!("    {BOLD}{name:<widest$}{BOLD:#}  {percent:>5}  ");
             let time = other.time.map(|time| format!("{time}: ")).unwrap_or_default();
             table += &hanging(&label, widest + 13, &(time + &other.why()), self.width);
@@ -108,8 +115,32 @@ impl View {
     }
 }
 
-fn percent(reading: &Reading<'_>) -> String {
-    match reading.probability * 100.0 {
+/// Rows for the parts, and the id in each form.
+fn contents(reading: &Reading<'_>) -> Vec<(&'static str, String)> {
+    let mut rows = Vec::new();
+    rows.extend(reading.fields.iter().map(|(name, value)| (*name, value.to_string())));
+    if let Some(next) = successor(reading) {
+        rows.push(("next", next.unwrap_or("none in this tick: all random bits are ones".into())));
+    }
+    if let Some((scheme, word)) = word(reading) {
+        for form in Form::ALL {
+            let is_given = reading.spelling == Spelling::Form(form) && form != scheme.text;
+            let note = if is_given { " (as given)" } else { "" };
+            rows.push((form.name(), format!("{}{note}", scheme.format_as(word, form))));
+        }
+    }
+    rows
+}
+
+/// Says how probable a system is that idgen does not know.
+fn unknown(probability: f64, best: &Reading<'_>) -> String {
+    let is_narrow = word(best).is_some_and(|(scheme, _)| scheme.layout.width() == 64);
+    let advice = if is_narrow && probability >= 0.05 { "; --at TIME finds its epoch" } else { "" };
+    format!("{} for a system that idgen does not know{advice}", percent(probability))
+}
+
+pub(super) fn percent(probability: f64) -> String {
+    match probability * 100.0 {
         ..1.0 => "< 1 %".into(),
         percent => format!("{} %", percent.floor()),
     }

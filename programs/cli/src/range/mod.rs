@@ -6,17 +6,18 @@ mod layouts;
 use std::io::{self, Write};
 use std::ops::RangeInclusive;
 
+use clap::builder::PossibleValue;
 use clap::{Args, ValueEnum};
 use idgen::catalog::Entry;
 use idgen::succession::Succession;
 use idgen::text::Form;
 use idgen::typed::Prefix;
 use idgen::{Scheme, TimeRangeError, UnixTime};
-use idgen_guess::Format;
+use idgen_guess::{Codec, Format};
 use serde::Serialize;
 
 use self::clause::{Column, Dialect, binary_literal, text_literal};
-use crate::arguments::{Custom, form, form_names, names};
+use crate::arguments::{Custom, codec_names, form, form_names, names};
 use crate::choice::with_succession;
 use crate::exit::{Failure, note};
 use crate::input;
@@ -28,6 +29,7 @@ Examples:
   idgen range snowflake --from 2026-01-01 --to 2026-01-02 --sql orders.id
   idgen range snowflake --at 2026-01-01T12:00:00Z
   idgen range uuid-v7 --from 2026-01-01 --to 2026-01-02 --prefix order
+  idgen range objectid --at 2024-01-01
   idgen range --layout 41:10:12 --epoch 2023-01-01 --at 1709284530
 
 The range holds the ids whose tick begins at --from or later, but before --to. So adjacent ranges \
@@ -48,7 +50,7 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme of the ids
-    #[arg(value_parser = names(has_ranges, has_time),
+    #[arg(value_parser = range_names(),
           required_unless_present_any = ["config", "layout", "epoch"],
           conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,
@@ -77,7 +79,8 @@ pub(crate) struct Arguments {
     /// Print an SQL WHERE clause for this column, such as id or "order items".id
     #[arg(long, value_name = "COLUMN", value_parser = Column::parse)]
     pub(crate) sql: Option<Column>,
-    /// Type of the column of --sql [default: integer for 64-bit ids, otherwise uuid]
+    /// Type of the column of --sql [default: text for ids such as ObjectIds, otherwise integer
+    /// for 64-bit ids and uuid for others]
     #[arg(long, value_enum, requires = "sql")]
     pub(crate) column_type: Option<ColumnType>,
     /// Database that will run the clause. With this flag, text ids are compared byte by byte,
@@ -100,7 +103,11 @@ pub(crate) enum ColumnType {
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let (scheme, succession) = with_succession(arguments.scheme.as_deref(), &arguments.custom)?;
+    let codec = codec(arguments)?;
+    let (scheme, succession) = match codec {
+        Some(codec) => (Some(codec.scheme), None),
+        None => with_succession(arguments.scheme.as_deref(), &arguments.custom)?,
+    };
     let scheme = scheme.ok_or_else(|| Failure::Usage("name a scheme; see idgen schemes".into()))?;
     let prefix = arguments.prefix.as_deref().map(Prefix::try_new).transpose();
     let prefix = prefix.map_err(|error| Failure::Usage(format!("--prefix: {error}")))?;
@@ -111,11 +118,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if ranges.len() > 1 && arguments.sql.is_none() {
         note(&format!("the ids of this time lie in {} ranges", ranges.len()));
     }
-    let text = Text { scheme, succession, form: form(&arguments.form), prefix };
+    let text = Text { scheme, succession, codec, form: form(&arguments.form), prefix };
     let shown = match &arguments.sql {
         Some(column) => clause(&text, column, &ranges, arguments.column_type, arguments.dialect)?,
         None if arguments.json => ranges.iter().map(|&ends| record(&text, ends)).collect(),
-        None => ranges.iter().flatten().map(|&word| text.write(word) + "\n").collect(),
+        None => ranges.iter().flat_map(|&ends| text.write(ends)).map(|id| id + "\n").collect(),
     };
     // Write to standard output directly. anstream would strip any terminal escape sequence from the
     // column's name, and the clause would then name a different column.
@@ -127,8 +134,27 @@ fn has_ranges(entry: &Entry) -> bool {
     entry.scheme.words_between(UnixTime::EPOCH, UnixTime::EPOCH).is_ok()
 }
 
-fn has_time(format: &Format) -> bool {
-    format.scheme.is_some_and(|scheme| scheme.timebase.is_some())
+fn range_names() -> Vec<PossibleValue> {
+    let has_time = |format: &Format| {
+        format.scheme.is_some_and(|it| it.timebase.is_some() && it.layout.is_time_ordered())
+    };
+    let mut values = names(has_ranges, has_time);
+    values.extend(codec_names(|codec| codec.scheme.timebase.is_some()));
+    values
+}
+
+/// The codec that writes the ids, if they are those of another system.
+fn codec(arguments: &Arguments) -> Result<Option<Codec>, Failure> {
+    let Some(codec) = arguments.scheme.as_deref().and_then(Codec::find) else { return Ok(None) };
+    match form(&arguments.form) {
+        None | Some(Form::Hex) if arguments.prefix.is_none() && !arguments.custom.sets_time() => {
+            Ok(Some(if arguments.form == "hex" { codec.in_hex() } else { *codec }))
+        }
+        _ => Err(Failure::Usage(format!(
+            "{} ids take no --prefix, --epoch or --tick, and no --form but hex",
+            codec.name
+        ))),
+    }
 }
 
 /// The first and the last id of the requested time.
@@ -173,6 +199,8 @@ struct Text<'a> {
     scheme: Scheme,
     /// Both layouts, if the configuration has a predecessor.
     succession: Option<Succession>,
+    /// The notation of another system's ids.
+    codec: Option<Codec>,
     /// The requested form; `None` for the scheme's own.
     form: Option<Form>,
     /// The prefix, for typed ids.
@@ -184,7 +212,15 @@ impl Text<'_> {
         self.form.unwrap_or(self.scheme.text)
     }
 
-    fn write(&self, word: u128) -> String {
+    /// Writes the first and the last id of a range.
+    fn write(&self, [first, last]: [u128; 2]) -> [String; 2] {
+        match &self.codec {
+            Some(codec) => [codec.write(first, 0), codec.write(last, u32::MAX)],
+            None => [first, last].map(|word| self.in_form(word)),
+        }
+    }
+
+    fn in_form(&self, word: u128) -> String {
         match self.prefix {
             Some(prefix) => self.scheme.typed(prefix, word).to_string(),
             None if self.form() == Form::Decimal => self.number(word),
@@ -201,7 +237,7 @@ impl Text<'_> {
 
     /// Whether the texts sort in the order of the ids. Typed ids do, as all have the same length.
     fn sorts(&self) -> bool {
-        self.prefix.is_some() || self.form().sorts()
+        self.codec.map_or(self.prefix.is_some() || self.form().sorts(), |codec| codec.sorts())
     }
 }
 
@@ -215,7 +251,17 @@ fn clause(
 ) -> Result<String, Failure> {
     let (scheme, form) = (&text.scheme, text.form());
     let is_narrow = scheme.layout.width() == 64;
-    let kind = kind.unwrap_or(if is_narrow { ColumnType::Integer } else { ColumnType::Uuid });
+    let usual = if is_narrow { ColumnType::Integer } else { ColumnType::Uuid };
+    let kind = kind.unwrap_or(if text.codec.is_some() { ColumnType::Text } else { usual });
+    if let Some(codec) = text.codec.filter(|_| kind == ColumnType::Uuid) {
+        return Err(Failure::Usage(format!(
+            "{} ids are no UUIDs; change --column-type",
+            codec.name
+        )));
+    }
+    // A notation with both letter cases has the same demands on a collation as base 62.
+    let has_cases = |codec: Codec| text.form.is_none() && codec.has_cases();
+    let form_name = text.codec.map_or(form.name(), |codec| codec.name);
     if kind != ColumnType::Text && (text.form.is_some() || text.prefix.is_some()) {
         let flag = if text.prefix.is_some() { "--prefix" } else { "--form" };
         return Err(Failure::Usage(format!(
@@ -231,14 +277,16 @@ fn clause(
     }
     if kind == ColumnType::Text && !text.sorts() {
         return Err(Failure::Usage(format!(
-            "{form} texts do not sort in the order of the ids; store them in another --form"
+            "{form_name} texts do not sort in the order of the ids; store them in another --form"
         )));
     }
     let column = column.written(dialect).map_err(|why| Failure::Usage(why.into()))?;
     if kind == ColumnType::Text && dialect.is_none() {
-        if text.prefix.is_none() && matches!(form, Form::Base58 | Form::Base62) {
+        if text.prefix.is_none()
+            && text.codec.map_or(matches!(form, Form::Base58 | Form::Base62), has_cases)
+        {
             return Err(Failure::Usage(format!(
-                "{form} texts need a collation that compares bytes, and most collations do not; \
+                "{form_name} texts need a collation that compares bytes, and most collations do not; \
                  add --dialect postgres, mysql or sqlite to get a clause with that collation"
             )));
         }
@@ -246,14 +294,8 @@ fn clause(
     } else if kind == ColumnType::Text {
         note("this compares bytes: stored ids need the letter case of these bounds");
     }
-    let literal = |word| match kind {
-        ColumnType::Integer => text.number(word),
-        ColumnType::Uuid => format!("'{}'", scheme.format_as(word, Form::Uuid)),
-        ColumnType::Binary => binary_literal(&scheme.format_as(word, Form::Hex), dialect),
-        ColumnType::Text => text_literal(&text.write(word), dialect),
-    };
     let condition = |ends: &[u128; 2]| {
-        let [first, last] = ends.map(literal);
+        let [first, last] = literals(text, *ends, kind, dialect);
         format!("{column} >= {first} AND {column} <= {last}")
     };
     Ok(match &*ranges.iter().map(condition).collect::<Vec<_>>() {
@@ -263,20 +305,41 @@ fn clause(
     })
 }
 
+/// The ends of a range as SQL literals.
+fn literals(
+    text: &Text<'_>,
+    ends: [u128; 2],
+    kind: ColumnType,
+    dialect: Option<Dialect>,
+) -> [String; 2] {
+    let hex = Text { codec: text.codec.map(|it| it.in_hex()), form: Some(Form::Hex), ..*text };
+    match kind {
+        ColumnType::Integer => ends.map(|word| text.number(word)),
+        ColumnType::Uuid => {
+            ends.map(|word| format!("'{}'", text.scheme.format_as(word, Form::Uuid)))
+        }
+        ColumnType::Binary => hex.write(ends).map(|id| binary_literal(&id, dialect)),
+        ColumnType::Text => text.write(ends).map(|id| text_literal(&id, dialect)),
+    }
+}
+
 /// The range as a JSON object.
 fn record(text: &Text<'_>, ends: [u128; 2]) -> String {
     let scheme = &text.scheme;
-    let [first, last] = ends.map(|word| {
+    let ids = text.write(ends);
+    let [first, last] = [0, 1].map(|at| {
+        let word = ends[at];
         let own = text.succession.and_then(|both| both.scheme_of(word));
         End {
-            id: text.write(word),
+            id: ids[at].clone(),
             time: own.unwrap_or(*scheme).time(word).map(|time| time.to_string()),
             scheme: own.map(|own| own.name.to_string()),
         }
     });
     let form = if text.prefix.is_some() { Form::Base32 } else { text.form() };
+    let form = if text.codec.is_some() && text.form.is_none() { "native" } else { form.name() };
     let prefix = text.prefix.map(Prefix::as_str);
-    let record = Record { scheme: scheme.name.as_str(), prefix, form: form.name(), first, last };
+    let record = Record { scheme: scheme.name.as_str(), prefix, form, first, last };
     input::json_line(&record)
 }
 

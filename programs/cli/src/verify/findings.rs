@@ -4,7 +4,9 @@ use std::cmp::Reverse;
 use std::time::Duration;
 
 use idgen::input::escaped;
-use idgen_verify::{Bad, Disorder, Duplicates, Event, NodeReport, Place, Span, VersionReport};
+use idgen_verify::{
+    Bad, Cause, Disorder, Duplicates, Event, NodeReport, Place, Span, VersionReport,
+};
 
 use super::outcome::{Outcome, when};
 use crate::count::{counted, grouped};
@@ -47,6 +49,13 @@ pub(super) fn text(outcome: &Outcome, max_nodes: usize) -> String {
 pub(super) fn checks(outcome: &Outcome) -> Vec<Row> {
     let report = &outcome.report;
     let mut text = Text::new(outcome);
+    // Rounding has its own row.
+    for found in report.causes.iter().filter(|it| it.cause != Cause::Rounding) {
+        let duplicates = counted(found.duplicates, "duplicate");
+        text.row("cause", &format!("probably {}: {duplicates}", found.cause.name()));
+        text.row("evidence", &found.evidence);
+        text.row("remedy", found.remedy);
+    }
     if let Some(guess) = &outcome.guess {
         text.row("scheme", &guess.text);
     }

@@ -3,6 +3,7 @@
 mod charts;
 mod files;
 mod findings;
+mod notation;
 mod outcome;
 mod page;
 mod scheme;
@@ -10,6 +11,7 @@ mod scheme;
 use std::fs;
 use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use clap::Args;
 use idgen::Scheme;
@@ -19,9 +21,10 @@ use idgen_verify::{Checker, Format, Options, Progress, guess_form};
 use indicatif::{ProgressBar, ProgressFinish};
 
 use self::files::Input;
+use self::notation::Written;
 use self::outcome::Outcome;
 use self::scheme::Guess;
-use crate::arguments::{Custom, form, form_names, layout_names};
+use crate::arguments::{Custom, codec_names, form, form_names, names};
 use crate::choice::with_succession;
 use crate::exit::Failure;
 use crate::file::{Whole, cannot_write};
@@ -32,8 +35,8 @@ Examples:
   idgen generate -n 100000 | idgen verify
   idgen generate uuid-v7 -n 1000 --json | idgen verify --scheme uuid-v7 --ordered --json
 
-Files may be lines of ids, CSV, the table of an SQL client, JSON or a log. Select the ids with \
---column or --key. To draw them, add --html ids.html.
+Files may be lines of ids, CSV, the table of an SQL client, an SQL dump, JSON or a log, also \
+compressed. Select the ids with --column or --key. To draw them, add --html ids.html.
 
 If the file of --config is a successor's, the set may mix the ids of both layouts.
 
@@ -58,7 +61,7 @@ pub(crate) struct Arguments {
     /// Files to check. Standard input is read if you give no file, or the name '-'
     pub(crate) files: Vec<PathBuf>,
     /// Scheme of the ids; uuid accepts every UUID version [default: guessed from all ids]
-    #[arg(long, value_name = "NAME", value_parser = layout_names())]
+    #[arg(long, value_name = "NAME", value_parser = scheme_names())]
     #[arg(conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,
     #[command(flatten)]
@@ -75,7 +78,8 @@ pub(crate) struct Arguments {
     /// Treat disorder as an error
     #[arg(long)]
     pub(crate) ordered: bool,
-    /// Memory for sorting, such as 512M or 4G [default: half of the free memory]
+    /// Memory for sorting, such as 512M or 4G [default: half of the free memory]. It is lowered to fit
+    /// ulimit and a container's limit
     #[arg(long, value_name = "SIZE", value_parser = size)]
     pub(crate) memory: Option<usize>,
     /// Folder for ids that do not fit in memory [default: the system's temporary folder]
@@ -96,9 +100,12 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let (requested, succession) = with_succession(arguments.scheme.as_deref(), &arguments.custom)?;
+    let (requested, succession) = match arguments.scheme.as_deref() {
+        Some(name) if Written::is_needed(name) && !arguments.custom.sets_time() => (None, None),
+        name => with_succession(name, &arguments.custom)?,
+    };
     if requested.is_none() && arguments.binary.is_some() {
-        return Err(Failure::Usage("--binary needs --scheme, which cannot be guessed".into()));
+        return Err(Failure::Usage("--binary needs --scheme with a layout of bits".into()));
     }
     // Create the page's file first, so that an unwritable path fails before the long check.
     let page = arguments.html.as_deref().map(create_page).transpose()?;
@@ -137,14 +144,20 @@ fn create_page(path: &Path) -> Result<Whole, Failure> {
 }
 
 fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Failure> {
-    let (options, form) = (options(arguments), form(&arguments.form));
+    let (mut options, form) = (options(arguments), form(&arguments.form));
     let text = arguments.binary.is_none().then_some(&options.input);
     let mut inputs = files::open(&arguments.files, text)?;
     let mut guess = None;
-    let mut scheme = match requested.or_else(|| scheme::named(&inputs)) {
+    let named = scheme::named(&inputs).filter(|_| requested.is_none());
+    let name = arguments.scheme.as_deref().or(named.map(|format| format.name()));
+    let name = name.filter(|name| form.is_none() || Written::is_needed(name));
+    let notation = name.and_then(|name| scheme::notation(name, &inputs));
+    let mut scheme = match requested.or(notation.map(Written::scheme)).or_else(|| named?.scheme) {
         Some(scheme) => scheme,
         None => guess.insert(scheme::first_guess(&inputs, form)?).scheme,
     };
+    let notation = notation.or_else(|| guess.as_ref()?.notation);
+    options.notation = notation.map(|it| Arc::new(it) as _);
     // `--ordered` is a usage error if the scheme's ids have no order. The exception is input that
     // mixes UUID versions, for which we guess the unordered scheme `uuid`. There the data is at
     // fault and not the flag, so run the check and report the result.
@@ -163,7 +176,7 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
         input.check(&mut checker, format).map_err(data)?;
     }
     let second = |first| scheme::second_guess(first, &checker.sample(), form);
-    if let Some(second) = guess.as_ref().and_then(second) {
+    if let Some(second) = guess.as_ref().filter(|_| notation.is_none()).and_then(second) {
         if second.scheme != scheme {
             scheme = second.scheme;
             let format = |input| format(arguments, &scheme, Some(&second), input);
@@ -212,7 +225,7 @@ fn check_both(arguments: &Arguments, both: &Succession) -> Result<Outcome, Failu
 
 fn options(arguments: &Arguments) -> Options {
     let mut options = Options::default();
-    options.memory_bytes = arguments.memory.or_else(free_memory).unwrap_or(options.memory_bytes);
+    options.fit_memory(arguments.memory);
     options.listed = arguments.list;
     options.folder = arguments.temp.clone().unwrap_or(options.folder);
     options.input = arguments.source.applied_to(idgen::input::Options::ids());
@@ -262,6 +275,13 @@ fn format(arguments: &Arguments, scheme: &Scheme, guess: Option<&Guess>, input: 
     Format::Text(form(&arguments.form).or(stated).or_else(guessed).unwrap_or(scheme.text))
 }
 
+/// Every format that `inspect` reads, and the other ways to write UUIDs.
+fn scheme_names() -> Vec<clap::builder::PossibleValue> {
+    let mut values = names(|_| true, |_| true);
+    values.extend(codec_names(|codec| idgen_guess::find(codec.name).is_none()));
+    values
+}
+
 fn binary_names() -> clap::builder::PossibleValuesParser {
     clap::builder::PossibleValuesParser::new(Format::BINARY.map(|(name, _)| name))
 }
@@ -281,14 +301,6 @@ fn size(text: &str) -> Result<usize, String> {
     let number: usize = digits.parse().map_err(|_| "write a size as 512M or 4G".to_owned())?;
     let bytes = number.checked_mul(1 << (10 * power));
     bytes.ok_or_else(|| "the size is more than this machine can address".into())
-}
-
-/// Half of the free memory, on systems that report it.
-fn free_memory() -> Option<usize> {
-    let memory = fs::read_to_string("/proc/meminfo").ok()?;
-    let free = memory.lines().find_map(|line| line.strip_prefix("MemAvailable:"))?;
-    let kilobytes: usize = free.trim().strip_suffix("kB")?.trim().parse().ok()?;
-    kilobytes.checked_mul(1_024 / 2)
 }
 
 fn data(error: idgen_verify::Error) -> Failure {

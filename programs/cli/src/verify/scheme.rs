@@ -10,6 +10,7 @@ use idgen_verify::{Sample, id_of_line};
 use serde::Serialize;
 
 use super::files::Input;
+use super::notation::Written;
 use crate::exit::Failure;
 use crate::input::advice;
 use crate::plausible::{SetGuess, guess_set};
@@ -31,25 +32,35 @@ pub(super) struct Guess {
     /// order.
     #[serde(skip)]
     pub(super) is_swapped: bool,
+    /// The notation of the ids, if it is no text form.
+    #[serde(skip)]
+    pub(super) notation: Option<Written>,
     probability: f64,
     /// A message for the user that names the guessed scheme and says how certain it is.
     pub(super) text: String,
 }
 
 impl Guess {
-    fn from_set(guess: SetGuess) -> Option<Self> {
+    fn from_set(guess: SetGuess, notation: Option<Written>) -> Option<Self> {
         let SetGuess { name, scheme, form, probability, sentence: text, .. } = guess;
         let is_swapped = name.starts_with("uuid-v") && scheme == Some(Scheme::of::<AnyUuid>());
-        Some(Self { scheme: scheme?, form, is_swapped, probability, text })
+        let scheme = notation.map(Written::scheme).or(scheme)?;
+        Some(Self { scheme, form, is_swapped, notation, probability, text })
     }
 }
 
-/// Returns the scheme if all of the first records name the same one, as the output of
-/// `generate --json` does.
-pub(super) fn named(inputs: &[Input]) -> Option<Scheme> {
+/// Returns the name of a format if all of the first records have it, as links and the output of
+/// `generate --json` do.
+pub(super) fn named(inputs: &[Input]) -> Option<&'static idgen_guess::Format> {
     let name = values(inputs).next()?.scheme.as_deref()?;
     let is_unanimous = values(inputs).all(|value| value.scheme.as_deref() == Some(name));
-    Some(idgen::find(name).filter(|_| is_unanimous)?.scheme)
+    idgen_guess::find(name).filter(|_| is_unanimous)
+}
+
+/// The notation of the first records, if they are ids of this name that no text form can read.
+pub(super) fn notation(name: &str, inputs: &[Input]) -> Option<Written> {
+    let first: Vec<_> = values(inputs).map(|value| &*value.text).collect();
+    Written::choose(name, &first, SystemClock.wall())
 }
 
 /// Guesses from the first records of all files.
@@ -60,22 +71,19 @@ pub(super) fn first_guess(inputs: &[Input], form: Option<Form>) -> Result<Guess,
     };
     let ids: Vec<_> = values(inputs).map(text).collect();
     let guess = guess_set(&spread(&ids, GUESS_IDS), form, SystemClock.wall());
-    let name = guess.as_ref().map(|guess| guess.name);
+    let notation =
+        guess.as_ref().filter(|it| it.scheme.is_none()).and_then(|it| notation(it.name, inputs));
     let first = inputs.iter().find_map(|input| Some((&input.name, input.first.first()?)));
-    guess.and_then(Guess::from_set).ok_or_else(|| {
-        Failure::Data(match (name, first) {
-            (Some(name), _) => format!(
-                "these look like {name} ids, which verify cannot check; `sort | uniq -d` finds \
-                 their duplicates. If they are of another scheme, give --scheme"
-            ),
-            (None, Some((_, Ok(id)))) => format!(
+    guess.and_then(|guess| Guess::from_set(guess, notation)).ok_or_else(|| {
+        Failure::Data(match first {
+            Some((_, Ok(id))) => format!(
                 "no scheme fits the first lines, such as '{}'; give --scheme (see idgen schemes)",
                 excerpt(&id.text)
             ),
-            (None, Some((file, Err(invalid)))) => {
+            Some((file, Err(invalid))) => {
                 format!("{file} does not begin with an id: {invalid}{}", advice(&invalid.fault))
             }
-            (None, None) => {
+            None => {
                 "there are no ids to guess the scheme from; give --scheme to accept empty input"
                     .into()
             }
@@ -96,7 +104,7 @@ pub(super) fn second_guess(first: &Guess, sample: &Sample, form: Option<Form>) -
     // Forget the text form. It came from the first guess, and would bias this one.
     ids.iter_mut().for_each(|(_, form)| *form = None);
     ids.extend(spread(&sample.others, share(sample.all_others).ok()?));
-    let guess = Guess::from_set(guess_set(&ids, form, SystemClock.wall())?)?;
+    let guess = Guess::from_set(guess_set(&ids, form, SystemClock.wall())?, None)?;
     // The guess may name one UUID version, such as 7. If even one UUID in the sample has another
     // version, fall back to the scheme that accepts all versions.
     let is_other_version = |(text, _): &Text| {

@@ -7,10 +7,12 @@ mod random;
 mod sqids;
 mod timed;
 
+use std::time::Duration;
+
 use idgen_128::Ulid;
 use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
-use idgen_core::{IdScheme, Scheme};
+use idgen_core::{IdScheme, Scheme, Timebase, UnixTime};
 
 use crate::format::Format;
 use crate::presets::{SIGNED, millis, tick};
@@ -19,6 +21,20 @@ use crate::spelling::Spelling;
 /// The layout of a TSID. The low 22 bits count as random here, because each installation divides
 /// them between node and counter in its own way.
 const TSID: Layout = Layout::new(64, &[tick(42), Field::new(Kind::Random, 22)]);
+
+/// Only the time bits of TikTok's ids are known.
+const TIKTOK: Layout = Layout::new(64, &[tick(32), Field::new(Kind::Data, 32)]);
+
+/// In the ids of public videos, bits 12 to 21 usually hold a small number.
+const TIKTOK_APPARENT: Layout = Layout::new(
+    64,
+    &[
+        tick(32),
+        Field::new(Kind::Data, 10),
+        Field::new(Kind::Node, 10),
+        Field::new(Kind::Sequence, 12),
+    ],
+);
 
 pub(crate) static FOREIGN: &[Format] = &[
     Format::decoded_by("objectid", timed::object_id).weight(30.0).since(2009).described(
@@ -67,6 +83,18 @@ pub(crate) static FOREIGN: &[Format] = &[
             "a LinkedIn post or comment: a snowflake since 1970",
             "github.com/Ollie-Boyd/Linkedin-post-timestamp-extractor, unofficial",
         ),
+    Format::of(Scheme {
+        timebase: Some(Timebase::new(UnixTime::EPOCH, Duration::from_secs(1))),
+        ..millis("tiktok", TIKTOK, 0)
+    })
+    .weight(30.0)
+    .since(2016)
+    .apparent(&TIKTOK_APPARENT)
+    .nodes(&[(0, 0, 0.06), (0, 31, 0.25), (0, 127, 0.1)])
+    .described(
+        "TikTok and Douyin: Unix seconds in the top 32 bits",
+        "github.com/obsidianforensics/unfurl, parse_tiktok.py, unofficial",
+    ),
     Format::decoded_by("tid", timed::tid).weight(4.0).since(2022).described(
         "AT Protocol TID (Bluesky): microseconds and a clock id",
         "the npm package @atproto/common-web, tid.js",
@@ -83,8 +111,12 @@ pub(crate) static FOREIGN: &[Format] = &[
         "ShortUUID: a UUID in base 57 or 58",
         "the PyPI package shortuuid; the npm package short-uuid",
     ),
+    Format::decoded_by("base64url", random::base64_uuid)
+        .weight(3.0)
+        .described("a UUID in base 64, with either alphabet", "RFC 4648, sections 4 and 5"),
     Format::of(Scheme { text: Form::Base32, ..millis("tsid", TSID, 1_577_836_800_000) })
         .weight(2.0)
+        .copied()
         .spelled(&[(Spelling::Form(Form::Decimal), 2.0)])
         .described(
             "TSID: milliseconds since 2020, and 22 bits of node and counter",

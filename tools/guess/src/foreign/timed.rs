@@ -1,11 +1,12 @@
 //! Decoders of ids that begin with a time. The caller passes only ASCII text, so the decoders can
 //! slice it at any byte.
 
+use crate::codec::{FIREBASE, KSUID, OBJECT_ID, SCRU128, TID, XID};
 use crate::decoded::{Decoded, MICROSECOND, MILLISECOND, SECOND};
-use crate::radix::{BASE36, BASE62, HEX, bits, consists_of, digit, entropy, fixed};
+use crate::radix::{BASE36, bits, entropy};
 
 pub(super) fn object_id(text: &str) -> Option<Decoded> {
-    let word = fixed(HEX, 24, &text.to_ascii_lowercase())?;
+    let (word, _) = OBJECT_ID.parse(text)?;
     let decoded = Decoded::costing(64.0).time(bits(word, 64, 32), SECOND, 32);
     Some(decoded.text("random", &text[8..18]).number("counter", bits(word, 0, 24)))
 }
@@ -35,7 +36,7 @@ pub(super) fn unix_time(text: &str) -> Option<Decoded> {
 }
 
 pub(super) fn cuid(text: &str) -> Option<Decoded> {
-    if text.len() != 25 || !text.starts_with('c') || !consists_of(BASE36, text) {
+    if text.len() != 25 || !text.starts_with('c') || !BASE36.spells(text) {
         return None;
     }
     let number = |digits| u64::from_str_radix(digits, 36).ok();
@@ -47,32 +48,20 @@ pub(super) fn cuid(text: &str) -> Option<Decoded> {
 
 pub(super) fn ksuid(text: &str) -> Option<Decoded> {
     const EPOCH_SECONDS: u64 = 1_400_000_000;
-    if text.len() != 27 {
-        return None;
-    }
-    // A KSUID has 160 bits, which is too many for `u128`. Keep the low 64 bits in a second
-    // variable.
-    let (mut high, mut low) = (0_u128, 0_u64);
-    for byte in text.bytes() {
-        let sum = u128::from(low) * 62 + digit(BASE62, byte)? as u128;
-        (high, low) = (high * 62 + (sum >> 64), bits(sum, 0, 64));
-    }
-    let seconds = u32::try_from(high >> 64).ok()?;
-    let decoded = Decoded::costing(128.0).time(EPOCH_SECONDS + u64::from(seconds), SECOND, 32);
-    Some(decoded.text("random", &format!("{:016x}{low:016x}", bits(high, 0, 64))))
+    let (word, tail) = KSUID.parse(text)?;
+    let decoded = Decoded::costing(128.0).time(EPOCH_SECONDS + bits(word, 96, 32), SECOND, 32);
+    Some(decoded.text("random", &format!("{:032x}", (word << 32) | u128::from(tail))))
 }
 
 pub(super) fn firebase(text: &str) -> Option<Decoded> {
-    const ALPHABET: &[u8] = b"-0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz";
-    let word = fixed(ALPHABET, 20, text)?;
+    let (word, _) = FIREBASE.parse(text)?;
     let decoded = Decoded::costing(72.0).time(bits(word, 72, 48), MILLISECOND, 48);
     // The first character is a hyphen until 2109.
     Some(decoded.text("random", &text[8..]).unusual_if(!text.starts_with('-')))
 }
 
 pub(super) fn tid(text: &str) -> Option<Decoded> {
-    let word = fixed(b"234567abcdefghijklmnopqrstuvwxyz", 13, text)?;
-    u64::try_from(word).ok()?;
+    let (word, _) = TID.parse(text)?;
     // The reference implementation draws clock ids below 32.
     let cost = if bits(word, 0, 10) < 32 { 6.0 } else { 11.0 };
     let decoded = Decoded::costing(cost).time(bits(word, 10, 54), MICROSECOND, 54);
@@ -80,8 +69,7 @@ pub(super) fn tid(text: &str) -> Option<Decoded> {
 }
 
 pub(super) fn xid(text: &str) -> Option<Decoded> {
-    // 20 digits hold 100 bits; the last four are padding.
-    let word = fixed(&BASE36[..32], 20, text).filter(|word| bits(*word, 0, 4) == 0)? >> 4;
+    let (word, _) = XID.parse(text)?;
     let decoded = Decoded::costing(64.0)
         .time(bits(word, 64, 32), SECOND, 32)
         .text("machine", &format!("{:06x}", bits(word, 40, 24)));
@@ -89,7 +77,7 @@ pub(super) fn xid(text: &str) -> Option<Decoded> {
 }
 
 pub(super) fn scru128(text: &str) -> Option<Decoded> {
-    let word = fixed(BASE36, 25, &text.to_ascii_lowercase())?;
+    let (word, _) = SCRU128.parse(text)?;
     let decoded = Decoded::costing(80.0)
         .time(bits(word, 80, 48), MILLISECOND, 48)
         .number("counter_hi", bits(word, 56, 24));

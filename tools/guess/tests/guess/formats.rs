@@ -60,6 +60,13 @@ fn pasted_ids_are_named_and_decoded() {
         ("twitter", "0001763493252823306247", "2024-03-01T09:15:30.250Z"),
         ("unix-snowflake", "7102577116159430665", "2023-08-30T09:05:43.994Z"),
         ("instagram", "CZzllSTk0g4", "2022-02-10T18:00:00Z"),
+        ("instagram", "3093067492212155469_12345", "2023-05-01T12:00:00Z"),
+        ("instagram", "2277033926878261772_1903424587", "1903424587"),
+        ("tiktok", "7104240123134362117", "2022-06-01T12:00:00Z"),
+        ("hutool", "1399697232491446272", "2021-06-01T12:00:00Z"),
+        ("shardingsphere", "716622004224000001", "2022-04-01T12:00:00Z"),
+        ("base64url", "QGfDWE7iR_ialOPoq3Nzjw", "4067c358-4ee2-47f8-9a94-e3e8ab73738f"),
+        ("base64url", "QGfDWE7iR/ialOPoq3Nzjw==", "4067c358-4ee2-47f8-9a94-e3e8ab73738f"),
     ] {
         assert_eq!(best(id).format.name(), name, "{id}");
         assert_holds(&best(id), &[value]);
@@ -78,6 +85,21 @@ fn reference_values_of_the_sources() {
         ("pgedge-node-last", "136169504773242881", "2024-01-11T18:08:59.845Z"),
     ] {
         assert_holds(&named(name, id), &[value]);
+    }
+}
+
+/// The ids are from the tests of yt-dlp's extractor for TikTok and Douyin, which gives the days.
+#[test]
+fn reference_videos_of_tiktok() {
+    for (id, day) in [
+        ("6961737553342991651", "2021-05-13"),
+        ("6982497745948921092", "2021-07-08"),
+        ("6953975910773099811", "2021-04-22"),
+        ("6950251282489675042", "2021-04-12"),
+        ("6963263655114722595", "2021-05-17"),
+    ] {
+        assert_eq!(best(id).format.name(), "tiktok", "{id}");
+        assert!(best(id).time.unwrap().to_string().starts_with(day), "{id}");
     }
 }
 

@@ -3,6 +3,8 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
 mod accuracy;
+mod codecs;
+mod fitting;
 mod formats;
 mod ranking;
 mod samples;

@@ -41,7 +41,10 @@ fn new_ids_are_recognized_under_any_load() {
                 id(name, 30_000 - position / per_tick % 30_000, node % nodes, position % per_tick)
             };
             let ids: Vec<_> = (0..60).map(|i| at(i * stride)).collect();
-            assert_eq!(verdict(&ids).format.name(), name, "node {node}, every {stride}th id");
+            // Several libraries have Twitter's layout and epoch.
+            let time = |format| read(format, ids[0].as_str().into(), NOW).unwrap().time;
+            let (found, expected) = (verdict(&ids).format, find(name).unwrap());
+            assert_eq!(time(found), time(expected), "{name}, node {node}, every {stride}th id");
         }
     }
 }
@@ -82,7 +85,22 @@ fn sequences_that_are_always_zero_speak_against_discord() {
 #[test]
 fn other_companies_use_the_epoch_of_twitter() {
     let ids: Vec<_> = (1..40).map(|i| id("twitter", i * 987_654_321, 1 + i % 7, 0)).collect();
-    assert_eq!(verdict(&ids).format.name(), "twitter");
+    assert_eq!(verdict(&ids).format.name(), "hutool");
+}
+
+#[test]
+fn an_epoch_that_the_bits_cannot_confirm_has_rivals() {
+    let certainty = Certainty::of(&Guesser::at(NOW).rank("1399697232491446272".into()));
+    assert!(certainty.probability < 0.7 && certainty.unknown > 0.1, "{certainty:?}");
+    assert!(certainty.rivals.contains(&"discord"), "{certainty}");
+}
+
+#[test]
+fn formats_with_the_same_time_count_together() {
+    let ranked = Guesser::at(NOW).rank(id("twitter", 1 << 33, 700, 1).as_str().into());
+    let certainty = Certainty::of(&ranked);
+    assert_eq!((ranked[0].format.name(), &*certainty.alike), ("mybatis-plus", &["hutool"][..]));
+    assert!(certainty.probability > ranked[0].probability + 0.1, "{certainty}");
 }
 
 #[test]

@@ -37,6 +37,16 @@ pub(crate) const PUBLIC: &[System] = &[
     ("instagram link", 2016, |r, ms| digits(instagram(r, ms), BASE64, 11)),
     ("mastodon", 2018, |r, ms| (ms << 16 | r.bits(16)).to_string()),
     ("linkedin", 2015, |r, ms| snowflake(ms, 96 + r.below(64), r.small_number() / 2)),
+    ("instagram with user", 2013, |r, ms| format!("{}_{}", instagram(r, ms), r.bits(33))),
+    ("tiktok", 2018, |r, ms| {
+        let low = r.small_number() << 14 | r.below(14) << 8 | r.below(48);
+        ((ms / 1_000) << 32 | (ms % 1_000) << 22 | low).to_string()
+    }),
+    ("tiktok with random low bits", 2018, |r, ms| ((ms / 1_000) << 32 | r.bits(32)).to_string()),
+    ("base64url", 2012, |r, _| {
+        let word = versioned(r.bits(128), 4);
+        digits(word >> 2, BASE64, 21) + &digits((word & 3) << 4, BASE64, 1)
+    }),
     ("youtube", 2006, |r, _| digits(r.bits(64) << 2, BASE64, 11)),
     ("spotify", 2009, |r, _| digits(versioned(r.bits(128), 4), SPOTIFY, 22)),
     ("stripe", 2012, |r, ms| match ms % 2 {
@@ -81,7 +91,7 @@ pub(crate) const PUBLIC: &[System] = &[
     ("timeflake", 2021, |r, ms| digits(ms << 80 | r.bits(80), BASE62, 22)),
 ];
 
-/// Id formats that companies use internally. Each is simulated with four nodes.
+/// Id formats that companies use internally. Most are simulated with four nodes.
 pub(crate) const PRIVATE: &[System] = &[
     ("snowflake", 2026, |r, ms| snowflake(ms - 1_577_836_800_000, r.node(), r.small_number())),
     ("unix-snowflake", 2015, |r, ms| snowflake(ms, r.node(), r.small_number())),
@@ -95,6 +105,39 @@ pub(crate) const PRIVATE: &[System] = &[
     ("leaf", 2018, |r, ms| snowflake(ms - 1_288_834_974_657, r.node(), r.below(100))),
     ("pgedge", 2024, |r, ms| snowflake(ms - 1_672_531_200_000, r.node(), r.small_number())),
     ("edb", 2022, |r, ms| snowflake(ms - 1_475_798_400_000, r.node(), r.small_number())),
+    ("hutool with node 0", 2017, |r, ms| {
+        snowflake(ms - 1_288_834_974_657, 0, r.small_number() / 2)
+    }),
+    ("hutool", 2017, |r, ms| snowflake(ms - 1_288_834_974_657, r.node(), r.small_number())),
+    ("mybatis-plus", 2017, |r, ms| {
+        snowflake(ms - 1_288_834_974_657, r.bits(10), 1 + r.below(2) + r.small_number() / 3)
+    }),
+    ("shardingsphere", 2018, |r, ms| {
+        snowflake(ms - 1_477_958_400_000, 0, r.below(2) + r.small_number() / 3)
+    }),
+    ("seata", 2022, |r, ms| {
+        (r.bits(10) << 53 | (ms - 1_588_435_200_000) << 12 | r.bits(12)).to_string()
+    }),
+];
+
+/// Systems that the crate does not know. Their first word names no format.
+pub(crate) const UNKNOWN: &[System] = &[
+    ("unknown: 41:10:12 from 2019, four nodes", 2020, |r, ms| {
+        snowflake(ms - 1_546_300_800_000, r.node() - 1, r.small_number())
+    }),
+    ("unknown: 41:10:12 from 2012, any node", 2013, |r, ms| {
+        snowflake(ms - 1_325_376_000_000, r.bits(10), r.small_number())
+    }),
+    ("unknown: 40 bits from 2017, 23 random bits", 2018, |r, ms| {
+        ((ms - 1_498_867_200_000) << 23 | r.bits(23)).to_string()
+    }),
+    ("unknown: sonyflake from 2021", 2022, |r, ms| {
+        let machine = r.node() * 9_973;
+        (((ms - 1_609_459_200_000) / 10) << 24 | r.small_number() << 16 | machine).to_string()
+    }),
+    ("unknown: seconds from 2018, 5:16", 2019, |r, ms| {
+        ((ms / 1_000 - 1_514_764_800) << 21 | r.node() << 16 | r.small_number()).to_string()
+    }),
 ];
 
 /// SplitMix64, from a seed.
@@ -108,11 +151,17 @@ impl Random {
 
     /// Makes `count` ids of one `System`, at random times within a random period. The period can be
     /// as short as a second, or last until now.
-    pub(crate) fn set(&mut self, (_, since, make): &System, count: usize) -> Vec<String> {
+    pub(crate) fn set(&mut self, system: &System, count: usize) -> Vec<String> {
+        self.dated_set(system, count).into_iter().map(|(id, _)| id).collect()
+    }
+
+    /// Like `set`, with the time of each id.
+    pub(crate) fn dated_set(&mut self, system: &System, count: usize) -> Vec<(String, u128)> {
+        let (_, since, make) = system;
         let start = self.time(*since);
         let period = (1 << (10 + self.below(30))).min(u128::from(NOW_MILLIS) - start);
         let times: Vec<_> = (0..count).map(|_| start + self.below(period)).collect();
-        times.into_iter().map(|time| make(self, time)).collect()
+        times.into_iter().map(|time| (make(self, time), time)).collect()
     }
 
     fn next(&mut self) -> u128 {
@@ -122,11 +171,11 @@ impl Random {
         (mixed ^ mixed >> 31).into()
     }
 
-    fn bits(&mut self, count: u32) -> u128 {
+    pub(crate) fn bits(&mut self, count: u32) -> u128 {
         (self.next() << 64 | self.next()) >> (128 - count)
     }
 
-    fn below(&mut self, limit: u128) -> u128 {
+    pub(crate) fn below(&mut self, limit: u128) -> u128 {
         self.next() % limit
     }
 

@@ -1,0 +1,262 @@
+//! `idgen convert`: converts ids to another scheme or text form without loss.
+
+mod sides;
+
+use std::cell::Cell;
+
+use clap::{Args, ValueEnum};
+use idgen::Scheme;
+use idgen::clock::{Clock, SystemClock};
+use idgen::input::excerpt;
+use idgen::text::Form;
+use idgen::uuid::AnyUuid;
+use idgen_guess::{Codec, Format, Guesser, Spelling, Swap, Text, is_usual_uuid};
+use idgen_loops::Quick;
+use idgen_loops::convert::{Converter, Side};
+use serde::Serialize;
+
+use self::sides::{SHORT_UUID, conversion, side_names, sides, usage};
+use crate::arguments::{form, form_names};
+use crate::exit::{Failure, note};
+use crate::input::{self, Id, Source};
+use crate::plausible::swap_advice;
+
+/// The number of ids at the start of the input that decide about alphabets and warnings.
+const FIRST_IDS: usize = 100;
+
+pub(crate) const EXAMPLES: &str = "\
+Examples:
+  idgen convert uuid-v1 uuid-v6 c232ab00-9414-11ec-b3c8-9f6bdeced846
+  idgen convert snowflake uuid-v8 --namespace orders 1541815603606036480
+  idgen generate discord -n 3 | idgen convert discord uuid-v8 | idgen convert uuid-v8 discord
+  idgen convert uuid hex 018f94d4-3fb2-7123-8123-4567890abcde
+  idgen convert ulid uuid --upper --braces 01ARZ3NDEKTSV4RRFFQ69G5FAV
+  idgen convert base64url uuid QGfDWE7iR_ialOPoq3Nzjw
+  idgen convert instagram shortcode 3093067492212155469
+  idgen convert hex uuid --from-bytes mysql 11ECFB5702D6C9809AB60242C0A80A0B
+
+Every 128-bit id converts to uuid and back with the same bits. If FROM or TO is a text form, only \
+the way the id is written changes.
+
+UUIDs of versions 1 and 6 have the same fields in a different order. A UUID of version 8 can hold \
+any 64-bit id, together with a 58-bit tag of its namespace. Converting it back checks the tag. The \
+converted ids sort like the originals.
+
+Exit codes:
+  0  success
+  1  data: a bad id, or a tag of another namespace
+  2  usage: a bad flag or value";
+
+#[derive(Args, Debug)]
+pub(crate) struct Arguments {
+    /// Scheme or text form to convert from
+    #[arg(value_parser = side_names())]
+    pub(crate) from: String,
+    /// Scheme or text form to convert to
+    #[arg(value_parser = side_names())]
+    pub(crate) to: String,
+    /// Ids to convert; without any, reads them from standard input
+    #[arg(allow_negative_numbers = true)]
+    pub(crate) ids: Vec<String>,
+    /// For uuid-v8: the namespace of the 64-bit ids, such as their table's name [default: the name
+    /// of their scheme]
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) namespace: Option<String>,
+    /// Text form of the converted ids; native is the scheme's own form
+    #[arg(long, value_name = "FORM", default_value = "native", value_parser = form_names())]
+    pub(crate) form: String,
+    /// Print hex digits and UUIDs in upper case
+    #[arg(long)]
+    pub(crate) upper: bool,
+    /// Print the converted ids in braces, as Windows does
+    #[arg(long)]
+    pub(crate) braces: bool,
+    /// Read the given ids with their bytes in this order
+    #[arg(long, value_name = "ORDER")]
+    pub(crate) from_bytes: Option<ByteOrder>,
+    /// Print the converted ids with their bytes in this order
+    #[arg(long, value_name = "ORDER")]
+    pub(crate) to_bytes: Option<ByteOrder>,
+    #[command(flatten)]
+    pub(crate) source: Source,
+    /// Print one JSON object per line: both schemes and both ids
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+/// An order in which programs store the bytes of a UUID.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum ByteOrder {
+    /// SQL Server and .NET: the bytes in each of the first three groups are reversed
+    Microsoft,
+    /// UUID_TO_BIN(id, 1): the third group first
+    Mysql,
+}
+
+impl ByteOrder {
+    fn swap(self) -> Swap {
+        match self {
+            Self::Microsoft => Swap::Microsoft,
+            Self::Mysql => Swap::Mysql,
+        }
+    }
+}
+
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let names = match &*arguments.from {
+        SHORT_UUID => Codec::of_short_uuids(&[]).map(|(codec, _)| codec.name).into(),
+        name => vec![name],
+    };
+    let all = names.iter().map(|from| converter(arguments, from)).collect::<Result<Vec<_>, _>>()?;
+    let chosen = Chosen(Cell::new(all.first().filter(|_| all.len() == 1)));
+    let quick: &dyn Quick = if all.len() == 1 { &all[0] } else { &chosen };
+    let mut first = Vec::new();
+    let quick = Some(quick).filter(|_| !arguments.json);
+    let done = input::each_batch(&arguments.ids, &arguments.source, quick, |ids| {
+        first.extend(ids.iter().take(FIRST_IDS - first.len()).map(|id| id.text.clone()));
+        if chosen.0.get().is_none() {
+            let [(best, most), (_, other)] = Codec::of_short_uuids(&texts(&first));
+            let is_best = |it: &&Converter| it.from.codec.is_some_and(|it| it.name == best.name);
+            chosen.0.set(all.iter().find(is_best).filter(|_| most > other));
+        }
+        ids.iter().map(|id| answer(arguments, chosen.0.get(), id)).collect()
+    });
+    if let Some(warning) = warning(arguments, &all[0].from, &texts(&first)) {
+        note(&warning);
+    }
+    done
+}
+
+fn texts(ids: &[String]) -> Vec<&str> {
+    ids.iter().map(String::as_str).collect()
+}
+
+/// The converter, once the first ids have told their alphabet.
+struct Chosen<'a>(Cell<Option<&'a Converter>>);
+
+impl Quick for Chosen<'_> {
+    fn answer(&self, text: &str, form: Option<Form>, out: &mut Vec<u8>) -> bool {
+        self.0.get().is_some_and(|converter| converter.answer(text, form, out))
+    }
+}
+
+fn converter(arguments: &Arguments, from: &str) -> Result<Converter, Failure> {
+    let [mut from, mut to] = sides(from, &arguments.to, form(&arguments.form))?;
+    let has_cases = matches!(to.scheme.text, Form::Base58 | Form::Base62);
+    if arguments.upper && to.codec.map_or(has_cases, |codec| codec.has_cases()) {
+        return Err(usage(
+            "--upper would change the value of ids such as base58 and base62; leave it out",
+        ));
+    }
+    for (order, side) in [(arguments.from_bytes, &mut from), (arguments.to_bytes, &mut to)] {
+        let is_other = side.codec.is_some_and(|codec| !codec.is_form());
+        if order.is_some() && (side.scheme.layout.width() != 128 || is_other) {
+            return Err(usage("--from-bytes and --to-bytes work only with 128-bit ids"));
+        }
+        side.swap = order.map(ByteOrder::swap);
+    }
+    let conversion = conversion(&from.scheme, &to.scheme, arguments.namespace.as_deref())?;
+    Ok(Converter { from, to, conversion, upper: arguments.upper, braces: arguments.braces })
+}
+
+fn answer(arguments: &Arguments, converter: Option<&Converter>, id: &Id) -> Result<String, String> {
+    let converter = converter.ok_or_else(|| {
+        let shown = excerpt(&id.text);
+        format!(
+            "the alphabet of '{shown}' is unclear; use base57 (Python) or flickr58 (npm) as FROM"
+        )
+    })?;
+    let (word, tail) = read(&converter.from, id, arguments.from == "decimal")?;
+    let mut out = Vec::new();
+    let done = converter.append(word, tail, &mut out);
+    done.map_err(|error| format!("'{}': {error}", excerpt(&id.text)))?;
+    let converted = String::from_utf8_lossy(&out);
+    if !arguments.json {
+        return Ok(converted.into_owned() + "\n");
+    }
+    let [from, to] = [&converter.from, &converter.to].map(|side| side.scheme.name.as_str());
+    Ok(input::json_line(&Record { from, id: &id.text, to, converted: &converted }))
+}
+
+/// Returns a warning if the first ids seem to be written in another way than FROM says. The scheme
+/// `uuid` accepts any bits, so it would convert them without an error.
+fn warning(arguments: &Arguments, from: &Side, ids: &[&str]) -> Option<String> {
+    if from.scheme.text == Form::Base58 && from.scheme.name.as_str().starts_with("uuid") {
+        let [(other, count), _] = Codec::of_short_uuids(ids);
+        let own = ids.iter().filter(|id| Form::Base58.decode(id).is_ok_and(is_usual_uuid));
+        if 2 * count > ids.len() && count >= own.count() {
+            let Codec { name, about, .. } = other;
+            return Some(format!(
+                "base58 is Bitcoin's alphabet, but these look like {about}. If they are, the \
+                 results are wrong; use {name} as FROM"
+            ));
+        }
+    }
+    let may_be_swapped = from.scheme.name.as_str() == "uuid" && arguments.from_bytes.is_none();
+    let ids: Vec<_> = ids.iter().filter(|_| may_be_swapped).map(|&id| id.into()).collect();
+    swap_advice(&ids)
+}
+
+/// Parses an id as its side writes it. It also accepts what cannot be mistaken for that: the UUID
+/// form and hex for 128-bit ids, and Instagram's own notations.
+fn read(side: &Side, id: &Id, is_explicitly_decimal: bool) -> Result<(u128, u32), String> {
+    // With `--from-bytes`, the version bits of a given UUID are not in their usual place. So parse
+    // it as a UUID of any version. The converter checks the version after it has undone the swap.
+    let layout = side.swap.map_or(side.scheme.layout, |_| Scheme::of::<AnyUuid>().layout);
+    let scheme = Scheme { layout, ..side.scheme };
+    let (name, form) = (scheme.name.as_str(), id.form.unwrap_or(scheme.text));
+    let is_other = |recorded: &&str| *recorded != name && idgen_guess::find(recorded).is_some();
+    if let Some(recorded) = id.scheme.as_deref().filter(is_other)
+        && !matches!(name, "uuid" | "number")
+    {
+        return Err(format!("the record's scheme is {recorded}, not {name}; use that as FROM"));
+    }
+    let shown = || excerpt(&id.text);
+    if let Some(codec) = &side.codec {
+        let refusal =
+            || format!("'{}' is not a valid {} id{}", shown(), codec.name, other_codec(id));
+        return codec.parse(&id.text).ok_or_else(refusal);
+    }
+    let word = scheme.parse_as(&id.text, form).or_else(|error| {
+        if form == Form::Decimal
+            && !is_explicitly_decimal
+            && Form::Hex.decode::<u64>(&id.text).is_ok()
+        {
+            return Err(format!("'{}' may be hex; use hex or decimal as FROM", shown()));
+        }
+        let format = idgen_guess::find(name).filter(|_| side.swap.is_none());
+        let format = format.copied().unwrap_or(Format::of(scheme));
+        let forms = [form, Form::Uuid, Form::Hex];
+        let forms = if scheme.layout.width() == 128 { &forms[..] } else { &forms[..1] };
+        let text = |form| Text { id: &id.text, form };
+        let read = |form| idgen_guess::read(&format, text(form), SystemClock.wall());
+        let own = || {
+            let is_own = |it: Spelling| matches!(it, Spelling::Base64 | Spelling::WithUser);
+            read(None).filter(|it| form == Form::Decimal && is_own(it.spelling))
+        };
+        let found = forms.iter().find_map(|form| read(Some(*form))).or_else(own);
+        found.and_then(|reading| reading.word).ok_or_else(|| {
+            let advice =
+                swap_advice(&[text(None)]).map_or_else(|| other_codec(id), |it| format!("; {it}"));
+            format!("'{}' is not a valid {name} id: {error}{advice}", shown())
+        })
+    })?;
+    Ok((word, 0))
+}
+
+/// A hint at the FROM that would read this id, to be appended to an error.
+fn other_codec(id: &Id) -> String {
+    let ranked = Guesser::at(SystemClock.wall()).rank(id.text.as_str().into());
+    let name = ranked.first().map(|best| best.format.name());
+    let name = name.filter(|&name| name == SHORT_UUID || Codec::find(name).is_some());
+    name.map(|name| format!("; it may be {name}, which you can use as FROM")).unwrap_or_default()
+}
+
+/// A conversion as a JSON object.
+#[derive(Serialize)]
+struct Record<'a> {
+    from: &'a str,
+    id: &'a str,
+    to: &'a str,
+    converted: &'a str,
+}

@@ -1,0 +1,126 @@
+//! Works out what FROM and TO of `idgen convert` mean.
+
+use clap::builder::PossibleValue;
+use idgen::Scheme;
+use idgen::text::Form;
+use idgen::uuid::Carrier;
+use idgen_guess::Codec;
+use idgen_loops::convert::{Conversion, Side};
+
+use crate::arguments::{codec_names, form, names};
+use crate::choice::scheme;
+use crate::exit::Failure;
+
+/// The name for short UUIDs in either alphabet.
+pub(super) const SHORT_UUID: &str = "shortuuid";
+
+/// What a name stands for.
+#[derive(Clone, Copy)]
+enum Named<'a> {
+    Ids(&'a str),
+    Form(Form),
+    /// A codec that is only another way to write ids.
+    Codec(&'static Codec),
+}
+
+pub(super) fn side_names() -> Vec<PossibleValue> {
+    let mut values = names(|_| true, |it| it.scheme.is_some() || it.name() == SHORT_UUID);
+    values.extend(codec_names(|_| true));
+    let forms = Form::ALL.into_iter().filter(|form| *form != Form::Uuid);
+    values.extend(forms.map(|form| PossibleValue::new(form.name()).help("a text form")));
+    values
+}
+
+/// The sides of a conversion. `to_form` is the value of `--form`.
+pub(super) fn sides(from: &str, to: &str, to_form: Option<Form>) -> Result<[Side; 2], Failure> {
+    if to == SHORT_UUID {
+        return Err(usage(
+            "short UUIDs have two alphabets; write base57 for Python's or flickr58 for npm's",
+        ));
+    }
+    let names = [from, to].map(|name| match (form(name), Codec::find(name)) {
+        (Some(form), _) if form != Form::Uuid => Named::Form(form),
+        (_, Some(codec)) if codec.is_form() => Named::Codec(codec),
+        _ => Named::Ids(name),
+    });
+    // A side that is only a way to write ids takes its scheme from the other side.
+    let common = match names {
+        [Named::Ids(name), _] | [_, Named::Ids(name)] => ids(name)?,
+        [Named::Codec(codec), _] | [_, Named::Codec(codec)] => plain(codec.scheme),
+        _ => {
+            return Err(usage("name a scheme on one side, such as uuid or number, and add --form"));
+        }
+    };
+    let from = written(common, names[0])?;
+    let to = written(common, names[1])?;
+    let to = to_form.map_or(Ok(to), |form| written(to, Named::Form(form)))?;
+    let [from_tail, to_tail] = [&from, &to].map(|side| side.codec.is_some_and(|it| it.has_tail()));
+    if from_tail != to_tail {
+        return Err(usage("a KSUID has 160 bits, so it converts only to hex and back"));
+    }
+    Ok([from, to])
+}
+
+fn ids(name: &str) -> Result<Side, Failure> {
+    match Codec::find(name) {
+        Some(codec) => Ok(Side { codec: Some(*codec), ..plain(codec.scheme) }),
+        None => scheme(name).map(plain),
+    }
+}
+
+fn plain(scheme: Scheme) -> Side {
+    Side { scheme, codec: None, swap: None }
+}
+
+/// The ids of `side`, written as `how` says.
+fn written(side: Side, how: Named<'_>) -> Result<Side, Failure> {
+    match (how, side.codec) {
+        (Named::Ids(name), _) => ids(name),
+        (Named::Form(Form::Hex), Some(codec)) if !codec.is_form() => {
+            Ok(Side { codec: Some(codec.in_hex()), ..side })
+        }
+        (Named::Form(text), _) => Ok(plain(Scheme { text, ..side.scheme })),
+        (Named::Codec(codec), _) => {
+            let [has, needs] = [&side.scheme, &codec.scheme].map(|it| it.layout.width());
+            let (name, codec_name) = (side.scheme.name, codec.name);
+            if has != needs {
+                return Err(usage(&format!("{codec_name} has {needs} bits, and {name} has {has}")));
+            }
+            Ok(Side { codec: Some(*codec), ..side })
+        }
+    }
+}
+
+pub(super) fn conversion(
+    from: &Scheme,
+    to: &Scheme,
+    namespace: Option<&str>,
+) -> Result<Conversion, Failure> {
+    let carrier = |narrow: &Scheme| Carrier::of(namespace.unwrap_or(narrow.name.as_str()));
+    let conversion = match (from.name.as_str(), to.name.as_str()) {
+        ("uuid-v1", "uuid-v6") => Conversion::V1ToV6,
+        ("uuid-v6", "uuid-v1") => Conversion::V6ToV1,
+        (_, "uuid-v8") if from.layout.width() == 64 => Conversion::Wrap(carrier(from)),
+        ("uuid-v8", _) if to.layout.width() == 64 => Conversion::Unwrap(carrier(to)),
+        (from, to) if from == to => Conversion::SameBits,
+        ("uuid-v7", "ulid") | ("ulid", "uuid-v7") => Conversion::SameBits,
+        ("uuid", _) | (_, "uuid") if from.layout.width() == to.layout.width() => {
+            Conversion::SameBits
+        }
+        (from, to) => {
+            return Err(Failure::Usage(format!(
+                "{from} ids do not convert to {to} ids; uuid-v1 converts to uuid-v6 and back, \
+                     every 64-bit scheme to uuid-v8 and back, and every 128-bit scheme to uuid \
+                     and back"
+            )));
+        }
+    };
+    if namespace.is_some() && !matches!(conversion, Conversion::Wrap(_) | Conversion::Unwrap(_)) {
+        return Err(Failure::Usage("--namespace works only with uuid-v8".into()));
+    }
+    Ok(conversion)
+}
+
+pub(super) fn usage(message: &str) -> Failure {
+    Failure::Usage(message.into())
+}

@@ -1,0 +1,204 @@
+//! `idgen inspect --at` and `--time-column`: finds the flags that decode ids whose times are known.
+
+use std::collections::{HashMap, VecDeque};
+use std::io::{self, Read, Write};
+use std::time::Duration;
+
+use idgen::UnixTime;
+use idgen::clock::{Clock, SystemClock};
+use idgen::config::parse_instant;
+use idgen::input::{Error, Options, Reader, Record, excerpt};
+use idgen_guess::{Dated, Fit, Text, fit};
+use serde_json::json;
+
+use super::Arguments;
+use super::text::{BOLD, percent};
+use crate::arguments::form;
+use crate::count::counted;
+use crate::exit::{Failure, note};
+use crate::input::{self, Id, Source, unreadable};
+use crate::width::{columns, hanging};
+
+/// Only the start of a table is read, and only this many of its rows are used.
+const MAX_BYTES: u64 = 1 << 24;
+const MAX_READ_ROWS: usize = 200_000;
+const MAX_ROWS: usize = 300;
+
+/// Without `--all`, at most this many ways are shown.
+const SHOWN: usize = 3;
+
+/// A time as a person or a database wrote it.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Recorded {
+    time: UnixTime,
+    precision: Duration,
+    is_local: bool,
+}
+
+impl Recorded {
+    /// Unlike other times, this one may lack a zone, as most columns do.
+    pub(super) fn parse(text: &str) -> Result<Self, String> {
+        let text = text.trim().trim_matches(['"', '\'']);
+        let (time, is_local) = match parse_instant(text) {
+            Ok(time) => (time, false),
+            Err(error) => (parse_instant(&format!("{text}Z")).map_err(|_| error)?, true),
+        };
+        let is_unix = !text.contains('-');
+        let clock = text.get(11..).and_then(|rest| rest.split(['+', '-', ' ', '[']).next());
+        let seconds = match clock.unwrap_or_default().matches(':').count() {
+            _ if time.as_nanos() % 1_000_000_000 != 0 => 0,
+            0 if !is_unix => 86_400,
+            1 => 60,
+            _ => 1,
+        };
+        let precision = Duration::from_secs(seconds).max(Duration::from_millis(1));
+        Ok(Self { time, precision, is_local })
+    }
+}
+
+pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let pairs = match &arguments.time_column {
+        Some(name) => of_table(&arguments.source, name)?,
+        None => of_arguments(arguments)?,
+    };
+    let dated = pairs.iter().map(|&(ref id, Recorded { time, precision, is_local })| {
+        let text = Text { id: &id.text, form: id.form.or(form(&arguments.form)) };
+        Dated { text, time, precision, is_local }
+    });
+    let now = arguments.now.unwrap_or_else(|| SystemClock.wall());
+    let mut fits = fit(&dated.collect::<Vec<_>>(), now);
+    let Some(best) = fits.first() else {
+        let cause = "no known format and no epoch since 1970 gives these times";
+        return Err(Failure::Data(format!("{cause}; the ids may hold no time, or another one")));
+    };
+    if best.known.is_none() && pairs.iter().any(|(_, time)| time.is_local) {
+        note("the times have no zone, so the flags give times in the same zone, marked as UTC");
+    }
+    let least = if arguments.all { 0.0 } else { best.probability / 100.0 };
+    fits.retain(|it| it.probability >= least);
+    fits.truncate(if arguments.all { usize::MAX } else { SHOWN });
+    let show =
+        |fit: &Fit| if arguments.json { record(fit, pairs.len()) } else { text(fit, pairs.len()) };
+    let shown =
+        fits.iter().map(show).collect::<Vec<_>>().join(if arguments.json { "" } else { "\n" });
+    Ok(anstream::stdout().write_all(shown.as_bytes())?)
+}
+
+fn of_arguments(arguments: &Arguments) -> Result<Vec<(Id, Recorded)>, Failure> {
+    let mut ids = Vec::new();
+    for argument in &arguments.ids {
+        for id in input::ids_in(argument, &arguments.source)? {
+            ids.push(id.map_err(|invalid| Failure::Data(invalid.to_string()))?);
+        }
+    }
+    if ids.len() != arguments.at.len() {
+        return Err(Failure::Usage("give --at once for each id, in the same order".into()));
+    }
+    Ok(ids.into_iter().zip(arguments.at.iter().copied()).collect())
+}
+
+/// Reads both columns of standard input, and returns some rows from all parts of what was read.
+fn of_table(source: &Source, name: &str) -> Result<Vec<(Id, Recorded)>, Failure> {
+    let failed = |error: Error| unreadable("standard input", &error);
+    let mut bytes = Vec::new();
+    io::stdin().take(MAX_BYTES).read_to_end(&mut bytes).map_err(|error| failed(error.into()))?;
+    let is_cut = bytes.len() as u64 == MAX_BYTES;
+    let column = |source: &Source| {
+        let mut reader = Reader::new(&*bytes, &source.applied_to(Options::ids()))?;
+        let mut records: VecDeque<Record> = VecDeque::new();
+        while records.len() < MAX_READ_ROWS {
+            match reader.read(&mut records) {
+                Ok(true) => {}
+                Err(error) if !is_cut => return Err(error),
+                _ => break,
+            }
+        }
+        // The last record may be cut.
+        records.truncate(
+            MAX_READ_ROWS.min(records.len() - usize::from(is_cut && !records.is_empty())),
+        );
+        Ok(records)
+    };
+    let ids = column(&if source.selects() { source.clone() } else { source.with("id") });
+    let (ids, times) = (ids.map_err(failed)?, column(&source.with(name)).map_err(failed)?);
+    let rows = paired(ids, times);
+    let step = rows.len().div_ceil(MAX_ROWS).max(1);
+    let (mut pairs, mut faults) = (Vec::new(), Vec::new());
+    for (number, id, time) in rows.into_iter().step_by(step) {
+        match Recorded::parse(&time) {
+            Ok(time) => pairs.push((id, time)),
+            Err(error) => faults.push(format!("record {number}: {error}")),
+        }
+    }
+    match faults.first() {
+        Some(fault) if faults.len() >= pairs.len() => Err(Failure::Data(fault.clone())),
+        None if pairs.is_empty() => {
+            Err(Failure::Data(format!("no row has both an id and a time in '{}'", excerpt(name))))
+        }
+        _ => Ok(pairs),
+    }
+}
+
+/// Returns the number, the id and the time of each row that has both.
+fn paired(ids: VecDeque<Record>, times: VecDeque<Record>) -> Vec<(u64, Id, String)> {
+    // Tables and JSON have a record for each row. In a log, only the line tells the row.
+    let is_in_step = ids.len() == times.len();
+    let key = |(at, record): (u64, Record)| (if is_in_step { at } else { record.number }, record);
+    let mut times: HashMap<_, _> = (0..).zip(times).map(key).collect();
+    let pair = |(key, id): (u64, Record)| {
+        Some((id.number, id.value.ok()?, times.remove(&key)?.value.ok()?.text))
+    };
+    (0..).zip(ids).map(key).filter_map(pair).collect()
+}
+
+/// The flags that decode the ids.
+fn flags(fit: &Fit) -> String {
+    let time = fit.scheme.and_then(|scheme| Some((scheme, scheme.timebase?)));
+    match (fit.known, time) {
+        (Some(format), Some((scheme, base))) if format.scheme != Some(scheme) => {
+            format!("--scheme {} --epoch {}", format.name(), base.epoch())
+        }
+        (Some(format), _) => format!("--scheme {}", format.name()),
+        (None, Some((scheme, base))) => {
+            let layout = scheme.layout.to_string();
+            let layout = layout.trim_start_matches("unused=1:");
+            format!("--layout {layout} --epoch {} --tick {:?}", base.epoch(), base.tick())
+        }
+        (None, None) => String::new(),
+    }
+}
+
+/// The number of bits below the time, in an unknown system.
+fn shift(fit: &Fit) -> Option<u8> {
+    Some(fit.scheme.filter(|_| fit.known.is_none())?.layout.field("tick")?.offset())
+}
+
+fn text(fit: &Fit, ids: usize) -> String {
+    let mut rows = vec![
+        ("guess", percent(fit.probability)),
+        ("why", fit.why.clone()),
+        ("fits", format!("{} to within {:?}", counted(ids as u64, "time"), fit.error)),
+    ];
+    rows.extend(shift(fit).map(|bits| {
+        ("shift", format!("{bits} bits; how node id and sequence share them is assumed"))
+    }));
+    let row =
+        |(label, text): &(&str, String)| hanging(&format!("  {label:<6} "), 9, text, columns());
+    format!("{BOLD}{}{BOLD:#}\n\n{}", flags(fit), rows.iter().map(row).collect::<String>())
+}
+
+fn record(fit: &Fit, ids: usize) -> String {
+    let base = fit.scheme.and_then(|scheme| scheme.timebase);
+    input::json_line(&json!({
+        "flags": flags(fit),
+        "scheme": fit.known.map(|format| format.name()),
+        "layout": fit.scheme.map(|scheme| scheme.layout.to_string()),
+        "epoch": base.map(|base| base.epoch().to_string()),
+        "tick_nanos": base.map(|base| base.tick_nanos()),
+        "shift": shift(fit),
+        "ids": ids,
+        "error_seconds": fit.error.as_secs_f64(),
+        "probability": (fit.probability * 1e3).round() / 1e3,
+        "why": fit.why,
+    }))
+}

@@ -1,0 +1,109 @@
+//! Lets `idgen verify` read the ids of other systems.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use idgen::layout::{Field, Kind, Layout};
+use idgen::text::Form;
+use idgen::{Name, Scheme, UnixTime};
+use idgen_guess::{Codec, Format, Spelling, find, read};
+use idgen_verify::Notation;
+
+/// The layout of a hash.
+const HASHED: Layout =
+    Layout::new(128, &[Field::new(Kind::Data, 64).named("high"), Field::new(Kind::Data, 64)]);
+
+/// An odd number that spreads the tail of a KSUID over the 96 random bits of its word.
+const SPREAD: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c061;
+
+/// A notation that is no text form.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Written {
+    Codec(&'static Codec),
+    /// Shortcodes, decimal ids, or decimal ids with the id of a user.
+    Instagram(&'static Codec, &'static Format),
+    /// Ids that are no numbers, such as NanoIDs. Their hashes are compared.
+    Hashed(&'static Format),
+}
+
+impl Written {
+    /// Whether a name stands for ids that only a notation can read.
+    pub(super) fn is_needed(name: &str) -> bool {
+        Codec::find(name).is_some() || find(name).is_some_and(|format| format.scheme.is_none())
+    }
+
+    /// The notation for ids of this name that begin with `first`; `None` if a text form will do.
+    pub(super) fn choose(name: &str, first: &[&str], now: UnixTime) -> Option<Self> {
+        let (shortcode, instagram) = (Codec::find("shortcode")?, find("instagram")?);
+        let has_no_form = |id: &&str| {
+            let spelling = read(instagram, (*id).into(), now).map(|it| it.spelling);
+            matches!(spelling, Some(Spelling::Base64 | Spelling::WithUser))
+        };
+        let [(short, fitting), _] = Codec::of_short_uuids(first);
+        match name {
+            "instagram"
+                if 2 * first.iter().copied().filter(has_no_form).count() < first.len().max(1) =>
+            {
+                None
+            }
+            "instagram" | "shortcode" => Some(Self::Instagram(shortcode, instagram)),
+            "shortuuid" if 2 * fitting > first.len() => Some(Self::Codec(short)),
+            _ => (Codec::find(name).map(Self::Codec))
+                .or(find(name).filter(|format| format.scheme.is_none()).map(Self::Hashed)),
+        }
+    }
+
+    pub(super) fn scheme(self) -> Scheme {
+        match self {
+            Self::Codec(codec) | Self::Instagram(codec, _) => codec.scheme,
+            Self::Hashed(format) => Scheme {
+                name: Name::new(format.name()),
+                layout: HASHED,
+                timebase: None,
+                text: Form::Hex,
+            },
+        }
+    }
+}
+
+impl Notation for Written {
+    fn name(&self) -> &str {
+        match self {
+            Self::Codec(codec) => codec.name,
+            Self::Instagram(_, format) | Self::Hashed(format) => format.name(),
+        }
+    }
+
+    fn word(&self, text: &str) -> Option<u128> {
+        match self {
+            Self::Codec(codec) => {
+                let (word, tail) = codec.parse(text)?;
+                Some(word ^ (u128::from(tail) * SPREAD % (1 << 96)))
+            }
+            Self::Instagram(codec, _) if (9..=11).contains(&text.len()) => {
+                Some(codec.parse(text)?.0)
+            }
+            Self::Instagram(_, format) => {
+                let reading = read(format, text.into(), UnixTime::EPOCH)?;
+                let is_decimal = [Spelling::WithUser, Spelling::Form(Form::Decimal)];
+                reading.word.filter(|_| is_decimal.contains(&reading.spelling))
+            }
+            Self::Hashed(format) => {
+                read(format, text.into(), UnixTime::EPOCH)?;
+                let half = |salt: u8| {
+                    let mut hasher = DefaultHasher::new();
+                    (salt, text).hash(&mut hasher);
+                    u128::from(hasher.finish())
+                };
+                Some((half(0) << 64) | half(1))
+            }
+        }
+    }
+
+    fn text(&self, word: u128) -> Option<String> {
+        match self {
+            Self::Codec(codec) => (!codec.has_tail()).then(|| codec.write(word, 0)),
+            Self::Instagram(..) => Some(word.to_string()),
+            Self::Hashed(_) => None,
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Converts one id, for `idgen convert`.
+
+use idgen::text::Form;
+use idgen::uuid::{Carrier, UuidV1, UuidV6};
+use idgen::{Id, Scheme};
+use idgen_guess::{Codec, Swap};
+use idgen_input::is_plain;
+
+use crate::batch::Quick;
+
+/// The ids on one side of a conversion.
+#[derive(Clone, Copy, Debug)]
+pub struct Side {
+    /// Their scheme, with the text form to use.
+    pub scheme: Scheme,
+    /// Their notation, if it is not that text form.
+    pub codec: Option<Codec>,
+    /// The order of their bytes, if it is not the standard one.
+    pub swap: Option<Swap>,
+}
+
+/// What happens to the bits.
+#[derive(Debug)]
+pub enum Conversion {
+    /// They stay.
+    SameBits,
+    /// A UUID of version 1 becomes one of version 6.
+    V1ToV6,
+    /// The reverse.
+    V6ToV1,
+    /// A 64-bit id goes into a UUID of version 8.
+    Wrap(Carrier),
+    /// The reverse.
+    Unwrap(Carrier),
+}
+
+/// Converts and writes ids.
+#[derive(Debug)]
+pub struct Converter {
+    /// The given ids.
+    pub from: Side,
+    /// The converted ids.
+    pub to: Side,
+    /// What happens between the two.
+    pub conversion: Conversion,
+    /// Whether to write upper case.
+    pub upper: bool,
+    /// Whether to write braces around an id.
+    pub braces: bool,
+}
+
+type Fault = Box<dyn std::error::Error>;
+
+impl Converter {
+    /// Appends the converted id, without a line end. [`Codec`] explains word and tail.
+    ///
+    /// # Errors
+    /// If the id does not fit one of the schemes. Nothing is appended then.
+    pub fn append(&self, given: u128, tail: u32, out: &mut Vec<u8>) -> Result<(), Fault> {
+        let Self { from, to, .. } = self;
+        let word = from.swap.map_or(given, |swap| swap.undo(given));
+        from.scheme.layout.check(word)?;
+        let word = self.conversion.apply(word)?;
+        to.scheme.layout.check(word)?;
+        let word = to.swap.map_or(word, |swap| swap.apply(word));
+        let start = out.len();
+        if self.braces {
+            out.push(b'{');
+        }
+        match &to.codec {
+            Some(codec) => out.extend_from_slice(codec.write(word, tail).as_bytes()),
+            None => out.extend_from_slice(to.scheme.format(word).as_bytes()),
+        }
+        if self.upper {
+            out[start..].make_ascii_uppercase();
+        }
+        if self.braces {
+            out.push(b'}');
+        }
+        Ok(())
+    }
+}
+
+impl Quick for Converter {
+    fn answer(&self, text: &str, form: Option<Form>, out: &mut Vec<u8>) -> bool {
+        let Side { scheme, codec, .. } = &self.from;
+        let form = form.unwrap_or(scheme.text);
+        let id = match codec {
+            Some(codec) => codec.parse(text).filter(|_| is_plain(text.trim_end_matches('='))),
+            None if scheme.layout.width() == 64 => {
+                form.decode::<u64>(text).ok().map(|it| (it.into(), 0))
+            }
+            None => form.decode::<u128>(text).ok().map(|word| (word, 0)),
+        };
+        let is_done = id.is_some_and(|(word, tail)| self.append(word, tail, out).is_ok());
+        if is_done {
+            out.push(b'\n');
+        }
+        is_done
+    }
+}
+
+impl Conversion {
+    fn apply(&self, word: u128) -> Result<u128, Fault> {
+        Ok(match self {
+            Self::SameBits => word,
+            Self::V1ToV6 => UuidV6::from_v1(Id::<UuidV1>::from_word(word)?).word(),
+            Self::V6ToV1 => UuidV1::from_v6(Id::<UuidV6>::from_word(word)?).word(),
+            Self::Wrap(carrier) => {
+                carrier.wrap(u64::try_from(word).map_err(|_| "it has more than 64 bits")?).word()
+            }
+            Self::Unwrap(carrier) => carrier.unwrap(Id::from_word(word)?)?.into(),
+        })
+    }
+}

@@ -1,0 +1,98 @@
+//! Repairs the rows of a table with vertical bars, if a cell contains a bar or a line break.
+//!
+//! SQL clients pad each cell, so the header tells where the borders of the columns are. Any other
+//! bar belongs to a cell.
+
+use std::borrow::Cow;
+
+/// Stands for a bar inside a cell while a row is split. It is the ASCII unit separator.
+pub(crate) const INNER_BAR: u8 = 0x1F;
+
+/// How clients measure a character: in columns of a terminal, in characters, or in bytes.
+const WIDTHS: [fn(char) -> usize; 3] = [columns, |_| 1, char::len_utf8];
+
+/// The borders of a table's columns.
+#[derive(Debug)]
+pub(crate) struct Borders {
+    /// Their offsets in the header, for each way to measure them.
+    offsets: [Vec<usize>; 3],
+    /// Whether each row begins and ends with a bar.
+    is_boxed: bool,
+}
+
+impl Borders {
+    pub(crate) fn of(header: &str) -> Self {
+        let offsets = WIDTHS.map(|width| bars(header, width).map(|(offset, _)| offset).collect());
+        Self { offsets, is_boxed: header.trim().starts_with(is_bar) && ends_with_bar(header) }
+    }
+
+    /// Returns the row with `INNER_BAR` in place of each bar that is not a border. If the row does
+    /// not line up with the header, only Markdown's `\|` counts as such a bar.
+    pub(crate) fn masked<'a>(&self, row: &'a str) -> Cow<'a, str> {
+        if row.matches(is_bar).count() <= self.offsets[0].len() {
+            return row.into();
+        }
+        let inner = char::from(INNER_BAR).to_string();
+        for (width, offsets) in WIDTHS.into_iter().zip(&self.offsets) {
+            let is_border = |(offset, _): &(usize, usize)| offsets.binary_search(offset).is_ok();
+            let (borders, others): (Vec<_>, Vec<_>) = bars(row, width).partition(is_border);
+            if borders.len() == offsets.len() {
+                let is_inner = |at| others.binary_search_by_key(&at, |&(_, at)| at).is_ok();
+                let mask = |(at, part)| if is_inner(at) { INNER_BAR.into() } else { part };
+                return row.char_indices().map(mask).collect::<String>().into();
+            }
+        }
+        row.replace("\\|", &inner).into()
+    }
+
+    /// Whether a row of a boxed table lacks its last borders. MySQL prints a line break as it is, so
+    /// the row then continues in the next line.
+    pub(crate) fn is_open(&self, row: &str) -> bool {
+        self.is_boxed && row.trim_start().starts_with(is_bar) && !self.is_whole(row)
+    }
+
+    /// Whether the text is a complete row of a boxed table.
+    pub(crate) fn is_whole(&self, row: &str) -> bool {
+        row.trim_start().starts_with(is_bar)
+            && ends_with_bar(row)
+            && row.matches(is_bar).count() >= self.offsets[0].len()
+    }
+}
+
+/// Whether the row may have psql's mark for a cell that continues in the next line.
+pub(crate) fn is_continued(row: &str) -> bool {
+    ["+|", "↵│", "+│"].iter().any(|mark| row.contains(mark)) || row.ends_with(['+', '↵'])
+}
+
+/// The offset of each bar in this measure, and in bytes.
+fn bars(row: &str, width: fn(char) -> usize) -> impl Iterator<Item = (usize, usize)> {
+    let mut offset = 0;
+    row.char_indices().filter_map(move |(at, part)| {
+        offset += width(part);
+        is_bar(part).then_some((offset, at))
+    })
+}
+
+fn is_bar(character: char) -> bool {
+    matches!(character, '|' | '│')
+}
+
+fn ends_with_bar(row: &str) -> bool {
+    row.trim_end().ends_with(is_bar)
+}
+
+/// The width of a character in a terminal. Only the large blocks of wide characters count as wide.
+/// A row with other wide characters and an inner bar is reported as invalid.
+fn columns(character: char) -> usize {
+    match character {
+        '\u{300}'..='\u{36f}' | '\u{200b}'..='\u{200f}' | '\u{fe00}'..='\u{fe0f}' => 0,
+        '\u{1100}'..='\u{115f}'
+        | '\u{2e80}'..='\u{a4cf}'
+        | '\u{ac00}'..='\u{d7a3}'
+        | '\u{f900}'..='\u{faff}'
+        | '\u{ff00}'..='\u{ff60}'
+        | '\u{1f300}'..='\u{1faff}'
+        | '\u{20000}'..='\u{3fffd}' => 2,
+        _ => 1,
+    }
+}

@@ -1,0 +1,151 @@
+//! Decompresses gzip, Zstandard, xz and bzip2.
+//!
+//! **Invariant:** every member of a concatenated file is read, and a file that is cut off or damaged
+//! is an error. Otherwise a duplicate could go unnoticed.
+
+use std::cell::Cell;
+use std::io::{self, BufRead, BufReader, Cursor, Read};
+use std::rc::Rc;
+
+use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
+use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
+
+type Source<'a> = Box<dyn Read + 'a>;
+
+/// The greatest window, in KiB. It is that of the Zstandard decoder, and twice that of `xz -9`.
+const MAX_WINDOW_KIB: u32 = 128 << 10;
+
+/// The first bytes of each format. `None` stands for any byte.
+const MAGIC: [(Format, &[Option<u8>]); 5] = [
+    (Format::Gzip, &[Some(0x1F), Some(0x8B)]),
+    (Format::Zstandard, &[Some(0x28), Some(0xB5), Some(0x2F), Some(0xFD)]),
+    // A frame to skip, as pzstd writes first.
+    (Format::Zstandard, &[Some(0x50), Some(0x2A), Some(0x4D), Some(0x18)]),
+    (Format::Xz, &[Some(0xFD), Some(b'7'), Some(b'z'), Some(b'X'), Some(b'Z')]),
+    (
+        Format::Bzip2,
+        &[Some(b'B'), Some(b'Z'), Some(b'h'), None, Some(b'1'), Some(b'A'), Some(b'Y')],
+    ),
+];
+
+#[derive(Clone, Copy, Debug)]
+enum Format {
+    Gzip,
+    Zstandard,
+    Xz,
+    Bzip2,
+}
+
+/// Returns the source's bytes, decompressed if they are compressed. In that case, it also returns
+/// the count of compressed bytes that have been read.
+pub(crate) fn decompressed(
+    mut source: Source<'_>,
+) -> io::Result<(Source<'_>, Option<Rc<Cell<u64>>>)> {
+    // Read no more than is needed to decide, because a pipe may send nothing more for a long time.
+    let mut start = Vec::new();
+    let format = loop {
+        let begins = |magic: &[Option<u8>]| {
+            magic.iter().zip(&start).all(|(wanted, byte)| wanted.is_none_or(|it| it == *byte))
+        };
+        match MAGIC.iter().find(|(_, magic)| begins(magic)) {
+            Some(&(format, magic)) if start.len() == magic.len() => break format,
+            Some(_) if source.by_ref().take(1).read_to_end(&mut start)? == 0 => {
+                return Ok((Box::new(Cursor::new(start)), None));
+            }
+            Some(_) => {}
+            None => return Ok((Box::new(Cursor::new(start).chain(source)), None)),
+        }
+    };
+    let count = Rc::new(Cell::new(0));
+    let counted =
+        Counted { source: Box::new(Cursor::new(start).chain(source)), count: count.clone() };
+    let source = BufReader::with_capacity(1 << 16, counted);
+    let (name, decoder): (_, Source<'_>) = match format {
+        Format::Gzip => ("gzip", Box::new(flate2::bufread::MultiGzDecoder::new(source))),
+        Format::Zstandard => ("Zstandard", Box::new(Frames { source, frame: None })),
+        Format::Xz => {
+            ("xz", Box::new(lzma_rust2::XzReader::new_mem_limit(source, true, MAX_WINDOW_KIB)))
+        }
+        Format::Bzip2 => ("bzip2", Box::new(bzip2::bufread::MultiBzDecoder::new(source))),
+    };
+    Ok((Box::new(Named { name, decoder }), Some(count)))
+}
+
+struct Counted<'a> {
+    source: Source<'a>,
+    count: Rc<Cell<u64>>,
+}
+
+impl Read for Counted<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let got = self.source.read(buffer)?;
+        self.count.set(self.count.get() + got as u64);
+        Ok(got)
+    }
+}
+
+/// Names the format in the errors of its decoder.
+struct Named<'a> {
+    name: &'static str,
+    decoder: Source<'a>,
+}
+
+impl Read for Named<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.decoder.read(buffer).map_err(|error| {
+            let (name, why) = (self.name, crate::escape::excerpt(&error.to_string()));
+            io::Error::new(error.kind(), format!("its {name} data is cut off or damaged ({why})"))
+        })
+    }
+}
+
+/// Decodes all frames of a Zstandard file. The library's own reader stops after the first, and does
+/// not compare checksums.
+struct Frames<'a> {
+    source: BufReader<Counted<'a>>,
+    frame: Option<FrameDecoder>,
+}
+
+impl Frames<'_> {
+    /// Begins the next frame, or skips it if it has no data.
+    fn begin(&mut self) -> io::Result<()> {
+        let mut frame = FrameDecoder::new();
+        match frame.init(&mut self.source) {
+            Ok(()) => self.frame = Some(frame),
+            Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame {
+                length,
+                ..
+            })) => {
+                let mut skipped = self.source.by_ref().take(length.into());
+                if io::copy(&mut skipped, &mut io::sink())? < length.into() {
+                    return Err(io::ErrorKind::UnexpectedEof.into());
+                }
+            }
+            Err(error) => return Err(io::Error::other(error)),
+        }
+        Ok(())
+    }
+}
+
+impl Read for Frames<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            match &mut self.frame {
+                None if self.source.fill_buf()?.is_empty() => return Ok(0),
+                None => self.begin()?,
+                Some(frame) if frame.can_collect() > 0 => return frame.read(buffer),
+                Some(frame) if frame.is_finished() => {
+                    let stored = frame.get_checksum_from_data();
+                    if stored.is_some() && stored != frame.get_calculated_checksum() {
+                        return Err(io::Error::other("wrong checksum"));
+                    }
+                    self.frame = None;
+                }
+                Some(frame) => {
+                    let one = BlockDecodingStrategy::UptoBlocks(1);
+                    frame.decode_blocks(&mut self.source, one).map_err(io::Error::other)?;
+                }
+            }
+        }
+    }
+}

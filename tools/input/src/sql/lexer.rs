@@ -1,0 +1,203 @@
+//! Splits SQL into tokens, one byte at a time.
+
+use crate::error::MAX_LINE_BYTES;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Token {
+    /// A keyword, a name or a number.
+    Word,
+    /// A name in double quotes or backticks.
+    Name,
+    /// A string.
+    Text,
+    Symbol(u8),
+}
+
+/// Whether a backslash in a string escapes the next character.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Dialect {
+    /// It does, except before a quote that seems to end a value.
+    #[default]
+    Unknown,
+    /// It does.
+    MySql,
+    /// It does not, as in PostgreSQL and SQLite.
+    Standard,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum State {
+    #[default]
+    Between,
+    Word,
+    /// After `-` or `/`, which may begin a comment.
+    Opener(u8),
+    LineComment,
+    BlockComment {
+        is_after_star: bool,
+    },
+    /// Inside these quotes.
+    Quoted(u8),
+    AfterBackslash(u8),
+    /// After a quote that ends the token, unless it is doubled.
+    AfterQuote(u8),
+    /// After `\'` in an unknown dialect.
+    AfterDoubtfulQuote,
+    /// Inside the `$tag$` that opens a string of PostgreSQL.
+    Tag,
+    /// Inside such a string, after this many bytes of the closing tag.
+    Tagged(usize),
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Lexer {
+    state: State,
+    pub(super) dialect: Dialect,
+    /// The content of the last token, without quotes and escapes. It is cut after
+    /// `MAX_LINE_BYTES + 1` bytes.
+    pub(super) text: Vec<u8>,
+    /// Whether a backslash is an escape in the present string.
+    has_escapes: bool,
+    tag: Vec<u8>,
+}
+
+impl Lexer {
+    pub(super) fn is_between_tokens(&self) -> bool {
+        self.state == State::Between
+    }
+
+    /// Whether the last token is this keyword.
+    pub(super) fn is(&self, keyword: &str) -> bool {
+        self.text.eq_ignore_ascii_case(keyword.as_bytes())
+    }
+
+    /// Returns the token that ends at this byte, if any, and whether the byte is used up. If it is
+    /// not, the caller must pass it again.
+    pub(super) fn step(&mut self, byte: u8) -> (Option<Token>, bool) {
+        let is_word = byte.is_ascii_alphanumeric() || byte == b'_' || byte >= 0x80;
+        self.state = match (self.state, byte) {
+            (State::Between, _) => return (self.begin(byte, is_word), true),
+            (State::Word, b'\'') if self.is("e") || self.is("n") => {
+                self.has_escapes = self.is("e") || self.dialect != Dialect::Standard;
+                self.text.clear();
+                State::Quoted(byte)
+            }
+            (State::Word, _) if is_word || byte == b'$' => self.keep(byte, State::Word),
+            (State::Word, _) => return self.end(Token::Word, false),
+            (State::Opener(b'-'), b'-') => State::LineComment,
+            (State::Opener(b'/'), b'*') => State::BlockComment { is_after_star: false },
+            (State::Opener(first), _) => return self.end(Token::Symbol(first), false),
+            (State::LineComment, b'\n') | (State::BlockComment { is_after_star: true }, b'/') => {
+                self.end_comment()
+            }
+            (State::LineComment, _) => self.keep(byte, State::LineComment),
+            (State::BlockComment { .. }, _) => {
+                self.keep(byte, State::BlockComment { is_after_star: byte == b'*' })
+            }
+            (State::Quoted(quote), _) if byte == quote => State::AfterQuote(quote),
+            (State::Quoted(quote), b'\\') if self.has_escapes => State::AfterBackslash(quote),
+            (State::Quoted(_), _) => self.keep(byte, self.state),
+            (State::AfterBackslash(b'\''), b'\'') if self.dialect == Dialect::Unknown => {
+                State::AfterDoubtfulQuote
+            }
+            (State::AfterBackslash(quote), _) => self.keep(unescaped(byte), State::Quoted(quote)),
+            (State::AfterQuote(quote), _) if byte == quote => self.keep(byte, State::Quoted(quote)),
+            (State::AfterQuote(b'\''), _) => return self.end(Token::Text, false),
+            (State::AfterQuote(_), _) => return self.end(Token::Name, false),
+            (State::AfterDoubtfulQuote, b',' | b')') => {
+                self.keep(b'\\', State::Between);
+                return self.end(Token::Text, false);
+            }
+            (State::AfterDoubtfulQuote, _) => {
+                self.state = self.keep(b'\'', State::Quoted(b'\''));
+                return (None, false);
+            }
+            (State::Tag, _) if byte == b'$' || (is_word && self.tag.len() < 64) => {
+                self.tag.push(byte);
+                if byte == b'$' { State::Tagged(0) } else { State::Tag }
+            }
+            (State::Tag, _) => return self.end(Token::Symbol(b'$'), false),
+            (State::Tagged(seen), _) if byte != self.tag[seen] => {
+                self.keep(byte, State::Tagged((byte == b'$').into()))
+            }
+            (State::Tagged(seen), _) if seen + 1 < self.tag.len() => {
+                self.keep(byte, State::Tagged(seen + 1))
+            }
+            (State::Tagged(seen), _) => {
+                if self.text.len() <= MAX_LINE_BYTES {
+                    self.text.truncate(self.text.len() - seen);
+                }
+                return self.end(Token::Text, true);
+            }
+        };
+        (None, true)
+    }
+
+    fn begin(&mut self, byte: u8, is_word: bool) -> Option<Token> {
+        self.text.clear();
+        self.state = match byte {
+            _ if is_word => self.keep(byte, State::Word),
+            _ if byte.is_ascii_whitespace() || byte == 0x1A => State::Between,
+            b'-' | b'/' => State::Opener(byte),
+            // A backslash begins a command of psql.
+            b'\\' => State::LineComment,
+            b'#' if self.dialect == Dialect::MySql => State::LineComment,
+            b'\'' | b'"' | b'`' => {
+                if byte == b'`' {
+                    self.learn(Dialect::MySql);
+                }
+                self.has_escapes = byte != b'`' && self.dialect != Dialect::Standard;
+                State::Quoted(byte)
+            }
+            b'$' if self.dialect != Dialect::MySql => {
+                self.tag = vec![byte];
+                State::Tag
+            }
+            _ => return Some(Token::Symbol(byte)),
+        };
+        None
+    }
+
+    /// Sets the dialect, unless an earlier sign has told it.
+    pub(super) fn learn(&mut self, dialect: Dialect) {
+        if self.dialect == Dialect::Unknown {
+            self.dialect = dialect;
+        }
+    }
+
+    fn end_comment(&mut self) -> State {
+        if self.text.starts_with(b" PostgreSQL database") {
+            self.learn(Dialect::Standard);
+        } else if self.text.starts_with(b"!") {
+            self.learn(Dialect::MySql);
+        }
+        State::Between
+    }
+
+    fn keep(&mut self, byte: u8, next: State) -> State {
+        if self.text.len() <= MAX_LINE_BYTES {
+            self.text.push(byte);
+        }
+        next
+    }
+
+    fn end(&mut self, token: Token, is_used: bool) -> (Option<Token>, bool) {
+        self.state = State::Between;
+        (Some(token), is_used)
+    }
+}
+
+/// The byte that a backslash and this byte stand for, in MySQL's strings and in PostgreSQL's `COPY`.
+pub(super) fn unescaped(byte: u8) -> u8 {
+    match byte {
+        b'0' => 0,
+        b'b' => 8,
+        b't' => b'\t',
+        b'n' => b'\n',
+        b'v' => 11,
+        b'f' => 12,
+        b'r' => b'\r',
+        b'Z' => 0x1A,
+        _ => byte,
+    }
+}

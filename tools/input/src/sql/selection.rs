@@ -1,0 +1,106 @@
+//! Finds the selected column among the tables of a dump.
+
+use std::collections::HashMap;
+
+use super::row::Place;
+use crate::error::{Error, listed};
+use crate::escape::excerpt;
+use crate::words::is_same_name;
+
+/// The greatest number of names of columns that are remembered.
+const MAX_NAMES: usize = 100_000;
+
+#[derive(Debug, Default)]
+pub(super) struct Selection {
+    /// The parts of `orders.id`. A `*` at the end of the table stands for any characters.
+    table: Option<String>,
+    column: Option<String>,
+    /// The columns of each `CREATE TABLE` so far, and the number of all their names.
+    created: HashMap<String, Vec<String>>,
+    names: usize,
+    /// The table whose values are read.
+    chosen: Option<String>,
+    /// The first columns that were not selected, as `table.column`.
+    others: Vec<String>,
+}
+
+impl Selection {
+    pub(super) fn new(selection: Option<&str>) -> Self {
+        let (table, column) = match selection.and_then(|name| name.rsplit_once('.')) {
+            Some((table, column)) => (Some(table), Some(column)),
+            None => (None, selection),
+        };
+        Self { table: table.map(Into::into), column: column.map(Into::into), ..Self::default() }
+    }
+
+    pub(super) fn create(&mut self, table: &str, columns: Vec<String>) {
+        self.names += columns.len() + 1;
+        if self.names <= MAX_NAMES {
+            self.created.insert(table.into(), columns);
+        }
+    }
+
+    /// Whether the table may be the selected one.
+    pub(super) fn allows(&self, table: &str) -> bool {
+        let unqualified = table.rsplit('.').next().unwrap_or(table);
+        let fits = |wanted: &str, name: &str| match wanted.strip_suffix('*') {
+            Some(start) => name.starts_with(start),
+            None => name.eq_ignore_ascii_case(wanted),
+        };
+        self.table.as_deref().is_none_or(|it| fits(it, table) || fits(it, unqualified))
+    }
+
+    /// Returns where the values are in the rows of a statement, or `None` if it has none. `columns`
+    /// is empty if the statement names no columns.
+    pub(super) fn place(
+        &mut self,
+        table: &str,
+        columns: &[String],
+    ) -> Result<Option<Place>, Error> {
+        let created = self.created.get(table).map_or(&[][..], |names| names);
+        let columns = if columns.is_empty() { created } else { columns };
+        let wanted = self.column.as_deref().unwrap_or("id");
+        let count = Some(columns.len()).filter(|&count| count > 0);
+        let index = match wanted.parse::<usize>() {
+            _ if !self.allows(table) => None,
+            Ok(number) => number.checked_sub(1).filter(|&at| count.is_none_or(|all| at < all)),
+            Err(_) if columns.is_empty() => {
+                return Err(problem(format!("it does not name the columns of {}", excerpt(table))));
+            }
+            Err(_) => (columns.iter().position(|name| name == wanted))
+                .or_else(|| columns.iter().position(|name| is_same_name(name, wanted))),
+        };
+        let Some(index) = index else {
+            for name in columns.iter().map(|column| format!("{table}.{column}")) {
+                if self.others.len() <= 30 && !self.others.contains(&name) {
+                    self.others.push(name);
+                }
+            }
+            return Ok(None);
+        };
+        // Equal ids in two tables are usually no fault, so the caller must ask for several tables.
+        let chosen = self.chosen.get_or_insert_with(|| table.into());
+        if chosen != table && !self.table.as_deref().is_some_and(|it| it.ends_with('*')) {
+            let [wanted, one, other] = [wanted, chosen, table].map(excerpt);
+            return Err(problem(format!("both {one} and {other} have the column '{wanted}'")));
+        }
+        Ok(Some(Place { index, count }))
+    }
+
+    /// Fails if no statement had the column.
+    pub(super) fn end(&self) -> Result<(), Error> {
+        if self.chosen.is_some() {
+            return Ok(());
+        }
+        let table = self.table.as_deref().map(|name| format!("{name}.")).unwrap_or_default();
+        let wanted = excerpt(&(table + self.column.as_deref().unwrap_or("id")));
+        Err(problem(match &*self.others {
+            [] => format!("it has no rows with the column '{wanted}'"),
+            others => format!("no table with rows has the column '{wanted}' ({})", listed(others)),
+        }))
+    }
+}
+
+fn problem(problem: String) -> Error {
+    Error::Dump { problem }
+}

@@ -1,0 +1,317 @@
+//! Follows the statements of a dump, and passes on the selected cell of each row.
+
+use std::mem;
+
+use super::lexer::{Dialect, Lexer, Token};
+use super::row::Row;
+use super::selection::Selection;
+use crate::encoding::{MARK, lenient};
+use crate::error::{Error, Fault, MAX_ID_BYTES};
+use crate::options::Content;
+use crate::record::Sink;
+
+/// More columns than any database allows in a table.
+const MAX_COLUMNS: usize = 32_768;
+
+/// Words that may stand between a statement's first word and the name of its table.
+const BEFORE_NAME: [&str; 10] =
+    ["into", "ignore", "or", "replace", "delayed", "low_priority", "if", "not", "exists", "abort"];
+
+/// Words that begin an item of `CREATE TABLE` that is not a column.
+const CONSTRAINTS: [&str; 10] = [
+    "primary",
+    "key",
+    "unique",
+    "constraint",
+    "foreign",
+    "index",
+    "check",
+    "fulltext",
+    "spatial",
+    "exclude",
+];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Statement {
+    Create,
+    Insert,
+    Copy,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    Start,
+    /// In a statement without values.
+    Skipped,
+    /// After `CREATE`.
+    Create,
+    /// In a trigger or a function, before and after its `BEGIN`. Its statements are not data.
+    Routine,
+    Body {
+        is_after_semicolon: bool,
+    },
+    /// After MySQL's `DELIMITER`, and this many further tokens.
+    Delimiter(usize),
+    /// Before, in or after the table's name.
+    Head(Statement),
+    Columns {
+        of: Statement,
+        is_at_name: bool,
+    },
+    /// Between the rows of `VALUES`, and inside one.
+    Rows,
+    Row,
+    /// Between `FROM` and the `;` of `COPY`, in the rest of that line, and in its rows.
+    CopyHead,
+    CopyStart,
+    CopyRows,
+}
+
+/// Reads a dump as its bytes arrive.
+#[derive(Debug)]
+pub(crate) struct Dump {
+    content: Content,
+    selection: Selection,
+    lexer: Lexer,
+    state: State,
+    row: Row,
+    table: String,
+    columns: Vec<String>,
+    /// The number of open brackets in a list of columns or in a row.
+    depth: usize,
+    /// Whether MySQL's delimiter is not `;`. Only routines come then.
+    has_other_delimiter: bool,
+    line: u64,
+    /// Whether the last byte ended a line, and whether the present token began a line.
+    is_after_line: bool,
+    begins_line: bool,
+}
+
+impl Dump {
+    pub(crate) fn new(selection: Option<&str>, content: Content) -> Self {
+        Self {
+            content,
+            selection: Selection::new(selection),
+            lexer: Lexer::default(),
+            state: State::Start,
+            row: Row::default(),
+            table: String::new(),
+            columns: Vec::new(),
+            depth: 0,
+            has_other_delimiter: false,
+            line: 1,
+            is_after_line: true,
+            begins_line: true,
+        }
+    }
+
+    pub(crate) fn feed(&mut self, bytes: &[u8], sink: &mut dyn Sink) -> Result<(), Error> {
+        for &byte in bytes {
+            match (self.state, byte) {
+                (State::CopyRows, b'\n') if self.row.ends_copy() => self.state = State::Start,
+                (State::CopyStart | State::CopyRows, b'\n') => {
+                    if mem::replace(&mut self.state, State::CopyRows) == State::CopyRows {
+                        self.row.end(self.content, sink);
+                    }
+                    self.row.begin(self.line + 1);
+                }
+                (State::CopyRows, _) => self.row.copied(byte),
+                (State::CopyStart, _) => {}
+                _ => self.lex(byte, sink)?,
+            }
+            self.is_after_line = byte == b'\n';
+            self.line += u64::from(self.is_after_line);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn end(&mut self, sink: &mut dyn Sink) -> Result<(), Error> {
+        if !self.is_after_line {
+            self.feed(b"\n", sink)?;
+        }
+        // Rows of `COPY` are often cut out of a dump without their end mark, so that is no fault.
+        let is_complete = self.lexer.is_between_tokens() && self.state != State::Row;
+        if !is_complete {
+            self.row.refuse(Fault::Sql("it ends inside a row, a quote or a comment"), sink);
+        }
+        self.selection.end()
+    }
+
+    fn lex(&mut self, byte: u8, sink: &mut dyn Sink) -> Result<(), Error> {
+        loop {
+            if self.lexer.is_between_tokens() {
+                self.begins_line = self.is_after_line;
+            }
+            let (token, is_used) = self.lexer.step(byte);
+            if token == Some(Token::Word) && self.lexer.text.starts_with(MARK) {
+                self.lexer.text.drain(..MARK.len());
+            }
+            if let Some(token) = token {
+                self.state = self.after(token, sink)?;
+            }
+            if is_used {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Returns the state after a token.
+    fn after(&mut self, token: Token, sink: &mut dyn Sink) -> Result<State, Error> {
+        let is = |keyword: &str| token == Token::Word && self.lexer.is(keyword);
+        let is_end = token == Token::Symbol(b';');
+        // SQL Server's scripts have no semicolons.
+        let begins =
+            self.begins_line && ["insert", "create", "copy", "delimiter"].into_iter().any(is);
+        Ok(match self.state {
+            State::Delimiter(seen) if !self.begins_line => {
+                self.has_other_delimiter = seen > 0 || !is_end;
+                State::Delimiter(seen + 1)
+            }
+            _ if self.has_other_delimiter && !(self.begins_line && is("delimiter")) => State::Start,
+            State::Start | State::Delimiter(_) => self.first_word(token),
+            State::Skipped | State::Rows if begins => self.first_word(token),
+            State::Body { is_after_semicolon } if is("end") => {
+                if is_after_semicolon || self.begins_line { State::Skipped } else { self.state }
+            }
+            State::Body { .. } => State::Body { is_after_semicolon: is_end },
+            State::Row => self.in_row(token, sink),
+            State::CopyHead if is_end => State::CopyStart,
+            _ if is_end => State::Start,
+            State::Create if is("table") => State::Head(Statement::Create),
+            State::Create if ["trigger", "function", "procedure"].into_iter().any(is) => {
+                State::Routine
+            }
+            State::Create if is("as") || is("on") => State::Skipped,
+            State::Routine if is("begin") => State::Body { is_after_semicolon: false },
+            State::Head(statement) => self.in_head(statement, token, sink)?,
+            State::Columns { of, is_at_name } => self.in_columns(of, is_at_name, token),
+            State::Rows if token == Token::Symbol(b'(') => {
+                self.row.begin(self.line);
+                self.depth = 1;
+                State::Row
+            }
+            State::Rows if token == Token::Symbol(b',') || is("row") => State::Rows,
+            // Such as ON CONFLICT.
+            State::Rows if token == Token::Word => State::Skipped,
+            State::Rows => self.fail("something other than a row follows VALUES", sink),
+            state => state,
+        })
+    }
+
+    fn first_word(&mut self, token: Token) -> State {
+        self.table.clear();
+        self.columns.clear();
+        match &*self.lexer.text.to_ascii_lowercase() {
+            _ if token == Token::Symbol(b';') => State::Start,
+            _ if token != Token::Word => State::Skipped,
+            b"" => State::Start, // a byte-order mark
+            b"insert" | b"replace" => State::Head(Statement::Insert),
+            b"copy" => State::Head(Statement::Copy),
+            b"create" => State::Create,
+            b"delimiter" => {
+                self.lexer.dialect = Dialect::MySql;
+                State::Delimiter(0)
+            }
+            b"pragma" => {
+                self.lexer.learn(Dialect::Standard);
+                State::Skipped
+            }
+            _ => State::Skipped,
+        }
+    }
+
+    fn in_head(
+        &mut self,
+        of: Statement,
+        token: Token,
+        sink: &mut dyn Sink,
+    ) -> Result<State, Error> {
+        let is = |keyword: &str| token == Token::Word && self.lexer.is(keyword);
+        let expects_name = self.table.is_empty() || self.table.ends_with('.');
+        match token {
+            _ if self.table.is_empty() && BEFORE_NAME.into_iter().any(is) => {}
+            _ if self.table.len() > 4 * MAX_ID_BYTES => return Ok(State::Skipped),
+            Token::Word | Token::Name | Token::Text if expects_name => self.table += &self.name(),
+            Token::Symbol(b'.') => self.table.push('.'),
+            Token::Symbol(b'(') => {
+                self.depth = 1;
+                return Ok(State::Columns { of, is_at_name: true });
+            }
+            _ if of == Statement::Create && is("as") => return Ok(State::Skipped),
+            _ if of == Statement::Insert && (is("select") || is("set")) => {
+                self.row.begin(self.line);
+                let is_selected = self.selection.allows(&self.table);
+                return Ok(match is_selected {
+                    true => self.fail("an INSERT without VALUES", sink),
+                    false => State::Skipped,
+                });
+            }
+            _ if (of == Statement::Insert && is("values"))
+                || (of == Statement::Copy && is("stdin")) =>
+            {
+                self.row.place = self.selection.place(&self.table, &self.columns)?;
+                self.row.begin(self.line);
+                return Ok(if of == Statement::Copy { State::CopyHead } else { State::Rows });
+            }
+            _ => {}
+        }
+        Ok(State::Head(of))
+    }
+
+    fn in_columns(&mut self, of: Statement, is_at_name: bool, token: Token) -> State {
+        match token {
+            Token::Symbol(b'(') => self.depth += 1,
+            Token::Symbol(b')') if self.depth > 1 => self.depth -= 1,
+            Token::Symbol(b')') if of == Statement::Create => {
+                self.selection.create(&self.table, mem::take(&mut self.columns));
+                return State::Skipped;
+            }
+            Token::Symbol(b')') => return State::Head(of),
+            Token::Symbol(b',') => return State::Columns { of, is_at_name: self.depth == 1 },
+            Token::Symbol(_) => return self.state,
+            Token::Word if is_at_name && of == Statement::Create && self.is_constraint() => {}
+            _ if is_at_name && self.columns.len() < MAX_COLUMNS => self.columns.push(self.name()),
+            _ => {}
+        }
+        State::Columns { of, is_at_name: false }
+    }
+
+    fn is_constraint(&self) -> bool {
+        // Only MySQL has KEY here. In other databases, it can be the name of a column.
+        let is_name = self.lexer.dialect == Dialect::Standard && self.lexer.is("key");
+        !is_name && CONSTRAINTS.iter().any(|word| self.lexer.is(word))
+    }
+
+    fn in_row(&mut self, token: Token, sink: &mut dyn Sink) -> State {
+        match token {
+            Token::Symbol(b';') => {
+                self.fail("a row is not closed", sink);
+                return State::Start;
+            }
+            Token::Symbol(b')') if self.depth == 1 => {
+                self.row.end(self.content, sink);
+                return State::Rows;
+            }
+            Token::Symbol(b',') if self.depth == 1 => {
+                self.row.next_cell();
+                return State::Row;
+            }
+            Token::Symbol(b'(' | b'[') => self.depth += 1,
+            Token::Symbol(b')' | b']') if self.depth > 1 => self.depth -= 1,
+            _ => {}
+        }
+        self.row.token(token, &self.lexer.text);
+        State::Row
+    }
+
+    /// The last token as a name.
+    fn name(&self) -> String {
+        lenient(&self.lexer.text[..self.lexer.text.len().min(MAX_ID_BYTES)]).into_owned()
+    }
+
+    /// Reports a fault, even in another table, because it may hide the rows that follow.
+    fn fail(&self, reason: &'static str, sink: &mut dyn Sink) -> State {
+        self.row.refuse(Fault::Sql(reason), sink);
+        State::Skipped
+    }
+}

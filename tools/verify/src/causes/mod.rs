@@ -1,0 +1,256 @@
+//! Tells the causes of duplicates apart.
+//!
+//! Each id of a sample of the duplicates gets the first explanation that fits it: see
+//! [`Case::sign`]. The report has the causes that explain a good part of them.
+
+mod runs;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use idgen_core::Scheme;
+use idgen_input::prose::grouped;
+use serde::Serialize;
+
+pub(crate) use self::runs::Runs;
+use self::runs::Suspect;
+use crate::locate::{Found, History};
+use crate::order::Record;
+
+/// With this many random bits, ids do not collide by chance.
+const MANY_RANDOM_BITS: u32 = 40;
+
+/// Why ids occur more than once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Cause {
+    /// The ids lost their last digits: see [`Report::rounded`](crate::Report::rounded).
+    Rounding,
+    /// The input has the same rows more than once.
+    ExportedTwice,
+    /// A generator's clock was set back, and the generator used its ticks again.
+    ClockSetBack,
+    /// A program creates a generator for each id, so the sequence never counts up.
+    GeneratorPerCall,
+    /// Two generators ran with the same node id.
+    SharedNode,
+}
+
+/// A probable cause of duplicates.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Diagnosis {
+    /// The cause.
+    pub cause: Cause,
+    /// The number of duplicates that it explains. Above 2,048 duplicates, this is an estimate.
+    pub duplicates: u64,
+    /// What speaks for it, and what else would look the same.
+    pub evidence: String,
+    /// What to do.
+    pub remedy: &'static str,
+}
+
+impl Cause {
+    /// The cause in words, such as `two generators with one node id`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Rounding => "rounding",
+            Self::ExportedTwice => "rows exported twice",
+            Self::ClockSetBack => "a clock set back",
+            Self::GeneratorPerCall => "a new generator for each call",
+            Self::SharedNode => "two generators with one node id",
+        }
+    }
+
+    const fn remedy(self) -> &'static str {
+        match self {
+            Self::Rounding => "export the ids again as text",
+            Self::ExportedTwice => {
+                "look for overlapping pages, a repeated export or a join, and export again"
+            }
+            Self::ClockSetBack => {
+                "use a generator that stores its last tick and never goes below it, and let NTP \
+                 slew the clock instead of stepping it"
+            }
+            Self::GeneratorPerCall => "create one generator for each process, and share it",
+            Self::SharedNode => "give each process its own node id, or lease node ids from a store",
+        }
+    }
+}
+
+/// What explains one duplicate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Sign {
+    EqualRows,
+    CopiedRun,
+    RandomBits,
+    StepBack,
+    StillSequence,
+    SameTick,
+}
+
+impl Sign {
+    fn cause(self) -> Cause {
+        match self {
+            Self::EqualRows | Self::CopiedRun | Self::RandomBits => Cause::ExportedTwice,
+            Self::StepBack => Cause::ClockSetBack,
+            Self::StillSequence => Cause::GeneratorPerCall,
+            Self::SameTick => Cause::SharedNode,
+        }
+    }
+}
+
+/// Returns the causes. `counts` has the numbers of duplicates, of distinct ids, and of duplicates
+/// that rounding explains.
+pub(crate) fn diagnose<W: Record>(
+    scheme: &Scheme,
+    suspects: &[Suspect<W>],
+    found: &Found<W>,
+    [duplicates, distinct, rounded]: [u64; 3],
+) -> Vec<Diagnosis> {
+    let diagnosis = |cause: Cause, duplicates, evidence| Diagnosis {
+        cause,
+        duplicates,
+        evidence,
+        remedy: cause.remedy(),
+    };
+    if 2 * rounded > duplicates {
+        return vec![diagnosis(Cause::Rounding, rounded, "the ids end as rounded ones do".into())];
+    }
+    let most_times = suspects.iter().map(|it| it.times).max().unwrap_or(0);
+    let case = Case { scheme, found, duplicates, distinct, most_times };
+    let mut groups: BTreeMap<Cause, Vec<(Sign, &Suspect<W>)>> = BTreeMap::new();
+    for (sign, suspect) in suspects.iter().filter_map(|it| Some((case.sign(it)?, it))) {
+        groups.entry(sign.cause()).or_default().push((sign, suspect));
+    }
+    // A few duplicates of one cause always look like another by chance.
+    let most = groups.values().map(Vec::len).max().unwrap_or(0);
+    let groups = groups.into_iter().filter(|(_, group)| 5 * group.len() >= most);
+    let describe = |(cause, group): (Cause, Vec<_>)| {
+        let share = duplicates.saturating_mul(group.len() as u64) / suspects.len() as u64;
+        diagnosis(cause, share, case.evidence(&group))
+    };
+    let mut causes: Vec<_> = groups.map(describe).collect();
+    causes.sort_by_key(|it| std::cmp::Reverse(it.duplicates));
+    causes
+}
+
+/// What is known about all duplicates.
+struct Case<'a, W> {
+    scheme: &'a Scheme,
+    found: &'a Found<W>,
+    duplicates: u64,
+    distinct: u64,
+    most_times: u64,
+}
+
+impl<W: Record> Case<'_, W> {
+    /// `None` if nothing in the input explains the duplicate.
+    fn sign(&self, suspect: &Suspect<W>) -> Option<Sign> {
+        let (layout, copies) = (&self.scheme.layout, self.found.of(suspect.word));
+        let node = self.history(suspect);
+        let is_one_file = copies.places.iter().all(|place| place.0 == copies.places[0].0);
+        let is_all_again = suspect.run == self.distinct && (copies.is_late || !is_one_file);
+        // The sequence of MyBatis-Plus starts at 1 or 2.
+        let is_still = node.sequences[0] == node.sequences[1] || node.sequences == [1, 2];
+        // ObjectIds draw their node id and the start of their counter at random.
+        let is_drawn = layout.node_bits() >= MANY_RANDOM_BITS && node.sequences[0] >> 16 > 0;
+        Some(match copies.has_equal_rows {
+            Some(true) => Sign::EqualRows,
+            _ if suspect.is_copied => Sign::CopiedRun,
+            None if is_all_again => Sign::CopiedRun,
+            _ if layout.payload_bits() >= MANY_RANDOM_BITS || is_drawn => Sign::RandomBits,
+            _ if layout.tick_bits() == 0 || layout.sequence_bits() == 0 => return None,
+            _ if copies.is_late && has_clock_steps(node) => Sign::StepBack,
+            _ if is_still && is_one_file && self.suggests_many_generators() => Sign::StillSequence,
+            _ => Sign::SameTick,
+        })
+    }
+
+    /// Whether there are too many duplicates for a sequence that never counts up. Two generators
+    /// that collide so often would also make two ids in one tick, unless something paces them.
+    fn suggests_many_generators(&self) -> bool {
+        // If calls come at random, about this many ticks have three of them. Without any such tick,
+        // two paced generators are the better explanation.
+        let triples = (self.duplicates as f64).powi(2) / self.distinct as f64 * 2.0 / 3.0;
+        self.most_times >= 3 || (self.duplicates >= 8 && triples < 4.0)
+    }
+
+    fn history(&self, suspect: &Suspect<W>) -> &History {
+        &self.found.nodes[&self.scheme.layout.unpack(suspect.word.into()).node]
+    }
+
+    fn evidence(&self, group: &[(Sign, &Suspect<W>)]) -> String {
+        let (sign, first) = group.iter().copied().min_by_key(|it| it.0).unwrap_or(group[0]);
+        let (node, parts) = (self.history(first), self.scheme.layout.unpack(first.word.into()));
+        let nodes = self.nodes(group);
+        match sign {
+            Sign::EqualRows => "the rows with these ids are equal in all columns".into(),
+            Sign::CopiedRun => {
+                let run = grouped(group.iter().map(|(_, it)| it.run).max().unwrap_or(0));
+                format!(
+                    "ids repeat in unbroken stretches of up to {run}, as no generator repeats them"
+                )
+            }
+            Sign::RandomBits => {
+                let rows = match self.found.of(first.word).has_equal_rows {
+                    Some(false) => "The rows differ, so a program may have reused an id",
+                    _ => "A fork or a snapshot that copies a random generator looks the same",
+                };
+                format!("ids of this kind do not collide by chance. {rows}")
+            }
+            Sign::StepBack => {
+                let (ticks, record) = node.longest;
+                let length = self.scheme.timebase.map_or(format!("{ticks} ticks"), |base| {
+                    format!("{:?}", Duration::from_nanos(ticks.saturating_mul(base.tick_nanos())))
+                });
+                format!(
+                    "the time of node {} goes back by {length} at record {record}, and the \
+                     duplicates lie in the time that it repeats",
+                    parts.node
+                )
+            }
+            Sign::StillSequence => format!(
+                "up to {} ids of {nodes} share a tick, but the sequence is never above {}. A cast \
+                 to a floating-point number can also clear the sequence",
+                self.most_times, node.sequences[1]
+            ),
+            Sign::SameTick => {
+                let counts = match node.sequences {
+                    [least, most] if least == most => format!(" and sequence {least}"),
+                    _ => " and sequence, though the sequence counts up in other ids".into(),
+                };
+                let unsure = match node.steps {
+                    0 => ". If the input is sorted, it would hide a clock that was set back",
+                    _ => "",
+                };
+                format!("the copies share tick, {nodes}{counts}{}{unsure}", self.period(group))
+            }
+        }
+    }
+
+    fn nodes(&self, group: &[(Sign, &Suspect<W>)]) -> String {
+        let node = |(_, it): &(Sign, &Suspect<W>)| self.scheme.layout.unpack(it.word.into()).node;
+        let nodes: BTreeSet<_> = group.iter().map(node).collect();
+        let listed: Vec<_> = nodes.iter().take(5).map(u64::to_string).collect();
+        let (plural, more) = (if nodes.len() > 1 { "s" } else { "" }, nodes.len() > listed.len());
+        format!("node{plural} {}{}", listed.join(", "), if more { ", …" } else { "" })
+    }
+
+    fn period(&self, group: &[(Sign, &Suspect<W>)]) -> String {
+        let time = |at: usize| self.scheme.time(group[at].1.word.into());
+        match time(0).zip(time(group.len() - 1)) {
+            Some((from, to)) if from < to => format!(", from {from} to {to}"),
+            _ => String::new(),
+        }
+    }
+}
+
+/// Whether a node's steps back look like those of one clock: they are few, and repeat only a part
+/// of its time. The logs of two generators, mixed or one after the other, repeat nearly all of it.
+fn has_clock_steps(node: &History) -> bool {
+    let span = node.ticks[1] - node.ticks[0];
+    node.steps <= (node.ids / 100).max(3) && node.longest.0 > 1 && node.ticks_back < span - span / 8
+}

@@ -1,0 +1,98 @@
+//! Recognises stretches of ids that were copied, in one pass over the sorted duplicates.
+//!
+//! Two generators collide by chance, so unique ids lie between their duplicates. An export that
+//! repeats rows repeats every id of a stretch. A *run* is a series of neighbouring ids that all occur
+//! equally often.
+
+use crate::order::{Order, Record};
+use crate::sample::Sampler;
+use crate::scan::Repeated;
+
+/// A run was copied if it has this many coincidences: ticks in which two generators would have had
+/// to do the same irregular thing.
+const COINCIDENCES: u64 = 5;
+
+/// Libraries start a tick at a sequence number below this.
+const FIRST_SEQUENCES: u64 = 3;
+
+/// A sampled duplicate.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Suspect<W> {
+    pub(crate) word: W,
+    pub(crate) times: u64,
+    rank: u64,
+    /// The length of its run, and whether no generator would repeat such a run.
+    pub(crate) run: u64,
+    pub(crate) is_copied: bool,
+}
+
+#[derive(Debug)]
+pub(crate) struct Runs<W> {
+    order: Order<W>,
+    sample: Sampler<Suspect<W>>,
+    last: Option<Repeated<W>>,
+    /// The rank of the present run's first id.
+    start: u64,
+    coincidences: u64,
+    /// The number of the run's ids in its previous tick, and in its present tick.
+    counts: [u64; 2],
+}
+
+impl<W: Record> Runs<W> {
+    pub(crate) fn new(order: Order<W>) -> Self {
+        Self {
+            order,
+            sample: Sampler::new(),
+            last: None,
+            start: 0,
+            coincidences: 0,
+            counts: [0; 2],
+        }
+    }
+
+    pub(crate) fn see(&mut self, found: Repeated<W>) {
+        let Repeated { word, times, rank, before } = found;
+        let undressing = self.order.undressing;
+        let place = |word| (undressing.tick(word), undressing.node(word));
+        let (tick, node) = place(word);
+        match self.last.filter(|last| last.rank + 1 == rank) {
+            Some(last) if last.times == times && place(last.word) == (tick, node) => {
+                self.counts[1] += 1;
+            }
+            Some(last) if last.times == times => {
+                let (last_tick, last_node) = place(last.word);
+                let is_steady = tick.abs_diff(last_tick) == 1
+                    && node == last_node
+                    && self.counts[0] == self.counts[1];
+                self.coincidences += u64::from(!is_steady);
+                self.counts = [self.counts[1], 1];
+            }
+            neighbour => {
+                self.end_run();
+                // A second generator repeats the first ids of a tick, never only its later ones.
+                let begins_in_tick = neighbour.is_none()
+                    && before.map(place) == Some((tick, node))
+                    && self.order.has_dense_sequence
+                    && undressing.sequence(word) >= FIRST_SEQUENCES;
+                self.coincidences = if begins_in_tick { COINCIDENCES } else { 0 };
+                (self.start, self.counts) = (rank, [0, 1]);
+            }
+        }
+        self.last = Some(found);
+        self.sample.see(1, |_| Suspect { word, times, rank, run: 1, is_copied: false });
+    }
+
+    /// Returns a sample of the duplicates, in their order.
+    pub(crate) fn end(mut self) -> Vec<Suspect<W>> {
+        self.end_run();
+        self.sample.kept
+    }
+
+    fn end_run(&mut self) {
+        let Some(last) = self.last else { return };
+        for suspect in self.sample.kept.iter_mut().rev().take_while(|it| it.rank >= self.start) {
+            suspect.run = last.rank - self.start + 1;
+            suspect.is_copied = self.coincidences >= COINCIDENCES;
+        }
+    }
+}

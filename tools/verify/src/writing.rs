@@ -1,0 +1,186 @@
+//! Writes the parts of a report.
+
+use idgen_core::Scheme;
+use idgen_core::text::Form;
+use idgen_input::excerpt;
+
+use crate::format::Format;
+use crate::locate::Copies;
+use crate::nodes::{Node, Ticks};
+use crate::notation::Notation;
+use crate::order::Record;
+use crate::profile::Profile;
+use crate::read::Refused;
+use crate::report::{
+    Bad, BadRecord, Disorder, Duplicate, FileReport, Gap, Inversion, NodeReport, Place, Rounded,
+    Span, VersionReport,
+};
+use crate::rounding::{Evidence, rounded};
+use crate::source::Source;
+use crate::tally::{Refusal, Tally};
+use crate::versions::Versions;
+
+/// Converts the counts to the report.
+pub(crate) struct Writing<'a> {
+    pub(crate) scheme: &'a Scheme,
+    pub(crate) notation: Option<&'a dyn Notation>,
+    pub(crate) sources: &'a [Source],
+}
+
+impl Writing<'_> {
+    fn source(&self, file: u32) -> Option<&Source> {
+        self.sources.get(usize::try_from(file).ok()?.checked_sub(1)?)
+    }
+
+    pub(crate) fn form(&self, file: u32) -> Option<Form> {
+        match self.source(file)?.format {
+            Format::Text(form) => Some(form),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn versions(&self, versions: Option<&Versions>) -> Vec<VersionReport> {
+        let place = |file, record| self.place(file, record);
+        versions.map(|versions| versions.report(&place)).unwrap_or_default()
+    }
+
+    /// Looks for ids that were rounded as floating-point numbers. That happens only to decimal ids.
+    pub(crate) fn rounded<W: Record>(
+        &self,
+        tally: &Tally<W>,
+        duplicates: &Evidence,
+    ) -> Option<Rounded> {
+        let is_decimal = |(_, file): &&(W, u32)| self.form(*file) == Some(Form::Decimal);
+        let decimal = tally.sample.kept.iter().filter(is_decimal);
+        let words: Vec<_> = decimal.map(|&(word, _)| word.into()).collect();
+        if words.is_empty() { None } else { rounded(words, duplicates) }
+    }
+
+    fn place(&self, file: u32, record: u64) -> Place {
+        let file = self.source(file).map(|source| source.name.clone()).unwrap_or_default();
+        Place { file, record }
+    }
+
+    /// The text of an id; `None` if the word is only its hash.
+    fn text(&self, word: u128) -> Option<String> {
+        self.notation.map_or_else(|| Some(self.scheme.format(word).to_string()), |it| it.text(word))
+    }
+
+    pub(crate) fn duplicate(&self, word: u128, times: u64, copies: &Copies) -> Duplicate {
+        let id = self.text(word).unwrap_or_else(|| copies.text.clone());
+        let places = copies.places.iter().map(|&(file, record)| self.place(file, record)).collect();
+        Duplicate { id, word, time: self.scheme.time(word), times, places }
+    }
+
+    /// Writes the ids of the profile's events in the notation, if there is one.
+    pub(crate) fn profile(&self, mut profile: Profile) -> Profile {
+        let text = |id: &str| self.text(self.scheme.parse(id).ok()?);
+        profile.events.retain_mut(|event| {
+            let ids = text(&event.from.id).zip(text(&event.to.id));
+            let is_kept = ids.is_some() || self.notation.is_none();
+            if let Some(ids) = ids {
+                (event.from.id, event.to.id) = ids;
+            }
+            is_kept
+        });
+        profile
+    }
+
+    pub(crate) fn bad<W: Record>(&self, tally: &Tally<W>) -> Bad {
+        Bad {
+            records: tally.files.iter().map(|file| file.bad).sum(),
+            first: tally.bad.iter().map(|bad| self.bad_record(bad)).collect(),
+        }
+    }
+
+    fn bad_record(&self, bad: &Refusal) -> BadRecord {
+        let (found, fault, input_fault) = match bad.refused.clone() {
+            Refused::Value(value, reason) => (excerpt(&value.text), reason, None),
+            Refused::Invalid(it) => (it.found, it.fault.to_string(), Some(it.fault)),
+            Refused::Outside(word) => {
+                let form = self.form(bad.file).unwrap_or(self.scheme.text);
+                let fault = "outside the ids of both the old layout and its successor";
+                (form.encode(word).to_string(), fault.into(), None)
+            }
+            Refused::Word(bytes) => {
+                let hex = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+                (hex, self.word_fault(bytes, bad.file), None)
+            }
+        };
+        BadRecord { place: self.place(bad.file, bad.record), found, fault, input_fault }
+    }
+
+    /// Explains why a record of a binary file is not an id.
+    fn word_fault(&self, mut bytes: Vec<u8>, file: u32) -> String {
+        let format = self.source(file).map(|source| source.format);
+        if matches!(format, Some(Format::U64_LE | Format::U128_LE)) {
+            bytes.reverse();
+        }
+        let len = if matches!(format, Some(Format::U64(_))) { 8 } else { 16 };
+        let word = bytes.iter().fold(0, |word, &byte| word * 256 + u128::from(byte));
+        match self.scheme.layout.check(word) {
+            Err(error) if bytes.len() == len => error.to_string(),
+            _ => format!("incomplete record: a {}-bit integer needs {len} bytes", 8 * len),
+        }
+    }
+
+    pub(crate) fn disorder<W: Record>(&self, tally: &Tally<W>) -> Disorder {
+        let inversion = |step: &crate::tally::Step<W>| Inversion {
+            place: self.place(step.file, step.record),
+            id: self.text(step.word.into()).unwrap_or_default(),
+            before: self.text(step.before.into()).unwrap_or_default(),
+        };
+        Disorder {
+            meant: tally.order.should_ascend,
+            of_files: tally.files.iter().map(|file| file.inversions).sum(),
+            of_nodes: tally.files.iter().map(|file| file.inversions_of_nodes).sum(),
+            first: tally.steps.iter().map(inversion).collect(),
+        }
+    }
+
+    pub(crate) fn files<W: Record>(&self, tally: &Tally<W>) -> Vec<FileReport> {
+        let file = |(source, counts): (&Source, &crate::tally::Counts)| FileReport {
+            name: source.name.clone(),
+            format: self.notation.map_or_else(|| source.format.to_string(), |it| it.name().into()),
+            unit: counts.unit,
+            ids: counts.ids,
+            bad: counts.bad,
+            inversions: counts.inversions,
+            inversions_of_nodes: counts.inversions_of_nodes,
+        };
+        self.sources.iter().zip(&tally.files).map(file).collect()
+    }
+
+    pub(crate) fn nodes<W: Record>(&self, tally: &Tally<W>) -> Vec<NodeReport> {
+        if self.scheme.layout.node_bits() == 0 {
+            return Vec::new();
+        }
+        let node = |node: &Node<W>| NodeReport {
+            node: node.node,
+            ids: node.ids,
+            inversions: node.inversions,
+            span: self.span(&node.ticks),
+            left_out: tally.order.has_dense_sequence.then_some(node.left_out),
+        };
+        let mut nodes: Vec<_> = tally.nodes.known.iter().map(node).collect();
+        nodes.sort_unstable_by_key(|node| node.node);
+        nodes
+    }
+
+    pub(crate) fn span(&self, ticks: &Ticks) -> Option<Span> {
+        let Ticks { first, last, count, widest, widest_from, .. } = *ticks;
+        let base = self.scheme.timebase;
+        let time = |tick| base.map(|base| base.time_of(tick));
+        (count > 0).then(|| Span {
+            from: time(first),
+            to: time(last),
+            ticks: count,
+            empty: (last - first) - (count - 1),
+            widest: widest.checked_sub(1).filter(|&ticks| ticks > 0).map(|ticks| Gap {
+                ticks,
+                nanos: base.map(|base| u128::from(ticks) * u128::from(base.tick_nanos())),
+                after: time(widest_from),
+            }),
+        })
+    }
+}

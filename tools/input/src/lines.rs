@@ -155,6 +155,8 @@ impl Lines {
             && id.text.len() < line.len()
             && id.text.chars().all(is_word_char)
             && !line.contains('\\')
+            // Whether a part of a link is an id depends on that part.
+            && (!before.contains('/') || begins_object(line))
             && line.rfind(&id.text) == Some(before.len())
             && !after.starts_with(is_word_char);
         is_clear.then(|| Frame { before: before.into(), after: after.into(), form: id.form })

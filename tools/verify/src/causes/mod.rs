@@ -74,7 +74,10 @@ impl Cause {
                 "use a generator that stores its last tick and never goes below it, and let NTP \
                  slew the clock instead of stepping it"
             }
-            Self::GeneratorPerCall => "create one generator for each process, and share it",
+            Self::GeneratorPerCall => {
+                "create one generator for each process, and share it; two quiet generators with one \
+                 node id look the same, so also give each process its own node id"
+            }
             Self::SharedNode => "give each process its own node id, or lease node ids from a store",
         }
     }

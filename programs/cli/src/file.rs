@@ -25,6 +25,10 @@ pub(crate) fn write(path: &Path, text: &str) -> Result<(), Failure> {
     file.keep()
 }
 
+pub(crate) fn has_content(path: &Path) -> bool {
+    path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0)
+}
+
 impl Whole {
     /// Creates the temporary file beside `path`.
     pub(crate) fn create(path: &Path) -> Result<Self, Failure> {

@@ -87,7 +87,19 @@ fn write_file(ids: &NodeIds, status: &Status, path: &Path) -> Result<(), Failure
     let both = status.succession.ok_or_else(|| {
         Failure::Data("no change of the layout is committed, so there is no file to write".into())
     })?;
-    crate::file::write(path, &successor_configuration(&both, &ids.recipe()?.settings))?;
+    let recipe = ids.recipe()?;
+    // The first change that the command has followed replaces the layout of the given file.
+    let begun = recipe.succession.map(|earlier| earlier.change());
+    let both = both.after(both.predecessor().since.or(begun));
+    let text = successor_configuration(&both, &recipe.settings);
+    if !crate::file::has_content(path) {
+        crate::file::write(path, &text)?;
+    } else if std::fs::read_to_string(path).ok().as_ref() != Some(&text) {
+        return Err(Failure::Data(format!(
+            "{} exists with other contents, which older ids may need; choose another file",
+            path.display()
+        )));
+    }
     let (file, at) = (quoted(&path.display().to_string()), both.change());
     note(&format!("wrote {file}; deploy it from {at} on, and give it to inspect as --config"));
     Ok(())

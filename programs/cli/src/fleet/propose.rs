@@ -94,13 +94,14 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             note("from then on, deploy the file that `idgen fleet status --write FILE` writes");
         }
         if proposal.window.is_some() {
-            note(
-                "if the window grows, name it in the settings of every process: see docs/voting.md",
-            );
+            note("if the window grows, give every process window= in its address, or --window");
         }
         return Ok(());
     }
     let way = match 2 * yes > all {
+        _ if vote.is_late(store) => {
+            "the vote had to end early, because the change is so soon; choose a later time"
+        }
         true => "to commit all the same, add --leave-behind",
         false => "even --leave-behind needs more than half of the holders; update the others first",
     };

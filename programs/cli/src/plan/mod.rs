@@ -194,7 +194,7 @@ fn write_configuration(text: &str, new: &Recipe, path: &Path) -> Result<(), Fail
     let shown = path.display();
     // Never overwrite a configuration. This plan may have a different layout or epoch, and its ids
     // could then collide with those that were generated from the existing file.
-    if !has_content(path) {
+    if !file::has_content(path) {
         file::write(path, text)?;
         note(&format!("wrote {shown}"));
     } else if configuration(path).ok().as_ref() != Some(new) {
@@ -207,15 +207,11 @@ fn write_configuration(text: &str, new: &Recipe, path: &Path) -> Result<(), Fail
 }
 
 fn write_page(report: &Report, path: &Path) -> Result<(), Failure> {
-    if has_content(path) && configuration(path).is_ok() {
+    if file::has_content(path) && configuration(path).is_ok() {
         let shown = path.display();
         return Err(Failure::Usage(format!(
             "{shown} is a configuration; give --html another file"
         )));
     }
     file::write(path, &report.html())
-}
-
-fn has_content(path: &Path) -> bool {
-    path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0)
 }

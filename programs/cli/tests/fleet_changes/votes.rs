@@ -137,6 +137,13 @@ fn gossip_and_the_old_name_work_through_a_change_and_its_deployment() {
     assert!(has(&deployed, "idgen_configuration_unsettled{generator=\"snowflake\"} 0"));
     elsewhere.refuses(&format!("serve --listen 0 {gossip} {file} --node 7"), "node id 7");
     wait_until("the witness reports it", || has(&witness, "idgen_gossip_conflicts_total 1"));
+
+    machine.ok(&format!("fleet propose --new-layout 44:10:9 --in 20s {store}"));
+    let file = machine.path("next.toml").display().to_string();
+    machine.refuses(&format!("fleet status --write {file} {store}"), "choose another file");
+    let oldest = format!("/v1/inspect?namespace=snowflake&id={}", both.predecessor().last_id);
+    assert!(deployed.page(&oldest).is_some());
+    wait_until("the oldest ids are refused", || deployed.page(&oldest).is_none());
 }
 
 #[test]

@@ -39,7 +39,17 @@ pub(crate) use reader::POLICY;
 pub(crate) use shape::Twin;
 pub use step::{Lock, Step, Work};
 
+use table_copies::TableCopies;
+
+use crate::schema::Plan;
 use crate::session::Engine;
+
+impl Plan {
+    /// Returns the SQL for the copies, if this plan is a widening that copies whole tables.
+    pub(crate) fn table_copies(&self) -> Option<&'static dyn TableCopies> {
+        dialect(self.engine).table_copies().filter(|_| self.widens())
+    }
+}
 
 /// Returns the SQL dialect of an engine.
 ///

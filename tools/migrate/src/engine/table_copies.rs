@@ -19,10 +19,3 @@ pub(crate) trait TableCopies: Sync {
     /// Describes each change since the plan was made that the copies would lose.
     fn changes<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<String>>;
 }
-
-impl Plan {
-    /// Returns the SQL for the copies, if this plan is a widening that copies whole tables.
-    pub(crate) fn table_copies(&self) -> Option<&'static dyn TableCopies> {
-        super::dialect(self.engine).table_copies().filter(|_| self.widens())
-    }
-}

@@ -22,6 +22,9 @@ use crate::engine::Step;
 use crate::schema::Plan;
 use crate::{Error, Phase, fnv};
 
+/// Marks the names of a widening's triggers.
+const PREFIX: &str = "repeat";
+
 pub(super) fn enter(plan: &Plan, to: Phase) -> Result<Vec<Step>, Error> {
     let widening = Widening::of(plan)?;
     Ok(match to {

@@ -5,12 +5,12 @@ use serde::{Deserialize, Serialize};
 
 use super::super::copies::{is_about, other_engine};
 use super::super::{Dialect, FACTS, MariaDb, is_mysql};
-use super::rows::PREFIX;
+use super::PREFIX;
+use crate::Error;
 use crate::check::DEPENDENTS;
 use crate::engine::tokens::tokens_of;
 use crate::schema::{Finding, Plan, Property};
 use crate::session::Session;
-use crate::{Error, store};
 
 /// The tables of a plan, as they were when the plan was made.
 #[derive(Serialize, Deserialize)]
@@ -91,7 +91,8 @@ impl Originals {
 /// Stores the definitions in the plan, and adds the findings.
 pub(in super::super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let originals = Originals::read(session, plan).await?;
-    plan.set_text(Property::Originals, Some(store::json(&originals)?));
+    let text = serde_json::to_string(&originals).map_err(|error| Error::Kept(error.to_string()))?;
+    plan.set_text(Property::Originals, Some(text));
     // A copy has every index of its table, however unusual.
     plan.findings.retain(|finding| !finding.what.starts_with("index "));
     for table in 0..plan.tables.len() {

@@ -5,15 +5,12 @@
 use super::super::{Dialect, MariaDb, is_mysql};
 use super::locks::{LOOSEN, RESTORE};
 use super::originals::{self, Originals};
-use super::{copy, own};
+use super::{PREFIX, copy, own};
 use crate::engine::reader::Answer;
 use crate::engine::table_copies::TableCopies;
 use crate::engine::{Lock, Step, Work};
 use crate::schema::Plan;
 use crate::session::Session;
-
-/// Marks the names of a widening's triggers.
-pub(super) const PREFIX: &str = "repeat";
 
 const EVENTS: [&str; 3] = ["DELETE", "UPDATE", "INSERT"];
 

@@ -217,12 +217,14 @@ impl LiveProcess {
     }
 
     /// Whether the process needs a fixed node id that another process holds, or that lies outside
-    /// its store's range, or whether its address has an outdated reserve. Only an operator can help.
-    pub(crate) fn is_shut_out(&self) -> bool {
+    /// the range of its store or of a later configuration, or whether its address has an outdated
+    /// reserve. Only an operator can help.
+    pub(crate) fn is_shut_out(&self, has_fixed_node: bool) -> bool {
         self.ids.health().error().is_some_and(|error| match &**error {
             StoreError::Fleet { why, .. } => {
                 why.starts_with("grants only") || why.contains(" reserve")
             }
+            StoreError::Replaced { .. } => has_fixed_node,
             error => matches!(error, StoreError::Held { .. }),
         })
     }

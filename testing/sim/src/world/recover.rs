@@ -41,7 +41,8 @@ impl World {
             pass = (pass * 2).min(Duration::from_secs(600));
             for &number in &waiting {
                 let process = &mut self.processes[number];
-                if let Some(life) = process.life.take_if(|life| life.is_shut_out()) {
+                let is_fixed = process.lease_settings.node.is_some();
+                if let Some(life) = process.life.take_if(|life| life.is_shut_out(is_fixed)) {
                     life.die();
                 }
                 if process.life.is_none() {

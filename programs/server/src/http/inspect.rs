@@ -49,7 +49,13 @@ pub(super) async fn inspect(call: Call) -> Answer {
     };
     if readings.is_empty() {
         let (id, kind) = (excerpt(&id), namespace.as_deref().unwrap_or("any known format"));
-        return Err(Reason::BadRequest.because(format!("'{id}' is not an id of {kind}")));
+        let since = namespace.as_deref().and_then(|name| generators.present(name).ok());
+        let since = since.and_then(|recipe| recipe.succession?.predecessor().since);
+        let older = since.map(|since| {
+            format!(" from {since} on; for an older id, give `idgen inspect` the earlier file")
+        });
+        let message = format!("'{id}' is not an id of {kind}{}", older.unwrap_or_default());
+        return Err(Reason::BadRequest.because(message));
     }
     Ok(answer::json(&json!({
         "id": text.id,

@@ -5,6 +5,9 @@
 //! | `next-HASH` | the [`State`] of the change that ends the namespace with this hash |
 //! | `configuration-HASH` | the configuration that has this namespace; written before its state |
 //! | `vote-HASH-NODE` | the latest ballot of a holder of this node id |
+//!
+//! A failover between the two writes of a change can leave its state without its configuration. Such
+//! a state counts as lost too, so a process that knows the change writes it back.
 
 use core::ops::RangeInclusive;
 
@@ -62,19 +65,35 @@ pub(super) fn configuration(
     if !Configuration::is_namespace(namespace) {
         return Ok(None);
     }
+    stored_configuration(store, namespace)
+}
+
+fn stored_configuration(
+    store: &dyn Records,
+    namespace: Name,
+) -> Result<Option<Configuration>, StoreError> {
     let Some(text) = store.note(&key("configuration", namespace))? else { return Ok(None) };
     Configuration::parse(namespace, &text).map(Some).ok_or_else(|| unreadable(store, namespace))
 }
 
 /// The change that ends this namespace, as the store has it. Writes nothing.
 pub(super) fn stored(store: &dyn Records, namespace: Name) -> Result<Option<Change>, StoreError> {
-    let Some(text) = store.note(&key("next", namespace))? else { return Ok(None) };
+    store.note(&key("next", namespace))?.map_or(Ok(None), |text| complete(store, namespace, &text))
+}
+
+/// Adds its configuration to the text of a state. Returns `None` if the store has lost it.
+fn complete(
+    store: &dyn Records,
+    namespace: Name,
+    text: &str,
+) -> Result<Option<Change>, StoreError> {
     let broken = || unreadable(store, namespace);
     let State { next, serial, stage, restored } =
-        serde_json::from_str(&text).map_err(|_| broken())?;
-    let configuration = configuration(store, Name::try_new(&next).map_err(|_| broken())?)?;
-    let configuration = configuration.filter(|it| it.replaces == namespace).ok_or_else(broken)?;
-    Ok(Some(Change { configuration, stage, serial, restored }))
+        serde_json::from_str(text).map_err(|_| broken())?;
+    match stored_configuration(store, Name::try_new(&next).map_err(|_| broken())?)? {
+        Some(configuration) if configuration.replaces != namespace => Err(broken()),
+        found => Ok(found.map(|configuration| Change { configuration, stage, serial, restored })),
+    }
 }
 
 /// Replaces the state of a change, if it is still `old`.
@@ -84,10 +103,17 @@ pub(super) fn replace(
     new: &Change,
 ) -> Result<bool, StoreError> {
     let Configuration { namespace, replaces, .. } = new.configuration;
-    put_note(store, &key("configuration", namespace), &new.configuration.text())?;
-    let old = old.map(state_text);
-    let is_written =
-        store.replace_note(&key("next", replaces), old.as_deref(), &state_text(new))?;
+    let state_key = key("next", replaces);
+    let replace_state = |old: Option<&str>| store.replace_note(&state_key, old, &state_text(new));
+    let put_configuration =
+        || put_note(store, &key("configuration", namespace), &new.configuration.text());
+    let unseen = if old.is_none() { store.note(&state_key)? } else { None };
+    let is_written = match unseen {
+        None => put_configuration().and_then(|()| replace_state(old.map(state_text).as_deref()))?,
+        Some(text) if complete(store, replaces, &text)?.is_some() => false,
+        // The configuration comes last, or it would revive a state that does not tell of the loss.
+        Some(text) => replace_state(Some(&text))? && put_configuration().map(|()| true)?,
+    };
     if is_written {
         store.known().remember(new);
     }

@@ -17,7 +17,7 @@ pub(crate) const PLAIN: u64 = 1;
 /// The format of a namespace that only a program that obeys the [`Fleet`] record may use.
 pub(crate) const FENCED: u64 = 2;
 
-/// How many bytes of the target's address a seal records at most, for error messages.
+/// How many bytes of the target's address a seal records at most.
 const LONGEST_ADDRESS: usize = 56;
 
 /// The most bytes that a [note](super::Records) can have.
@@ -293,6 +293,7 @@ mod tests {
             door: Door::Open,
         };
         let (seal, to) = (u64::MAX, "x".repeat(fleet.room_for_address()));
+        assert!(to.len() >= "...01234567".len(), "no room for the hash of an address: {to}");
         fleet.door = Door::Sealed { seal, to, arrival: Some(seal) };
         let text = serde_json::to_string(&fleet).unwrap();
         assert!(text.len() <= 255, "{}: {text}", text.len());

@@ -58,7 +58,7 @@ pub fn run<E: From<StoreError>>(
     copy_more()?;
     // Once the source names this target, no other can open. So the target must still be arriving.
     let fleet = opened(to, &to.fleet()?, arrival)?;
-    name_target(from, seal, arrival)?;
+    name_target(from, to, seal, arrival)?;
     let namespaces = begin_target(from, to, &fleet, (seal, arrival), &arrivals)?;
     // A server that failed over may have kept a later write of the move and lost an earlier one.
     if servers()? != before {
@@ -79,7 +79,9 @@ fn seal_to_use(
     let seal = match (&source.door, &target.door) {
         (Door::Arriving { .. }, _) => return source.check_door(&from.place()).map(|()| None),
         (Door::Sealed { seal, arrival: Some(named), to: first }, door) => {
-            if matches!(door, Door::Arriving { arrival, .. } if arrival == named) {
+            if matches!(door, Door::Arriving { arrival, .. } if arrival == named)
+                || caught_up(source, to, door).is_some()
+            {
                 return Ok(Some(*seal));
             }
             if to.note(&key_of_move(*seal))? == Some(named.to_string()) {
@@ -101,6 +103,29 @@ fn seal_to_use(
         (Door::Open, _) => to.server().random()?,
     };
     check_target(from, to, target, seal).map(|()| Some(seal))
+}
+
+/// A failover can take the target back to an earlier attempt of this move. If the source has named
+/// the target's address, returns the door of the attempt that it has named.
+fn caught_up(source: &Fleet, to: &Client, door: &Door) -> Option<Door> {
+    match (&source.door, door) {
+        (
+            Door::Sealed { seal: ours, to: named, arrival: Some(arrival) },
+            Door::Arriving { seal, source: key, .. },
+        ) if seal == ours && *named == address_in(source, to) => {
+            Some(Door::Arriving { seal: *seal, arrival: *arrival, source: key.clone() })
+        }
+        _ => None,
+    }
+}
+
+/// The target's address for the source's record. One that does not fit is cut, and ends in its hash.
+fn address_in(source: &Fleet, to: &Client) -> String {
+    let is_plain = |letter: &char| letter.is_ascii_graphic() && !"\"\\".contains(*letter);
+    let address: String = to.label().chars().filter(is_plain).collect();
+    let (room, end) =
+        (source.room_for_address(), format!("...{:08x}", crc32fast::hash(address.as_bytes())));
+    if address.len() <= room { address } else { address[..room - end.len()].to_owned() + &end }
 }
 
 /// Fails if the target takes part in another move, unless this move reverses that one.
@@ -164,15 +189,12 @@ fn check(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
 
 /// Step 1.
 fn seal_source(from: &dyn Records, to: &Client, ours: u64) -> Result<Fleet, StoreError> {
-    let is_plain = |letter: &char| letter.is_ascii_graphic() && !"\"\\".contains(*letter);
-    let to: String = to.label().chars().filter(is_plain).collect();
     amend(from, |fleet| match fleet.door {
         Door::Sealed { seal, arrival: Some(_), .. } if seal == ours => Ok(fleet.clone()),
         Door::Sealed { seal, .. } if seal != ours => Err(overtaken(from)),
         Door::Arriving { .. } => Err(overtaken(from)),
         _ => {
-            let to = to.chars().take(fleet.room_for_address()).collect();
-            let door = Door::Sealed { seal: ours, to, arrival: None };
+            let door = Door::Sealed { seal: ours, to: address_in(fleet, to), arrival: None };
             Ok(Fleet { door, ..fleet.clone() })
         }
     })
@@ -189,7 +211,8 @@ fn close_target(
     let fleet = amend(to, |fleet| {
         check_target(from, to, fleet, seal)?;
         if matches!(fleet.door, Door::Arriving { .. }) {
-            return Ok(fleet.clone());
+            let door = caught_up(sealed, to, &fleet.door).unwrap_or_else(|| fleet.door.clone());
+            return Ok(Fleet { door, ..fleet.clone() });
         }
         // Another run of this move may have completed it since this run began.
         if matches!(from.fleet()?.door, Door::Sealed { arrival: Some(_), .. }) {
@@ -203,12 +226,14 @@ fn close_target(
 }
 
 /// Step 4.
-fn name_target(from: &dyn Records, ours: u64, target: u64) -> Result<(), StoreError> {
+fn name_target(from: &dyn Records, to: &Client, ours: u64, target: u64) -> Result<(), StoreError> {
     let named = amend(from, |fleet| match &fleet.door {
-        Door::Sealed { seal, to, arrival }
+        Door::Sealed { seal, arrival, .. }
             if *seal == ours && arrival.is_none_or(|it| it == target) =>
         {
-            let door = Door::Sealed { seal: ours, to: to.clone(), arrival: Some(target) };
+            // A move to another target may have left its address since step 1.
+            let door =
+                Door::Sealed { seal: ours, to: address_in(fleet, to), arrival: Some(target) };
             Ok(Fleet { door, ..fleet.clone() })
         }
         _ => Err(overtaken(from)),

@@ -1,10 +1,11 @@
-//! Scripted cases of moves that random worlds reach only rarely.
+//! Scripted cases of moves and votes that random worlds reach only rarely.
 
 use core::time::Duration;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use idgen_lease::fleet::{Door, Records};
+use idgen_lease::change::{Proposal, Stage, Vote, status};
+use idgen_lease::fleet::{Door, Nodes, Records};
 use idgen_lease::moving::{self, Following};
 use idgen_lease::remote::Client;
 use idgen_lease::{Ask, Store, StoreError, Wanted};
@@ -16,6 +17,9 @@ use crate::disk::SimDisk;
 use crate::environment::Environment;
 use crate::story::Story;
 use crate::time::HostClock;
+
+/// The key of the note that holds the fleet's record.
+const FLEET: &str = "fleet";
 
 /// A world with three empty servers, in which nothing has happened.
 fn servers() -> Environment {
@@ -139,12 +143,74 @@ fn a_process_with_the_address_of_the_target_waits_for_the_end_of_the_move() {
     let env = servers();
     let (realm, disk) = (env.realm(), env.disk());
     let [source, target] = clients(&env, &disk);
-    let interrupt = || Err(StoreError::Fleet { place: "test".into(), why: "is killed".into() });
-    moving::run(&source, &target, interrupt).unwrap_err();
+    begin_move(&source, &target);
     let acquire = || target.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ()).map(drop);
     assert!(acquire().unwrap_err().to_string().contains("not complete"));
     let inner = env.clone();
     let finish = move || run_move(&inner, &inner.disk()).unwrap();
     disk.faults().interlude = Some((10, Box::new(finish)));
     acquire().unwrap();
+}
+
+/// Interrupts a move from site 0 after it has closed this target.
+fn begin_move(source: &Client, target: &Client) {
+    let interrupt = || Err(StoreError::Fleet { place: "test".into(), why: "is killed".into() });
+    moving::run(source, target, interrupt).unwrap_err();
+}
+
+#[test]
+fn a_move_can_be_run_again_if_the_target_fell_back_to_an_earlier_attempt() {
+    let env = servers();
+    let [source, target] = clients(&env, &env.disk());
+    begin_move(&source, &target);
+    let earlier = target.note(FLEET).unwrap().unwrap();
+    empty(&env, 1);
+    run_move(&env, &env.disk()).unwrap();
+    let open = target.note(FLEET).unwrap();
+    assert!(target.replace_note(FLEET, open.as_deref(), &earlier).unwrap());
+    run_move(&env, &env.disk()).unwrap();
+    assert_eq!(target.fleet().unwrap().door, Door::Open);
+}
+
+#[test]
+fn a_target_stays_closed_if_the_fleet_has_moved_to_another() {
+    let env = servers();
+    let [source, first] = clients(&env, &env.disk());
+    let time = Arc::new(HostClock::new(Arc::clone(&env.true_time))) as _;
+    let second = env.client(2, &env.disk(), &time, false).unwrap();
+    // The attempt on the first target comes last, so its address is in the seal.
+    let abandon = || {
+        begin_move(&source, &first);
+        Ok::<_, StoreError>(())
+    };
+    moving::run(&source, &second, abandon).unwrap();
+    let error = run_move(&env, &env.disk()).unwrap_err().to_string();
+    assert!(error.contains("has moved to store2"), "{error}");
+    assert_ne!(first.fleet().unwrap().door, Door::Open);
+}
+
+#[test]
+fn a_vote_recovers_from_a_loss_at_any_call_of_its_proposal() {
+    for calls in 0..20 {
+        let env = servers();
+        let (realm, disk) = (env.realm(), env.disk());
+        let [operator, _] = clients(&env, &disk);
+        operator.declare_unused(&realm).unwrap();
+        let inner = env.clone();
+        disk.faults().interlude = Some((calls, Box::new(move || empty(&inner, 0))));
+        let mut proposal = Proposal::default();
+        proposal.nodes = Some(Nodes::Range(0, 13));
+        let vote = Vote::open(&operator, &realm, &proposal);
+        disk.faults().interlude = None;
+
+        let stage = || {
+            let [stranger, _] = clients(&env, &env.disk());
+            stranger.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ()).unwrap();
+            status(&stranger, &realm).unwrap().change.map(|change| change.stage)
+        };
+        stage();
+        let Ok(mut vote) = vote else { continue };
+        vote.count(&operator).unwrap();
+        assert_eq!(stage(), Some(Stage::Voting), "after {calls} calls");
+    }
 }

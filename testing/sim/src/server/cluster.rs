@@ -72,7 +72,8 @@ pub(crate) struct Cluster {
     pub(crate) keeps_ranges: bool,
     /// Whether the server holds a record that must survive every loss.
     is_kept: bool,
-    /// How many calls have reached the server.
+    /// How many reads of a namespace and writes have reached the server. Reads of notes do not count,
+    /// because they tell a holder nothing about its own record.
     pub(crate) calls: u64,
     margins: Margins,
     mutation: Option<Mutation>,
@@ -245,9 +246,8 @@ impl Cluster {
         self.late.push((self.true_time.now() + by, write));
     }
 
-    /// Counts a call, and first carries out the delayed writes that have arrived by now.
+    /// Begins a call: carries out the delayed writes that have arrived by now.
     pub(super) fn receive(&mut self) {
-        self.calls += 1;
         let now = self.true_time.now();
         let (due, late) = std::mem::take(&mut self.late).into_iter().partition(|it| it.0 <= now);
         self.late = late;

@@ -55,6 +55,7 @@ impl Connection {
     /// an error, the server may or may not have carried out the write, or may do so later.
     fn write(&self, write: Write) -> Result<Option<UnixTime>, StoreError> {
         let (mut cluster, fate) = self.connect()?;
+        cluster.calls += 1;
         if let Fate::Late(by) = fate {
             cluster.delay(by, write);
             return self.answer(&fate, None);
@@ -114,7 +115,10 @@ impl Server for Connection {
     }
 
     fn read(&self, name: Name, block: Option<Block>) -> Result<Reading, StoreError> {
-        self.call(|cluster| cluster.read(name, block))
+        self.call(|cluster| {
+            cluster.calls += 1;
+            cluster.read(name, block)
+        })
     }
 
     fn prepare(&self) -> Result<(), StoreError> {

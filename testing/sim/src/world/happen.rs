@@ -258,7 +258,7 @@ impl World {
     }
 
     /// Restores a backup of the server, if process `number` can be its witness. All other processes
-    /// are paused until the witness has called the server.
+    /// are paused until the witness has asked the server about its record.
     fn restore_server(&mut self, number: usize) {
         let Process { host, life: Some(life), .. } = &self.processes[number] else { return };
         // The witness ends at once, or it goes on until its next call. Its clock must stay right.

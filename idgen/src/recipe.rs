@@ -84,11 +84,15 @@ impl Recipe {
         self.own_entry().filter(|_| !is_plain(&self.scheme))
     }
 
+    /// When the scheme replaced its predecessor, if it has one.
+    pub(crate) fn since(&self) -> Option<idgen_core::UnixTime> {
+        self.succession.map(|both| both.change())
+    }
+
     pub(crate) fn build(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {
         // The settings may come from a lease that the caller has set up without the recipe.
         let mut settings = *settings;
-        let change = self.succession.map(|both| both.change());
-        settings.not_before = settings.not_before.max(self.settings.not_before).max(change);
+        settings.not_before = settings.not_before.max(self.settings.not_before).max(self.since());
         let settings = &settings;
         let own = self.own_entry().and_then(|entry| entry.any_generator(settings));
         own.unwrap_or_else(|| Builder::of(self.scheme).settings(settings).any())

@@ -103,9 +103,16 @@ impl Scheme {
     /// Takes an id apart.
     ///
     /// # Errors
-    /// If the number is not an id of the scheme.
+    /// If the number is not an id of the scheme, or of the one that it has replaced.
     pub fn inspect(&self, id: u128) -> Result<Inspection, Error> {
         let scheme = self.of(id)?;
+        let unknown = self.succession.filter(|both| both.scheme_of(id).is_none());
+        if let Some(since) = unknown.and_then(|both| both.predecessor().since) {
+            return Err(Error::invalid(format_args!(
+                "{id} is not an id of {} from {since} on; for an older id, use the earlier file",
+                self.scheme.name
+            )));
+        }
         let (layout, parts) = (&scheme.layout, scheme.layout.unpack(id));
         let fields = scheme.fields(id).filter(|(field, _)| field.kind() != Kind::Unused);
         Ok(Inspection {

@@ -37,8 +37,9 @@ fn a_successor_reads_the_ids_of_its_predecessor() {
     let text = "[scheme]\nname = 'new'\nlayout = '43:10:10'\nepoch = '1998-09-02T00:00:00Z'\ntick = '1ms'\n\
         [predecessor]\nname = 'old'\nlayout = '41:10:12'\nepoch = '2020-01-01'\ntick = '1ms'\n\
         first-id = '0'\nlast-id = '937497408307199999'\nchange = '2027-01-01'";
-    std::fs::write(file, text).unwrap();
+    std::fs::write(file, format!("{text}\nsince = '2025-01-01'")).unwrap();
     let scheme = Scheme::find(file).unwrap();
+    assert!(scheme.inspect(1 << 22).unwrap_err().to_string().contains("the earlier file"));
 
     // 2026-01-01 and 2028-01-01.
     let (before, after) = (1_767_225_600_000_000_000, 1_830_297_600_000_000_000);

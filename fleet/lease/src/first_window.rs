@@ -33,6 +33,8 @@ const DROP_CHECK_PERIOD: Duration = Duration::from_millis(100);
 /// - The store would refuse the window even if the clock were moved. [`Hold::shown`] then returns
 ///   an error, before the clock is touched.
 ///
+/// `announce` gets the time at which the window begins, if the function has to wait for it.
+///
 /// On success, returns a closure that builds a `LeaseError::Early`. The caller fails with that
 /// error if the clock is set back between this wait and the request for the window.
 pub(crate) fn wait_for_start<'a>(
@@ -42,6 +44,7 @@ pub(crate) fn wait_for_start<'a>(
     from: u64,
     reach: Reach,
     ended: &AtomicBool,
+    announce: &dyn Fn(UnixTime),
 ) -> Result<impl Fn() -> LeaseError + use<'a>, LeaseError> {
     let begins = hold.begins().max(from);
     let base = lease.realm.scheme().timebase;
@@ -76,9 +79,8 @@ pub(crate) fn wait_for_start<'a>(
     if wait > bound {
         return Err(early());
     }
-    if wait.is_zero() || base.is_none() {
-        return Ok(early);
-    }
+    let Some(base) = base.filter(|_| !wait.is_zero()) else { return Ok(early) };
+    announce(base.time_of(begins));
     lease.report(&Event::Waiting { seconds: wait.as_secs_f64() });
     let stall = |now| Stall::ClockRegressed { now, last: begins, retry: first };
     let reached = || match line.now() {

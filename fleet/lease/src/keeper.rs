@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering, fence};
 use std::sync::{Arc, mpsc};
 use std::thread;
 
+use idgen_core::UnixTime;
 use idgen_core::generator::ErasedGenerator;
 use idgen_fork::generation;
 
@@ -79,7 +80,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         lease.is_quiet = Arc::new(is_quiet.into());
         let mut tries = 1..STARTS;
         let first = loop {
-            match Link::acquire(&lease, &maker.make, 0, false, is_cancelled) {
+            match Link::acquire(&lease, &maker.make, 0, false, is_cancelled, &drop) {
                 // The store has lost its records while this process waited for its first window.
                 Err(LeaseError::Store(error)) if error.is_lost() && tries.next().is_some() => {}
                 acquired => break acquired?,
@@ -252,8 +253,9 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
             let set = |floor| next.open(floor).map(|()| link.next.set(Box::new(next)).err());
             Ok(self.reserve.hand_back(set)?)
         };
+        let (make, waits) = (&self.maker.make, |begins| self.report_waiting(begins));
         let acquired =
-            Link::acquire(&self.lease, &self.maker.make, from, link.is_dropped(), &self.ended);
+            Link::acquire(&self.lease, make, from, link.is_dropped(), &self.ended, &waits);
         match acquired.and_then(append) {
             Ok(_) => {
                 fence(Ordering::SeqCst);
@@ -278,6 +280,14 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
             error => StoreError::NotStarted { why: error.to_string() },
         };
         self.set_health(Health::Homeless { error: Arc::new(error) });
+    }
+
+    /// Replaces a cause that no longer holds. The wait is no new failure, so nothing is traced.
+    fn report_waiting(&self, begins: UnixTime) {
+        if let Health::Homeless { error } = &mut *self.process.here().health() {
+            let why = format!("earlier windows may last until {begins}, and ids resume then");
+            *error = Arc::new(StoreError::NotStarted { why });
+        }
     }
 
     fn report_healthy(&self) {

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_core::catalog::Settings;
 use idgen_core::succession::Succession;
-use idgen_core::{IdScheme, Scheme};
+use idgen_core::{IdScheme, Scheme, UnixTime};
 
 use crate::configuration::Change;
 use crate::{Event, Idle, Interval, LeaseError, Realm, Store, Wanted, Watch};
@@ -66,6 +66,8 @@ pub struct Lease {
     pub(crate) rest_after: Duration,
     /// The latest change of the layout that the lease has followed.
     pub(crate) succession: Option<Succession>,
+    /// When the layout of `realm` replaced an earlier one, if it did.
+    pub(crate) since: Option<UnixTime>,
     /// How long before its first tick the lease requests the first window.
     pub(crate) early: Duration,
     /// Whether events are left out, because the lease of another configuration is in use. The flag
@@ -92,6 +94,7 @@ impl Lease {
             idle: Idle::Auto,
             rest_after: REST_AFTER,
             succession: None,
+            since: None,
             early: Duration::ZERO,
             is_quiet: Arc::default(),
         }
@@ -107,6 +110,13 @@ impl Lease {
     /// Settings of the generator: node id, size of the block of node ids, drift and waits.
     pub fn settings(mut self, settings: Settings) -> Self {
         self.settings = settings;
+        self
+    }
+
+    /// Says that the lease's layout is a successor, and when it began. After the next change of the
+    /// layout, [`Leased::succession`](crate::Leased::succession) then leaves out still older ids.
+    pub fn since(mut self, change: Option<UnixTime>) -> Self {
+        self.since = change;
         self
     }
 

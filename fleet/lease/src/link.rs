@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError, TryLockError};
 
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::generator::ErasedGenerator;
-use idgen_core::{Window, WindowError, Windowed, restore};
+use idgen_core::{UnixTime, Window, WindowError, Windowed, restore};
 use idgen_fork::generation;
 use once_cell::race::OnceBox;
 
@@ -99,6 +99,7 @@ impl<G: ErasedGenerator> Link<G> {
         from: u64,
         is_restored: bool,
         ended: &AtomicBool,
+        announce_wait: &dyn Fn(UnixTime),
     ) -> Result<Self, LeaseError> {
         let is_wanted =
             || if ended.load(Ordering::Relaxed) { Err(LeaseError::Ended) } else { Ok(()) };
@@ -115,7 +116,7 @@ impl<G: ErasedGenerator> Link<G> {
         if is_restored {
             catch_up_with_store(line, &*hold, reach);
         }
-        let early = wait_for_start(lease, line, &*hold, from, reach, ended)?;
+        let early = wait_for_start(lease, line, &*hold, from, reach, ended, announce_wait)?;
         is_wanted()?;
         if born != generation() {
             // An event callback forked, and this is the child. The node id belongs to the parent.

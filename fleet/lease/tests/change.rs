@@ -127,6 +127,16 @@ fn a_holder_follows_two_changes_without_a_stall_and_each_id_has_its_time() {
 }
 
 #[test]
+fn a_lease_whose_layout_is_a_successor_dates_no_older_id_after_the_next_change() {
+    let fleet = Fleet::new();
+    let since = fleet.clock.wall();
+    let ids = fleet.follower(fleet.lease().since(Some(since))).unwrap();
+    let made = fleet.pass(&fleet.commit(&wider(), &[&ids]), &[&ids]);
+    let both = ids.succession().unwrap();
+    assert_eq!((both.time(made[0].1), both.time(1 << 22)), (Some(made[0].0), None));
+}
+
+#[test]
 fn a_holder_that_cannot_follow_needs_a_flag_and_a_majority_and_stops_at_the_fence() {
     let fleet = Fleet::new();
     let (one, compiled) =

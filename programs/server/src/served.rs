@@ -88,10 +88,7 @@ impl Served {
     pub(crate) fn present(&self) -> Recipe {
         let mut recipe = self.recipe;
         recipe.scheme = Scheme { name: recipe.scheme.name, ..*self.ids.scheme() };
-        // The lease does not know when the layout of the operator's file began.
-        let begun = recipe.succession.map(|earlier| earlier.change());
-        let followed = self.ids.succession().map(|it| it.after(it.predecessor().since.or(begun)));
-        recipe.succession = followed.or(recipe.succession);
+        recipe.succession = self.ids.succession().copied().or(recipe.succession);
         recipe
     }
 

@@ -289,7 +289,7 @@ fn following<G: 'static>(
     let Some(both) = new.succession(old.realm.scheme()).map_err(|it| it.to_string())? else {
         return Ok((lease, maker.clone()));
     };
-    lease.succession = Some(both.after(old.succession.map(|it| it.change())));
+    (lease.succession, lease.since) = (Some(both.after(old.since)), Some(both.change()));
     Ok((lease, maker.of(*both.successor()).ok_or("its layout is compiled in")?))
 }
 

@@ -1,6 +1,5 @@
 use std::sync::{Mutex, Weak};
 
-use idgen_core::UnixTime;
 use idgen_core::catalog::Settings;
 use idgen_core::clock::{Clock, ScriptedClock};
 use idgen_core::generator::{Builder, Generator, Shared};
@@ -69,8 +68,15 @@ fn a_child_does_not_wait_for_the_link_that_its_parent_was_setting() {
                 begin.send(()).unwrap();
                 ended.recv().unwrap_err();
                 Box::new(
-                    Link::acquire(&setting.lease, &setting.maker.make, 0, false, &setting.ended)
-                        .unwrap(),
+                    Link::acquire(
+                        &setting.lease,
+                        &setting.maker.make,
+                        0,
+                        false,
+                        &setting.ended,
+                        &drop,
+                    )
+                    .unwrap(),
                 )
             });
         });
@@ -112,7 +118,7 @@ fn a_wait_ends_when_the_generator_is_dropped() {
     let make: Make<Shared<Snowflake, _>> = Arc::new(move |settings| {
         Builder::<Snowflake>::on(Arc::clone(&own_clock)).settings(settings).shared()
     });
-    let taken = Link::acquire(&lease, &make, 0, false, &ended);
+    let taken = Link::acquire(&lease, &make, 0, false, &ended, &drop);
     assert!(matches!(taken, Err(LeaseError::Ended)));
     assert!(clock.wall() < UnixTime::from_seconds(1_700_000_060), "it waited on");
 }
@@ -129,6 +135,34 @@ fn a_window_that_comes_after_the_drop_is_given_back() {
     assert!(events.last().unwrap().starts_with("Released"), "{events:?}");
     let nodes = tenancy.lease.store.nodes(&tenancy.lease.realm).unwrap();
     assert!(nodes.iter().all(|node| node.holder.is_none()), "{nodes:?}");
+}
+
+#[test]
+fn the_health_names_the_wait_after_a_lost_node_id() {
+    let folder = tempfile::tempdir().unwrap();
+    let clock = Arc::new(ScriptedClock::at(UnixTime::from_seconds(1_700_000_000)));
+    let store = FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock));
+    let (kept, healths) = (Arc::new(Mutex::new(Weak::new())), EventLog::default());
+    let (watched, observed) = (Arc::clone(&kept), Arc::clone(&healths));
+    let lease =
+        Lease::of::<Snowflake>(store).node(1).without_keeper().watch(move |event: &Event| {
+            let tenancy: Option<Arc<Tenancy<_>>> = watched.lock().unwrap().upgrade();
+            if let (Event::Waiting { .. }, Some(tenancy)) = (event, tenancy) {
+                observed.lock().unwrap().push(tenancy.health().to_string());
+            }
+        });
+    let own_clock = Arc::clone(&clock);
+    let make: Make<Shared<Snowflake, _>> = Arc::new(move |settings| {
+        Builder::<Snowflake>::on(Arc::clone(&own_clock)).settings(settings).shared()
+    });
+    let tenancy = Tenancy::begin(lease, Maker::fixed(make), &AtomicBool::new(false)).unwrap();
+    *kept.lock().unwrap() = Arc::downgrade(&tenancy);
+    std::fs::remove_dir_all(folder.path()).unwrap();
+    clock.wait(Duration::from_millis(1_500));
+    tenancy.keep();
+    let healths = healths.lock().unwrap();
+    assert!(matches!(&healths[..], [health] if health.contains("ids resume then")), "{healths:?}");
+    assert!(tenancy.health().is_good());
 }
 
 /// Events as text.

@@ -26,7 +26,7 @@ use self::outcome::Outcome;
 use self::scheme::Guess;
 use crate::arguments::{Custom, codec_names, form, form_names, names};
 use crate::choice::with_succession;
-use crate::exit::Failure;
+use crate::exit::{Failure, note};
 use crate::file::{Whole, cannot_write};
 use crate::input::{Source, printable_json, unreadable};
 
@@ -218,6 +218,14 @@ fn check_both(arguments: &Arguments, both: &Succession) -> Result<Outcome, Failu
     let report = checker.finish();
     bar.finish_and_clear();
     let report = report.map_err(data)?;
+    let begins = report.layouts.first().and_then(|old| old.span.as_ref()?.from);
+    if let Some(since) = both.predecessor().since.filter(|&it| begins.is_some_and(|from| from < it))
+    {
+        note(&format!(
+            "some ids are from a layout that ended at {since}. Duplicates among them are found, but \
+             their times and nodes are wrong; for those, give the earlier file"
+        ));
+    }
     let parts = report.layouts.iter().zip(both.parts());
     let layouts = parts.map(|(report, (scheme, _))| Outcome::of(report.clone(), scheme)).collect();
     Ok(Outcome { other_kinds, layouts, ..Outcome::of(report, *both.successor()) })

@@ -230,6 +230,12 @@ fn a_second_successor_refuses_the_oldest_ids_instead_of_misreading_them() {
     planned.refuses(&format!("inspect --config next2.toml {oldest}"), 1, "give the earlier file");
     let line = "range --config next2.toml --from 2026-06-01 --to 2028-01-01";
     planned.refuses(line, 1, "give the earlier file");
+    for (id, is_told) in [(u128::from(oldest), true), (*middle.start(), false)] {
+        planned.write("ids", &format!("{id}\n"));
+        let checked = idgen(planned.folder.path(), "verify --config next2.toml ids");
+        let notes = String::from_utf8(checked.stderr).unwrap();
+        assert_eq!(notes.contains("earlier file"), is_told, "{notes}");
+    }
     let line = format!("inspect --config next2.toml {}", middle.start());
     assert!(stdout(planned.folder.path(), &line).contains("2027-01-01T00:00:00"));
 }

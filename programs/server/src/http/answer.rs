@@ -51,8 +51,31 @@ pub(super) fn raw(refusal: &Refusal, connection: &str) -> Vec<u8> {
     format!("{text}content-length: {}\r\n\r\n{body}", body.len()).into()
 }
 
+/// Names the routes that do the work of the commands in a message. A caller may have no shell.
+fn routes_for(message: &str) -> String {
+    const ROUTES: [(&str, &str); 3] = [
+        ("`idgen sequence set ", "set is `PUT /v1/sequences/NAME?next=N`"),
+        (
+            "`idgen sequence resume --nothing-was-lost",
+            "resume is `POST /v1/resume?nothing_was_lost=true`",
+        ),
+        (
+            "`idgen sequence confirm --none-missing",
+            "confirm is `POST /v1/confirm?none_missing=true`",
+        ),
+    ];
+    let named = ROUTES.iter().filter(|(command, _)| message.contains(command));
+    let routes: Vec<_> = named.map(|(_, route)| *route).collect();
+    if routes.is_empty() {
+        String::new()
+    } else {
+        format!("; over HTTP, {}", routes.join(", and "))
+    }
+}
+
 fn refused(Refusal { reason, message, .. }: &Refusal) -> Response<String> {
     let (status, code) = reason.status_and_code();
+    let message = format!("{message}{}", routes_for(message));
     let body = json!({ "error": { "code": code, "message": message } });
     let mut response = with_type(JSON, ()).map(|_| format!("{body}\n"));
     *response.status_mut() = status.try_into().unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);

@@ -59,8 +59,11 @@ fn table(all: &[Headroom]) -> String {
         let used = it.used().map_or("unknown".into(), |used| format!("{:.1}%", used * 100.0));
         let schema = it.schema.as_ref().filter(|_| has_schemas).map(|schema| format!("{schema}."));
         let key = it.refers_to.as_ref().map(|key| format!(", refers to {key}")).unwrap_or_default();
+        let left =
+            it.last.filter(|_| it.used() >= Some(0.99)).map(|last| (it.greatest - last).max(0));
+        let left = left.map(|left| format!(", {left} left")).unwrap_or_default();
         let name = format!(
-            "{}{}.{} ({}){key}",
+            "{}{}.{} ({}){key}{left}",
             schema.unwrap_or_default(),
             it.table,
             it.column,
@@ -68,7 +71,7 @@ fn table(all: &[Headroom]) -> String {
         );
         let _ = writeln!(text, "{used:>7}  {:<12}  {}", runs_out(it), escaped(&name));
     }
-    text
+    text + "\nReferences without a foreign key are not listed; `idgen migrate plan` looks for them.\n"
 }
 
 fn runs_out(column: &Headroom) -> String {

@@ -32,7 +32,8 @@ fn references_without_a_foreign_key_are_declared_or_dismissed() {
     let text = database.assert_output("plan wp_posts --to snowflake", 0, &named);
     let counts = ["holds ids of", "with --dismiss", "wp_posts.parent_id is named like"]
         .map(|part| text.matches(part).count());
-    assert_eq!(counts, [3, 1, 1], "{text}");
+    assert_eq!(counts, [3, 2, 1], "{text}");
+    assert!(text.contains("b.owner_id:owner_type=Blog::Post"), "{text}");
     let start = "start wp_posts --to snowflake --reference a.post_id \
         --reference b.owner_id:owner_type=Blog::Post";
     database.assert_output(start, 1, &["a.LastPostId", "--accept unlinked"]);

@@ -121,12 +121,15 @@ pub(crate) async fn rows(
         if asks(REFERENCES) && (number > 0 || state.plan.widens()) {
             let found = verify::referring(session, &state.plan, number).await?;
             let mismatched = found.mismatched();
-            let found = format!(
-                "{} of {} {} ids of two different rows",
-                plural::counted_as(mismatched, "reference", "references"),
-                found.column,
-                plural::form(mismatched, "has", "have")
-            );
+            let (count, fault) = match state.plan.widens() {
+                true => (plural::rows(mismatched), "a wide copy that differs"),
+                false => (
+                    plural::counted_as(mismatched, "reference", "references"),
+                    "ids of two different rows",
+                ),
+            };
+            let has = plural::form(mismatched, "has", "have");
+            let found = format!("{count} of {} {has} {fault}", found.column);
             checks.push(Check::new(REFERENCES, mismatched == 0, found));
         }
     }

@@ -1,8 +1,11 @@
 //! What the operator says about columns without a foreign key.
 
 use super::columns_of;
+use crate::check::UNLINKED;
 use crate::engine::{dialect, passes};
-use crate::schema::{Carrier, Catalog, Column, Declared, Finding, Kind, Plan, Property, Table};
+use crate::schema::{
+    Carrier, Catalog, Column, Declared, Finding, Kind, Plan, Property, Table, words_of,
+};
 use crate::session::Session;
 use crate::{Error, plural, store};
 
@@ -77,10 +80,18 @@ pub(super) async fn record(
         }
         let when = condition(catalog, links, plan, carrier)?;
         check_types(plan, carrier, when.is_some())?;
+        let mixed = match when {
+            None => mixed_types(session, catalog, plan, carrier).await?,
+            Some(_) => None,
+        };
         let zero = zero_is_none(session, plan, carrier).await?;
         let text = store::json(&Declared { when, zero })?;
         plan.set_text(Property::Declared(carrier.table, &carrier.column.name), Some(text));
-        let findings = findings(session, plan, carrier).await?;
+        // The rows of other types refer to no row here, but they must not be deleted.
+        let findings = match mixed {
+            Some(finding) => vec![finding],
+            None => findings(session, plan, carrier).await?,
+        };
         plan.findings.extend(findings);
     }
     Ok(())
@@ -170,14 +181,45 @@ fn check_types(plan: &Plan, carrier: &Carrier, is_polymorphic: bool) -> Result<(
         )
     } else if is_polymorphic && column.kind != new.kind {
         format!(
-            "also holds ids of other tables, of type {}, which do not fit a new column of type {}; \
-             choose another --to, or move these references to a column of their own",
-            column.sql_type, new.sql_type
+            "is polymorphic, and the ids of other tables, of type {}, do not fit a new column of \
+             type {}; choose another --to, or first move its references to {} into a column of their own",
+            column.sql_type,
+            new.sql_type,
+            plan.root().name
         )
     } else {
         return Ok(());
     };
     Err(Error::Schema(format!("{name} {fault}")))
+}
+
+/// Stops the plan if a column that is declared for all its rows has a type column with several values.
+/// The ids of other tables would be taken for ids of this one.
+async fn mixed_types(
+    session: &mut Session,
+    catalog: &Catalog,
+    plan: &Plan,
+    carrier: &Carrier,
+) -> Result<Option<Finding>, Error> {
+    let (sql, table, column) = (dialect(plan.engine), &plan.tables[carrier.table], &carrier.column);
+    let (number, _) = declarable(catalog, &full_name(table, column))?;
+    let Some(types) = type_column(&words_of(&column.name), columns_of(catalog, number)) else {
+        return Ok(None);
+    };
+    let query = format!(
+        "SELECT count(*) FROM (SELECT DISTINCT {} FROM {} WHERE {} IS NOT NULL) types",
+        sql.quote(&types.name),
+        sql.table(plan, carrier.table),
+        sql.quote(&column.name)
+    );
+    let count = session.number(&query, &[]).await?;
+    let (name, types, root) =
+        (format!("{}.{}", table.name, column.name), &types.name, &plan.root().name);
+    Ok((count > 1).then(|| Finding::stop(UNLINKED, format!(
+        "{name} is declared for all its rows, but {types} has {count} values: ids of other tables \
+         would be replaced as if they were ids of {root}; declare it as {name}:{types}=VALUE, or \
+         accept this if every row refers to {root}"
+    ))))
 }
 
 fn is_referenced(plan: &Plan, carrier: &Carrier) -> bool {
@@ -233,4 +275,19 @@ async fn findings(
         )));
     }
     Ok(findings)
+}
+
+/// If a column looks like a polymorphic reference, returns the column that names the referenced
+/// table. Examples are `owner_id` with `owner_type` in Rails and Laravel, and `object_id` with
+/// `content_type_id` in Django.
+pub(super) fn type_column<'a>(
+    words: &[String],
+    mut siblings: impl Iterator<Item = &'a Column>,
+) -> Option<&'a Column> {
+    let name = words.concat();
+    let stem = name.strip_suffix("id").filter(|stem| !stem.is_empty())?;
+    siblings.find(|column| {
+        let other = words_of(&column.name).concat();
+        other.strip_suffix("type") == Some(stem) || (stem == "object" && other == "contenttypeid")
+    })
 }

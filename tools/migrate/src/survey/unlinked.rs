@@ -4,7 +4,9 @@
 //! The values decide. A UUID or a long number does not match an id by chance, so one match is
 //! enough. A small number does, so the column's name or the range of its values must agree too.
 
-use super::links::full_name;
+use idgen_core::shell::quoted;
+
+use super::links::{full_name, type_column};
 use super::sample::{Sample, follows_key, samples};
 use crate::Error;
 use crate::check::UNLINKED;
@@ -33,6 +35,8 @@ pub(crate) struct Suspect {
     pub(crate) is_likely: bool,
     /// The evidence, as a predicate of the column.
     pub(crate) why: String,
+    /// For a polymorphic column, the rows in which it holds the ids, as `TYPE_COLUMN=VALUE`.
+    rows: Option<String>,
 }
 
 /// Returns a finding for each likely reference without a foreign key, and one for all doubtful ones.
@@ -43,16 +47,21 @@ pub(super) async fn findings(
 ) -> Result<Vec<Finding>, Error> {
     let all = suspects(session, catalog, plan).await?;
     let (likely, doubtful): (Vec<_>, Vec<_>) = all.iter().partition(|suspect| suspect.is_likely);
-    let advice = format!(
-        "no foreign key leads to it, so it would {}; migrate it with --reference, or exclude it \
-         with --dismiss",
-        if plan.widens() { "stay too narrow" } else { "keep the old ids" }
-    );
-    let stop = |Suspect { name, why, .. }: &Suspect| {
-        Finding::stop(UNLINKED, format!("{name} {why}: {advice}"))
+    let harm = if plan.widens() { "stay too narrow" } else { "keep the old ids" };
+    let flag = |Suspect { name, rows, .. }: &Suspect| match rows {
+        Some(rows) if !plan.widens() => {
+            format!("--reference {}", quoted(&format!("{name}:{rows}")))
+        }
+        _ => "--reference".into(),
     };
-    let note = |Suspect { name, why, .. }: &Suspect| {
-        Finding::note(format!("{name} {why}: if it is a reference, add --reference"))
+    let stop = |suspect @ Suspect { name, why, .. }: &Suspect| {
+        let advice = format!("migrate it with {}, or exclude it with --dismiss", flag(suspect));
+        let what =
+            format!("{name} {why}: no foreign key leads to it, so it would {harm}; {advice}");
+        Finding::stop(UNLINKED, what)
+    };
+    let note = |suspect @ Suspect { name, why, .. }: &Suspect| {
+        Finding::note(format!("{name} {why}: if it is a reference, add {}", flag(suspect)))
     };
     Ok(likely.into_iter().map(stop).chain(doubtful.into_iter().map(note)).collect())
 }
@@ -72,14 +81,14 @@ pub(crate) async fn suspects(
         let found = match weigh(session, plan, table, column, &hint).await {
             Ok(found) => found,
             Err(error) if error.is_connection_lost() => return Err(error),
-            Err(_) => Some((matches!(hint, Hint::Root), "could not be read".into())),
+            Err(_) => Some((matches!(hint, Hint::Root), "could not be read".into(), None)),
         };
         let is_ambiguous = catalog.tables.iter().filter(|it| it.name == table.name).count() > 1;
         let name = match is_ambiguous {
             true => full_name(table, column),
             false => format!("{}.{}", table.name, column.name),
         };
-        suspects.extend(found.map(|(is_likely, why)| Suspect { name, is_likely, why }));
+        suspects.extend(found.map(|(is_likely, why, rows)| Suspect { name, is_likely, why, rows }));
     }
     Ok(suspects)
 }
@@ -160,19 +169,20 @@ fn hint<'a>(catalog: &'a Catalog, plan: &Plan, table: &Table, column: &Column) -
     }
 }
 
-/// Returns whether the column is likely a reference, and why. `None` if nothing speaks for that.
+/// Returns whether the column is likely a reference, why, and in which rows. `None` if nothing speaks
+/// for that.
 async fn weigh(
     session: &mut Session,
     plan: &Plan,
     table: &Table,
     column: &Column,
     hint: &Hint<'_>,
-) -> Result<Option<(bool, String)>, Error> {
+) -> Result<Option<(bool, String, Option<String>)>, Error> {
     let type_column = if let Hint::Polymorphic(column) = hint { Some(*column) } else { None };
     let samples = samples(session, plan, table, column, type_column).await?;
     let root = &plan.root().name;
     let mut doubt = (samples.is_empty() && matches!(hint, Hint::Root))
-        .then(|| (false, format!("is named like a reference to {root}, but is empty")));
+        .then(|| (false, format!("is named like a reference to {root}, but is empty"), None));
     for (group, Sample { values, ids }) in samples.iter().filter(|(_, it)| !it.ids.is_empty()) {
         let nearly_all = ids.len() * 10 >= values * 9;
         let is_likely = match hint {
@@ -195,11 +205,12 @@ async fn weigh(
             rows.unwrap_or_default(),
             ids.len()
         );
+        let rows = type_column.map(|column| format!("{}={group}", column.name));
         if is_likely {
-            return Ok(Some((true, why)));
+            return Ok(Some((true, why, rows)));
         }
         if type_column.is_some() || ids.len() >= MANY {
-            doubt = Some((false, why.replacen("holds", "may hold", 1)));
+            doubt = Some((false, why.replacen("holds", "may hold", 1), rows));
         }
     }
     Ok(doubt)
@@ -228,19 +239,4 @@ fn reference_names(table: &str, key: &str) -> Vec<String> {
         names.push(key);
     }
     names
-}
-
-/// If a column looks like a polymorphic reference, returns the column that names the referenced
-/// table. Examples are `owner_id` with `owner_type` in Rails and Laravel, and `object_id` with
-/// `content_type_id` in Django.
-fn type_column<'a>(
-    words: &[String],
-    mut siblings: impl Iterator<Item = &'a Column>,
-) -> Option<&'a Column> {
-    let name = words.concat();
-    let stem = name.strip_suffix("id").filter(|stem| !stem.is_empty())?;
-    siblings.find(|column| {
-        let other = words_of(&column.name).concat();
-        other.strip_suffix("type") == Some(stem) || (stem == "object" && other == "contenttypeid")
-    })
 }

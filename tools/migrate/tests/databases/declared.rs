@@ -101,6 +101,16 @@ async fn a_missing_row_stops_the_backfill_but_a_later_deletion_stops_nothing(eng
     advance_to(&mut migration, Phase::Contracted).await;
 }
 
+async fn a_polymorphic_column_that_is_declared_for_all_rows_stops_the_plan(engine: Engine) {
+    let mut trial = Trial::new(engine, BLOG).await;
+    let plain = Links::default().reference("e.p_id").reference("p.parent_id");
+    let plan = plan(&mut trial, &plain.reference("c.owner_id")).await.unwrap();
+    assert!(!format!("{:?}", plan.findings).contains("delete the rows"));
+    let refused = Migration::begin(&trial.database.address, &plan, accepting(&[])).await;
+    let error = refused.map(drop).unwrap_err().to_string();
+    assert!(error.contains("c.owner_id:owner_type=VALUE"), "{error}");
+}
+
 async fn a_dismissed_column_closes_no_gate(engine: Engine) {
     let schema = format!("{PAIR}; CREATE TABLE e (p_id INT); INSERT INTO e VALUES (1)");
     let mut trial = Trial::new(engine, &schema).await;
@@ -137,5 +147,6 @@ every_engine!(
     declared_references_migrate_like_the_others,
     a_rollback_restores_the_schema,
     a_missing_row_stops_the_backfill_but_a_later_deletion_stops_nothing,
+    a_polymorphic_column_that_is_declared_for_all_rows_stops_the_plan,
     a_dismissed_column_closes_no_gate
 );

@@ -163,6 +163,22 @@ async fn postgres_the_printed_policy_hides_the_same_rows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_the_printed_policy_casts_a_setting_to_the_new_type() {
+    let schema = "CREATE TABLE p (id serial PRIMARY KEY); INSERT INTO p VALUES (1), (2); \
+        ALTER TABLE p ENABLE ROW LEVEL SECURITY; GRANT SELECT ON p TO pg_monitor; \
+        CREATE POLICY own ON p USING (id = current_setting('app.id')::int AND current_setting('app.id')::int = id)";
+    let mut trial = Trial::new(Engine::Postgres, schema).await;
+    let mut migration = trial.begin(&[]).await;
+    advance_to(&mut migration, Phase::OldWritesStopped).await;
+    let error = migration.advance().await.unwrap_err().to_string();
+    trial.run(error.split('`').find(|sql| sql.starts_with("ALTER")).unwrap()).await;
+    let id = rows(&mut trial.session, "SELECT min(id_new) FROM p").await.concat();
+    trial.run(&format!("SET app.id = '{id}'; SET ROLE pg_monitor; SET row_security = on")).await;
+    assert_eq!(rows(&mut trial.session, "SELECT id FROM p").await, ["1"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a MariaDB: scripts/test migrate"]
 async fn mariadb_a_check_moves_in_a_large_table_only_if_the_lock_is_accepted() {
     let numbers = crate::server::numbers(0, 199);

@@ -53,8 +53,8 @@ async fn description(session: &mut Session, plan: &Plan, row: &Row) -> Result<St
     ))
 }
 
-/// Replaces the old columns in an expression, and the constants that are compared with them. `own`
-/// is the policy's table, if it is in the plan. The result is one line.
+/// Replaces the old columns in an expression, and the constants and casts that are compared with
+/// them. `own` is the policy's table, if it is in the plan. The result is one line.
 async fn rewrite(
     session: &mut Session,
     plan: &Plan,
@@ -70,6 +70,8 @@ async fn rewrite(
             let start = place.start;
             texts[place].fill(String::new());
             texts[start] = new_id(session, plan, &old).await?;
+        } else if let Some(cast) = compared_cast(&all, at) {
+            texts[cast] = Postgres.new_column(&plan.target, "").sql_type;
         }
     }
     let mut line = String::new();
@@ -129,6 +131,30 @@ fn compared_constant(all: &[Token<'_>], at: usize) -> Option<(String, std::ops::
     };
     let length = all[start..].iter().position(|token| token.is_word(")"))?;
     Some((value, start..start + length))
+}
+
+/// If the column that ends at the token `at` is compared with `(expression)::type`, on either side,
+/// returns the place of the type.
+fn compared_cast(all: &[Token<'_>], at: usize) -> Option<usize> {
+    let is = |at: usize, word: &str| all.get(at).is_some_and(|token| token.is_word(word));
+    let is_cast = |at: usize| {
+        at >= 3
+            && (is(at - 3, ")") && is(at - 2, ":") && is(at - 1, ":"))
+            && all
+                .get(at)
+                .is_some_and(|token| token.is_any(&["uuid", "integer", "smallint", "bigint"]))
+    };
+    let first = if at >= 2 && is(at - 1, ".") { at - 2 } else { at };
+    if first >= 2 && is(first - 1, "=") {
+        return Some(first - 2).filter(|at| is_cast(*at));
+    }
+    let mut depth = 0;
+    let closing =
+        (at + 2..all.len()).filter(|_| is(at + 1, "=") && is(at + 2, "(")).find(|at| {
+            depth += i32::from(is(*at, "(")) - i32::from(is(*at, ")"));
+            depth == 0
+        })?;
+    Some(closing + 3).filter(|at| is_cast(*at))
 }
 
 /// Returns the new id of the row with this old id, as a literal. If there is none yet, returns a

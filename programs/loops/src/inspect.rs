@@ -85,8 +85,10 @@ impl Answer<'_> {
             for it in self.readings {
                 json.raw("{\"scheme\":\"").raw(it.format.name());
                 json.raw("\",\"form\":\"").raw(it.spelling.name());
-                json.raw("\",\"time\":").time(it.time).raw(",\"why\":").text(&it.why());
-                json.raw(",\"probability\":").probability(it.probability).raw("},");
+                json.raw("\",\"time\":").time(it.time);
+                // The reasons consist of fixed words and numbers, so they need no escaping.
+                json.raw(",\"why\":\"").raw(&it.why());
+                json.raw("\",\"probability\":").probability(it.probability).raw("},");
             }
             json.close(b']');
         }

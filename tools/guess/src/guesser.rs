@@ -26,8 +26,9 @@ const UNKNOWN_COST: f64 = 4.0;
 const NEGLIGIBLE: f64 = 1e-6;
 
 /// The share of a format's probability that goes to an unknown system, if only the epoch would tell
-/// that system's ids from the format's own. It keeps such a guess below 90 %.
-const COPY_SHARE: f64 = 0.11;
+/// that system's ids from the format's own. It keeps such a guess at 80 % or less, which is
+/// "uncertain".
+const COPY_SHARE: f64 = 0.2;
 
 /// Guesses the formats of ids.
 #[derive(Clone, Debug)]

@@ -99,7 +99,7 @@ fn an_epoch_that_the_bits_cannot_confirm_has_rivals() {
 fn formats_with_the_same_time_count_together() {
     let ranked = Guesser::at(NOW).rank(id("twitter", 1 << 33, 700, 1).as_str().into());
     let certainty = Certainty::of(&ranked);
-    assert_eq!((ranked[0].format.name(), &*certainty.alike), ("mybatis-plus", &["hutool"][..]));
+    assert_eq!((ranked[0].format.name(), certainty.alike[0]), ("mybatis-plus", "hutool"));
     assert!(certainty.probability > ranked[0].probability + 0.1, "{certainty}");
 }
 

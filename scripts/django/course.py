@@ -2,8 +2,8 @@
 
 In each phase, exactly those queries must fail that the migration's plan predicts.
 
-With `bigint`, the script widens the key instead, while the app runs its queries without a pause. No
-query may fail.
+With `bigint`, the script widens the key instead, while several clients run the app's queries
+without a pause. No query may fail.
 
 usage: course.py IDGEN ADDRESS [bigint]
 
@@ -29,6 +29,10 @@ IDGEN, ADDRESS, *WIDENS = sys.argv[1:]
 # are the app's queries that are expected to fail. `main` adds one more kind, "old-columns", for
 # which all queries are expected to fail.
 QUERIES_OF_KIND = {"group-by-key": {"annotate"}, "returning-key": {"create", "bulk_create"}}
+
+# During a widening, this many clients run at once. Some queries assume that no other client writes.
+CLIENTS = 4
+NEED_ONE_CLIENT = {"annotate", "newest_has_the_greatest_key"}
 
 
 def database():
@@ -77,22 +81,31 @@ def failures(queries):
     return found
 
 
+def run_until(advance, queries):
+    """Repeats the queries until the command has ended, and returns how many ran."""
+    count = 0
+    while count == 0 or not advance.done():
+        failed = failures(queries)
+        assert not failed, failed
+        count += len(queries)
+    return count
+
+
 def widen(queries):
     from django.contrib.auth.models import Group, User
 
-    User.objects.bulk_create(User(username=f"old {number}") for number in range(2000))
+    User.objects.bulk_create(User(username=f"old {number}") for number in range(10_000))
     plan = idgen("start", "auth_user", "--to", "bigint")
-    with ThreadPoolExecutor() as operator:
+    shared = [query for query in queries if query.__name__ not in NEED_ONE_CLIENT]
+    with ThreadPoolExecutor(1 + CLIENTS) as threads:
         for phase in (leg["phase"] for leg in plan["course"]):
-            advance = operator.submit(idgen, "advance", "auth_user", "--yes", "--chunk-rows", "200")
-            rounds, is_done = 0, False
-            while not is_done:
-                is_done = advance.done()
-                failed = failures(queries)
-                assert not failed, f"{phase}: {failed}"
-                rounds += 1
+            advance = threads.submit(idgen, "advance", "auth_user", "--yes", "--chunk-rows", "200")
+            clients = [threads.submit(run_until, advance, shared) for _ in range(CLIENTS)]
+            count = sum(client.result() for client in clients)
             advance.result()
-            print(f"{phase}: none of {rounds * len(queries)} queries failed")
+            failed = failures(queries)
+            assert not failed, f"{phase}: {failed}"
+            print(f"{phase}: none of {count} requests of {CLIENTS} clients failed")
     connection.cursor().execute(
         "ALTER TABLE auth_user AUTO_INCREMENT = 2147483648"
         if connection.vendor == "mysql"

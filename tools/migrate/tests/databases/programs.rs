@@ -25,7 +25,7 @@ fn programs(engine: Engine, id: &str) -> (&'static [&'static str], String) {
             &["trigger far", "function top", "procedure tidy", "event nightly"],
             format!(
                 "DROP TRIGGER IF EXISTS far; CREATE TRIGGER far AFTER INSERT ON log FOR EACH ROW {update}; \
-             DROP FUNCTION IF EXISTS top; CREATE FUNCTION top() RETURNS BIGINT RETURN (SELECT max({id}) FROM p); \
+             DROP FUNCTION IF EXISTS top; CREATE FUNCTION top() RETURNS BIGINT READS SQL DATA RETURN (SELECT max({id}) FROM p); \
              DROP PROCEDURE IF EXISTS tidy; CREATE PROCEDURE tidy() PREPARE s FROM 'DELETE FROM p WHERE {id} < 0'; \
              DROP EVENT IF EXISTS nightly; CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY DO DELETE FROM p WHERE {id} < 0"
             ),

@@ -3,14 +3,14 @@
 use core::fmt;
 use core::ops::RangeInclusive;
 use core::time::Duration;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use idgen_core::layout::Layout;
 use idgen_core::succession::{AfterEnd, Predecessor, Succession, SuccessionError};
 use idgen_core::{Name, Scheme, Timebase, UnixTime};
+use once_cell::race::OnceBox;
 use serde::{Deserialize, Serialize};
 
-use crate::{Block, PerProcess, Realm, StoreError};
+use crate::{Block, Realm, StoreError};
 
 /// What replaces a namespace at a certain time. It has a namespace of its own, and never changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -213,34 +213,42 @@ impl Change {
     }
 }
 
-/// The changes that this process has read from a store, one for each namespace.
+/// The changes that this process has read from a store, the latest for each namespace.
+///
+/// A forked child must inherit them: it goes on in its parent's namespace, and only a process that
+/// knows the change can write it back. So this is a list that only grows, and needs no lock.
 #[derive(Debug, Default)]
-pub struct Known(PerProcess<Mutex<Vec<Change>>>);
+pub struct Known(OnceBox<(Change, Self)>);
 
 impl Known {
     /// The change that ends this namespace, in any stage.
     pub(crate) fn next(&self, namespace: Name) -> Option<Change> {
-        self.all().iter().find(|it| it.configuration.replaces == namespace).cloned()
+        // Of equal ranks, this takes the one that was read last.
+        let states = self.states().filter(|it| it.configuration.replaces == namespace);
+        states.max_by_key(|it| it.rank()).cloned()
     }
 
     /// The change that begins this namespace, in any stage.
     pub(crate) fn origin(&self, namespace: Name) -> Option<Change> {
-        self.all().iter().find(|it| it.configuration.namespace == namespace).cloned()
+        let state = self.states().find(|it| it.configuration.namespace == namespace)?;
+        self.next(state.configuration.replaces).filter(|it| it.configuration.namespace == namespace)
     }
 
     /// Keeps a change, unless another thread has just read a later state.
     pub(crate) fn remember(&self, change: &Change) {
-        let mut all = self.all();
-        let replaces = change.configuration.replaces;
-        match all.iter_mut().find(|it| it.configuration.replaces == replaces) {
-            Some(known) if known.rank() > change.rank() => {}
-            Some(known) => *known = change.clone(),
-            None => all.push(change.clone()),
+        let known = self.next(change.configuration.replaces);
+        if known.is_some_and(|known| known == *change || known.rank() > change.rank()) {
+            return;
+        }
+        let (mut end, mut new) = (self, Box::new((change.clone(), Self::default())));
+        while let Err(refused) = end.0.set(new) {
+            (end, new) = (end.0.get().map_or(end, |(_, rest)| rest), refused);
         }
     }
 
-    fn all(&self) -> MutexGuard<'_, Vec<Change>> {
-        self.0.here().lock().unwrap_or_else(PoisonError::into_inner)
+    /// Every state that was remembered, the oldest first.
+    pub(crate) fn states(&self) -> impl Iterator<Item = &Change> {
+        core::iter::successors(self.0.get(), |(_, rest)| rest.0.get()).map(|(change, _)| change)
     }
 }
 

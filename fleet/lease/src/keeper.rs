@@ -119,6 +119,9 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         store: Arc<dyn crate::Store>,
     ) -> Option<Result<Arc<Self>, LeaseError>> {
         let first = self.last().forked(&self.lease, &self.maker.make)?;
+        if let Some((parent, child)) = self.lease.store.changes().zip(store.changes()) {
+            parent.known().states().for_each(|change| child.known().remember(change));
+        }
         let lease = Lease { store, is_quiet: Arc::default(), ..self.lease.clone() };
         let copy = |first| Arc::new(Self::new(lease, self.maker.clone(), first));
         Some(first.map(copy))

@@ -224,6 +224,22 @@ fn a_holder_writes_back_a_change_that_the_folder_has_lost() {
     assert!(fleet.follower(fleet.lease()).unwrap().try_generate_word().unwrap() > last);
 }
 
+#[cfg(unix)]
+#[test]
+fn a_forked_child_writes_back_a_change_that_only_its_parent_has_read() {
+    let fleet = Fleet::new();
+    let ids = fleet.follower(fleet.lease()).unwrap();
+    let change = fleet.commit(&narrower(600, 699), &[&ids]);
+    fleet.pass(&change, &[&ids]);
+    std::fs::remove_dir_all(fleet.folder.path()).unwrap();
+    let words = idgen_testkit::in_child(|| {
+        (0..8).for_each(|_| fleet.step(&[&ids]));
+        vec![ids.try_generate_word().unwrap()]
+    });
+    assert!((600..=699).contains(&realm().scheme().layout.unpack(words[0]).node));
+    assert_eq!(status(&fleet.store(), &realm()).unwrap().configuration, Some(change));
+}
+
 #[test]
 fn the_second_folder_keeps_a_change_that_a_restore_of_the_first_has_undone() {
     let (fleet, second) = (Fleet::new(), tempfile::tempdir().unwrap());

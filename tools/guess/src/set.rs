@@ -19,7 +19,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use idgen_core::Scheme;
 use idgen_core::layout::Layout;
 
-use crate::habits::either;
+use crate::habits::{either, values_of};
 use crate::reading::{Evidence, Reading};
 
 /// At most this many ids of a set are used as evidence. We only have estimates of what is typical
@@ -188,7 +188,25 @@ fn cost(origin: &Reading<'static>, sample: &[&Single<'_>]) -> f64 {
         return cost + generators_cost(&nodes, &sequences, layout);
     };
     let bits = f64::from(apparent.node_bits() + apparent.sequence_bits()) * nodes.len() as f64;
-    cost + either(&[generators_cost(&nodes, &sequences, apparent), RANDOM_COST + bits])
+    let labelled = labelled_cost(&nodes, &sequences, apparent);
+    cost + either(&[generators_cost(&nodes, &sequences, apparent), RANDOM_COST + bits, labelled])
+}
+
+/// How improbable bits without documentation are, if their end is a label with few values, such as a
+/// datacenter. Otherwise any format with a node id in those bits would explain the set better.
+fn labelled_cost(nodes: &[(u64, f64)], sequences: &[(u64, f64)], layout: &Layout) -> f64 {
+    // A zero speaks for a sequence.
+    if sequences.iter().any(|(value, _)| value % 256 == 0) {
+        return f64::INFINITY;
+    }
+    let count = nodes.len() as f64;
+    let label = |bits: u32| {
+        let part = |&(value, _): &(u64, f64)| (value % (1 << bits), 1.0 / values_of(bits));
+        let labels: Vec<_> = sequences.iter().map(part).collect();
+        field_cost(&labels, |_| 0) + f64::from(layout.sequence_bits() - bits) * count
+    };
+    let above = either(&[field_cost(nodes, |_| 0), f64::from(layout.node_bits()) * count]);
+    RANDOM_COST + above + either(&[label(8), label(layout.sequence_bits())])
 }
 
 /// How improbable these node ids and sequence numbers are, in bits.

@@ -42,6 +42,10 @@ pub(crate) const PUBLIC: &[System] = &[
         let low = r.small_number() << 14 | r.below(14) << 8 | r.below(48);
         ((ms / 1_000) << 32 | (ms % 1_000) << 22 | low).to_string()
     }),
+    ("tiktok of one region", 2018, |r, ms| {
+        let low = r.small_number() << 14 | 13 << 8 | [1, 2, 5, 6][r.below(4) as usize];
+        ((ms / 1_000) << 32 | (ms % 1_000) << 22 | low).to_string()
+    }),
     ("tiktok with random low bits", 2018, |r, ms| ((ms / 1_000) << 32 | r.bits(32)).to_string()),
     ("base64url", 2012, |r, _| {
         let word = versioned(r.bits(128), 4);

@@ -321,7 +321,12 @@ fn doubtful_sql_dumps_are_reported() {
         ("INSERT INTO t VALUES (@,'a');", "SQL dump, and it does not name the columns of t"),
         ("INSERT INTO t (id) VALUES (@);\nINSERT INTO u (id) VALUES (@);", "both t and u have"),
         ("INSERT INTO t (no) VALUES (@);", "has the column 'id' (t.no)"),
-        ("INSERT INTO t (id, a) VALUES (@, 1), (%, 'cut", "@ / 1: cannot read this SQL: it ends"),
+        ("INSERT INTO t (id, a) VALUES (@, 1), (%, 'cut", "@ / 1: cannot read this SQL: it is cut"),
+        ("INSERT INTO t (id) VALUES (@),\n(%),\n", "@ / % / 2: cannot read this SQL: it is cut"),
+        ("COPY t (id) FROM stdin;\n@\n17", "@ / 3: cannot read this SQL: it is cut"),
+        ("-- PostgreSQL database dump\nCOPY t (id) FROM stdin;\n@\n", "it is cut"),
+        ("INSERT INTO t (id) VALUES (@);\nI\0N\0S\0", "@ / 2: cannot read this SQL: it goes on"),
+        ("INSERT INTO t (id) VALUES (@);\n\u{4e49}\u{4553}", "in another encoding"),
         ("INSERT INTO t (id, a) VALUES (@), (NULL, 1);", "this row has 1 / 1: the value is empty"),
     ] {
         let found = ids(text, &Options::ids());

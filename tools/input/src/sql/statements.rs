@@ -8,7 +8,7 @@ use super::selection::Selection;
 use crate::encoding::{MARK, lenient};
 use crate::error::{Error, Fault, MAX_ID_BYTES};
 use crate::options::Content;
-use crate::record::Sink;
+use crate::record::{Record, Sink};
 
 /// More columns than any database allows in a table.
 const MAX_COLUMNS: usize = 32_768;
@@ -85,6 +85,9 @@ pub(crate) struct Dump {
     /// Whether the last byte ended a line, and whether the present token began a line.
     is_after_line: bool,
     begins_line: bool,
+    last_token: Option<Token>,
+    /// Whether text in another encoding was reported. All that follows is usually such text too.
+    is_garbled: bool,
 }
 
 impl Dump {
@@ -102,6 +105,8 @@ impl Dump {
             line: 1,
             is_after_line: true,
             begins_line: true,
+            last_token: None,
+            is_garbled: false,
         }
     }
 
@@ -126,13 +131,22 @@ impl Dump {
     }
 
     pub(crate) fn end(&mut self, sink: &mut dyn Sink) -> Result<(), Error> {
-        if !self.is_after_line {
+        // The last line of `COPY` may be the stump of a row.
+        let is_stump =
+            self.state == State::CopyRows && !self.is_after_line && !self.row.ends_copy();
+        if !self.is_after_line && !is_stump {
             self.feed(b"\n", sink)?;
         }
-        // Rows of `COPY` are often cut out of a dump without their end mark, so that is no fault.
-        let is_complete = self.lexer.is_between_tokens() && self.state != State::Row;
-        if !is_complete {
-            self.row.refuse(Fault::Sql("it ends inside a row, a quote or a comment"), sink);
+        let is_cut = match self.state {
+            State::Row | State::Head(Statement::Insert) | State::Columns { .. } => true,
+            State::Rows => self.last_token != Some(Token::Symbol(b')')),
+            // People copy rows out of a dump without their end mark, but then also without its head.
+            State::CopyRows => is_stump || self.lexer.dialect == Dialect::Standard,
+            _ => false,
+        };
+        if is_cut || !self.lexer.is_between_tokens() {
+            self.row
+                .refuse(Fault::Sql("it is cut off inside a statement, a quote or a comment"), sink);
         }
         self.selection.end()
     }
@@ -147,11 +161,25 @@ impl Dump {
                 self.lexer.text.drain(..MARK.len());
             }
             if let Some(token) = token {
-                self.state = self.after(token, sink)?;
+                self.check_encoding(token, sink);
+                (self.state, self.last_token) = (self.after(token, sink)?, Some(token));
             }
             if is_used {
                 return Ok(());
             }
+        }
+    }
+
+    /// Reports a part in another encoding, whose statements would be skipped as unknown ones.
+    fn check_encoding(&mut self, token: Token, sink: &mut dyn Sink) {
+        let is_foreign = self.state == State::Start
+            && token == Token::Word
+            && !self.has_other_delimiter
+            && !self.lexer.text.is_ascii();
+        if (is_foreign || token == Token::Symbol(0)) && !mem::replace(&mut self.is_garbled, true) {
+            let fault =
+                Fault::Sql("it goes on in another encoding, as if UTF-8 and UTF-16 were joined");
+            sink.record(Record::invalid(self.line, b"", fault));
         }
     }
 

@@ -112,7 +112,9 @@ impl Anonymous {
 
     /// The default rights of a server without tokens.
     pub(crate) fn implicit(caller: Caller) -> Self {
-        let doubt = caller.is_admin.then_some("the request came through a proxy");
+        let doubt = caller
+            .is_admin
+            .then_some("the request came through a proxy; without tokens, ask the server directly");
         let proxy = Caller { is_admin: false, doubt, ..caller.clone() };
         let doubt = Some("the header Host has a name that --allow-host does not list");
         let unknown_host = Caller { may_monitor: false, doubt, ..proxy.clone() };

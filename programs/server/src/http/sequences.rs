@@ -94,8 +94,9 @@ pub(super) async fn show(Name(name): Name, call: Call) -> Answer {
 pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
     let caller = call.admin()?;
     caller.check_namespace(&name)?;
-    let [next, confirm_leap, change_stride, kind @ ..] = call.parameters([
+    let [next, only_new, confirm_leap, change_stride, kind @ ..] = call.parameters([
         "next",
+        "only_new",
         "confirm_leap",
         "change_stride",
         "cycle",
@@ -122,6 +123,12 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
             return Err(Reason::BadRequest.because(why));
         }
     };
+    let only_new = is_true("only_new", only_new.as_deref())?;
+    if only_new && (change_stride.is_some() || next.is_some() && kind.is_some()) {
+        let why =
+            "only_new goes with next alone; a kind without next never moves a sequence either";
+        return Err(Reason::BadRequest.because(why));
+    }
     let is_confirmed = is_true("confirm_leap", confirm_leap.as_deref())?;
     if let Some(next) = next.filter(|_| !is_confirmed) {
         let name = name.clone();
@@ -131,6 +138,12 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
     let set = move |sequences: &Sequences| {
         match (&kind, next) {
             (Some(kind), Some(next)) => sequences.set_next_with(&name, kind, next)?,
+            (None, Some(first)) if only_new => {
+                if sequences.create_if_new(&name, first)? {
+                    info!("the sequence '{name}' is created at {first}");
+                }
+                return sequences.status(&name);
+            }
             (None, Some(next)) => set_next(sequences, &name, next)?,
             (kind, None) => return create(sequences, &name, &kind.clone().unwrap_or_default()),
         }

@@ -78,6 +78,18 @@ fn an_operator_confirms_over_http_that_no_sequence_is_missing() {
 }
 
 #[test]
+fn a_script_that_creates_its_sequences_again_repeats_no_number() {
+    let create =
+        |server: &Server| server.request("PUT /v1/sequences/b?next=7&only_new=true", "", "");
+    create(&after_a_loss("")).assert_refused(409, "stopped");
+    let server = Server::start("");
+    for first in ["7", "8"] {
+        assert_eq!(create(&server).status, 200);
+        assert_eq!(server.get("/v1/sequences/b/numbers").json()["first"], first);
+    }
+}
+
+#[test]
 fn resuming_over_http_cannot_undo_a_proven_loss() {
     let server = after_a_loss("");
     server.request("POST /v1/resume?nothing_was_lost=true", "", "").assert_refused(409, "stopped");

@@ -222,7 +222,9 @@ impl LiveProcess {
     pub(crate) fn is_shut_out(&self, has_fixed_node: bool) -> bool {
         self.ids.health().error().is_some_and(|error| match &**error {
             StoreError::Fleet { why, .. } => {
-                why.starts_with("grants only") || why.contains(" reserve")
+                why.starts_with("grants only")
+                    || why.contains(" reserve")
+                    || why.contains("restart the process")
             }
             StoreError::Replaced { .. } => has_fixed_node,
             error => matches!(error, StoreError::Held { .. }),

@@ -282,8 +282,14 @@ fn clause(
         )));
     }
     if kind == ColumnType::Text && !text.sorts() {
+        let way = match text.codec.filter(Codec::is_form) {
+            Some(codec) => {
+                format!("store them as numbers, and use `idgen range {}`", codec.scheme.name)
+            }
+            None => "store them in another --form".into(),
+        };
         return Err(Failure::Usage(format!(
-            "{form_name} texts do not sort in the order of the ids; store them in another --form"
+            "{form_name} texts do not sort in the order of the ids; {way}"
         )));
     }
     let column = column.written(dialect).map_err(|why| Failure::Usage(why.into()))?;

@@ -190,7 +190,11 @@ impl<W: Record> Case<'_, W> {
         let (node, parts) = (self.history(first), self.scheme.layout.unpack(first.word.into()));
         let nodes = self.nodes(group);
         match sign {
-            Sign::EqualRows => "the rows with these ids are equal in all columns".into(),
+            Sign::EqualRows => {
+                "the rows with these ids are equal in all columns. If the other columns say \
+                little, as a status does, two generators with one node id look the same"
+                    .into()
+            }
             Sign::CopiedRun => {
                 let run = grouped(group.iter().map(|(_, it)| it.run).max().unwrap_or(0));
                 format!(

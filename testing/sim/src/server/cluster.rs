@@ -1,7 +1,7 @@
 //! A simulated primary server, and the lagging replicas that can replace it.
 
 use core::time::Duration;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use idgen_core::{Name, UnixTime};
@@ -72,9 +72,8 @@ pub(crate) struct Cluster {
     pub(crate) keeps_ranges: bool,
     /// Whether the server holds a record that must survive every loss.
     is_kept: bool,
-    /// How many reads of a namespace and writes have reached the server. Reads of notes do not count,
-    /// because they tell a holder nothing about its own record.
-    pub(crate) calls: u64,
+    /// The namespaces whose records were read or updated since the last restore.
+    pub(crate) asked: BTreeSet<Name>,
     margins: Margins,
     mutation: Option<Mutation>,
 }
@@ -98,7 +97,7 @@ impl Cluster {
             is_down: false,
             keeps_ranges: false,
             is_kept: false,
-            calls: 0,
+            asked: BTreeSet::new(),
             margins,
             mutation,
         }
@@ -301,6 +300,7 @@ impl Cluster {
         self.data = backup.clone();
         // A delayed request could get a window before the witness calls.
         self.late.clear();
+        self.asked.clear();
         true
     }
 

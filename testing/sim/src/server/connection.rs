@@ -55,7 +55,9 @@ impl Connection {
     /// an error, the server may or may not have carried out the write, or may do so later.
     fn write(&self, write: Write) -> Result<Option<UnixTime>, StoreError> {
         let (mut cluster, fate) = self.connect()?;
-        cluster.calls += 1;
+        if let Write::Update(name, _) = &write {
+            cluster.asked.insert(*name);
+        }
         if let Fate::Late(by) = fate {
             cluster.delay(by, write);
             return self.answer(&fate, None);
@@ -116,7 +118,7 @@ impl Server for Connection {
 
     fn read(&self, name: Name, block: Option<Block>) -> Result<Reading, StoreError> {
         self.call(|cluster| {
-            cluster.calls += 1;
+            cluster.asked.insert(name);
             cluster.read(name, block)
         })
     }

@@ -265,7 +265,9 @@ impl World {
         let ends = self.clocks_can_fail || self.random.below(2) == 0;
         let error =
             self.hosts[*host].time.wall().as_nanos() - self.env.true_time.unix_time().as_nanos();
-        let is_witness = error.abs() < 1_000_000_000 && life.ids.health().is_good();
+        // A process that lacks its reserve may take one before it looks at its own record.
+        let has_reserve = life.ids.reserve().is_none_or(|reserve| reserve.block.is_some());
+        let is_witness = error.abs() < 1_000_000_000 && life.ids.health().is_good() && has_reserve;
         let Some((block, _)) = life.ids.held().filter(|_| is_witness) else { return };
         let (realm, window) = (self.env.realm(), (block, life.ids.window_end()));
         if !self.env.cluster(0).is_some_and(|mut it| it.restore(&mut self.random, &realm, window)) {
@@ -277,9 +279,7 @@ impl World {
             self.processes[number].life = None;
             return self.delay_restart(number);
         }
-        let calls = |world: &Self| world.env.cluster(0).map(|cluster| cluster.calls);
-        let before = calls(self);
-        while calls(self) == before {
+        while self.env.cluster(0).is_some_and(|it| !it.asked.contains(&realm.namespace())) {
             self.pass(self.env.longest / 32);
             self.processes[number].life.iter_mut().for_each(|life| life.keep(&self.env));
         }

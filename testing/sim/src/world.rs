@@ -136,6 +136,10 @@ impl World {
             }
         };
         let mut trace = std::mem::take(&mut world.env.seen().trace);
+        // A stalled fleet repeats its errors for days, which would push out their cause.
+        if let Some(calm) = trace.iter().position(|line| line.ends_with(recover::CALM)) {
+            trace.drain(calm + 1..trace.len().saturating_sub(SHOWN / 5).max(calm + 1));
+        }
         let from = trace.len().saturating_sub(SHOWN);
         Err(Box::new(Failure { place, seed, mutation, violation, trace: trace.split_off(from) }))
     }

@@ -255,7 +255,8 @@ impl Fleet {
         }
         let why = format!(
             "had a range of node ids or a seal, and has lost that record; if the fleet has moved, \
-             use its new store; otherwise set the range again with `idgen store range RANGE {}`",
+             use its new store; otherwise set the range again with `idgen store range RANGE {}`; \
+             if it never had one, it has failed over during a vote or a move, and RANGE is `all`",
             flag_for(place)
         );
         Err(StoreError::fleet(place, why))

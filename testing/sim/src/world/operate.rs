@@ -6,7 +6,7 @@ use core::time::Duration;
 use std::sync::Arc;
 
 use idgen_lease::fleet::{Nodes, set_range};
-use idgen_lease::{StoreError, Wanted, moving};
+use idgen_lease::{Realm, StoreError, Wanted, moving};
 
 use super::World;
 use crate::disk::SimDisk;
@@ -208,11 +208,25 @@ impl World {
             .map_err(|error| format!("the operator's command fails without a fault: {error}"))
     }
 
+    /// A failover in the middle of a move or a commit can leave a fence without the record that
+    /// explains it. The error then tells the operator to set the range.
+    fn mend_fence(&self, disk: &SimDisk, site: usize, realm: &Realm) -> Result<(), StoreError> {
+        let store = self.operator().records(site, disk, &self.right_time(), false);
+        let taken = store.acquire(realm, Wanted::Any { bits: 0 }, &|_| ());
+        if taken.is_err_and(|error| error.to_string().contains("set the range again")) {
+            self.restore_reserve(disk, site)?;
+            self.set_range(disk, site, Nodes::All)?;
+        }
+        Ok(())
+    }
+
     fn finish(&mut self) -> Result<(), StoreError> {
         let disk = self.env.disk();
         if let Story::Voting(_) = self.env.story {
-            // A change must not need the operator to come to its end.
-            return Ok(());
+            // A change must not need the operator to come to its end, unless the store has lost it.
+            let store = self.operator().records(0, &disk, &self.right_time(), false);
+            let present = idgen_lease::change::present(&*store, &self.env.realm())?;
+            return self.mend_fence(&disk, 0, &present);
         }
         if self.env.story == Story::ShiftingRegions && self.progress.border.is_none() {
             self.progress.ranges = [1, 0].map(|site| (site, range(site, BORDERS[0]))).into();
@@ -231,14 +245,7 @@ impl World {
         self.run_command(&disk)?;
         let Some(last) = self.progress.site.checked_sub(1) else { return Ok(()) };
         let can_follow = self.move_on(&disk, last)?;
-        // A target that failed over in the middle of a move can be left with the move's fence. Its
-        // error then tells the operator to set the range.
-        let target = self.operator().records(last + 1, &disk, &self.right_time(), false);
-        let taken = target.acquire(&self.env.realm(), Wanted::Any { bits: 0 }, &|_| ());
-        if taken.is_err_and(|error| error.to_string().contains("set the range again")) {
-            self.restore_reserve(&disk, last + 1)?;
-            self.set_range(&disk, last + 1, Nodes::All)?;
-        }
+        self.mend_fence(&disk, last + 1, &self.env.realm())?;
         for process in &mut self.processes {
             let address = process.lease_settings.address;
             if address.site < last || address.site == last && !(address.follows && can_follow) {

@@ -11,10 +11,13 @@ use crate::process::Host;
 /// hours behind, and a window can be an hour long.
 const PATIENCE: Duration = Duration::from_secs(48 * 3_600);
 
+/// The line of the trace at which the last phase begins.
+pub(super) const CALM: &str = "all faults cease";
+
 impl World {
     /// Ends all faults.
     pub(super) fn heal(&mut self) {
-        self.log("all faults cease");
+        self.log(CALM);
         if self.is_namespace_damaged() {
             self.replace_namespace();
         }

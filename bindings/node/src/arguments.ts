@@ -49,7 +49,7 @@ export function count(name: string, value: number): number {
   if (Number.isInteger(value) && value >= 0 && value < 2 ** 32) {
     return value;
   }
-  throw invalid(`${name} must be a whole number from 0 to 2^32 - 1`);
+  throw invalid(`${name} is negative, far too large, or no whole number`);
 }
 
 export function text(name: string, value: string): string {

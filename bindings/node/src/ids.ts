@@ -6,6 +6,7 @@ import {
   count,
   type Integer,
   integer,
+  invalid,
   optional,
   shown,
   text,
@@ -61,6 +62,10 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
   #closing: Promise<void> | undefined;
 
   private constructor(ids: NativeIds, isBigint: boolean) {
+    // Plain JavaScript does not know that the constructor is private.
+    if (typeof ids?.generateFunction !== "function") {
+      throw invalid("a handle has no public constructor; use `await Ids.open(scheme)`");
+    }
     this.generate = ids.generateFunction() as () => T;
     this.scheme = new Scheme(ids.scheme(), isBigint);
     this.#native = ids;

@@ -87,6 +87,7 @@ test("wrong arguments are refused, and no number is rounded", async () => {
     () => ids.between(new Date(Number.NaN), new Date()),
     () => Ids.forTest("snowflake", 2 ** 53),
     ...[-1, 1.5, "1", 10_000_001, 2 ** 64].map((size) => () => ids.generateBatch(size)),
+    () => new Ids("snowflake"),
   ]) {
     assert.throws(call, code("INVALID"), String(call));
   }

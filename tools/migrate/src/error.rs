@@ -15,7 +15,7 @@ use crate::target::TargetError;
 #[non_exhaustive]
 pub enum Error {
     /// The database refused a statement, or could not be reached.
-    #[error("{}: {}", escaped(.doing), escaped(&.source.to_string()))]
+    #[error("{}: {}{}", escaped(.doing), escaped(&.source.to_string()), way_out(.source))]
     Database {
         /// What the migration was doing.
         doing: String,
@@ -202,6 +202,18 @@ pub enum Error {
     )]
     #[error("stopped at the failpoint '{0}'")]
     Failpoint(String),
+}
+
+/// Advice for an error whose own text leads nowhere.
+fn way_out(source: &sqlx::Error) -> &'static str {
+    // MySQL adds or drops a table's columns instantly only 64 times, or 255 times from 9.1 on.
+    match source.as_database_error().is_some_and(|it| it.to_string().starts_with("4092 (")) {
+        true => {
+            " Copy the table online with `ALTER TABLE NAME FORCE, ALGORITHM=INPLACE, LOCK=NONE`, \
+             and run this command again"
+        }
+        false => "",
+    }
 }
 
 /// Words the direction of `Error::NoWay` for its message: `on` becomes "forward".

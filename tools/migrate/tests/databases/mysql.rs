@@ -24,6 +24,23 @@ async fn only_mysql_an_expression_on_old_ids_closes_the_last_gate() {
     advance_to(&mut migration, Phase::Contracted).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MySQL: scripts/test mysql"]
+async fn only_mysql_a_table_with_too_many_instant_changes_goes_on_as_the_error_says() {
+    let mut trial = Trial::new(Engine::MariaDb, PAIR).await;
+    let add = |n| format!("ALTER TABLE p ADD c{n} TINYINT, ALGORITHM=INSTANT");
+    for n in 0.. {
+        if trial.session.execute(&add(n), &[]).await.is_err() {
+            break;
+        }
+    }
+    let mut migration = trial.begin(&[]).await;
+    let error = migration.advance().await.unwrap_err().to_string();
+    let advised = error.split('`').find(|sql| sql.contains("FORCE")).expect(&error);
+    trial.run(&advised.replace("NAME", "p")).await;
+    advance_to(&mut migration, Phase::Contracted).await;
+}
+
 /// Checks that the replica has the source's schema and rows, once it has caught up.
 async fn assert_replicated(trial: &mut Trial, replica: &Database, suffix: &str) {
     let done = rows(&mut trial.session, "SELECT @@global.gtid_executed").await.concat();

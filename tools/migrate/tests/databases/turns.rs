@@ -27,6 +27,14 @@ async fn app(database: &Database, path: Path, phase: Phase) {
     let mut session = database.session().await;
     write(&mut session, path, phase, 1_000).await;
     run(&mut session, "DELETE FROM customers WHERE name = 'meanwhile'").await;
+    if session.is_mysql() {
+        // These tests add and drop columns more often than MySQL allows without a copy.
+        let worn = "SELECT SUBSTRING_INDEX(name, '/', -1) FROM information_schema.innodb_tables \
+            WHERE total_row_versions > 40 AND SUBSTRING_INDEX(name, '/', 1) = DATABASE()";
+        for table in dump::rows(&mut session, worn).await {
+            run(&mut session, &format!("ALTER TABLE {table} FORCE")).await;
+        }
+    }
 }
 
 /// Returns whether the failpoint `name` interrupts a phase change half-way, that is, directly

@@ -137,7 +137,7 @@ async fn postgres_a_view_and_a_wrong_copy_close_the_last_gate() {
             "DROP VIEW v; ALTER TABLE p DISABLE TRIGGER USER; UPDATE p SET id_new = 9 WHERE id = 3",
         )
         .await;
-    assert!(closed(&mut migration).await.contains("1 reference of p.id has"));
+    assert!(closed(&mut migration).await.contains("1 row of p.id has a wide copy"));
 }
 
 async fn a_key_that_cannot_be_widened_is_refused(engine: Engine) {

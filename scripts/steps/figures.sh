@@ -2,18 +2,25 @@
 # by scripts/test.
 
 step_million() {
-    local engine path log=$scratch/course.log
+    local engine path paths heading rule log=$scratch/course.log
     start_postgres -c shared_buffers=1GB
     [[ -n ${IDGEN_TEST_MYSQL:-} ]] || new_mariadb mariadb IDGEN_TEST_MYSQL \
         "PROCESS ON *.* TO idgen@'127.0.0.1'" --innodb-buffer-pool-size=2G
     for engine in ${IDGEN_TEST_ENGINES:-postgres mariadb sqlite}; do
         : >"$log"
-        for path in uuid_to_snowflake sequence_to_snowflake snowflake_to_uuid; do
+        paths=(uuid_to_snowflake sequence_to_snowflake snowflake_to_uuid)
+        heading='UUID → snowflake | sequence → snowflake | snowflake → UUID' rule='|---|---|---|---|'
+        # Only on SQLite does --keep-key avoid a long lock.
+        if [[ $engine == sqlite ]]; then
+            paths+=(uuid_to_snowflake_with_the_old_key_kept)
+            heading+=' | UUID → snowflake, with `--keep-key`' rule+='---|'
+        fi
+        for path in "${paths[@]}"; do
             IDGEN_TEST_MIGRATE_ROWS=${IDGEN_TEST_MIGRATE_ROWS:-1000000} run cargo test --locked --release \
                 -p idgen-migrate --test databases -- \
                 --include-ignored --exact "course::$engine::$path" --nocapture | tee -a "$log" >&2
         done
-        printf '\n| %s | UUID → snowflake | sequence → snowflake | snowflake → UUID |\n|---|---|---|---|\n' "$engine"
+        printf '\n| %s | %s |\n%s\n' "$engine" "$heading" "$rule"
         # Each run has printed its column, as lines of the form "| label | figure".
         sed -n 's/^[^|]*| //p' "$log" | awk -F' [|] ' '!($1 in row) { order[++n] = $1 } { row[$1] = row[$1] " | " $2 }
             END { for (i = 1; i <= n; i++) print "| " order[i] row[order[i]] " |" }'

@@ -102,6 +102,8 @@ async fn course(engine: Engine, path: Path, keep_key: bool) {
     let strict = Options { accepted: vec!["key-default".into()], ..options() };
     let wish = Wish { keep_key, ..path.wish() };
     let mut migration = begin_with(&database, &wish, strict).await;
+    // Among a million customers, the load's order numbers are all ids by chance, and grow as high.
+    migration.dismiss("orders.number").await.unwrap();
     let load = Load::start(&database, path, 4, customers()).await;
     let phases: Vec<_> = migration.plan().phases().skip(1).collect();
     let (last, mut locked) = (phases.last().copied(), 0);

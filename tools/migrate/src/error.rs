@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use idgen_input::escaped;
+#[cfg(feature = "mysql")]
+use sqlx::mysql::MySqlDatabaseError;
 
 use crate::Phase;
 use crate::plural::counted_as;
@@ -206,13 +208,14 @@ pub enum Error {
 
 /// Advice for an error whose own text leads nowhere.
 fn way_out(source: &sqlx::Error) -> &'static str {
-    // MySQL adds or drops a table's columns instantly only 64 times, or 255 times from 9.1 on.
-    match source.as_database_error().is_some_and(|it| it.to_string().starts_with("4092 (")) {
-        true => {
+    match source.as_database_error() {
+        // MySQL adds or drops a table's columns instantly only 64 times, or 255 times from 9.1 on.
+        #[cfg(feature = "mysql")]
+        Some(error) if error.try_downcast_ref().map(MySqlDatabaseError::number) == Some(4092) => {
             " Copy the table online with `ALTER TABLE NAME FORCE, ALGORITHM=INPLACE, LOCK=NONE`, \
              and run this command again"
         }
-        false => "",
+        _ => "",
     }
 }
 

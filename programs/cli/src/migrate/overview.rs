@@ -15,7 +15,7 @@ const FEW: usize = 4;
 /// The plan in about a screen: the verdict, the weightiest findings, and each phase's cost.
 pub(super) fn short(plan: &Plan, timeline: &Timeline, course: &[Leg]) -> String {
     let last = "--steps prints every finding, each step with its locks, and the assumptions.";
-    format!("{}{}{last}\n", summary(plan, timeline, FEW), cost(plan, course))
+    format!("{}\n{timeline:#}{}{last}\n", summary(plan, FEW), cost(plan, course))
 }
 
 /// The plan with every finding and every step.
@@ -25,7 +25,7 @@ pub(super) fn whole(
     timeline: &Timeline,
     course: &[Leg],
 ) -> String {
-    let mut text = summary(plan, timeline, usize::MAX);
+    let mut text = format!("{}\n{timeline}", summary(plan, usize::MAX));
     for leg in course {
         let _ = write!(text, "\n{leg}");
     }
@@ -67,8 +67,8 @@ fn verdict(all: &[Finding]) -> String {
     }
 }
 
-/// Everything above the steps. Each list has at most `most` entries.
-fn summary(plan: &Plan, timeline: &Timeline, most: usize) -> String {
+/// Everything above the timeline. Each list has at most `most` entries.
+fn summary(plan: &Plan, most: usize) -> String {
     let mut text = format!("{}{}\n", title(plan), verdict(&plan.findings));
     text += &findings(&plan.findings, most);
     let _ = writeln!(text, "\n{}  {}", tables(plan, most), escaped(&order(plan)));
@@ -79,7 +79,7 @@ fn summary(plan: &Plan, timeline: &Timeline, most: usize) -> String {
     for breakage in breakages {
         let _ = writeln!(text, "  - from {} on, {}", breakage.from, escaped(&breakage.what));
     }
-    format!("{text}\n{timeline}")
+    text
 }
 
 fn cost(plan: &Plan, course: &[Leg]) -> String {

@@ -75,6 +75,9 @@ pub(super) fn evidence(evidence: &Evidence, json: bool) -> Result<(), Failure> {
     let bold = anstyle::Style::new().bold();
     let mut text = format!("{bold}{} -> {}{bold:#}\n", evidence.from, evidence.to);
     checks(&mut text, &evidence.checks);
+    if evidence.checks.iter().any(|check| !check.open) {
+        text += "  the phase changed, because you accepted each closed check\n";
+    }
     if !evidence.steps.is_empty() {
         let _ = writeln!(
             text,

@@ -14,7 +14,7 @@ use crate::schema::Plan;
 pub(super) const NO_LOCKS: &str = "none";
 
 /// The phases of a plan with their durations. `Display` prints the timeline as text, and
-/// [`svg`](Self::svg) draws it.
+/// [`svg`](Self::svg) draws it. The alternate form, `{:#}`, has no bars and fits 80 columns.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Timeline {
     pub(super) name: String,
@@ -87,13 +87,14 @@ impl fmt::Display for Timeline {
                 (_, None) => "·",
             };
             let drawn = format!("{}{}", " ".repeat(start), mark.repeat(width.max(1)));
+            let drawn = if f.alternate() { String::new() } else { format!("  {drawn:<13}") };
             let space = match bar.bytes {
                 0 => String::new(),
                 bytes => format!("{} MB", bytes.max(1_000_000) / 1_000_000),
             };
             writeln!(
                 f,
-                "  {:<19} {drawn:<13} {:>7} {space:>7}  {}",
+                "  {:<18}{drawn} {:>7} {space:>7}  {}",
                 bar.phase.name(),
                 length(bar.seconds),
                 bar.what
@@ -117,7 +118,7 @@ fn rounded(number: f64) -> usize {
 fn what(phase: Phase, constraints: &'static str) -> &'static str {
     match phase {
         Phase::Planned => "the plan is stored in the database",
-        Phase::Expanded => "new columns; triggers give new rows their ids",
+        Phase::Expanded => "new columns; triggers give new rows ids",
         Phase::DualWrite => "apps write both ids",
         Phase::Backfilling => "the new id of each old row is decided",
         Phase::Backfilled => "old rows and references get their new ids",
@@ -126,21 +127,21 @@ fn what(phase: Phase, constraints: &'static str) -> &'static str {
         Phase::ReadingNew => "apps find rows by new ids",
         Phase::Swapped => "the new id becomes the primary key",
         Phase::OldWritesStopped => "apps write only new ids",
-        Phase::Contracted => "the old ids are dropped; there is no way back",
+        Phase::Contracted => "the old ids are dropped; no way back",
     }
 }
 
 /// Describes the phases that do something else in a widening.
 fn what_widens(phase: Phase, copies_tables: bool) -> Option<&'static str> {
     Some(match phase {
-        Phase::Expanded if copies_tables => "empty 64-bit tables; triggers repeat each write",
+        Phase::Expanded if copies_tables => "64-bit tables; triggers repeat each write",
         Phase::Constrained if copies_tables => "foreign keys on the copies",
         Phase::Contracted if copies_tables => "the copies replace the tables; no way back",
-        Phase::Expanded => "64-bit columns; triggers copy each new value",
+        Phase::Expanded => "64-bit columns; triggers copy new values",
         Phase::Backfilling => "the backfill can begin",
         Phase::Backfilled => "the values of old rows are copied",
         Phase::Constrained => "indexes and NOT NULL on the new columns",
-        Phase::Contracted => "the new columns replace the old; no way back",
+        Phase::Contracted => "new columns replace the old; no way back",
         _ => return None,
     })
 }
@@ -191,6 +192,7 @@ mod tests {
         for phase in Phase::ALL {
             assert!(text.contains(phase.name()), "{phase}");
         }
+        assert!(format!("{timeline:#}").lines().all(|line| line.len() <= 80), "{timeline:#}");
         let mut end = 0;
         for (_, start, width) in timeline.places(1_000) {
             assert_eq!(start, end);

@@ -66,7 +66,7 @@ static FACTS: Facts = Facts {
     renames_in_programs: false,
     widens: true,
     swap_drops_index: false,
-    constraints: "unique, NOT NULL and foreign keys on the new ids",
+    constraints: "new ids: unique, NOT NULL, foreign keys",
     old_transactions: None,
 };
 

@@ -66,7 +66,7 @@ static FACTS: Facts = Facts {
     renames_in_programs: false,
     widens: true,
     swap_drops_index: true,
-    constraints: "unique, NOT NULL and foreign keys on the new ids",
+    constraints: "new ids: unique, NOT NULL, foreign keys",
     old_transactions: Some(OldTransactions {
         mark: "SELECT json_build_object('next', pg_current_xact_id(), 'open', \
             (SELECT json_agg(virtualtransaction) FROM pg_locks WHERE locktype = 'virtualxid' AND granted))::text",

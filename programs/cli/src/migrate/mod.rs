@@ -175,7 +175,8 @@ struct Advance {
     /// client has written an old id alone for this period
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = idgen::config::parse_duration)]
     quiet: Duration,
-    /// This TABLE.COLUMN holds no ids of the table, although it seems to; can be given several times
+    /// This TABLE.COLUMN, or TABLE.COLUMN:TYPE_COLUMN=VALUE, holds no ids of the table, although it
+    /// seems to; can be given several times
     #[arg(long, value_name = "COLUMN", conflicts_with = "dry_run")]
     dismiss: Vec<String>,
 }

@@ -54,7 +54,8 @@ pub(super) struct Arguments {
     /// TABLE.COLUMN:TYPE_COLUMN=VALUE if it is polymorphic; can be given several times
     #[arg(long, value_name = "COLUMN")]
     reference: Vec<String>,
-    /// This TABLE.COLUMN holds no ids of the table, although it seems to; can be given several times
+    /// This TABLE.COLUMN, or TABLE.COLUMN:TYPE_COLUMN=VALUE, holds no ids of the table, although it
+    /// seems to; can be given several times
     #[arg(long, value_name = "COLUMN")]
     dismiss: Vec<String>,
     /// Print the whole plan: every finding, and each step with its locks, risk and rollback

@@ -28,11 +28,11 @@ fn references_without_a_foreign_key_are_declared_or_dismissed() {
          CREATE TABLE b (owner_type TEXT, owner_id INT, parent_id INT);
          INSERT INTO a VALUES (1, 1, 1); INSERT INTO b VALUES ('Blog::Post', 1, 1)",
     );
-    let named = ["cannot start", "- a.post_id holds", "- a.LastPostId holds", "- b.owner_id holds"];
+    let named = ["cannot start", "- a.post_id holds", "- a.LastPostId holds", "- b.owner_id:"];
     let text = database.assert_output("plan wp_posts --to snowflake", 0, &named);
     let counts = ["holds ids of", "with --dismiss", "wp_posts.parent_id is named like"]
         .map(|part| text.matches(part).count());
-    assert_eq!(counts, [3, 2, 1], "{text}");
+    assert_eq!(counts, [3, 1, 1], "{text}");
     assert!(text.contains("b.owner_id:owner_type=Blog::Post"), "{text}");
     let start = "start wp_posts --to snowflake --reference a.post_id \
         --reference b.owner_id:owner_type=Blog::Post";

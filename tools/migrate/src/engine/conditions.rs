@@ -4,7 +4,7 @@ use super::Dialect;
 use crate::Error;
 #[cfg(any(feature = "postgres", feature = "sqlite"))]
 use crate::schema::Reference;
-use crate::schema::{Carrier, Declared, Kind, Plan};
+use crate::schema::{Carrier, Column, Declared, Kind, Plan};
 use crate::target::Lanes;
 
 /// The mode of the triggers, which changes as the migration advances.
@@ -76,11 +76,7 @@ pub(crate) fn passes(
     let Declared { when, zero } = plan.declared(carrier)?;
     let mut cases = Vec::new();
     if let Some((column, values)) = when {
-        let constant = |value: &String| match value.parse::<i64>() {
-            Ok(number) if column.kind == Kind::Integer => number.to_string(),
-            _ => super::dialect(plan.engine).literal(value),
-        };
-        let values: Vec<_> = values.iter().map(constant).collect();
+        let values: Vec<_> = values.iter().map(|it| type_constant(plan, &column, it)).collect();
         cases.push(format!(
             "{0} IS NULL OR {0} NOT IN ({1})",
             cell(&column.name),
@@ -89,6 +85,14 @@ pub(crate) fn passes(
     }
     cases.extend(zero.then(|| format!("{0} IS NOT NULL AND {0} = 0", cell(known))));
     (!cases.is_empty()).then(|| format!("({})", cases.join(" OR ")))
+}
+
+/// Returns a value of a polymorphic reference's type column as an SQL constant.
+pub(crate) fn type_constant(plan: &Plan, column: &Column, value: &str) -> String {
+    match value.parse::<i64>() {
+        Ok(number) if column.kind == Kind::Integer => number.to_string(),
+        _ => super::dialect(plan.engine).literal(value),
+    }
 }
 
 /// Like `passes`, for the row that a trigger writes.

@@ -30,12 +30,12 @@ mod table_copies;
 mod tokens;
 
 pub(crate) use bounds::between;
-pub(crate) use conditions::{and_refers, passes};
+pub(crate) use conditions::{and_refers, passes, type_constant};
 pub(crate) use dialect::{Dialect, Facts, Link};
 pub(crate) use fired::trigger_of;
 pub(crate) use ids::made_by_trigger;
 pub(crate) use numbers::Grant;
-pub(crate) use reader::POLICY;
+pub(crate) use reader::SAFEGUARD;
 pub(crate) use shape::Twin;
 pub use step::{Lock, Step, Work};
 

@@ -6,9 +6,9 @@ use crate::Error;
 use crate::schema::{Breakage, Catalog, Finding, Plan};
 use crate::session::Session;
 
-/// Marks a row-security policy among [`Reader::dependents`]. Its description includes the way out,
-/// because dropping a policy could reveal rows.
-pub(crate) const POLICY: &str = "policy";
+/// Marks an object among [`Reader::dependents`] that must be replaced, because dropping it would
+/// reveal rows or allow duplicates. Its description includes the way out.
+pub(crate) const SAFEGUARD: &str = "safeguard";
 
 /// The future result of a query.
 pub(crate) type Answer<'a, T> = BoxFuture<'a, Result<T, Error>>;

@@ -1,7 +1,7 @@
 //! The checks for objects and columns of the app that a phase would break.
 
 use crate::check::{COLUMNS, Check, DEPENDENTS, KEY_DEFAULT, LOST, MISSING, READERS, UNLINKED};
-use crate::engine::{POLICY, dialect};
+use crate::engine::{SAFEGUARD, dialect};
 use crate::schema::{self, Plan};
 use crate::session::Session;
 use crate::{Error, plural, survey};
@@ -40,8 +40,8 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
             ),
         });
     }
-    let policies = found.iter().filter(|(kind, _)| kind == POLICY);
-    checks.extend(policies.map(|(_, what)| Check::new(DEPENDENTS, false, what)));
+    let safeguards = found.iter().filter(|(kind, _)| kind == SAFEGUARD);
+    checks.extend(safeguards.map(|(_, what)| Check::new(DEPENDENTS, false, what)));
     checks.extend(outside(session, plan).await?);
     Ok(checks)
 }

@@ -10,7 +10,8 @@ use crate::{Done, Error, Phase, gate, runner, store, survey, verify};
 
 impl Migration {
     /// Records that a column holds no ids of the migrated table, so that it does not close the last
-    /// gate. Write it as `table.column` or `schema.table.column`.
+    /// gate. Write it as `table.column` or `schema.table.column`. For one type of a polymorphic
+    /// column, append `:type_column=value`.
     ///
     /// # Errors
     /// If there is no such column, or another operator is at work.

@@ -74,6 +74,15 @@ impl Catalog {
         self.partition_keys.iter().any(|(whole, _)| *whole == table)
     }
 
+    /// Whether this column alone is the primary key of its table.
+    pub(crate) fn is_primary_key(&self, table: &Table, column: &Column) -> bool {
+        self.indexes.iter().map(|found| &found.index).any(|index| {
+            index.primary
+                && index.columns == [column.name.as_str()]
+                && self.tables[index.table].is_same(table)
+        })
+    }
+
     /// Every column that holds values, with its table. A partitioned table stands for its partitions.
     pub(crate) fn all_columns(&self) -> impl Iterator<Item = (&Table, &Column)> {
         let known = self.columns.iter().filter(|(table, _)| self.whole(*table) == *table);

@@ -63,7 +63,8 @@ pub(crate) enum Property<'a> {
     /// The operator has declared this column a reference. The stored text is the JSON of a
     /// `Declared`.
     Declared(usize, &'a str),
-    /// The operator has said that the column with this full name holds no old ids.
+    /// The operator has said that the column with this full name holds no old ids. If
+    /// `:TYPE_COLUMN=VALUE` follows the name, that holds for the rows of this type.
     Dismissed(&'a str),
     /// This table has checks that only test old ids for NULL. The stored text is a JSON list of
     /// their twins.

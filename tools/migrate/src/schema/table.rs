@@ -26,6 +26,13 @@ pub struct Table {
     pub touched: Vec<String>,
 }
 
+impl Table {
+    /// Whether both describe one table of the database, perhaps at different times.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        self.name == other.name && self.schema == other.schema
+    }
+}
+
 /// A column.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Column {

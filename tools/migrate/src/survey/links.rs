@@ -1,10 +1,11 @@
 //! What the operator says about columns without a foreign key.
 
 use super::columns_of;
+use super::polymorphic::{Meaning, guess_type_column, type_column, types};
 use crate::check::UNLINKED;
-use crate::engine::{dialect, passes};
+use crate::engine::{dialect, passes, type_constant};
 use crate::schema::{
-    Carrier, Catalog, Column, Declared, Finding, Kind, Plan, Property, Table, words_of,
+    Carrier, Catalog, Column, Declared, Finding, Kind, Plan, Property, Risk, Table,
 };
 use crate::session::Session;
 use crate::{Error, plural, store};
@@ -45,6 +46,7 @@ impl Links {
     }
 
     /// Declares that `column` holds no ids of the migrated table, even if its values look like them.
+    /// For one type of a polymorphic column, write `table.column:type_column=value`.
     pub fn dismiss(mut self, column: &str) -> Self {
         self.dismissed.push(column.into());
         self
@@ -80,27 +82,30 @@ pub(super) async fn record(
         }
         let when = condition(catalog, links, plan, carrier)?;
         check_types(plan, carrier, when.is_some())?;
-        let mixed = match when {
-            None => mixed_types(session, catalog, plan, carrier).await?,
-            Some(_) => None,
+        let mut found = match &when {
+            None => Vec::from_iter(mixed_types(session, catalog, plan, carrier).await?),
+            Some((types, values)) => {
+                wrong_types(session, catalog, plan, carrier, types, values).await?
+            }
         };
         let zero = zero_is_none(session, plan, carrier).await?;
         let text = store::json(&Declared { when, zero })?;
         plan.set_text(Property::Declared(carrier.table, &carrier.column.name), Some(text));
         // The rows of other types refer to no row here, but they must not be deleted.
-        let findings = match mixed {
-            Some(finding) => vec![finding],
-            None => findings(session, plan, carrier).await?,
-        };
-        plan.findings.extend(findings);
+        if found.iter().all(|finding| finding.risk != Risk::Stop) {
+            found.extend(findings(session, plan, carrier).await?);
+        }
+        plan.findings.extend(found);
     }
     Ok(())
 }
 
-/// Records in the plan that the column `name` holds no ids of the migrated table.
+/// Records in the plan that the column `name`, or one of its types, holds no ids of the migrated table.
 pub(crate) fn dismiss(catalog: &Catalog, plan: &mut Plan, name: &str) -> Result<(), Error> {
+    let colon = name.split_once('=').and_then(|(left, _)| left.rfind(':'));
+    let (name, of_type) = name.split_at(colon.unwrap_or(name.len()));
     let (table, column) = only(catalog.all_columns().filter(|(t, c)| is_named(t, c, name)), name)?;
-    plan.set(Property::Dismissed(&full_name(table, column)), true);
+    plan.set(Property::Dismissed(&(full_name(table, column) + of_type)), true);
     Ok(())
 }
 
@@ -166,31 +171,46 @@ fn condition(
 }
 
 fn check_types(plan: &Plan, carrier: &Carrier, is_polymorphic: bool) -> Result<(), Error> {
-    let sql = dialect(plan.engine);
-    let (key, column) = (&plan.key().column, &carrier.column);
-    let name = format!("{}.{}", plan.tables[carrier.table].name, column.name);
-    let new = sql.new_column(&plan.target, "");
+    let name = format!("{}.{}", plan.tables[carrier.table].name, carrier.column.name);
     let fault = if is_polymorphic && is_referenced(plan, carrier) {
         "is polymorphic, but a foreign key points to it; drop that foreign key".into()
-    } else if !sql.facts().enforces_types {
-        return Ok(());
-    } else if column.kind != key.kind {
-        format!(
-            "is of type {}, but the key is of type {}; change the column's type first",
-            column.sql_type, key.sql_type
-        )
-    } else if is_polymorphic && column.kind != new.kind {
-        format!(
-            "is polymorphic, and the ids of other tables, of type {}, do not fit a new column of \
-             type {}; choose another --to, or first move its references to {} into a column of their own",
-            column.sql_type,
-            new.sql_type,
-            plan.root().name
-        )
+    } else if let Some((cause, advice)) = misfit(plan, &carrier.column, is_polymorphic) {
+        format!("{cause}; {advice}")
     } else {
         return Ok(());
     };
     Err(Error::Schema(format!("{name} {fault}")))
+}
+
+/// If a column's SQL type prevents its declaration, returns the cause and the way on.
+pub(super) fn misfit(
+    plan: &Plan,
+    column: &Column,
+    is_polymorphic: bool,
+) -> Option<(String, String)> {
+    let sql = dialect(plan.engine);
+    let (key, new) = (&plan.key().column, sql.new_column(&plan.target, ""));
+    if !sql.facts().enforces_types {
+        None
+    } else if column.kind != key.kind {
+        let cause =
+            format!("is of type {}, but the key is of type {}", column.sql_type, key.sql_type);
+        let advice = "change the column's type to the key's before you use --reference, or use \
+            --accept unlinked instead and replace its ids from the mapping after the last phase";
+        Some((cause, advice.into()))
+    } else if is_polymorphic && column.kind != new.kind {
+        let cause = format!(
+            "is polymorphic, and the ids of other tables, of type {}, do not fit a new column of type {}",
+            column.sql_type, new.sql_type
+        );
+        let advice = format!(
+            "first move its references to {} into a column of their own, or choose a --to that keeps the key's type",
+            plan.root().name
+        );
+        Some((cause, advice))
+    } else {
+        None
+    }
 }
 
 /// Stops the plan if a column that is declared for all its rows has a type column with several values.
@@ -201,25 +221,52 @@ async fn mixed_types(
     plan: &Plan,
     carrier: &Carrier,
 ) -> Result<Option<Finding>, Error> {
-    let (sql, table, column) = (dialect(plan.engine), &plan.tables[carrier.table], &carrier.column);
-    let (number, _) = declarable(catalog, &full_name(table, column))?;
-    let Some(types) = type_column(&words_of(&column.name), columns_of(catalog, number)) else {
-        return Ok(None);
+    let (table, column) = (&plan.tables[carrier.table], &carrier.column);
+    let type_column = match type_column(catalog, table, column) {
+        None => guess_type_column(session, catalog, plan, table, column).await?.map(|it| it.0),
+        named => named,
     };
-    let query = format!(
-        "SELECT count(*) FROM (SELECT DISTINCT {} FROM {} WHERE {} IS NOT NULL) types",
-        sql.quote(&types.name),
-        sql.table(plan, carrier.table),
-        sql.quote(&column.name)
-    );
-    let count = session.number(&query, &[]).await?;
+    let Some(type_column) = type_column else { return Ok(None) };
+    let among = format!("c.{} IS NOT NULL", dialect(plan.engine).quote(&column.name));
+    let count = types(session, catalog, plan, table, type_column, &among).await?.len();
     let (name, types, root) =
-        (format!("{}.{}", table.name, column.name), &types.name, &plan.root().name);
+        (format!("{}.{}", table.name, column.name), &type_column.name, &plan.root().name);
     Ok((count > 1).then(|| Finding::stop(UNLINKED, format!(
         "{name} is declared for all its rows, but {types} has {count} values: ids of other tables \
          would be replaced as if they were ids of {root}; declare it as {name}:{types}=VALUE, or \
          accept this if every row refers to {root}"
     ))))
+}
+
+/// Stops the plan if a declared type names another table. Warns of a type that no row has: it may be
+/// mistyped, and the search for undeclared types then stops the plan.
+async fn wrong_types(
+    session: &mut Session,
+    catalog: &Catalog,
+    plan: &Plan,
+    carrier: &Carrier,
+    type_column: &Column,
+    values: &[String],
+) -> Result<Vec<Finding>, Error> {
+    let (table, root) = (&plan.tables[carrier.table], &plan.root().name);
+    let cell = format!("c.{}", dialect(plan.engine).quote(&type_column.name));
+    let mut findings = Vec::new();
+    for value in values {
+        let name = format!("{}.{}:{}={value}", table.name, carrier.column.name, type_column.name);
+        let among = format!("{cell} = {}", type_constant(plan, type_column, value));
+        let found = types(session, catalog, plan, table, type_column, &among).await?;
+        match found.first().map(|it| &it.meaning) {
+            None => findings.push(Finding::care(format!(
+                "{name} is declared, but no row has this type: check its spelling"
+            ))),
+            Some(Meaning::Other(other)) => findings.push(Finding::stop(UNLINKED, format!(
+                "{name} is declared, but this type names the table {other}: its ids would be replaced \
+                 as if they were ids of {root}; remove the declaration, or accept this if they are"
+            ))),
+            Some(_) => {}
+        }
+    }
+    Ok(findings)
 }
 
 fn is_referenced(plan: &Plan, carrier: &Carrier) -> bool {
@@ -275,19 +322,4 @@ async fn findings(
         )));
     }
     Ok(findings)
-}
-
-/// If a column looks like a polymorphic reference, returns the column that names the referenced
-/// table. Examples are `owner_id` with `owner_type` in Rails and Laravel, and `object_id` with
-/// `content_type_id` in Django.
-pub(super) fn type_column<'a>(
-    words: &[String],
-    mut siblings: impl Iterator<Item = &'a Column>,
-) -> Option<&'a Column> {
-    let name = words.concat();
-    let stem = name.strip_suffix("id").filter(|stem| !stem.is_empty())?;
-    siblings.find(|column| {
-        let other = words_of(&column.name).concat();
-        other.strip_suffix("type") == Some(stem) || (stem == "object" && other == "contenttypeid")
-    })
 }

@@ -4,7 +4,7 @@
 use super::Wish;
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ON_UPDATE, ROOM};
-use crate::engine::{POLICY, Twin, dialect};
+use crate::engine::{SAFEGUARD, Twin, dialect};
 use crate::schema::{Carrier, Catalog, Column, Finding, Index, Plan, Reference, Table};
 use crate::session::{Engine, Session};
 use crate::target::Target;
@@ -164,7 +164,7 @@ pub(super) async fn find_dependents(session: &mut Session, plan: &mut Plan) -> R
                 LOST,
                 format!("{what} is dropped with the old ids and is not recreated on the new ids"),
             ),
-            POLICY => Finding::care(what),
+            SAFEGUARD => Finding::care(what),
             DEPENDENTS => {
                 Finding::care(format!("{what} depends on old ids: drop it before the last phase"))
             }

@@ -1,6 +1,6 @@
 //! Compares a sample of a column's values with the old ids.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::Error;
 use crate::engine::dialect;
@@ -16,8 +16,7 @@ const VALUES: usize = 1_000;
 /// Longer values are not taken for ids.
 const LONGEST: usize = 100;
 
-/// The distinct values of a column, in the rows that have one value in the type column.
-#[derive(Clone, Debug, Default)]
+/// The distinct values of a column.
 pub(super) struct Sample {
     /// How many values were read, except for 0.
     pub(super) values: usize,
@@ -25,15 +24,14 @@ pub(super) struct Sample {
     pub(super) ids: Vec<String>,
 }
 
-/// Samples a column. The result has one sample for each value of `type_column`, or a single one
-/// under the empty text.
-pub(super) async fn samples(
+/// Samples a column in the rows that meet the SQL condition `among`. The table has the alias `c`.
+pub(super) async fn sample(
     session: &mut Session,
     plan: &Plan,
     table: &Table,
     column: &Column,
-    type_column: Option<&Column>,
-) -> Result<BTreeMap<String, Sample>, Error> {
+    among: &str,
+) -> Result<Sample, Error> {
     let (sql, key) = (dialect(plan.engine), &plan.key().column);
     let kind = match key.kind {
         _ if sql.facts().enforces_types => column.kind,
@@ -47,26 +45,17 @@ pub(super) async fn samples(
         format!("length({value}) <= {LONGEST}")
     };
     let query = format!(
-        "SELECT DISTINCT {value}, {} FROM (SELECT {name} AS v, {} AS t FROM {} WHERE {name} IS NOT NULL LIMIT {ROWS}) s \
+        "SELECT DISTINCT {value} FROM (SELECT {name} AS v FROM {} c WHERE {name} IS NOT NULL AND {among} LIMIT {ROWS}) s \
          WHERE {short} LIMIT {VALUES}",
-        sql.read("s.t", Kind::Other),
-        type_column.map_or("0".into(), |column| sql.quote(&column.name)),
         sql.full_name(table.schema.as_deref(), &table.name),
         name = sql.quote(&column.name),
     );
-    let mut read = Vec::new();
-    for row in session.rows(&query, &[]).await? {
-        let group = row.optional(1).filter(|_| type_column.is_some()).unwrap_or_default();
-        read.extend(row.optional(0).filter(|value| value != "0").map(|value| (group, value)));
-    }
-    let ids = old_ids(session, plan, read.iter().map(|(_, value)| value.as_str())).await?;
-    let mut samples = BTreeMap::<_, Sample>::new();
-    for (group, value) in read {
-        let sample = samples.entry(group).or_default();
-        sample.values += 1;
-        sample.ids.extend(ids.contains(&plain(&value)).then_some(value));
-    }
-    Ok(samples)
+    let rows = session.rows(&query, &[]).await?;
+    let read: Vec<_> =
+        rows.iter().filter_map(|row| row.optional(0)).filter(|it| it != "0").collect();
+    let known = old_ids(session, plan, read.iter().map(String::as_str)).await?;
+    let values = read.len();
+    Ok(Sample { values, ids: read.into_iter().filter(|it| known.contains(&plain(it))).collect() })
 }
 
 /// Returns those of `values` that are old ids, in the form of `plain`.

@@ -3,14 +3,18 @@
 //!
 //! The values decide. A UUID or a long number does not match an id by chance, so one match is
 //! enough. A small number does, so the column's name or the range of its values must agree too.
+//!
+//! A polymorphic column is judged once for each type, also after some of its types are declared.
 
 use idgen_core::shell::quoted;
 
-use super::links::{full_name, type_column};
-use super::sample::{Sample, follows_key, samples};
+use super::links::{full_name, misfit};
+use super::naming::is_named_after;
+use super::polymorphic::{Meaning, Type, guess_type_column, type_column, types};
+use super::sample::{Sample, follows_key, sample};
 use crate::Error;
 use crate::check::UNLINKED;
-use crate::engine::dialect;
+use crate::engine::{dialect, passes};
 use crate::schema::{Catalog, Column, Finding, Kind, Plan, Property, Table, words_of};
 use crate::session::Session;
 
@@ -27,46 +31,55 @@ const MANY: usize = 20;
 /// The last words of names that refer to some row, as in `author_id` and `created_by`.
 const REFERRING: [&str; 7] = ["id", "by", "ref", "fk", "key", "uuid", "guid"];
 
-/// A column that may hold old ids.
+/// A column, or one type of a polymorphic column, that may hold old ids.
 pub(crate) struct Suspect {
-    /// The column, as `--reference` and `--dismiss` take it.
+    /// The argument for `--reference` and `--dismiss`.
     pub(crate) name: String,
     /// Whether the evidence closes a gate.
     pub(crate) is_likely: bool,
     /// The evidence, as a predicate of the column.
     pub(crate) why: String,
-    /// For a polymorphic column, the rows in which it holds the ids, as `TYPE_COLUMN=VALUE`.
-    rows: Option<String>,
+    /// What the operator can do if it is a reference.
+    advice: String,
 }
 
-/// Returns a finding for each likely reference without a foreign key, and one for all doubtful ones.
+/// What the values of a column show.
+struct Evidence {
+    /// `:TYPE_COLUMN=VALUE` if only the rows of one type were read, and otherwise empty.
+    of_type: String,
+    is_likely: bool,
+    why: String,
+}
+
+impl Evidence {
+    fn new(is_likely: bool, why: String) -> Self {
+        Self { of_type: String::new(), is_likely, why }
+    }
+}
+
+/// Returns a finding for each likely reference without a foreign key, and a note for each doubtful one.
 pub(super) async fn findings(
     session: &mut Session,
     catalog: &Catalog,
     plan: &Plan,
 ) -> Result<Vec<Finding>, Error> {
-    let all = suspects(session, catalog, plan).await?;
-    let (likely, doubtful): (Vec<_>, Vec<_>) = all.iter().partition(|suspect| suspect.is_likely);
     let harm = if plan.widens() { "stay too narrow" } else { "keep the old ids" };
-    let flag = |Suspect { name, rows, .. }: &Suspect| match rows {
-        Some(rows) if !plan.widens() => {
-            format!("--reference {}", quoted(&format!("{name}:{rows}")))
-        }
-        _ => "--reference".into(),
+    let finding = |Suspect { name, is_likely, why, advice }| match is_likely {
+        true => Finding::stop(
+            UNLINKED,
+            format!(
+                "{name} {why}: no foreign key leads to it, so it would {harm}; if it is a reference to {}, \
+             {advice}; otherwise exclude it with --dismiss",
+                plan.root().name
+            ),
+        ),
+        false => Finding::note(format!("{name} {why}: if it is a reference, {advice}")),
     };
-    let stop = |suspect @ Suspect { name, why, .. }: &Suspect| {
-        let advice = format!("migrate it with {}, or exclude it with --dismiss", flag(suspect));
-        let what =
-            format!("{name} {why}: no foreign key leads to it, so it would {harm}; {advice}");
-        Finding::stop(UNLINKED, what)
-    };
-    let note = |suspect @ Suspect { name, why, .. }: &Suspect| {
-        Finding::note(format!("{name} {why}: if it is a reference, add {}", flag(suspect)))
-    };
-    Ok(likely.into_iter().map(stop).chain(doubtful.into_iter().map(note)).collect())
+    Ok(suspects(session, catalog, plan).await?.into_iter().map(finding).collect())
 }
 
-/// Examines every column that has no foreign key, and that the operator has not dismissed.
+/// Examines every column and type that has no foreign key, and that the operator has neither
+/// declared nor dismissed.
 pub(crate) async fn suspects(
     session: &mut Session,
     catalog: &Catalog,
@@ -74,27 +87,45 @@ pub(crate) async fn suspects(
 ) -> Result<Vec<Suspect>, Error> {
     let mut suspects = Vec::new();
     for (table, column) in catalog.all_columns().filter(|_| !plan.keep_key) {
-        if !is_candidate(catalog, plan, table, column) {
-            continue;
-        }
-        let hint = hint(catalog, plan, table, column);
-        let found = match weigh(session, plan, table, column, &hint).await {
+        let full_name = full_name(table, column);
+        let is_dismissed =
+            |of_type: &str| plan.has(Property::Dismissed(&format!("{full_name}{of_type}")));
+        let hint = match undeclared_types(plan, table, column) {
+            _ if is_dismissed("") => continue,
+            Some(hint) => hint,
+            None if is_candidate(catalog, plan, table, column) => {
+                hint(catalog, plan, table, column)
+            }
+            None => continue,
+        };
+        let candidate = Candidate { catalog, plan, table, column };
+        let mut found = match candidate.weigh(session, &hint).await {
             Ok(found) => found,
             Err(error) if error.is_connection_lost() => return Err(error),
-            Err(_) => Some((matches!(hint, Hint::Root), "could not be read".into(), None)),
+            Err(_) => {
+                let is_likely = matches!(hint, Hint::Root | Hint::Polymorphic { .. });
+                vec![Evidence::new(is_likely, "could not be read".into())]
+            }
         };
-        let is_ambiguous = catalog.tables.iter().filter(|it| it.name == table.name).count() > 1;
-        let name = match is_ambiguous {
-            true => full_name(table, column),
-            false => format!("{}.{}", table.name, column.name),
-        };
-        suspects.extend(found.map(|(is_likely, why, rows)| Suspect { name, is_likely, why, rows }));
+        found.retain(|evidence| !is_dismissed(&evidence.of_type));
+        // A widening changes the whole column, so one type is enough.
+        if plan.widens() {
+            let strongest = found.into_iter().min_by_key(|evidence| !evidence.is_likely);
+            found = Vec::from_iter(strongest.map(|it| Evidence::new(it.is_likely, it.why)));
+        }
+        suspects.extend(found.into_iter().map(|evidence| candidate.suspect(evidence)));
     }
     Ok(suspects)
 }
 
-fn is_same(one: &Table, other: &Table) -> bool {
-    one.name == other.name && one.schema == other.schema
+/// If a column is declared for some of its types, returns the hint for its other rows.
+fn undeclared_types(plan: &Plan, table: &Table, column: &Column) -> Option<Hint> {
+    let mut carriers = plan.carriers.iter();
+    let carrier = carriers
+        .find(|it| it.column.name == column.name && plan.tables[it.table].is_same(table))?;
+    let (types, _) = plan.declared(carrier)?.when?;
+    let cell = |column: &str| format!("c.{}", dialect(plan.engine).quote(column));
+    Some(Hint::Polymorphic { types, among: passes(plan, carrier, &cell, &column.name)? })
 }
 
 fn is_candidate(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
@@ -112,25 +143,27 @@ fn is_candidate(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) 
     };
     let is_carrier = || {
         plan.carriers.iter().any(|carrier| {
-            is_same(&plan.tables[carrier.table], table)
+            plan.tables[carrier.table].is_same(table)
                 && (carrier.column.name == *name || carrier.new == *name)
         })
     };
     let is_linked = || {
         let mut all = catalog.references.iter().map(|it| (catalog.whole(it.table), &it.columns));
-        all.any(|(at, columns)| columns.contains(name) && is_same(&catalog.tables[at], table))
+        all.any(|(at, columns)| columns.contains(name) && catalog.tables[at].is_same(table))
     };
-    fits && !is_carrier()
-        && !is_linked()
-        && !plan.has(Property::Dismissed(&full_name(table, column)))
+    fits && !is_carrier() && !is_linked()
 }
 
 /// What a column's name and definition say about its values.
-enum Hint<'a> {
+enum Hint {
     /// It is named after the migrated table, as `post_id` is.
     Root,
-    /// This other column names the referenced table.
-    Polymorphic(&'a Column),
+    /// The column `types` names the referenced table. The SQL condition `among` selects the rows
+    /// that are not declared.
+    Polymorphic {
+        types: Column,
+        among: String,
+    },
     /// It refers to some table, as `created_by` does.
     Referring,
     /// It is named after another table, or counts its own rows.
@@ -140,103 +173,141 @@ enum Hint<'a> {
     Nothing,
 }
 
-fn hint<'a>(catalog: &'a Catalog, plan: &Plan, table: &Table, column: &Column) -> Hint<'a> {
-    let words = words_of(&column.name);
-    let ends_in = |names: &[String]| (0..words.len()).any(|i| names.contains(&words[i..].concat()));
+fn hint(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> Hint {
+    let (words, root) = (words_of(&column.name), plan.root());
     let is_parent = words.concat() == "parentid";
-    let is_root = is_same(table, plan.root());
-    let siblings = catalog.all_columns().filter(|(other, _)| is_same(other, table));
-    let names = reference_names(&plan.root().name, &plan.key().column.name);
-    if ends_in(&names) || is_root && is_parent {
+    if is_named_after(&column.name, &root.name, &plan.key().column.name)
+        || is_parent && table.is_same(root)
+    {
         Hint::Root
-    } else if let Some(type_column) = type_column(&words, siblings.map(|(_, column)| column)) {
-        Hint::Polymorphic(type_column)
+    } else if let Some(types) = type_column(catalog, table, column) {
+        Hint::Polymorphic { types: types.clone(), among: "1 = 1".into() }
     } else if is_parent
         || column.default.as_ref().is_some_and(|it| it == "identity" || it.starts_with("nextval("))
-        || catalog.tables.iter().any(|other| ends_in(&reference_names(&other.name, "id")))
+        || catalog.tables.iter().any(|other| is_named_after(&column.name, &other.name, "id"))
     {
         Hint::Other
     } else if matches!(&words[..], [_, .., last] if REFERRING.contains(&last.as_str())) {
         Hint::Referring
-    } else if catalog.indexes.iter().map(|found| &found.index).any(|index| {
-        index.primary
-            && index.columns == [column.name.as_str()]
-            && is_same(&catalog.tables[index.table], table)
-    }) {
+    } else if catalog.is_primary_key(table, column) {
         Hint::Key
     } else {
         Hint::Nothing
     }
 }
 
-/// Returns whether the column is likely a reference, why, and in which rows. `None` if nothing speaks
-/// for that.
-async fn weigh(
-    session: &mut Session,
-    plan: &Plan,
-    table: &Table,
-    column: &Column,
-    hint: &Hint<'_>,
-) -> Result<Option<(bool, String, Option<String>)>, Error> {
-    let type_column = if let Hint::Polymorphic(column) = hint { Some(*column) } else { None };
-    let samples = samples(session, plan, table, column, type_column).await?;
-    let root = &plan.root().name;
-    let mut doubt = (samples.is_empty() && matches!(hint, Hint::Root))
-        .then(|| (false, format!("is named like a reference to {root}, but is empty"), None));
-    for (group, Sample { values, ids }) in samples.iter().filter(|(_, it)| !it.ids.is_empty()) {
-        let nearly_all = ids.len() * 10 >= values * 9;
+/// A column whose values are compared with the old ids.
+#[derive(Clone, Copy)]
+struct Candidate<'a> {
+    catalog: &'a Catalog,
+    plan: &'a Plan,
+    table: &'a Table,
+    column: &'a Column,
+}
+
+impl Candidate<'_> {
+    /// Returns everything that speaks for a reference.
+    async fn weigh(self, session: &mut Session, hint: &Hint) -> Result<Vec<Evidence>, Error> {
+        let Self { catalog, plan, table, column } = self;
+        if let Hint::Polymorphic { types: type_column, among } = hint {
+            let mut found = Vec::new();
+            for one in types(session, catalog, plan, table, type_column, among).await? {
+                found.extend(self.weigh_type(session, type_column, &one).await?);
+            }
+            return Ok(found);
+        }
+        let mut found = self.weigh_column(session, hint).await?;
+        // The ids of other types may have hidden the references. The type column is only a guess,
+        // so the evidence names the whole column.
+        if matches!(hint, Hint::Referring)
+            && found.is_none()
+            && let Some((types, one)) =
+                guess_type_column(session, catalog, plan, table, column).await?
+        {
+            let typed = self.weigh_type(session, types, &one).await?;
+            found = typed.map(|it| Evidence::new(it.is_likely, it.why));
+        }
+        Ok(Vec::from_iter(found))
+    }
+
+    async fn weigh_column(
+        self,
+        session: &mut Session,
+        hint: &Hint,
+    ) -> Result<Option<Evidence>, Error> {
+        let Self { plan, table, column, .. } = self;
+        let sample = sample(session, plan, table, column, "1 = 1").await?;
+        let ids = sample.ids.len();
         let is_likely = match hint {
-            _ if ids.iter().any(|id| id.len() >= DISTINCTIVE) => true,
+            Hint::Root if sample.values == 0 => {
+                let why =
+                    format!("is named like a reference to {}, but is empty", plan.root().name);
+                return Ok(Some(Evidence::new(false, why)));
+            }
+            _ if ids == 0 => return Ok(None),
+            _ if is_distinctive(&sample) => true,
             Hint::Root => true,
-            Hint::Polymorphic(_) if is_named_after(group, root) => true,
-            Hint::Other => continue,
-            _ if !nearly_all => continue,
-            // A number in the type column, as in Django, does not say which table it stands for.
-            Hint::Polymorphic(_) => group.parse::<i64>().is_ok(),
+            Hint::Other => return Ok(None),
+            _ if ids * 10 < sample.values * 9 => return Ok(None),
             Hint::Referring => true,
-            Hint::Nothing if ids.len() < SEVERAL => continue,
-            Hint::Key if ids.len() < MANY => continue,
+            Hint::Nothing if ids < SEVERAL => return Ok(None),
+            Hint::Key if ids < MANY => return Ok(None),
             _ if plan.key().column.kind != Kind::Integer => true,
-            Hint::Key | Hint::Nothing => follows_key(session, plan, table, column).await?,
+            _ => follows_key(session, plan, table, column).await?,
         };
-        let rows = type_column.map(|column| format!(" where {} is {group}", column.name));
-        let why = format!(
-            "holds ids of {root}{} ({} of {values} sampled)",
-            rows.unwrap_or_default(),
-            ids.len()
-        );
-        let rows = type_column.map(|column| format!("{}={group}", column.name));
-        if is_likely {
-            return Ok(Some((true, why, rows)));
-        }
-        if type_column.is_some() || ids.len() >= MANY {
-            doubt = Some((false, why.replacen("holds", "may hold", 1), rows));
-        }
+        Ok((is_likely || ids >= MANY)
+            .then(|| Evidence::new(is_likely, self.why(is_likely, &sample))))
     }
-    Ok(doubt)
+
+    async fn weigh_type(
+        self,
+        session: &mut Session,
+        types: &Column,
+        one: &Type,
+    ) -> Result<Option<Evidence>, Error> {
+        let sample = sample(session, self.plan, self.table, self.column, &one.rows).await?;
+        let is_certain = one.meaning == Meaning::Migrated || is_distinctive(&sample);
+        let is_open = one.meaning == Meaning::Unknown && one.value.is_some();
+        if sample.ids.is_empty() || !(is_certain || is_open) {
+            return Ok(None);
+        }
+        let doubt =
+            if is_certain { "" } else { ", and only the app knows which table this type means" };
+        Ok(Some(Evidence {
+            of_type: one
+                .value
+                .as_ref()
+                .map(|it| format!(":{}={it}", types.name))
+                .unwrap_or_default(),
+            // No foreign key has removed the references to deleted rows, so half is enough.
+            is_likely: is_certain || sample.ids.len() * 2 >= sample.values,
+            why: self.why(is_certain, &sample) + doubt,
+        }))
+    }
+
+    fn why(self, is_certain: bool, Sample { values, ids }: &Sample) -> String {
+        let holds = if is_certain { "holds" } else { "may hold" };
+        format!("{holds} ids of {} ({} of {values} sampled)", self.plan.root().name, ids.len())
+    }
+
+    fn suspect(self, Evidence { of_type, is_likely, why }: Evidence) -> Suspect {
+        let Self { catalog, plan, table, column } = self;
+        let is_ambiguous = catalog.tables.iter().filter(|it| it.name == table.name).count() > 1;
+        let mut name = match is_ambiguous {
+            true => full_name(table, column),
+            false => format!("{}.{}", table.name, column.name),
+        };
+        if !of_type.is_empty() {
+            name = quoted(&format!("{name}{of_type}")).to_string();
+        }
+        let advice = match misfit(plan, column, !of_type.is_empty()) {
+            Some((_, advice)) => advice,
+            None => "migrate it with --reference".into(),
+        };
+        Suspect { name, is_likely, why, advice }
+    }
 }
 
-/// Whether the value of a type column, such as `Blog::Post`, names this table.
-fn is_named_after(value: &str, table: &str) -> bool {
-    let noun = words_of(value).pop().unwrap_or_default();
-    reference_names(table, "id").contains(&format!("{noun}id"))
-}
-
-/// Returns the names that a column would usually have if it referred to this key. The names are in
-/// lower case and have no separators. For example, the table `wp_posts` gives `postid`.
-fn reference_names(table: &str, key: &str) -> Vec<String> {
-    let (noun, key) = (words_of(table).pop().unwrap_or_default(), words_of(key).concat());
-    let endings = [("", ""), ("s", ""), ("es", ""), ("ies", "y"), ("people", "person")];
-    let mut names = Vec::new();
-    for (plural, singular) in endings {
-        let Some(stem) = noun.strip_suffix(plural) else { continue };
-        let noun = format!("{stem}{singular}");
-        if !noun.is_empty() {
-            names.extend([format!("{noun}id"), format!("{noun}{key}"), format!("id{noun}")]);
-        }
-    }
-    if key.ends_with("id") && !["id", "uuid", "guid", "uid"].contains(&key.as_str()) {
-        names.push(key);
-    }
-    names
+fn is_distinctive(sample: &Sample) -> bool {
+    sample.ids.iter().any(|id| id.len() >= DISTINCTIVE)
 }

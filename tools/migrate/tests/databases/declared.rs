@@ -14,6 +14,7 @@ use crate::trial::{PAIR, Trial, accepting};
 
 /// The type of a post is a text that would end an SQL string.
 const BLOG: &str = "CREATE TABLE p (id INT PRIMARY KEY, n INT, parent_id INT NOT NULL); \
+    CREATE TABLE tags (id INT PRIMARY KEY); \
     CREATE TABLE e (n INT PRIMARY KEY, p_id INT); CREATE INDEX e_by_p ON e (p_id); \
     CREATE TABLE c (n INT PRIMARY KEY, owner_type VARCHAR(20), owner_id INT NOT NULL); \
     INSERT INTO p VALUES (1, 1, 0), (2, 2, 1), (3, 3, 1); INSERT INTO e VALUES (1, 1), (2, NULL), (3, 0); \
@@ -28,11 +29,11 @@ fn links() -> Links {
     )
 }
 
-async fn plan(trial: &mut Trial, links: &Links) -> Result<Plan, Error> {
+pub(crate) async fn plan(trial: &mut Trial, links: &Links) -> Result<Plan, Error> {
     survey_with(&mut trial.session, &trial.wish, links, &SystemClock).await
 }
 
-async fn begin(trial: &mut Trial, links: &Links) -> Migration {
+pub(crate) async fn begin(trial: &mut Trial, links: &Links) -> Migration {
     let plan = plan(trial, links).await.unwrap();
     Migration::begin(&trial.database.address, &plan, accepting(&[])).await.unwrap()
 }

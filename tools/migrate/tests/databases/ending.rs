@@ -167,7 +167,8 @@ async fn postgres_the_printed_policy_hides_the_same_rows() {
 async fn postgres_the_printed_policy_casts_a_setting_to_the_new_type() {
     let schema = "CREATE TABLE p (id serial PRIMARY KEY); INSERT INTO p VALUES (1), (2); \
         ALTER TABLE p ENABLE ROW LEVEL SECURITY; GRANT SELECT ON p TO pg_monitor; \
-        CREATE POLICY own ON p USING (id = current_setting('app.id')::int AND current_setting('app.id')::int = id)";
+        CREATE POLICY own ON p USING (id = current_setting('app.id')::int AND current_setting('app.id')::int = id \
+        AND id = (SELECT current_setting('app.id')::int) AND (SELECT current_setting('app.id')::int) = id)";
     let mut trial = Trial::new(Engine::Postgres, schema).await;
     let mut migration = trial.begin(&[]).await;
     advance_to(&mut migration, Phase::OldWritesStopped).await;

@@ -49,6 +49,7 @@ mod odd;
 mod odd_sqlite;
 mod outlying;
 mod partitions;
+mod polymorphic;
 mod programs;
 mod races;
 mod record;

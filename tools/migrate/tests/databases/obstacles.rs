@@ -96,7 +96,11 @@ async fn postgres_18_temporal_keys_are_named_in_time() {
     trial.assert_finding("", "period_pkey WITHOUT OVERLAPS depends on old ids").await;
     let mut migration = trial.begin(&["lost"]).await;
     advance_to(&mut migration, Phase::OldWritesStopped).await;
-    assert!(closed(&mut migration).await.contains("period_pkey WITHOUT OVERLAPS"));
+    let reasons = closed(&mut migration).await;
+    assert!(
+        reasons.contains("period_pkey WITHOUT OVERLAPS") && !reasons.contains("drop it"),
+        "{reasons}"
+    );
     trial
         .run("ALTER TABLE period DROP CONSTRAINT period_pkey, ADD PRIMARY KEY (p_id_new, during WITHOUT OVERLAPS)")
         .await;

@@ -48,7 +48,10 @@ async fn small_numbers_need_more_evidence(engine: Engine) {
     );
     let mut trial = Trial::new(engine, &schema).await;
     trial.wish.table = "posts".into();
-    assert_eq!(stopping(&trial).await, ["e.owner_id", "e.post_id", "e.topic"]);
+    assert_eq!(
+        stopping(&trial).await,
+        ["e.owner_id:owner_type=Blog::Post", "e.post_id", "e.topic"]
+    );
 }
 
 async fn a_reference_that_appears_later_closes_the_last_gate(engine: Engine) {

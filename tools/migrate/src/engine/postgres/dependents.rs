@@ -4,6 +4,7 @@ use super::partitions::tree_of;
 use super::{Dialect, Postgres, SCHEMA, checks, names, steps};
 use crate::Error;
 use crate::check::{DEPENDENTS, LOST};
+use crate::engine::SAFEGUARD;
 use crate::schema::Plan;
 use crate::session::Session;
 
@@ -58,8 +59,10 @@ pub(super) fn query(plan: &Plan) -> String {
              AND own.deptype IN ('a', 'i') \
              AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = f.adrelid AND attnum = f.adnum \
              AND attrelid IN {tree} AND attname = {column}) \
-             UNION ALL SELECT '{DEPENDENTS}', 'primary key ' || i.indexrelid::regclass::text \
+             UNION ALL SELECT '{SAFEGUARD}', 'primary key ' || i.indexrelid::regclass::text \
              || CASE WHEN i.indisexclusion THEN ' WITHOUT OVERLAPS' ELSE ' with INCLUDE' END \
+             || ' depends on old ids: before the last phase, replace it in one ALTER TABLE with the same \
+             key on the new columns' \
              FROM pg_index i JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = ANY (i.indkey) \
              WHERE i.indrelid IN {tree} AND a.attname = {column} AND i.indisprimary \
              AND (i.indnatts > i.indnkeyatts OR i.indisexclusion) \

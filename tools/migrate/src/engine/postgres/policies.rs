@@ -5,7 +5,7 @@
 
 use super::{Dialect, FACTS, Postgres};
 use crate::Error;
-use crate::engine::POLICY;
+use crate::engine::SAFEGUARD;
 use crate::engine::tokens::{Token, tokens_of};
 use crate::schema::{Carrier, Plan};
 use crate::session::{Row, Session};
@@ -31,7 +31,7 @@ pub(super) async fn describe(
     );
     let mut found = Vec::new();
     for row in session.rows(&query, &[]).await? {
-        found.push((POLICY.to_owned(), description(session, plan, &row).await?));
+        found.push((SAFEGUARD.to_owned(), description(session, plan, &row).await?));
     }
     Ok(found)
 }
@@ -134,7 +134,7 @@ fn compared_constant(all: &[Token<'_>], at: usize) -> Option<(String, std::ops::
 }
 
 /// If the column that ends at the token `at` is compared with `(expression)::type`, on either side,
-/// returns the place of the type.
+/// returns the place of the type. The cast may also be the result of a subquery.
 fn compared_cast(all: &[Token<'_>], at: usize) -> Option<usize> {
     let is = |at: usize, word: &str| all.get(at).is_some_and(|token| token.is_word(word));
     let is_cast = |at: usize| {
@@ -144,17 +144,23 @@ fn compared_cast(all: &[Token<'_>], at: usize) -> Option<usize> {
                 .get(at)
                 .is_some_and(|token| token.is_any(&["uuid", "integer", "smallint", "bigint"]))
     };
-    let first = if at >= 2 && is(at - 1, ".") { at - 2 } else { at };
-    if first >= 2 && is(first - 1, "=") {
-        return Some(first - 2).filter(|at| is_cast(*at));
-    }
-    let mut depth = 0;
-    let closing =
-        (at + 2..all.len()).filter(|_| is(at + 1, "=") && is(at + 2, "(")).find(|at| {
+    let closing = |opening: usize| {
+        let mut depth = 0;
+        (opening..all.len()).filter(|_| is(opening, "(")).find(|at| {
             depth += i32::from(is(*at, "(")) - i32::from(is(*at, ")"));
             depth == 0
-        })?;
-    Some(closing + 3).filter(|at| is_cast(*at))
+        })
+    };
+    // The server prints a subquery without FROM as `( SELECT (expression)::type AS name)`.
+    let selected = |end: usize| (end >= 3 && is(end, ")") && is(end - 2, "AS")).then(|| end - 3);
+    let first = if at >= 2 && is(at - 1, ".") { at - 2 } else { at };
+    let places = if first >= 2 && is(first - 1, "=") {
+        [Some(first - 2), selected(first - 2)]
+    } else {
+        let end = closing(at + 2).filter(|_| is(at + 1, "="))?;
+        [Some(end + 3), selected(end)]
+    };
+    places.into_iter().flatten().find(|at| is_cast(*at))
 }
 
 /// Returns the new id of the row with this old id, as a literal. If there is none yet, returns a

@@ -1,0 +1,77 @@
+//! Relates the names of columns and classes to the names of tables.
+
+use crate::schema::{Table, words_of};
+
+/// Returns the names that a column would usually have if it referred to this key. The names are in
+/// lower case and have no separators. For example, the table `wp_posts` gives `postid`.
+fn reference_names(table: &str, key: &str) -> Vec<String> {
+    let (noun, key) = (words_of(table).pop().unwrap_or_default(), words_of(key).concat());
+    let mut names = Vec::new();
+    for noun in singulars(&noun) {
+        names.extend([format!("{noun}id"), format!("{noun}{key}"), format!("id{noun}")]);
+    }
+    if key.ends_with("id") && !["id", "uuid", "guid", "uid"].contains(&key.as_str()) {
+        names.push(key);
+    }
+    names
+}
+
+/// Whether a column is named like a reference to this key, as `last_post_id` is for `posts.id`.
+pub(super) fn is_named_after(column: &str, table: &str, key: &str) -> bool {
+    let names = reference_names(table, key);
+    endings(column).iter().any(|ending| names.contains(ending))
+}
+
+/// Returns the tables whose names fit a class best. `Forum::Post` gives `forum_posts` if that table
+/// exists, and otherwise `posts`.
+pub(super) fn tables_of_class<'a>(class: &str, tables: &'a [Table]) -> Vec<&'a Table> {
+    let class = endings(class);
+    // The longest common ending wins, and then a table without a prefix.
+    let fit = |table: &Table| {
+        endings(&table.name).iter().enumerate().find_map(|(skipped, ending)| {
+            let common = singulars(ending).find(|noun| class.contains(noun))?;
+            Some((common.len(), skipped == 0))
+        })
+    };
+    let best = tables.iter().filter_map(fit).max();
+    tables.iter().filter(|table| best.is_some() && fit(table) == best).collect()
+}
+
+/// Joins all words of a name, then all but the first, and so on.
+fn endings(name: &str) -> Vec<String> {
+    let words = words_of(name);
+    (0..words.len()).map(|first| words[first..].concat()).collect()
+}
+
+/// The noun itself, and each singular that it may have.
+fn singulars(noun: &str) -> impl Iterator<Item = String> {
+    [("", ""), ("s", ""), ("es", ""), ("ies", "y"), ("people", "person")]
+        .into_iter()
+        .filter_map(|(plural, singular)| Some(format!("{}{singular}", noun.strip_suffix(plural)?)))
+        .filter(|noun| !noun.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::example;
+
+    #[test]
+    fn a_class_names_the_tables_that_fit_best() {
+        let tables = ["posts", "forum_posts", "shop_orderline", "a_tags", "b_tags"]
+            .map(|name| Table { name: name.into(), ..example().root().clone() });
+        for (class, expected) in [
+            ("Post", &["posts"][..]),
+            ("App\\Models\\Post", &["posts"]),
+            ("Forum::Post", &["forum_posts"]),
+            ("forumpost", &["forum_posts"]),
+            ("shop.orderline", &["shop_orderline"]),
+            ("Tag", &["a_tags", "b_tags"]),
+            ("Article", &[]),
+            ("", &[]),
+        ] {
+            let found = tables_of_class(class, &tables).into_iter().map(|table| &table.name);
+            assert_eq!(found.collect::<Vec<_>>(), expected, "{class}");
+        }
+    }
+}

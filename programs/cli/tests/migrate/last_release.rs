@@ -94,6 +94,19 @@ fn a_migration_of_the_release_goes_on_from_every_phase() {
 
 #[test]
 #[ignore = "needs the release and servers: scripts/test released"]
+fn a_migration_that_the_release_has_ended_gets_its_names_back() {
+    on_every_engine(|database| {
+        database.run(SHOP);
+        released(database, START, 0);
+        released(database, &advance(Phase::Contracted), 0);
+        database.output("rename p --yes", 0);
+        write(database, 2);
+        database.output("forget p", 0);
+    });
+}
+
+#[test]
+#[ignore = "needs the release and servers: scripts/test released"]
 fn a_partitioned_table_that_the_release_left_outside_stays_there() {
     for phase in [Phase::Planned, Phase::Constrained] {
         let database = postgres();
@@ -156,7 +169,9 @@ fn assert_refused(database: &Database, schema: &str, start: &str) {
 fn the_release_refuses_what_it_would_get_wrong() {
     let declared = format!("{START} --reference e.p_id");
     on_every_engine(|database| assert_refused(database, "CREATE TABLE e (p_id INT)", &declared));
-    assert_refused(&postgres(), "SELECT", "start p --to bigint");
+    for database in [postgres(), on_server("IDGEN_TEST_MYSQL")] {
+        assert_refused(&database, "SELECT 1", "start p --to bigint");
+    }
     let partitioned = "CREATE TABLE e (p_id INT REFERENCES p, n INT) PARTITION BY LIST (n)";
     assert_refused(&postgres(), partitioned, START);
 }

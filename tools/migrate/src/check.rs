@@ -73,6 +73,8 @@ pub(crate) const RIGHTS: &str = "rights";
 pub(crate) const ABOVE: &str = "above";
 /// Columns that hold old ids without a foreign key, and that the operator has not declared.
 pub(crate) const UNLINKED: &str = "unlinked";
+/// Declarations of polymorphic columns that would replace the ids of other tables.
+pub(crate) const TYPES: &str = "types";
 /// Stored programs that rely on the number of a table's columns, and fail once columns are added.
 pub(crate) const COLUMNS: &str = "columns";
 /// The database generates the old ids, but cannot generate the new ones.

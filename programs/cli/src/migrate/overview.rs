@@ -39,7 +39,14 @@ pub(super) fn whole(
 /// What an operator still needs to know once the migration has started.
 pub(super) fn started(plan: &Plan) -> String {
     let to_do: Vec<_> = plan.findings.iter().filter(|it| it.risk == Risk::Care).cloned().collect();
-    format!("{}  {}\n{}", title(plan), escaped(&order(plan)), findings(&to_do, FEW))
+    let mut text = format!("{}  {}\n", title(plan), escaped(&order(plan)));
+    // One --accept covers every finding of its name, so show what it has covered.
+    let stops = plan.findings.iter().filter(|it| it.risk == Risk::Stop);
+    let accepted: Vec<_> = stops.filter_map(|it| it.what.split(": ").next()).collect();
+    if !accepted.is_empty() {
+        let _ = write!(text, "\n  you accepted:\n{}", listed(&accepted, FEW));
+    }
+    text + &findings(&to_do, FEW)
 }
 
 fn title(plan: &Plan) -> String {

@@ -60,7 +60,8 @@ fn the_plan_of_a_large_schema_is_short_unless_its_steps_are_asked_for() {
     let short = database.assert_output(PLAN, 0, &parts);
     assert!(short.split(' ').count() < 550, "{short}");
     database.assert_output(&format!("{PLAN} --steps"), 0, &["t59.p_id holds", "triggers to t59"]);
-    let started = database.assert_output(&format!("{START} --accept unlinked"), 0, &["is planned"]);
+    let parts = ["is planned", "you accepted: - t0.p_id holds"];
+    let started = database.assert_output(&format!("{START} --accept unlinked"), 0, &parts);
     assert!(started.split(' ').count() < 120, "{started}");
 }
 

@@ -59,6 +59,15 @@ pub(crate) trait Reader {
         Box::pin(async { Ok(Vec::new()) })
     }
 
+    /// Lists the app's objects that prevent dropping the new columns.
+    fn new_dependents<'a>(
+        &self,
+        _session: &'a mut Session,
+        _plan: &'a Plan,
+    ) -> Answer<'a, Vec<String>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
     /// A message for each stored program that would fail once the new columns exist.
     fn column_counts<'a>(
         &self,

@@ -178,6 +178,9 @@ pub(crate) async fn back(
     if state.phase == Phase::Swapped || state.under_way == Some(Phase::Swapped) {
         checks.push(objects::key_dependents(session, &state.plan, true).await?);
     }
+    if state.phase <= Phase::Expanded {
+        checks.extend(objects::new_dependents(session, &state.plan).await?);
+    }
     Ok(checks)
 }
 

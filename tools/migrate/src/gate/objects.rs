@@ -82,6 +82,19 @@ pub(super) async fn key_dependents(
     })
 }
 
+/// Returns a failed check if an object of the app needs the new columns, which a rollback drops.
+pub(super) async fn new_dependents(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Option<Check>, Error> {
+    let found = dialect(plan.engine).new_dependents(session, plan).await?;
+    let what = format!(
+        "the new columns are used by {}: change it back to the old columns",
+        found.join(", ")
+    );
+    Ok((!found.is_empty()).then(|| Check::new(DEPENDENTS, false, what)))
+}
+
 /// Returns a failed check for each foreign key that the migration cannot move. The server would
 /// refuse to drop the index or the column that such a foreign key needs.
 pub(super) async fn outside(session: &mut Session, plan: &Plan) -> Result<Vec<Check>, Error> {
@@ -138,9 +151,9 @@ pub(super) async fn unlinked(session: &mut Session, plan: &Plan) -> Result<Check
             closing.join(", ")
         ),
         _ => format!(
-            "{}: no foreign key leads to such a column, so it would keep the old ids; replace them \
-             with new ids, exclude the column with --dismiss, or roll back to planned and start \
-             again with --reference",
+            "{}: no foreign key leads to such a column, so it would keep the old ids; roll back to \
+             planned and start again with --reference, or exclude it with --dismiss and, if it is a \
+             reference, replace its ids from the mapping after the last phase",
             closing.join(", ")
         ),
     };

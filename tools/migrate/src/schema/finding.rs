@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::check::{CASCADES, FIRM, LATE, LOCKED, LOST, ON_UPDATE, OUTLYING, OUTSIDE, UNLINKED};
+use crate::check::{
+    CASCADES, FIRM, LATE, LOCKED, LOST, ON_UPDATE, OUTLYING, OUTSIDE, TYPES, UNLINKED,
+};
 
 /// A problem or a notable fact that was found while planning a migration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,7 +22,7 @@ pub struct Finding {
 impl Finding {
     /// The names of all findings that can be accepted.
     pub const ACCEPTABLE: &[&str] =
-        &[LOST, OUTSIDE, LOCKED, ON_UPDATE, CASCADES, LATE, OUTLYING, UNLINKED];
+        &[LOST, OUTSIDE, LOCKED, ON_UPDATE, CASCADES, LATE, OUTLYING, UNLINKED, TYPES];
 
     /// The first seven of [`ACCEPTABLE`](Self::ACCEPTABLE). This array cannot grow, because its
     /// length is part of its type.

@@ -45,6 +45,11 @@ impl Error {
         self.is_one_of(|codes| codes.no_table)
     }
 
+    /// Whether a literal is no value of its type.
+    pub(crate) fn is_invalid_text(&self) -> bool {
+        self.is_one_of(|codes| codes.invalid_text)
+    }
+
     /// Whether the server failed to read a table's triggers and cached that failure. Every
     /// statement on the table then fails until the triggers are recreated or the tables are
     /// flushed.

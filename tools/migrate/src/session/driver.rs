@@ -82,6 +82,8 @@ pub(super) struct Codes {
     pub(super) conflict: &'static [ErrorPattern],
     /// A table does not exist.
     pub(super) no_table: &'static [ErrorPattern],
+    /// A literal is no value of its type, such as an enum.
+    pub(super) invalid_text: &'static [ErrorPattern],
     /// The server ended the connection.
     pub(super) disconnected: &'static [ErrorPattern],
     /// The server once failed to load a table's triggers and cached the failure, so statements on

@@ -30,6 +30,7 @@ pub(super) static FACTS: Facts = Facts {
         //   before our triggers existed can fail once with this error.
         // - 1615: a table changed several times while MySQL prepared a statement again.
         conflict: &[("1213", ""), ("1020", ""), ("1615", ""), ("1146", "idgen_migrate_")],
+        invalid_text: &[],
         no_table: &[("1146", "")],
         disconnected: &[("1927", ""), ("1053", ""), ("4031", "")],
         broken_triggers: &[("1064", " has an error in its body")],

@@ -29,6 +29,7 @@ pub(super) static FACTS: Facts = Facts {
         code,
         lock_timeout: &[("55P03", "")],
         conflict: &[("40P01", ""), ("40001", "")],
+        invalid_text: &[("22P02", "")],
         no_table: &[("42P01", ""), ("3F000", "")],
         disconnected: &[("57P01", ""), ("57P02", ""), ("57P03", "")],
         broken_triggers: &[],

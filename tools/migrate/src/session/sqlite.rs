@@ -37,6 +37,7 @@ pub(super) static FACTS: Facts = Facts {
         conflict: &[],
         // SQLite uses code 1 for every kind of invalid statement, so match the message too.
         no_table: &[("1", "no such table")],
+        invalid_text: &[],
         disconnected: &[],
         broken_triggers: &[],
     },

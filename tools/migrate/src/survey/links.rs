@@ -2,7 +2,7 @@
 
 use super::columns_of;
 use super::polymorphic::{Meaning, guess_type_column, type_column, types};
-use crate::check::UNLINKED;
+use crate::check::TYPES;
 use crate::engine::{dialect, passes, type_constant};
 use crate::schema::{
     Carrier, Catalog, Column, Declared, Finding, Kind, Plan, Property, Risk, Table,
@@ -195,8 +195,8 @@ pub(super) fn misfit(
     } else if column.kind != key.kind {
         let cause =
             format!("is of type {}, but the key is of type {}", column.sql_type, key.sql_type);
-        let advice = "change the column's type to the key's before you use --reference, or use \
-            --accept unlinked instead and replace its ids from the mapping after the last phase";
+        let advice = "change the column's type to the key's before you use --reference, or \
+            dismiss it and replace its ids from the mapping after the last phase";
         Some((cause, advice.into()))
     } else if is_polymorphic && column.kind != new.kind {
         let cause = format!(
@@ -231,7 +231,7 @@ async fn mixed_types(
     let count = types(session, catalog, plan, table, type_column, &among).await?.len();
     let (name, types, root) =
         (format!("{}.{}", table.name, column.name), &type_column.name, &plan.root().name);
-    Ok((count > 1).then(|| Finding::stop(UNLINKED, format!(
+    Ok((count > 1).then(|| Finding::stop(TYPES, format!(
         "{name} is declared for all its rows, but {types} has {count} values: ids of other tables \
          would be replaced as if they were ids of {root}; declare it as {name}:{types}=VALUE, or \
          accept this if every row refers to {root}"
@@ -254,12 +254,19 @@ async fn wrong_types(
     for value in values {
         let name = format!("{}.{}:{}={value}", table.name, carrier.column.name, type_column.name);
         let among = format!("{cell} = {}", type_constant(plan, type_column, value));
-        let found = types(session, catalog, plan, table, type_column, &among).await?;
+        let found = match types(session, catalog, plan, table, type_column, &among).await {
+            Err(error) if error.is_invalid_text() => {
+                let (types, sql_type) = (&type_column.name, &type_column.sql_type);
+                let what = format!("{types} is of type {sql_type}, which has no value '{value}'");
+                return Err(Error::Schema(format!("{what}; check its spelling")));
+            }
+            found => found?,
+        };
         match found.first().map(|it| &it.meaning) {
             None => findings.push(Finding::care(format!(
                 "{name} is declared, but no row has this type: check its spelling"
             ))),
-            Some(Meaning::Other(other)) => findings.push(Finding::stop(UNLINKED, format!(
+            Some(Meaning::Other(other)) => findings.push(Finding::stop(TYPES, format!(
                 "{name} is declared, but this type names the table {other}: its ids would be replaced \
                  as if they were ids of {root}; remove the declaration, or accept this if they are"
             ))),

@@ -29,6 +29,8 @@ pub(super) enum Meaning {
 pub(super) struct Type {
     /// `None` for NULL.
     pub(super) value: Option<String>,
+    /// The app and the model, if the value is a content type of Django.
+    pub(super) model: Option<String>,
     pub(super) meaning: Meaning,
     /// An SQL condition for the rows of this type. Their table has the alias `c`.
     pub(super) rows: String,
@@ -104,13 +106,13 @@ pub(super) async fn types(
     );
     let found = session.rows(&query, &[]).await?.into_iter().map(|row| {
         let value = row.optional(0);
-        let class = row.optional(1).zip(row.optional(2)).map(|(app, it)| format!("{app}.{it}"));
-        let meaning = meaning(catalog, plan, &class.or(value.clone()).unwrap_or_default());
+        let model = row.optional(1).zip(row.optional(2)).map(|(app, it)| format!("{app}.{it}"));
+        let meaning = meaning(catalog, plan, model.as_deref().or(value.as_deref()).unwrap_or(""));
         let rows = match &value {
             Some(value) => format!("{among} AND {cell} = {}", type_constant(plan, column, value)),
             None => format!("{among} AND {cell} IS NULL"),
         };
-        Type { value, meaning, rows }
+        Type { value, model, meaning, rows }
     });
     Ok(found.collect())
 }

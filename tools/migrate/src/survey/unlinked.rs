@@ -271,8 +271,12 @@ impl Candidate<'_> {
         if sample.ids.is_empty() || !(is_certain || is_open) {
             return Ok(None);
         }
-        let doubt =
-            if is_certain { "" } else { ", and only the app knows which table this type means" };
+        let doubt = match one.model.as_ref().or(one.value.as_ref()) {
+            Some(name) if !is_certain => {
+                format!(", and only the app knows the table of the type {name}")
+            }
+            _ => String::new(),
+        };
         Ok(Some(Evidence {
             of_type: one
                 .value
@@ -281,7 +285,7 @@ impl Candidate<'_> {
                 .unwrap_or_default(),
             // No foreign key has removed the references to deleted rows, so half is enough.
             is_likely: is_certain || sample.ids.len() * 2 >= sample.values,
-            why: self.why(is_certain, &sample) + doubt,
+            why: self.why(is_certain, &sample) + &doubt,
         }))
     }
 

@@ -107,7 +107,7 @@ async fn a_polymorphic_column_that_is_declared_for_all_rows_stops_the_plan(engin
     let plain = Links::default().reference("e.p_id").reference("p.parent_id");
     let plan = plan(&mut trial, &plain.reference("c.owner_id")).await.unwrap();
     assert!(!format!("{:?}", plan.findings).contains("delete the rows"));
-    let refused = Migration::begin(&trial.database.address, &plan, accepting(&[])).await;
+    let refused = Migration::begin(&trial.database.address, &plan, accepting(&["unlinked"])).await;
     let error = refused.map(drop).unwrap_err().to_string();
     assert!(error.contains("c.owner_id:owner_type=VALUE"), "{error}");
 }

@@ -32,7 +32,7 @@ fn owner(value: &str) -> Links {
 /// Checks that exactly the findings with these beginnings stop the plan.
 async fn assert_stops(trial: &mut Trial, links: Links, expected: &[&str]) {
     let mut found = plan(trial, &links).await.unwrap().findings;
-    found.retain(|finding| finding.name == "unlinked");
+    found.retain(|finding| ["unlinked", "types"].contains(&finding.name.as_str()));
     let begin_so = found.iter().zip(expected).all(|(it, start)| it.what.starts_with(start));
     assert!(begin_so && found.len() == expected.len(), "{expected:?}: {found:#?}");
 }
@@ -120,6 +120,16 @@ async fn postgres_the_plan_advises_no_declaration_that_it_refuses() {
     trial.wish.target = Target::uuid();
     trial.assert_finding("unlinked", "into a column of their own").await;
     trial.assert_finding("unlinked", "replace its ids from the mapping").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_an_enum_can_hold_the_types() {
+    let schema = format!("CREATE TYPE k AS ENUM ('Post', 'Photo'); {COMMENTS}");
+    let mut trial = blog(Engine::Postgres, &schema.replace("VARCHAR(20)", "k")).await;
+    assert_stops(&mut trial, owner("Post"), &[]).await;
+    let error = plan(&mut trial, &owner("post")).await.unwrap_err().to_string();
+    assert!(error.contains("has no value 'post'"), "{error}");
 }
 
 every_engine!(

@@ -126,6 +126,27 @@ async fn postgres_the_last_phase_goes_on_after_a_crash_at_each_step() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_a_policy_keeps_its_constants_and_holds_up_a_rollback() {
+    let mut trial = shop("serial", "int").await;
+    trial.run("CREATE POLICY own ON p USING (id = 2); DROP TABLE e").await;
+    let mut migration = trial.begin(&[]).await;
+    let mut findings = migration.plan().findings.iter().map(|it| it.what.clone());
+    let advice = findings.find(|what| what.contains("between the phase constrained")).unwrap();
+    while migration.phase() < Phase::Constrained {
+        migration.advance().await.unwrap();
+    }
+    trial.run(advice.split('`').nth(1).unwrap()).await;
+    while migration.phase() > Phase::Expanded {
+        migration.roll_back().await.unwrap();
+    }
+    let error = migration.roll_back().await.unwrap_err().to_string();
+    assert!(error.contains("used by policy own") && migration.under_way().is_none(), "{error}");
+    trial.run("ALTER POLICY own ON p USING (id = 2)").await;
+    migration.roll_back().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
 async fn postgres_a_view_and_a_wrong_copy_close_the_last_gate() {
     let mut trial = shop("serial", "int").await;
     let mut migration = begin(&mut trial).await;

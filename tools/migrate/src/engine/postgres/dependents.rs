@@ -114,6 +114,25 @@ pub(super) fn programs() -> String {
     )
 }
 
+/// Lists the policies, views and rules that use a new column.
+pub(super) async fn of_new_columns(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Vec<String>, Error> {
+    let each = plan.carriers.iter().map(|carrier| {
+        let (tree, column) = (tree_of(plan, carrier.table), Postgres.literal(&carrier.new));
+        format!("a.attrelid IN {tree} AND a.attname = {column}")
+    });
+    let query = format!(
+        "SELECT DISTINCT replace(pg_describe_object(d.classid, d.objid, 0), 'rule _RETURN on ', '') \
+         FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \
+         WHERE d.refclassid = 'pg_class'::regclass AND d.classid IN ('pg_policy'::regclass, 'pg_rewrite'::regclass) \
+         AND ({}) ORDER BY 1",
+        each.collect::<Vec<_>>().join(" OR ")
+    );
+    session.rows(&query, &[]).await?.iter().map(|row| row.text(0)).collect()
+}
+
 /// Lists the objects that depend on a primary key constraint, rather than on its columns.
 ///
 /// An example is the view `SELECT id, name FROM users GROUP BY id`. PostgreSQL accepts the

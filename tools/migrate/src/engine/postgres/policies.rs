@@ -46,9 +46,13 @@ async fn description(session: &mut Session, plan: &Plan, row: &Row) -> Result<St
                 &format!(" {clause} ({})", rewrite(session, plan, own, &expression).await?);
         }
     }
+    let condition = match plan.widens() {
+        true => "",
+        false => ", once every value that it compares with an id is a new id",
+    };
     Ok(format!(
         "policy {name} on table {table} uses old ids, and must become `{statement}`: run this \
-         before the last phase, once every value that it compares with an id is a new id; without \
+         between the phase constrained and the last one{condition}; if you run it earlier or drop \
          the policy, users may see each other's rows"
     ))
 }
@@ -66,7 +70,7 @@ async fn rewrite(
     for at in 0..all.len() {
         let Some(carrier) = carrier_at(plan, own, &all, at) else { continue };
         texts[at] = Postgres.quote(&carrier.new);
-        if let Some((old, place)) = compared_constant(&all, at) {
+        if let Some((old, place)) = compared_constant(&all, at).filter(|_| !plan.widens()) {
             let start = place.start;
             texts[place].fill(String::new());
             texts[start] = new_id(session, plan, &old).await?;

@@ -70,6 +70,14 @@ impl Reader for Postgres {
         Box::pin(dependents::of_keys(session, plan, new))
     }
 
+    fn new_dependents<'a>(
+        &self,
+        session: &'a mut Session,
+        plan: &'a Plan,
+    ) -> Answer<'a, Vec<String>> {
+        Box::pin(dependents::of_new_columns(session, plan))
+    }
+
     fn column_counts<'a>(
         &self,
         session: &'a mut Session,

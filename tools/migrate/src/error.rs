@@ -215,6 +215,12 @@ fn way_out(source: &sqlx::Error) -> &'static str {
             " Copy the table online with `ALTER TABLE NAME FORCE, ALGORITHM=INPLACE, LOCK=NONE`, \
              and run this command again"
         }
+        // The server cannot compare a declared reference with the key.
+        #[cfg(feature = "mysql")]
+        Some(error) if error.try_downcast_ref().map(MySqlDatabaseError::number) == Some(1267) => {
+            "; give the reference the collation of the key with `ALTER TABLE … MODIFY`, and run this \
+             command again"
+        }
         _ => "",
     }
 }

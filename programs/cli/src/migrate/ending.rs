@@ -40,6 +40,13 @@ pub(super) async fn rename(address: &str, arguments: &Rename) -> Result<(), Fail
     Ok(())
 }
 
+/// Names the table of the mapping, if it exists and the operator may read it.
+pub(super) async fn note_mapping(migration: &mut Migration, json: bool) {
+    if !json && let Ok(Some(table)) = migration.mapping().await {
+        exit::note(&format!("the table {table} maps each old_id to its new_id"));
+    }
+}
+
 pub(super) async fn forget(mut migration: Migration, drop_mapping: bool) -> Result<(), Failure> {
     if drop_mapping {
         return migration.forget_with_mapping().await.map_err(failure);

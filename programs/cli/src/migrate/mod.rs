@@ -245,6 +245,7 @@ async fn act(address: &str, action: &Action) -> Result<(), Failure> {
         Action::Status { name: Some(name), json } => {
             let mut migration = open(name).await?;
             let status = migration.status().await.map_err(failure)?;
+            ending::note_mapping(&mut migration, *json).await;
             show::status(name, &status, *json)
         }
         Action::Check { name, json } => {
@@ -319,6 +320,7 @@ async fn advance(address: &str, arguments: &Advance) -> Result<(), Failure> {
         progress.clear();
         show::evidence(&evidence, arguments.json)?;
     }
+    ending::note_mapping(&mut migration, arguments.json).await;
     Ok(())
 }
 

@@ -41,7 +41,8 @@ fn references_without_a_foreign_key_are_declared_or_dismissed() {
     database.run("CREATE TABLE c (post_id INT); INSERT INTO c VALUES (1)");
     let end = "advance wp_posts --to contracted --accept shadow --quiet 0s --yes";
     database.assert_output(end, 1, &["c.post_id holds"]);
-    database.output(&format!("{end} --dismiss c.post_id"), 0);
+    database.assert_output(&format!("{end} --dismiss c.post_id"), 0, &["mapping_wp_posts_"]);
+    database.assert_output("status wp_posts", 0, &["mapping_wp_posts_"]);
     database.run("SELECT post_id_new, owner_id_new FROM a, b");
     database.assert_output("forget wp_posts", 0, &["mapping_wp_posts_", "still maps"]);
 }

@@ -203,10 +203,11 @@ pub(super) fn misfit(
             "is polymorphic, and the ids of other tables, of type {}, do not fit a new column of type {}",
             column.sql_type, new.sql_type
         );
-        let advice = format!(
-            "first move its references to {} into a column of their own, or choose a --to that keeps the key's type",
-            plan.root().name
-        );
+        let mut advice =
+            format!("first move its references to {} into a column of their own", plan.root().name);
+        if column.kind == Kind::Text && plan.target.is_uuid() {
+            advice += &format!(", or convert it and the key to {}", new.sql_type);
+        }
         Some((cause, advice))
     } else {
         None
@@ -238,8 +239,8 @@ async fn mixed_types(
     ))))
 }
 
-/// Stops the plan if a declared type names another table. Warns of a type that no row has: it may be
-/// mistyped, and the search for undeclared types then stops the plan.
+/// Stops the plan if a declared type names another table. A type that no row has may be mistyped. The
+/// search for undeclared types then finds the right one, unless the column is dismissed.
 async fn wrong_types(
     session: &mut Session,
     catalog: &Catalog,
@@ -263,9 +264,13 @@ async fn wrong_types(
             found => found?,
         };
         match found.first().map(|it| &it.meaning) {
-            None => findings.push(Finding::care(format!(
-                "{name} is declared, but no row has this type: check its spelling"
-            ))),
+            None => {
+                let what = format!("{name} is declared, but no row has this type: check its spelling");
+                findings.push(match plan.has(Property::Dismissed(&full_name(table, &carrier.column))) {
+                    true => Finding::stop(TYPES, what),
+                    false => Finding::care(what),
+                });
+            }
             Some(Meaning::Other(other)) => findings.push(Finding::stop(TYPES, format!(
                 "{name} is declared, but this type names the table {other}: its ids would be replaced \
                  as if they were ids of {root}; remove the declaration, or accept this if they are"

@@ -144,6 +144,19 @@ async fn postgres_a_declaration_that_cannot_work_is_refused() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+async fn mariadb_a_reference_with_another_collation_goes_on_as_the_error_says() {
+    let schema = "CREATE TABLE p (id CHAR(36) COLLATE utf8mb4_unicode_ci PRIMARY KEY); \
+        CREATE TABLE e (p_id CHAR(36) COLLATE utf8mb4_general_ci)";
+    let mut trial = Trial::new(Engine::MariaDb, schema).await;
+    let links = Links::default().reference("e.p_id");
+    let error = plan(&mut trial, &links).await.unwrap_err().to_string();
+    assert!(error.contains("the collation of the key"), "{error}");
+    trial.run("ALTER TABLE e MODIFY p_id CHAR(36) COLLATE utf8mb4_unicode_ci").await;
+    plan(&mut trial, &links).await.unwrap();
+}
+
 every_engine!(
     declared_references_migrate_like_the_others,
     a_rollback_restores_the_schema,

@@ -66,8 +66,8 @@ async fn the_operator_decides_on_each_type_that_names_no_table(engine: Engine) {
 async fn a_mistyped_type_stops_the_plan(engine: Engine) {
     let mut trial = blog(engine, COMMENTS).await;
     assert_stops(&mut trial, owner("Posts"), &["c.owner_id:owner_type=Post holds"]).await;
-    let findings = plan(&mut trial, &owner("Posts")).await.unwrap().findings;
-    assert!(format!("{findings:?}").contains("no row has this type"), "{findings:#?}");
+    let unknown = "c.owner_id:owner_type=Posts is declared, but no row has this type";
+    assert_stops(&mut trial, owner("Posts").dismiss("c.owner_id"), &[unknown]).await;
 }
 
 async fn a_type_that_appears_later_closes_the_last_gate(engine: Engine) {

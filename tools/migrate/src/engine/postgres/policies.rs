@@ -3,6 +3,8 @@
 //! The migration only prints the result. A policy may compare an id with a setting or a function,
 //! and only the operator knows when those give new ids.
 
+use std::ops::Range;
+
 use super::{Dialect, FACTS, Postgres};
 use crate::Error;
 use crate::engine::SAFEGUARD;
@@ -70,16 +72,20 @@ async fn rewrite(
     for at in 0..all.len() {
         let Some(carrier) = carrier_at(plan, own, &all, at) else { continue };
         texts[at] = Postgres.quote(&carrier.new);
-        if let Some((old, place)) = compared_constant(&all, at).filter(|_| !plan.widens()) {
-            let start = place.start;
-            texts[place].fill(String::new());
-            texts[start] = new_id(session, plan, &old).await?;
+        if let Some(test) = compared_constants(&all, at).filter(|_| !plan.widens()) {
+            let mut ids = Vec::new();
+            for old in &test.values {
+                ids.push(new_id(session, plan, old).await?);
+            }
+            let column = texts[first_of_column(&all, at)..=at].concat();
+            texts[test.place].fill(String::new());
+            texts[at] = format!("{column} {} ({})", test.operator, ids.join(", "));
         } else if let Some(cast) = compared_cast(&all, at) {
             texts[cast] = Postgres.new_column(&plan.target, "").sql_type;
         }
     }
     let mut line = String::new();
-    for (i, text) in texts.iter().enumerate() {
+    for (i, text) in texts.iter().enumerate().filter(|(_, text)| !text.is_empty()) {
         line += if i > 0 && all[i - 1].end() < all[i].start { " " } else { "" };
         line += text;
     }
@@ -120,21 +126,66 @@ fn carrier_at<'a>(
     plan.carriers_of(table).find(|carrier| carrier.column.name == name)
 }
 
-/// If `= constant` or `<> constant` follows the token `at`, returns the constant's value, and the
-/// places of its tokens with its cast.
-fn compared_constant(all: &[Token<'_>], at: usize) -> Option<(String, std::ops::Range<usize>)> {
-    let start = match all.get(at + 1..)? {
-        [equal, ..] if equal.is_word("=") => at + 2,
-        [less, greater, ..] if less.is_word("<") && greater.is_word(">") => at + 3,
+/// A comparison of a column with constants.
+struct Membership {
+    /// The tokens of the whole comparison, without its parentheses.
+    place: Range<usize>,
+    /// `IN` or `NOT IN`.
+    operator: &'static str,
+    values: Vec<String>,
+}
+
+/// Recognises `=`, `<>`, `= ANY` and `<> ALL` between constants and the column that ends at the token
+/// `at`. The server prints IN in the last two forms, and each comparison in parentheses.
+fn compared_constants(all: &[Token<'_>], at: usize) -> Option<Membership> {
+    let text = |place: Range<usize>| -> String {
+        all.get(place).unwrap_or_default().iter().map(|token| token.text).collect()
+    };
+    let (first, is_cast) = (first_of_column(all, at), text(at + 1..at + 5) == ")::text");
+    let column = if is_cast { first.checked_sub(1)?..at + 5 } else { first..at + 1 };
+    let place = (0..column.start).rev().find_map(|opening| {
+        Some(opening + 1..closing(all, opening).filter(|end| *end >= column.end)?)
+    })?;
+    let others =
+        Vec::from_iter(all[place.start..column.start].iter().chain(&all[column.end..place.end]));
+    let (mut operator, mut values) = (String::new(), Vec::new());
+    for (i, token) in others.iter().enumerate() {
+        let is_type = token.name().is_some() && i > 0 && others[i - 1].is_any(&[":", "character"]);
+        if token.text.starts_with('\'') {
+            values.push(token.label()?);
+        } else if token.text.parse::<i64>().is_ok() {
+            values.push(token.text.into());
+        } else if !is_type && !token.is_any(&["(", ")", "[", "]", ",", ":", "ARRAY"]) {
+            operator += token.text;
+        }
+    }
+    // An array can also be one literal, such as '{3,4}'.
+    if let [only] = &values[..]
+        && let Some(list) = only.strip_prefix('{').and_then(|it| it.strip_suffix('}'))
+    {
+        values = list.split(',').map(String::from).collect();
+    }
+    let operator = match operator.as_str() {
+        "=" | "=ANY" => "IN",
+        "<>" | "<>ALL" => "NOT IN",
         _ => return None,
     };
-    let constant = all.get(start)?;
-    let value = match constant.text.starts_with('\'') {
-        true => constant.label()?,
-        false => constant.text.parse::<i64>().ok()?.to_string(),
-    };
-    let length = all[start..].iter().position(|token| token.is_word(")"))?;
-    Some((value, start..start + length))
+    (!values.is_empty()).then_some(Membership { place, operator, values })
+}
+
+/// Returns the first token of the column that ends at `at`: its table, if it is qualified.
+fn first_of_column(all: &[Token<'_>], at: usize) -> usize {
+    if at >= 2 && all[at - 1].is_word(".") { at - 2 } else { at }
+}
+
+/// If the token `opening` opens a parenthesis, returns the token that closes it.
+fn closing(all: &[Token<'_>], opening: usize) -> Option<usize> {
+    all.get(opening).filter(|token| token.is_word("("))?;
+    let mut depth = 0;
+    (opening..all.len()).find(|at| {
+        depth += i32::from(all[*at].is_word("(")) - i32::from(all[*at].is_word(")"));
+        depth == 0
+    })
 }
 
 /// If the column that ends at the token `at` is compared with `(expression)::type`, on either side,
@@ -148,20 +199,13 @@ fn compared_cast(all: &[Token<'_>], at: usize) -> Option<usize> {
                 .get(at)
                 .is_some_and(|token| token.is_any(&["uuid", "integer", "smallint", "bigint"]))
     };
-    let closing = |opening: usize| {
-        let mut depth = 0;
-        (opening..all.len()).filter(|_| is(opening, "(")).find(|at| {
-            depth += i32::from(is(*at, "(")) - i32::from(is(*at, ")"));
-            depth == 0
-        })
-    };
     // The server prints a subquery without FROM as `( SELECT (expression)::type AS name)`.
     let selected = |end: usize| (end >= 3 && is(end, ")") && is(end - 2, "AS")).then(|| end - 3);
-    let first = if at >= 2 && is(at - 1, ".") { at - 2 } else { at };
+    let first = first_of_column(all, at);
     let places = if first >= 2 && is(first - 1, "=") {
         [Some(first - 2), selected(first - 2)]
     } else {
-        let end = closing(at + 2).filter(|_| is(at + 1, "="))?;
+        let end = closing(all, at + 2).filter(|_| is(at + 1, "="))?;
         [Some(end + 3), selected(end)]
     };
     places.into_iter().flatten().find(|at| is_cast(*at))

@@ -206,7 +206,10 @@ pub(super) fn misfit(
         let mut advice =
             format!("first move its references to {} into a column of their own", plan.root().name);
         if column.kind == Kind::Text && plan.target.is_uuid() {
-            advice += &format!(", or convert it and the key to {}", new.sql_type);
+            advice += &format!(
+                ", or convert it, the keys of all its types and their other references to {}",
+                new.sql_type
+            );
         }
         Some((cause, advice))
     } else {

@@ -167,17 +167,17 @@ async fn postgres_the_printed_policy_hides_the_same_rows() {
 async fn postgres_the_printed_policy_has_the_new_ids_of_each_list() {
     for key in ["int", "bigint", "varchar(40)"] {
         let schema = format!(
-            "CREATE TABLE p (id {key} PRIMARY KEY, n numeric); INSERT INTO p SELECT n, n FROM generate_series(1, 7) n; \
+            "CREATE TABLE p (id {key} PRIMARY KEY, n numeric); INSERT INTO p SELECT n, n FROM generate_series(1, 8) n; \
              ALTER TABLE p ENABLE ROW LEVEL SECURITY; GRANT SELECT ON p TO pg_monitor; \
              CREATE POLICY own ON p USING (id NOT IN ('1', '2') AND '3' <> id AND NOT id = ANY ('{{4,5}}') \
-             AND NOT EXISTS (SELECT WHERE p.id = '6'))"
+             AND NOT EXISTS (SELECT WHERE p.id = '6') AND id NOT IN ('8', current_setting('app.id')::{key}))"
         );
         let mut trial = Trial::new(Engine::Postgres, &schema).await;
         let mut migration = trial.begin(&[]).await;
         advance_to(&mut migration, Phase::OldWritesStopped).await;
         let error = migration.advance().await.unwrap_err().to_string();
         trial.run(error.split('`').find(|sql| sql.starts_with("ALTER")).unwrap()).await;
-        trial.run("SET ROLE pg_monitor; SET row_security = on").await;
+        trial.run("SET app.id = '5000000000'; SET ROLE pg_monitor; SET row_security = on").await;
         assert_eq!(rows(&mut trial.session, "SELECT n::int FROM p").await, ["7"], "{error}");
     }
 }

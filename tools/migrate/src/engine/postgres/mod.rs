@@ -3,6 +3,7 @@
 mod breakages;
 mod catalog;
 mod checks;
+mod comparisons;
 mod constraints;
 mod dependents;
 mod domains;

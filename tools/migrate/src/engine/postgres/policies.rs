@@ -3,9 +3,7 @@
 //! The migration only prints the result. A policy may compare an id with a setting or a function,
 //! and only the operator knows when those give new ids.
 
-use std::ops::Range;
-
-use super::{Dialect, FACTS, Postgres};
+use super::{Dialect, FACTS, Postgres, comparisons};
 use crate::Error;
 use crate::engine::SAFEGUARD;
 use crate::engine::tokens::{Token, tokens_of};
@@ -72,16 +70,18 @@ async fn rewrite(
     for at in 0..all.len() {
         let Some(carrier) = carrier_at(plan, own, &all, at) else { continue };
         texts[at] = Postgres.quote(&carrier.new);
-        if let Some(test) = compared_constants(&all, at).filter(|_| !plan.widens()) {
-            let mut ids = Vec::new();
-            for old in &test.values {
-                ids.push(new_id(session, plan, old).await?);
+        let sql_type = match comparisons::is_as_text(&all, at) {
+            true => "text".into(),
+            false => Postgres.new_column(&plan.target, "").sql_type,
+        };
+        for place in comparisons::operands(&all, at) {
+            let (operand, start) = (&all[place.clone()], place.start);
+            if let Some(old) = comparisons::constant(operand).filter(|_| !plan.widens()) {
+                texts[place].fill(String::new());
+                texts[start] = new_constant(session, plan, &old, &sql_type).await?;
+            } else if let Some(cast) = comparisons::cast(operand) {
+                texts[start + cast].clone_from(&sql_type);
             }
-            let column = texts[first_of_column(&all, at)..=at].concat();
-            texts[test.place].fill(String::new());
-            texts[at] = format!("{column} {} ({})", test.operator, ids.join(", "));
-        } else if let Some(cast) = compared_cast(&all, at) {
-            texts[cast] = Postgres.new_column(&plan.target, "").sql_type;
         }
     }
     let mut line = String::new();
@@ -126,89 +126,21 @@ fn carrier_at<'a>(
     plan.carriers_of(table).find(|carrier| carrier.column.name == name)
 }
 
-/// A comparison of a column with constants.
-struct Membership {
-    /// The tokens of the whole comparison, without its parentheses.
-    place: Range<usize>,
-    /// `IN` or `NOT IN`.
-    operator: &'static str,
-    values: Vec<String>,
-}
-
-/// Recognises `=`, `<>`, `= ANY` and `<> ALL` between constants and the column that ends at the token
-/// `at`. The server prints IN in the last two forms, and each comparison in parentheses.
-fn compared_constants(all: &[Token<'_>], at: usize) -> Option<Membership> {
-    let text = |place: Range<usize>| -> String {
-        all.get(place).unwrap_or_default().iter().map(|token| token.text).collect()
+/// Returns SQL for the new ids of a constant: of one old id, or of an array such as `{3,4}`.
+async fn new_constant(
+    session: &mut Session,
+    plan: &Plan,
+    old: &str,
+    sql_type: &str,
+) -> Result<String, Error> {
+    let Some(list) = old.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')) else {
+        return Ok(format!("{}::{sql_type}", new_id(session, plan, old).await?));
     };
-    let (first, is_cast) = (first_of_column(all, at), text(at + 1..at + 5) == ")::text");
-    let column = if is_cast { first.checked_sub(1)?..at + 5 } else { first..at + 1 };
-    let place = (0..column.start).rev().find_map(|opening| {
-        Some(opening + 1..closing(all, opening).filter(|end| *end >= column.end)?)
-    })?;
-    let others =
-        Vec::from_iter(all[place.start..column.start].iter().chain(&all[column.end..place.end]));
-    let (mut operator, mut values) = (String::new(), Vec::new());
-    for (i, token) in others.iter().enumerate() {
-        let is_type = token.name().is_some() && i > 0 && others[i - 1].is_any(&[":", "character"]);
-        if token.text.starts_with('\'') {
-            values.push(token.label()?);
-        } else if token.text.parse::<i64>().is_ok() {
-            values.push(token.text.into());
-        } else if !is_type && !token.is_any(&["(", ")", "[", "]", ",", ":", "ARRAY"]) {
-            operator += token.text;
-        }
+    let mut ids = Vec::new();
+    for old in list.split_terminator(',') {
+        ids.push(new_id(session, plan, old).await?);
     }
-    // An array can also be one literal, such as '{3,4}'.
-    if let [only] = &values[..]
-        && let Some(list) = only.strip_prefix('{').and_then(|it| it.strip_suffix('}'))
-    {
-        values = list.split(',').map(String::from).collect();
-    }
-    let operator = match operator.as_str() {
-        "=" | "=ANY" => "IN",
-        "<>" | "<>ALL" => "NOT IN",
-        _ => return None,
-    };
-    (!values.is_empty()).then_some(Membership { place, operator, values })
-}
-
-/// Returns the first token of the column that ends at `at`: its table, if it is qualified.
-fn first_of_column(all: &[Token<'_>], at: usize) -> usize {
-    if at >= 2 && all[at - 1].is_word(".") { at - 2 } else { at }
-}
-
-/// If the token `opening` opens a parenthesis, returns the token that closes it.
-fn closing(all: &[Token<'_>], opening: usize) -> Option<usize> {
-    all.get(opening).filter(|token| token.is_word("("))?;
-    let mut depth = 0;
-    (opening..all.len()).find(|at| {
-        depth += i32::from(all[*at].is_word("(")) - i32::from(all[*at].is_word(")"));
-        depth == 0
-    })
-}
-
-/// If the column that ends at the token `at` is compared with `(expression)::type`, on either side,
-/// returns the place of the type. The cast may also be the result of a subquery.
-fn compared_cast(all: &[Token<'_>], at: usize) -> Option<usize> {
-    let is = |at: usize, word: &str| all.get(at).is_some_and(|token| token.is_word(word));
-    let is_cast = |at: usize| {
-        at >= 3
-            && (is(at - 3, ")") && is(at - 2, ":") && is(at - 1, ":"))
-            && all
-                .get(at)
-                .is_some_and(|token| token.is_any(&["uuid", "integer", "smallint", "bigint"]))
-    };
-    // The server prints a subquery without FROM as `( SELECT (expression)::type AS name)`.
-    let selected = |end: usize| (end >= 3 && is(end, ")") && is(end - 2, "AS")).then(|| end - 3);
-    let first = first_of_column(all, at);
-    let places = if first >= 2 && is(first - 1, "=") {
-        [Some(first - 2), selected(first - 2)]
-    } else {
-        let end = closing(all, at + 2).filter(|_| is(at + 1, "="))?;
-        [Some(end + 3), selected(end)]
-    };
-    places.into_iter().flatten().find(|at| is_cast(*at))
+    Ok(format!("ARRAY[{}]::{sql_type}[]", ids.join(", ")))
 }
 
 /// Returns the new id of the row with this old id, as a literal. If there is none yet, returns a

@@ -1,0 +1,91 @@
+//! Finds the values that an expression compares with a column.
+//!
+//! The expression must come from `pg_get_expr`. The server puts each comparison in parentheses, and
+//! prints IN and NOT IN as `= ANY (ARRAY[…])` and `<> ALL (ARRAY[…])`.
+
+use std::ops::Range;
+
+use crate::engine::tokens::Token;
+
+/// Whether the column that ends at the token `at` is cast to text, as a `varchar` always is.
+pub(super) fn is_as_text(all: &[Token<'_>], at: usize) -> bool {
+    spells(all, at + 1, &[")", ":", ":", "text"])
+}
+
+/// Returns the places of the values that `=`, `<>`, IN or NOT IN compares with the column that ends
+/// at the token `at`.
+pub(super) fn operands(all: &[Token<'_>], at: usize) -> Vec<Range<usize>> {
+    let Some(side) = other_side(all, at) else { return Vec::new() };
+    if !all[side.start].is_any(&["ANY", "ALL"]) {
+        return vec![side];
+    }
+    let array = side.start + 2..side.end - 1;
+    let first = array.clone().find(|at| !all[*at].is_word("("));
+    let Some(first) = first.filter(|at| spells(all, *at, &["ARRAY", "["])) else {
+        return vec![array];
+    };
+    let (mut elements, mut start) = (Vec::new(), first + 2);
+    while let Some(end) = end_of_value(all, start) {
+        elements.push(start..end);
+        if !all[end].is_word(",") {
+            break;
+        }
+        start = end + 1;
+    }
+    elements
+}
+
+/// If an operand is a constant, with any casts, returns its value.
+pub(super) fn constant(operand: &[Token<'_>]) -> Option<String> {
+    let is_type = |i: usize| i > 0 && operand[i - 1].is_any(&[":", "character"]);
+    let mut rest = (0..operand.len())
+        .filter(|i| !is_type(*i) && !operand[*i].is_any(&["(", ")", "[", "]", ":"]));
+    let token = operand[rest.next().filter(|_| rest.next().is_none())?];
+    match token.text.starts_with('\'') {
+        true => token.label(),
+        false => Some(token.text.parse::<i64>().ok()?.to_string()),
+    }
+}
+
+/// If an operand ends in a cast to a type of ids, or to an array of them, returns the place of the
+/// type. The cast may be the result of a subquery: `( SELECT (expression)::type AS name)`.
+pub(super) fn cast(operand: &[Token<'_>]) -> Option<usize> {
+    let after = match operand {
+        [.., word, _, _] if word.is_word("AS") => 3,
+        [.., last] if last.is_word("]") => 2,
+        _ => 0,
+    };
+    let at = operand.len().checked_sub(after + 1)?;
+    let is_cast = spells(operand, at.checked_sub(3)?, &[")", ":", ":"]);
+    (is_cast && operand[at].is_any(&["uuid", "integer", "smallint", "bigint"])).then_some(at)
+}
+
+/// Returns the place of everything on the other side of `=` or `<>`.
+fn other_side(all: &[Token<'_>], at: usize) -> Option<Range<usize>> {
+    let first = if at >= 2 && all[at - 1].is_word(".") { at - 2 } else { at };
+    let column = if is_as_text(all, at) { first.checked_sub(1)?..at + 5 } else { first..at + 1 };
+    let end = end_of_value(all, column.end)?;
+    [&["="][..], &["<", ">"]].into_iter().find_map(|operator| {
+        if spells(all, column.end, operator) {
+            return Some(column.end + operator.len()..end);
+        }
+        let before =
+            column.start.checked_sub(operator.len()).filter(|at| spells(all, *at, operator))?;
+        let opens = |at: &usize| all[*at].is_word("(") && end_of_value(all, at + 1) == Some(end);
+        Some((0..before).rfind(opens)? + 1..before)
+    })
+}
+
+/// Returns the comma or the closing bracket that follows the value that begins at `start`.
+fn end_of_value(all: &[Token<'_>], start: usize) -> Option<usize> {
+    let mut depth = 0;
+    (start..all.len()).find(|at| {
+        depth += i32::from(all[*at].is_any(&["(", "["])) - i32::from(all[*at].is_any(&[")", "]"]));
+        depth < 0 || depth == 0 && all[*at].is_word(",")
+    })
+}
+
+/// Whether these words stand at the token `at`.
+fn spells(all: &[Token<'_>], at: usize, words: &[&str]) -> bool {
+    words.iter().zip(at..).all(|(word, at)| all.get(at).is_some_and(|token| token.is_word(word)))
+}

@@ -27,6 +27,7 @@ step_test() {
         run cargo nextest run --locked --workspace --all-features \
             --test-threads "$(($(nproc) * 3))" -- $(skipped)
     else
+        build_with_tests
         tests --lib --bins --tests --examples -- $(skipped)
     fi
 }

@@ -20,8 +20,6 @@ jobs:
     defaults:
       run:
         shell: bash
-    env:
-      CARGO_TARGET_DIR: ${{ github.workspace }}/target/bindings
     steps:
       - run: git config --global core.symlinks true && git config --global core.autocrlf false
       - uses: actions/checkout@v4
@@ -57,13 +55,13 @@ jobs:
       - name: C on Linux
         if: runner.os == 'Linux'
         run: |
-          CARGO_TARGET_DIR=target bindings/c/install libidgen
+          bindings/c/install libidgen
           tar -czf packages/libidgen.tar.gz libidgen
       - name: C on other systems
         if: runner.os != 'Linux'
         run: |
           cargo build --locked --release --manifest-path bindings/c/Cargo.toml
-          cp bindings/c/include/idgen.h target/bindings/release/*idgen_c.* packages
+          cp bindings/c/include/idgen.h target/release/*idgen_c.* packages
 
       - uses: actions/upload-artifact@v4
         with:

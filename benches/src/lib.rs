@@ -40,12 +40,12 @@ pub const FAMILIES: [Family; 7] = [
     ("codecs", codecs::cases),
 ];
 
-/// A package's version in the lock file of this build. For our own packages it is the workspace's
+/// A package's newest version in the lock file of this build. For our own packages it is the workspace's
 /// version.
 #[must_use]
 pub fn version(package: &str) -> &'static str {
-    let lock = include_str!("../Cargo.lock");
+    let lock = include_str!("../../Cargo.lock");
     let entry = format!("name = \"{package}\"\nversion = \"");
-    let found = lock.split_once(&entry).and_then(|(_, rest)| rest.split_once('"'));
+    let found = lock.rsplit_once(&entry).and_then(|(_, rest)| rest.split_once('"'));
     found.map_or("?", |(version, _)| version)
 }

@@ -80,7 +80,10 @@ pub fn cases() -> Vec<Case> {
         cases.extend(many(threads));
     }
     cases.extend(fill("8-KiB", 1 << 10));
-    cases.extend(fill("256-MiB", 1 << 25));
+    // Without optimisation, one such batch takes seconds, so its first ids look too old.
+    if !cfg!(debug_assertions) {
+        cases.extend(fill("256-MiB", 1 << 25));
+    }
     cases.extend([block_of_32(), one_worker()]);
     cases
 }

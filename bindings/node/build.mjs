@@ -11,12 +11,12 @@ const here = dirname(fileURLToPath(import.meta.url));
 
 /** @returns {string} the path of the native library */
 function compileRust() {
-  const build = ["build", "--release", "--locked", "--package", "idgen-node"];
-  const manifest = ["--manifest-path", join(here, "..", "Cargo.toml")];
-  const target = process.env.CARGO_TARGET_DIR ?? join(here, "..", "..", "target", "bindings");
+  const profile = process.env.IDGEN_PROFILE ?? "release";
+  const build = ["build", "--profile", profile, "--locked"];
+  const manifest = ["--manifest-path", join(here, "native", "Cargo.toml")];
   const messages = execFileSync(
     "cargo",
-    [...build, ...manifest, "--target-dir", target, "--message-format", "json-render-diagnostics"],
+    [...build, ...manifest, "--message-format", "json-render-diagnostics"],
     { encoding: "utf8", stdio: ["ignore", "pipe", "inherit"], maxBuffer: 2 ** 28 },
   );
   return messages

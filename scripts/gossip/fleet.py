@@ -5,6 +5,7 @@ usage: fleet.py SERVER SCRATCH_FOLDER [--thorough]
 Only the thorough form fails if a doubled node id takes over 5 s to find. The short form prints the time.
 """
 
+import atexit
 import json
 import sqlite3
 import subprocess
@@ -58,6 +59,8 @@ def start_fleet():
     for each in seeds + fleet[3:-2]:
         each.start(seeds)
     fast.start(seeds, LD_PRELOAD=library, FAKETIME="+0.2", FAKETIME_DONT_FAKE_MONOTONIC=1)
+    for name in ("sem.faketime_sem", "faketime_shm"):  # libfaketime leaves these if its process is killed
+        atexit.register(Path(f"/dev/shm/{name}_{fast.process.pid}").unlink, missing_ok=True)
     all_ready(fleet[:-2])
     for clone in clones:
         copy_folder(seeds[0], clone, first_node=seeds[0].node())

@@ -76,6 +76,6 @@ describe() {
     RUSTC_BOOTSTRAP=$libraries RUSTDOCFLAGS='-Z unstable-options --output-format=json --document-private-items
         --document-hidden-items --cap-lints=allow' \
         run cargo doc --locked --manifest-path "$1/Cargo.toml" --target-dir "$target_dir/api" \
-        --workspace --all-features --no-deps --lib
+        --all-features --no-deps --lib
     mv "$target_dir/api/doc" "$2"
 }

@@ -1,36 +1,19 @@
 # The steps `bindings`, `python`, `pythons` and `c`. Sourced by scripts/test.
 
-# on_bindings SUBCOMMAND ARGUMENT...: runs Cargo on the workspace of the packages for other languages.
-on_bindings() {
-    run cargo "$1" --locked --release --manifest-path bindings/Cargo.toml --target-dir "$target_dir/bindings" "${@:2}"
-}
-
-lint_bindings() {
-    on_bindings clippy --workspace --lib --bins --tests -- -D warnings
-}
-
-# Builds what does not depend on a Python. maturin would compile the rest again, with its own variables.
-build_bindings() {
-    on_bindings build --workspace --exclude idgen-python
-    lint_bindings
-}
-
 # features_of PACKAGE: prints each dependency of a package of the bindings, with its features.
 features_of() {
-    cargo tree --locked --manifest-path bindings/Cargo.toml -p "$1" -e normal,build --prefix none -f '{p} {f}' |
+    cargo tree --locked -p "$1" -e normal,build --prefix none -f '{p} {f}' |
         sed 's/ (\*)$//' | sort -u
 }
 
 step_bindings() {
     local name changed
-    need_debian python3 python3
     for name in python node java c; do
         changed=$(comm -23 <(features_of idgen-binding) <(features_of "idgen-$name"))
         [[ -z $changed ]] || fail "idgen-$name adds features to these crates, so they and all that depends on" \
             "them are compiled again; enable the features in bindings/shared/Cargo.toml too:" "$changed"
     done
-    lint_bindings
-    on_bindings test -p idgen-binding
+    run cargo build --locked --profile "$IDGEN_PROFILE" -p idgen-c -p idgen-java -p idgen-node
 }
 
 # first_block LANGUAGE PAGE: prints the page's first block of code in this language.
@@ -40,26 +23,22 @@ first_block() {
 
 # ---- Python --------------------------------------------------------------------------
 
-# new_venv FOLDER PYTHON PIP_ARGUMENT...: makes a virtual environment, and installs packages there.
-new_venv() {
-    "$2" -c 'import ensurepip' 2>/dev/null || need_debian python3-venv /usr/share/python-wheels
-    run "$2" -m venv "$1"
-    run "$1/bin/pip" install --quiet --disable-pip-version-check --no-compile "${@:3}"
-}
-
 # build_wheel [PYTHON]: builds the wheel in $scratch, and sets `wheel` to its path.
 build_wheel() {
-    wheel=$(CARGO_TARGET_DIR=$(realpath -m "$target_dir")/bindings run bindings/python/package "$scratch" "$@")
+    need_python
+    wheel=$(run bindings/python/package "$scratch" "$@")
 }
 
 # Puts an environment with the wheel, the frameworks, the linters and the peers first in PATH.
 enter_python() {
+    need_python
+    once install_wheel
+}
+
+install_wheel() {
     local wheel
-    need_debian python3 python3
-    new_venv "$scratch/venv" python3 -r bindings/python/requirements.txt
-    export PATH=$scratch/venv/bin:$PATH PYTHONPYCACHEPREFIX=$scratch/cache
     build_wheel
-    run pip install --quiet --disable-pip-version-check "$wheel"
+    run pip install --quiet --disable-pip-version-check --force-reinstall "$wheel"
 }
 
 # python_page PYTHON: runs the first programs of the README and of the manual, outside the checkout.
@@ -80,7 +59,7 @@ step_python() {
         run ruff format --no-cache --diff --config pyproject.toml . ../c
         run ruff check --no-cache --config pyproject.toml . ../c
         run mypy --cache-dir "$scratch/mypy"
-        IDGEN_TEST_HANDLES=${IDGEN_TEST_HANDLES:-$(form 100 1000)} run timeout 600 pytest --quiet --numprocesses 3
+        IDGEN_TEST_HANDLES=${IDGEN_TEST_HANDLES:-$(form 100 1000)} run timeout --foreground 600 pytest --quiet --numprocesses 3
     )
     ((thorough)) || return 0
     (cd "$scratch" && run python -m mypy.stubtest --concise idgen._native)
@@ -106,7 +85,7 @@ step_pythons() {
         from_conda "$package"
         if [[ $package == *freethreading* ]]; then build_wheel "$programs/python"; else build_wheel; fi
         new_venv "$scratch/venv" "$programs/python" -c bindings/python/requirements.txt pytest "$wheel"
-        PYTHONPYCACHEPREFIX=$scratch/cache run timeout 600 "$scratch/venv/bin/pytest" --quiet \
+        PYTHONPYCACHEPREFIX=$scratch/cache run timeout --foreground 600 "$scratch/venv/bin/pytest" --quiet \
             bindings/python/tests/test_{vectors,ids}.py $(form '' bindings/python/tests/test_processes.py)
     done
 }
@@ -116,7 +95,7 @@ step_pythons() {
 # Installs the library in $scratch, where the compiler and programs then find it.
 enter_c() {
     need_debian pkg-config pkg-config
-    CARGO_TARGET_DIR=$target_dir run bindings/c/install "$scratch/prefix"
+    run bindings/c/install "$scratch/prefix"
     export PKG_CONFIG_PATH=$scratch/prefix/lib/pkgconfig LD_LIBRARY_PATH=$scratch/prefix/lib
 }
 
@@ -149,7 +128,7 @@ step_c() {
     compile_c bindings/c/tests/vectors.c "${shared[@]}"
     run "$scratch/vectors"
     compile_c bindings/c/tests/handles.c "${shared[@]}"
-    run timeout 300 "$scratch/handles" "$IDGEN_STATE"
+    run timeout --foreground 300 "$scratch/handles" "$IDGEN_STATE"
     compile_c bindings/c/bench.c "${shared[@]}" -luuid
     c_from_go
     ((thorough)) || return 0
@@ -183,7 +162,8 @@ c_benchmark() {
 # ---- all languages -------------------------------------------------------------------
 
 step_figures() {
-    (enter_python && python_benchmark)
+    IDGEN_PROFILE=release
+    (install_wheel && python_benchmark)
     (enter_c && c_benchmark)
     node_benchmark
     java_benchmark

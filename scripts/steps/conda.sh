@@ -13,15 +13,15 @@ step_mysql() {
     local programs=${IDGEN_TEST_MYSQL_PROGRAMS:-}
     [[ -n $programs ]] || from_conda 'mysql-server=9.*' 'mysql-client=9.*'
     export IDGEN_TEST_MYSQL_PROGRAMS=$programs
-    tests --test stores -- --ignored --test-threads 3 oracles_mysql
+    tests fleet/store --ignored --test-threads 3 oracles_mysql
 
     new_mysql mysql IDGEN_TEST_MYSQL --disabled-storage-engines=MEMORY
     # The tests that every store passes. They are named after MariaDB.
-    tests --test stores -- --ignored --test-threads 6 mariadb:: mariadb_answer mariadb_connection
+    tests fleet/store --ignored --test-threads 6 mariadb:: mariadb_answer mariadb_connection
     migrations_on_mysql 9
     ((thorough)) || return 0
 
-    tests --test fleet_changes -- --ignored oracles_mysql
+    tests programs/cli --ignored oracles_mysql
     run micromamba create -q -y --always-copy -p "$scratch/conda-8.4" -c conda-forge \
         'mysql-server=8.4.*' 'mysql-client=8.4.*'
     programs=$scratch/conda-8.4/bin
@@ -51,7 +51,7 @@ new_mysql() {
 migrations_on_mysql() {
     local port gtids=(--gtid-mode=ON --enforce-gtid-consistency=ON --sql-require-primary-key=ON)
     if ((!thorough)); then
-        IDGEN_TEST_MIGRATE_ROWS=200 tests --test databases -- --ignored --test-threads 6 \
+        IDGEN_TEST_MIGRATE_ROWS=200 tests tools/migrate --ignored --test-threads 6 \
             course::mariadb::sequence_to rollback::mariadb::a_rollback_restores_all renamed::mariadb \
             ending::mariadb copied::mariadb_only only_mysql_an_expression
         return
@@ -67,7 +67,7 @@ migrations_on_mysql() {
     local skipped=(--skip released:: --skip a_long_unique_index --skip a_broken_body)
     # MySQL 9.6 itself cannot cascade an update through two tables, if it changes several rows.
     [[ $1 != 9 ]] || skipped+=(--skip references_follow_an_old_id)
-    IDGEN_TEST_MIGRATE_ROWS=${IDGEN_TEST_MIGRATE_ROWS:-500} tests --test databases -- --ignored \
+    IDGEN_TEST_MIGRATE_ROWS=${IDGEN_TEST_MIGRATE_ROWS:-500} tests tools/migrate --ignored \
         --test-threads 6 mariadb only_mysql "${skipped[@]}"
     django "$IDGEN_TEST_MYSQL"
 }
@@ -83,10 +83,10 @@ step_kubernetes() {
     start proxy "${kubectl[@]}" proxy --port "$proxy"
     wait_for proxy listens "$proxy"
     export IDGEN_TEST_KUBERNETES=kubernetes://127.0.0.1:$proxy
-    tests --test stores -- --ignored --test-threads 6 kubernetes --skip faults::
-    tests --test stores -- --ignored faults::the_kubernetes
-    ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 tests --test stores -- --ignored kubernetes::many_clients
-    ((!thorough)) || tests --test fleet_changes -- --ignored kubernetes
+    tests fleet/store --ignored --test-threads 6 kubernetes --skip faults::
+    tests fleet/store --ignored faults::the_kubernetes
+    ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 tests fleet/store --ignored kubernetes::many_clients
+    ((!thorough)) || tests programs/cli --ignored kubernetes
     build_with_tests
     in_a_pod "$data" "$port"
     check_manifests "$data" "$port"
@@ -149,13 +149,13 @@ step_latest() {
     export IDGEN_TEST_REDIS_PROGRAM=$programs/valkey-server
     run postgres --version
     run valkey-server --version
-    start_postgres
-    tests --test databases -- --ignored postgres_18 renamed::postgres widening::postgres_only \
+    postgres_programs=$programs new_postgres postgres IDGEN_TEST_POSTGRES
+    tests tools/migrate --ignored postgres_18 renamed::postgres widening::postgres_only \
         partitions:: --skip thorough
     start_redis
     need_debian openssl openssl
-    without_service pgbouncer /usr/sbin/pgbouncer
+    need_debian pgbouncer /usr/sbin/pgbouncer
     # The fleets of fifty processes take most of the time.
-    tests --test stores -- --ignored --test-threads "$(form 6 2)" redis postgres sentinel \
+    tests fleet/store --ignored --test-threads "$(form 6 2)" redis postgres sentinel \
         --skip network:: --skip takeover:: $(form '--skip faults:: --skip outages::' '')
 }

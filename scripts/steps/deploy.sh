@@ -5,7 +5,7 @@
 step_deploy() {
     need_debian curl curl
     need_debian shellcheck shellcheck
-    run shellcheck scripts/steps/deploy.sh
+    run shellcheck scripts/steps/{deploy,installing,queues}.sh
     build_with_tests
     install_command
     check_unit
@@ -104,8 +104,8 @@ from_guide() {
 
 check_proxies() {
     local folder=$scratch/proxies server port check
-    without_service nginx /usr/sbin/nginx
-    without_service haproxy /usr/sbin/haproxy
+    need_debian nginx /usr/sbin/nginx
+    need_debian haproxy /usr/sbin/haproxy
     server_folder "$folder"
     server=$(free_port)
     start proxied "$scratch/bin/idgen" serve --listen "$server" --generator ulid --allow-host ids.example.com

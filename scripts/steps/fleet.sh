@@ -1,17 +1,15 @@
 # The step `fleet`: processes of five languages on one Redis. Sourced by scripts/test.
 
 step_fleet() {
-    local jar wheel members=$scratch/members
-    need_debian python3 python3
+    local jar members=$scratch/members
     # The binary acts as a server, or as a Sentinel, if it is called by the name redis-server.
     need_debian redis-tools redis-check-rdb
     ln -s "$(command -v redis-check-rdb)" "$scratch/redis-server"
     mkdir "$members"
     cp bindings/fleet/member.{mjs,py} "$members"
 
-    on_bindings build -p idgen-fleet-member
-    build_wheel
-    new_venv "$scratch/venv" python3 -c bindings/python/requirements.txt ruff mypy "$wheel"
+    build_with_tests
+    enter_python
     install_for_node "$members"
     build_jar
     compile_java "$jar" bindings/fleet/Member.java
@@ -20,13 +18,13 @@ step_fleet() {
 
     need_debian cppcheck cppcheck
     run cppcheck --quiet --error-exitcode=1 --enable=warning,portability bindings/fleet
-    run "$scratch/venv/bin/ruff" format --no-cache --line-length 120 --diff bindings/fleet
-    run "$scratch/venv/bin/ruff" check --no-cache --line-length 120 bindings/fleet
-    run "$scratch/venv/bin/mypy" --strict --cache-dir /dev/null bindings/fleet
+    run ruff format --no-cache --line-length 120 --diff bindings/fleet
+    run ruff check --no-cache --line-length 120 bindings/fleet
+    run mypy --strict --cache-dir /dev/null bindings/fleet
 
     run python3 -B bindings/fleet/fleet.py "$scratch/redis-server" "$scratch" "$(form 2 10)" \
-        "rust=$(printf %q "$target_dir/bindings/release/idgen-fleet-member")" \
-        "python=$scratch/venv/bin/python $members/member.py" \
+        "rust=$(printf %q "$target_dir/debug/idgen-fleet-member")" \
+        "python=python $members/member.py" \
         "node=node $members/member.mjs" \
         "java=java -XX:+UseSerialGC -XX:-UsePerfData -cp $jar:$scratch/classes Member" \
         "c=$scratch/member"

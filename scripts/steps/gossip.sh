@@ -4,12 +4,11 @@ step_gossip() {
     need_debian python3 python3
     need_debian util-linux unshare
     need_debian mount mount
-    PATH=$PATH:/usr/sbin:/sbin
     need_debian iproute2 ip
     need_debian faketime faketime
     build_with_tests
     gossip_fleet "$target_dir/debug/idgen-server" $(form '' --thorough)
-    ((!thorough)) || tests --lib -- --ignored --nocapture traffic_stops_growing
+    ((!thorough)) || run_tests fleet/gossip/src/lib.rs --ignored --nocapture traffic_stops_growing
 }
 
 # gossip_fleet SERVER [--thorough]: the test gets a private network, private mounts and private

@@ -16,7 +16,7 @@ step_java() {
         opentest4j apiguardian-api)$jar
     compile_java "$libraries" bindings/java/test/idgen/*.java
     # -Xcheck:jni checks that the native library keeps the rules of JNI.
-    IDGEN_TEST_VECTORS=$PWD/bindings/vectors.json run timeout 600 java -Xcheck:jni \
+    IDGEN_TEST_VECTORS=$PWD/bindings/vectors.json run timeout --foreground 600 java -Xcheck:jni \
         -cp "$libraries:$scratch/classes" org.junit.platform.console.ConsoleLauncher \
         --disable-banner --disable-ansi-colors --fail-if-no-tests --scan-classpath "$scratch/classes" \
         --config junit.jupiter.execution.parallel.enabled=true \
@@ -27,7 +27,7 @@ step_java() {
 # build_jar: builds the jar in $scratch, and sets `jar` to its path.
 build_jar() {
     need_debian default-jdk-headless javac
-    jar=$(CARGO_TARGET_DIR=$target_dir/bindings run bindings/java/package "$scratch")
+    jar=$(run bindings/java/package "$scratch")
 }
 
 # compile_java CLASS_PATH FILE...: compiles into $scratch/classes, with warnings denied. The manifests

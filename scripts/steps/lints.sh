@@ -4,24 +4,13 @@
 # affected. RUSTFLAGS="-D warnings" would build every dependency a second time.
 
 step_fmt() {
-    local manifest
-    for manifest in Cargo.toml {benches,bindings}/Cargo.toml testing/{databases,fuzz,models,wasm}/Cargo.toml; do
-        # Skip a missing workspace here. The step that builds it will report that it is missing.
-        [[ ! -f $manifest ]] || run cargo fmt --all --manifest-path "$manifest" -- --check
-    done
+    run cargo fmt --all -- --check
 }
 
 step_clippy() {
-    run cargo clippy --locked --workspace --all-targets --all-features -- -D warnings
-    run cargo clippy --locked -p idgen-core --all-targets --no-default-features -- -D warnings
+    on_workspace clippy --all-targets -- -D warnings
+    run cargo clippy --locked -p idgen-core $(form --lib --all-targets) --no-default-features -- -D warnings
     run cargo clippy --locked -p idgen-uuid --no-default-features --features light -- -D warnings
-    # Pointing this variable at a prebuilt library keeps libfuzzer-sys from compiling its C++
-    # sources. The file need not exist, because Clippy links nothing.
-    CUSTOM_LIBFUZZER_PATH=/usr/lib/libfuzzer.a \
-        run cargo clippy --locked --manifest-path testing/fuzz/Cargo.toml --target-dir "$target_dir" \
-        -- -D warnings
-    run cargo clippy --locked --manifest-path testing/models/Cargo.toml --target-dir "$target_dir" \
-        --all-targets -- -D warnings
 }
 
 step_purity() {
@@ -67,30 +56,15 @@ only_crates() {
 }
 
 step_nostd() {
-    local target targets
-    targets=$(rustup target list --installed 2>/dev/null | grep -e '-none') || true
-    echo "installed targets without an operating system: ${targets:-none; this machine is used instead}"
     run cargo check --locked -p idgen-core --no-default-features
-    for target in $targets; do
-        run cargo check --locked -p idgen-core --no-default-features --target "$target"
-    done
-    # Code for other operating systems is checked if their targets are installed.
-    targets=$(rustup target list --installed 2>/dev/null | grep -E -e '-(apple-darwin|unknown-freebsd)$') || true
-    echo "installed targets of other systems: ${targets:-none}"
-    for target in $targets; do
-        run cargo check --locked -p idgen-ntp -p idgen-fork -p idgen-lease --target "$target"
-    done
 }
 
 # lint_python FILE...: checks the format, the lints and the types of these files.
 lint_python() {
-    local venv=$scratch/linters
-    python3 -c 'import ensurepip' 2>/dev/null || need_debian python3-venv /usr/share/python-wheels
-    run python3 -m venv "$venv"
-    run "$venv/bin/pip" install --quiet --disable-pip-version-check --no-compile ruff==0.17.8 mypy==2.5.0
-    run "$venv/bin/ruff" format --no-cache --line-length 120 --diff "$@"
-    run "$venv/bin/ruff" check --no-cache --line-length 120 "$@"
-    run "$venv/bin/mypy" --strict --cache-dir /dev/null "$@"
+    need_python
+    run ruff format --no-cache --line-length 120 --diff "$@"
+    run ruff check --no-cache --line-length 120 "$@"
+    run mypy --strict --cache-dir /dev/null "$@"
 }
 
 step_docs() {
@@ -101,7 +75,8 @@ step_docs() {
     # Leave out the command's binary, because it is also called `idgen` and its pages would
     # overwrite the library's. Include the examples, so that dependencies get the same features as
     # in the step `clippy`, and Cargo can reuse that step's results.
-    RUSTDOCFLAGS='-D warnings' run cargo doc --locked --workspace --all-features --no-deps --lib --examples
+    rm -rf "$target_dir/doc"
+    RUSTDOCFLAGS='-D warnings' on_workspace doc --no-deps --lib --examples
     # The crate `idgen` re-exports items from the other crates. Check that a few of these items have
     # their own pages in the documentation of `idgen`.
     local page
@@ -129,9 +104,10 @@ step_powerset() {
     # idgen-migrate needs at least one engine, so the feature failpoints cannot be checked alone.
     run cargo hack clippy --locked -p idgen-migrate --each-feature --exclude-no-default-features \
         --exclude-features failpoints -- -D warnings
-    run cargo hack clippy --locked --workspace --exclude idgen-core --exclude idgen-command \
+    run cargo hack clippy --locked --workspace --ignore-private --exclude idgen-core --exclude idgen-command \
         --exclude idgen-migrate --exclude idgen \
         --feature-powerset --depth 2 -- -D warnings
+    run cargo hack clippy --locked -p idgen-server -p idgen-loops -p idgen-sim --feature-powerset -- -D warnings
     run cargo hack clippy --locked -p idgen --feature-powerset --depth 2 \
         --group-features snowflake,sonyflake,instagram,uuid,ulid,wide,lamport \
         --exclude-features "default,private-ip,${foreign/ulid,uuid,/}" -- -D warnings

@@ -2,31 +2,14 @@
 
 step_monitor() {
     need_debian python3 python3
-    need_prometheus
+    need_debian prometheus prometheus
+    need_debian promtool promtool
     run promtool check rules fleet/metrics/alerts.yml
     run promtool test rules fleet/metrics/tests/alerts.yml
     build_with_tests
     scrape_server
     lint_scripts
     ((!thorough)) || browse_dashboard
-}
-
-# If Prometheus is missing, unpacks its Debian package into the scratch folder. Installing the
-# package would start a server, and add a dozen packages for its web pages.
-need_prometheus() {
-    is_installed prometheus && is_installed promtool && return
-    local folder=$scratch/prometheus-programs package packages=(prometheus)
-    mkdir "$folder"
-    # Later versions of Debian have a separate package for promtool.
-    ! apt-cache show promtool 2>/dev/null | grep '^Package' >/dev/null || packages+=(promtool)
-    if (cd "$folder" && run apt-get download -q "${packages[@]}"); then
-        for package in "$folder"/*.deb; do
-            dpkg-deb --extract "$package" "$folder"
-        done
-        PATH=$PATH:$folder/usr/bin
-    fi
-    need_debian prometheus prometheus
-    need_debian promtool promtool
 }
 
 scrape_server() {
@@ -57,7 +40,7 @@ TEXT
 lint_scripts() {
     need_debian nodejs node
     need_debian npm npm
-    run npm exec --yes --cache "$scratch/npm" -- @biomejs/biome@2.6.11 lint --error-on-warnings --colors off \
+    run npm exec --yes -- @biomejs/biome@2.6.11 lint --error-on-warnings --colors off \
         programs/server/dashboard/*.js scripts/monitor/strangers.mjs scripts/clients/typed.ts
 }
 

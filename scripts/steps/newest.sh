@@ -1,15 +1,13 @@
 # The step `newest`: our features beside the newest versions of other crates. Sourced by scripts/test.
 
-# Our lock files hide a new release that breaks a feature. So this step makes programs outside the
+# Our lock file hides a new release that breaks a feature. So this step makes programs outside the
 # checkout, adds the crates with `cargo add` as a user would, and runs our tests in them. A crate's
 # new major version fails here too, until the feature supports it.
 step_newest() {
     need_debian pkg-config pkg-config
-    need_debian libpq-dev /usr/bin/pg_config
+    need_debian libpq-dev /usr/include/postgresql/libpq-fe.h
     need_debian libmariadb-dev mariadb_config
     need_debian libsqlite3-dev /usr/include/sqlite3.h
-    start_postgres
-    start_mariadb
     newest_diesel
     newest_rusqlite
     newest_sqlx
@@ -18,16 +16,19 @@ step_newest() {
 # diesel, and the crates that do not link SQLite.
 newest_diesel() (
     new_program diesel diesel-postgres,diesel-mysql,diesel-sqlite,tokio-postgres,utoipa,arbitrary,proptest \
-        testing/databases/tests/{diesel,tokio_postgres,utoipa}.rs idgen/tests/test_data.rs
+        testing/databases/tests/integration/{diesel.rs,diesel_checks,tokio_postgres.rs,utoipa.rs} \
+        testing/databases/tests/diesel_servers.rs idgen/tests/integration/test_data.rs
     run cargo add -q diesel --no-default-features --features postgres,mysql,sqlite
     run cargo add -q tokio-postgres utoipa serde_json arbitrary proptest
-    printf '\n[features]\ndefault = ["client-libraries"]\nclient-libraries = []\n' >>Cargo.toml
+    # diesel_servers.rs looks for its checks in this folder.
+    mkdir tests/integration
+    ln -s ../diesel_checks tests/integration
     test_program
 )
 
 # rusqlite beside `sqlx-postgres`, which must not bring a libsqlite3-sys of its own.
 newest_rusqlite() (
-    new_program rusqlite rusqlite,sqlx-postgres testing/databases/tests/rusqlite.rs
+    new_program rusqlite rusqlite,sqlx-postgres testing/databases/tests/integration/rusqlite.rs
     # 0.43 is the newest version with the trait that we implement. It needs a newer SQLite than
     # Debian has.
     run cargo add -q rusqlite@0.43 --features bundled
@@ -44,7 +45,7 @@ RUST
 # sqlx, and sea-orm, which is built on it.
 newest_sqlx() (
     new_program sqlx sqlx09-postgres,sqlx09-mysql,sqlx09-sqlite,sea-orm \
-        testing/databases/tests/{sqlx09.rs,sqlx_checks,sea_orm.rs}
+        testing/databases/tests/integration/{sqlx09.rs,sqlx_checks,sea_orm.rs}
     run cargo add -q sqlx --rename sqlx09 --no-default-features --features runtime-tokio
     run cargo add -q sea-orm --no-default-features \
         --features macros,runtime-tokio,sqlx-postgres,sqlx-mysql,sqlx-sqlite
@@ -55,7 +56,7 @@ newest_sqlx() (
 # tests, and changes to its folder.
 new_program() {
     local root=$PWD folder=$scratch/newest/$1 features=$2
-    CARGO_TARGET_DIR=$(realpath -m "$target_dir")
+    CARGO_TARGET_DIR=$target_dir
     export CARGO_TARGET_DIR
     mkdir -p "$folder"/{src,tests}
     printf '[package]\nname = "newest-%s"\nedition = "2024"\n' "$1" >"$folder/Cargo.toml"

@@ -13,16 +13,11 @@ step_node() {
         cd "$scratch/test"
         run "$tools/tsc"
         # The tests mostly wait, so all files run at once.
-        run timeout 600 node --test $(node_concurrency) ./*.test.js ./*.test.cjs
+        printf '%s\n' ./*.test.js ./*.test.cjs | run timeout --foreground 600 xargs -P 0 -n 1 node --test
     )
     ((thorough)) || return 0
     node_from_git
     node_benchmark
-}
-
-# node_concurrency: prints the flag, if this Node has it.
-node_concurrency() {
-    ! node --test-concurrency=8 --eval '' 2>/dev/null || echo --test-concurrency=8
 }
 
 # install_for_node FOLDER: builds the package, and installs it into the folder's project.
@@ -30,7 +25,7 @@ install_for_node() {
     local package
     need_debian nodejs node
     need_debian npm npm
-    package=$(CARGO_TARGET_DIR=$target_dir/bindings run bindings/node/package "$scratch")
+    package=$(run bindings/node/package "$scratch")
     (cd "$1" && npm_install "idgen@file:$package")
 }
 

@@ -8,5 +8,8 @@ step_packages() {
     # Valgrind removes the kernel's clock functions (the vDSO), which a library may still look for.
     need_debian valgrind valgrind
     run valgrind -q --tool=none "$scratch/installed/bin/idgen" generate uuid-v7
-    run scripts/package --try
+    need_python
+    need_debian npm npm
+    need_debian default-jdk-headless javac
+    run scripts/package --try linux python node java
 }

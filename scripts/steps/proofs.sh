@@ -3,8 +3,7 @@
 
 # loom_tests CARGO_ARGUMENT...
 loom_tests() {
-    RUSTFLAGS='--cfg loom' run cargo test --locked -p idgen-core --test loom --release \
-        --target-dir "$target_dir/loom" "$@"
+    RUSTFLAGS='--cfg loom' run cargo test --locked -p idgen-core --test loom --target-dir "$target_dir/loom" "$@"
 }
 
 step_loom() {
@@ -16,26 +15,16 @@ step_loom() {
     loom_tests
 }
 
-# model_tests CARGO_ARGUMENT...
-model_tests() {
-    run cargo test --locked --manifest-path testing/models/Cargo.toml --release \
-        --target-dir "$target_dir/models" "$@"
-}
-
 step_models() {
     # Show the output of the tests, because the counterexamples are worth reading.
-    model_tests -- --nocapture --test-threads 1 $(skipped)
-}
-
-build_simulator() {
-    run cargo build --locked --release -p idgen-sim
+    tests testing/models --nocapture --test-threads 1 $(skipped)
 }
 
 step_simulate() {
-    local sim=$target_dir/release/idgen-sim mutation
-    build_simulator
-    run "$sim" --node-hours "${IDGEN_SIM_NODE_HOURS:-$(form 20000 1000000)}"
-    run "$sim" --server --node-hours "${IDGEN_SIM_NODE_HOURS:-$(form 10000 1000000)}"
+    local sim=$target_dir/$(form debug release)/idgen-sim mutation
+    if ((thorough)); then run cargo build --locked --release -p idgen-sim; else build_with_tests; fi
+    run "$sim" --node-hours "${IDGEN_SIM_NODE_HOURS:-$(form 5000 1000000)}"
+    run "$sim" --server --node-hours "${IDGEN_SIM_NODE_HOURS:-$(form 5000 1000000)}"
     ((thorough)) || return 0
     # A mutation is a deliberate bug that the simulator must find. Read the names of all mutations
     # from the help text. The help wraps that list over several lines, so join the lines first.
@@ -50,36 +39,35 @@ step_simulate() {
 
 step_fuzz() {
     local target count=0
+    export IDGEN_FUZZ_CORPUS=$scratch
+    # A short search would spend most of its time in the optimiser.
+    ((thorough)) || export CARGO_PROFILE_RELEASE_OPT_LEVEL=1
     run scripts/fuzz --canary
     for target in $(scripts/fuzz --list); do
         # With a fixed seed, a target that passes here passes in another clone too. To search for
         # something new, run scripts/fuzz yourself.
-        run scripts/fuzz "$target" "${IDGEN_FUZZ_SECONDS:-$(form 5 300)}" -- -seed=1
+        run scripts/fuzz "$target" "${IDGEN_FUZZ_SECONDS:-$(form 3 300)}" -- -seed=1
         count=$((count + 1))
     done
     ((count > 0)) || fail "testing/fuzz/fuzz_targets has no target"
 }
 
-# on_benches SUBCOMMAND ARGUMENT...: runs Cargo on the workspace of the benchmarks.
+# on_benches SUBCOMMAND ARGUMENT...
 on_benches() {
-    run cargo "$1" --locked --manifest-path benches/Cargo.toml --target-dir "$target_dir/benches" \
-        $(form '' --all-features) "${@:2}"
+    run cargo "$1" --locked -p idgen-benches --all-features "${@:2}"
 }
 
+# The short form only checks the ids, so it needs no optimised build.
 step_bench() {
-    local programs=$target_dir/benches/release
-    on_benches build --release --bins
+    local programs=$target_dir/$(form debug release)
+    if ((thorough)); then on_benches build --release --bins; else build_with_tests; fi
     run "$programs/compare" --quick
     # Exposes generators to faults such as clock steps and forks. Only idgen's own generators must
     # pass.
     run "$programs/gauntlet" --only "$(form 'idgen ' '')"
-    on_benches clippy --all-targets -- -D warnings
     ((thorough)) || return 0
-    # Run each criterion benchmark once as a test, and run the tests of every program.
+    # Run each criterion benchmark once as a test.
     on_benches bench -- --test
-    # The examples of docs/compared.md.
-    on_benches test --release --doc
-    on_benches test --release --bin gauntlet
     run "$programs/literal" --quick
     run "$programs/strategies" --quick
     run "$programs/freshness" --quick

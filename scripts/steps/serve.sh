@@ -9,9 +9,9 @@ step_serve() {
     # Run the load tool briefly, only to check that it still works. The figures of a debug build
     # mean nothing.
     measure_throughput debug --rounds 1 --millis 10
-    tests --test fleet -- --ignored --test-threads 1 fork
+    tests programs/server --ignored --test-threads 1 fork
     IDGEN_TEST_FLEET_SECONDS=${IDGEN_TEST_FLEET_SECONDS:-$(form 0 600)} \
-        tests --test fleet -- --ignored --nocapture --test-threads 3 --skip fork
+        tests programs/server --ignored --nocapture --test-threads 3 --skip fork
 }
 
 # start_idgen_server NAME PROFILE [FLAG...]: starts a server of the debug or release build, waits
@@ -68,17 +68,12 @@ typed_client() (
 install_clients() {
     need_debian nodejs node
     need_debian npm npm
-    need_debian python3-venv python3
+    need_python
     need_debian default-jdk-headless javac
     cp -r scripts/clients "$1"
     (cd "$1" && run npm install --no-audit --no-fund --no-package-lock --loglevel=error)
-    run python3 -m venv "$1/venv" ||
-        fail "python3 cannot make a virtual environment (Debian's package python3-venv)"
-    run "$1/venv/bin/pip" install --quiet --disable-pip-version-check --no-compile \
-        -r "$1/requirements.txt"
     run javac "$1/LeafAndTinyid.java"
     ((thorough)) || return 0
-    run "$1/venv/bin/pip" install --quiet --disable-pip-version-check --no-compile django-redis==7.0.0
     need_debian ruby-activesupport /usr/share/doc/ruby-activesupport
     need_debian ruby-redis /usr/share/doc/ruby-redis
 }
@@ -86,9 +81,9 @@ install_clients() {
 # redis_clients FOLDER URL
 redis_clients() {
     run bash "$1/redis-cli.sh" "$2"
-    run "$1/venv/bin/python" "$1/python.py" "$2"
+    run python "$1/python.py" "$2"
     run node "$1/javascript.mjs" "$2"
     ((thorough)) || return 0
-    run "$1/venv/bin/python" "$1/django_cache.py" "$2"
+    run python "$1/django_cache.py" "$2"
     run ruby "$1/rails.rb" "$2"
 }

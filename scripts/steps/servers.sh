@@ -1,5 +1,5 @@
 # Servers for tests. Each one listens on a free port of the loopback interface, keeps its data in
-# the scratch folder, and ends with its step. Sourced by scripts/test.
+# the scratch folder, and ends with the step or queue that started it. Sourced by scripts/test.
 
 # start NAME COMMAND...: runs a server until the step ends. Its output goes to $scratch/NAME.log.
 # The command must keep its data in a folder of $scratch, and listen on a free port.
@@ -27,13 +27,13 @@ start_publisher() {
     new_postgres publisher IDGEN_TEST_POSTGRES_PUBLISHER -c wal_level=logical
 }
 
-# new_postgres NAME VARIABLE [SETTING...]: starts a PostgreSQL, and exports its address.
+# new_postgres NAME VARIABLE [SETTING...]: starts a PostgreSQL, and exports its address. It is
+# Debian's, unless `postgres_programs` names another folder.
 new_postgres() {
     local name=$1 variable=$2 data=$scratch/$1 port
     shift 2
-    command -v initdb >/dev/null || ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 ||
-        need_debian postgresql pg_ctlcluster
-    PATH=$PATH:$(printf '%s:' /usr/lib/postgresql/*/bin)
+    need_debian postgresql '/usr/lib/postgresql/*/bin/initdb'
+    PATH=${postgres_programs:-$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)}:$PATH
     port=$(free_port)
     server_folder "$data"
     run "${as_server[@]}" initdb -D "$data" -U idgen -A trust -E UTF8 --no-sync >"$scratch/initdb.log"
@@ -91,7 +91,8 @@ new_mariadb() {
     # its own folder.
     server_folder "$data.tmp"
     run "${as_server[@]}" mariadb-install-db --no-defaults --datadir="$data" \
-        --auth-root-authentication-method=normal --skip-test-db >"$scratch/install-db.log" 2>&1 ||
+        --auth-root-authentication-method=normal --skip-test-db --tmpdir="$data.tmp" \
+        >"$scratch/install-db.log" 2>&1 ||
         fail "mariadb-install-db failed:" "$(<"$scratch/install-db.log")"
     printf '%s\n' "CREATE DATABASE idgen;" "CREATE USER idgen@'127.0.0.1';" \
         "GRANT ALL ON \`idgen%\`.* TO idgen@'127.0.0.1';" "GRANT $grant;" >"$data.sql"
@@ -120,7 +121,8 @@ free_port() {
     local port
     while :; do
         port=$((RANDOM % 12000 + 20000)) # below the ports that the kernel gives to clients
-        listens "$port" || break
+        # The folder keeps other steps from choosing the port before its server listens.
+        listens "$port" || ! mkdir "$common/port-$port" 2>/dev/null || break
     done
     echo "$port"
 }
@@ -141,14 +143,14 @@ wait_for() {
     fail "$name does not answer; the end of its log:" "$(tail -n 20 "$scratch/$name.log")"
 }
 
-# stop PID: ends a process, by force after ten seconds.
+# stop PID: ends a process, or with -PID a process group, by force after ten seconds.
 stop() {
     local tenths
-    kill "$1" 2>/dev/null || return 0
+    kill -- "$1" 2>/dev/null || return 0
     for ((tenths = 0; tenths < 100; tenths++)); do
-        kill -0 "$1" 2>/dev/null || return 0
+        kill -0 -- "$1" 2>/dev/null || return 0
         sleep 0.1
     done
-    kill -KILL "$1" 2>/dev/null || true
+    kill -KILL -- "$1" 2>/dev/null || true
 }
 

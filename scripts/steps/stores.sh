@@ -2,30 +2,27 @@
 # scripts/test.
 
 step_stores() {
-    start_postgres
-    start_mariadb
     start_redis
     start_etcd
     start_zookeeper
-    without_service pgbouncer /usr/sbin/pgbouncer
+    need_debian pgbouncer /usr/sbin/pgbouncer
     need_debian openssl openssl
     need_debian curl curl
     need_debian iproute2 ip
     need_debian mariadb-client mariadb-dump
     # Run the fleet tests separately. Their load could make the requests of other tests time out.
     local debian=(--skip oracles_mysql --skip kubernetes)
-    tests --test stores -- --include-ignored --skip faults:: --skip fleet:: --skip network:: \
+    tests fleet/store --include-ignored --skip faults:: --skip fleet:: --skip network:: \
         --skip restores:: --skip outages:: "${debian[@]}"
-    tests --test stores -- --ignored --test-threads 2 faults:: fleet:: network:: restores:: "${debian[@]}"
+    tests fleet/store --ignored --test-threads 2 faults:: fleet:: network:: restores:: "${debian[@]}"
     export IDGEN_TEST_OUTAGE_SECONDS=${IDGEN_TEST_OUTAGE_SECONDS:-$(form 5 600)}
-    tests --test stores -- --ignored --test-threads 4 outages::
+    tests fleet/store --ignored --test-threads 4 outages::
     ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 \
-        tests --test stores -- --include-ignored --test-threads 1 many_clients "${debian[@]}"
-    tests --test sequence -- --ignored
+        tests fleet/store --include-ignored --test-threads 1 many_clients "${debian[@]}"
+    tests programs/cli --ignored sequence::
     need_debian faketime faketime
     ((!thorough)) || export IDGEN_TEST_EVERY_REQUEST=1
-    tests --test fleet_changes -- --ignored --test-threads 4 --skip released:: "${debian[@]}"
-    build_with_tests
+    tests programs/cli --ignored --test-threads 4 fleet_changes:: --skip released:: "${debian[@]}"
     three_replicas
     torture_over_servers
 }
@@ -33,7 +30,7 @@ step_stores() {
 # step_released: builds the command of the last release, and runs it beside the present one on every
 # kind of store, and in migrations. IDGEN_TEST_RELEASED can name a binary that is built already.
 step_released() {
-    local old=$target_dir/released
+    local old=$target_dir/released/$released
     if [[ -z ${IDGEN_TEST_RELEASED:-} ]]; then
         need_release
         mkdir -p "$old"
@@ -42,13 +39,11 @@ step_released() {
         IDGEN_TEST_RELEASED=$(realpath "$old/target/debug/idgen")
     fi
     export IDGEN_TEST_RELEASED
-    start_postgres
-    start_mariadb
-    tests --test migrate -- --ignored last_release::
+    tests programs/cli --ignored last_release::
     start_redis
     start_etcd
     start_zookeeper
-    tests --test fleet_changes -- --ignored --test-threads 1 released::
+    tests programs/cli --ignored --test-threads 1 fleet_changes::released::
 }
 
 # start_redis [SETTING...]: starts a Redis with these settings on the loopback interface, and
@@ -73,7 +68,7 @@ start_redis() {
 start_etcd() {
     [[ -z ${IDGEN_TEST_ETCD:-} ]] || return 0
     local data=$scratch/etcd port peer
-    without_service etcd-server etcd
+    need_debian etcd-server etcd
     port=$(free_port)
     peer=$(free_port)
     server_folder "$data"
@@ -97,26 +92,11 @@ start_zookeeper() {
     server_folder "$data"
     printf '%s\n' "dataDir=$data" "clientPortAddress=127.0.0.1" "clientPort=$port" \
         tickTime=2000 maxClientCnxns=0 forceSync=no admin.enableServer=false >"$scratch/zoo.cfg"
-    start zookeeper "${as_server[@]}" java -Xmx256m -XX:TieredStopAtLevel=1 \
+    start zookeeper "${as_server[@]}" java -Xmx256m -XX:TieredStopAtLevel=1 -XX:-UsePerfData \
         -cp '/usr/share/java/zookeeper.jar:/usr/share/java/*' \
         org.apache.zookeeper.server.quorum.QuorumPeerMain "$scratch/zoo.cfg"
     wait_for zookeeper listens "$port"
     export IDGEN_TEST_ZOOKEEPER=zookeeper://127.0.0.1:$port
-}
-
-# without_service PACKAGE COMMAND: installs a Debian package if COMMAND is missing, and prevents the
-# package from starting its server.
-without_service() {
-    local policy=/usr/sbin/policy-rc.d
-    command -v "$2" >/dev/null && return
-    if [[ -e $policy ]] || ((EUID != 0)); then
-        need_debian "$1" "$2"
-        return
-    fi
-    printf '#!/bin/sh\nexit 101\n' >"$policy"
-    chmod 755 "$policy"
-    need_debian "$1" "$2"
-    rm -f "$policy"
 }
 
 # three_replicas: runs three replicas of the example service from docs/fleet.md on one store, and

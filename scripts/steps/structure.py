@@ -60,19 +60,10 @@ def read_manifest(folder: str) -> dict[str, Any]:
     return tomllib.loads(Path(folder, "Cargo.toml").read_text())
 
 
-def read_packages(folder: str) -> Iterator[tuple[str, dict[str, Any]]]:
-    """The folder and the manifest of each package in this folder's workspace and in those that it excludes."""
-    manifest = read_manifest(folder)
-    if "package" in manifest:
-        yield folder, manifest
-    else:
-        for inner in manifest["workspace"]["members"] + manifest["workspace"].get("exclude", []):
-            yield from read_packages(Path(folder, inner).as_posix())
-
-
 def read_crates() -> dict[str, Crate]:
-    """The crates of the workspace and of the separate workspaces, by name."""
-    manifests = dict(read_packages("."))
+    """The crates of the workspace, by name."""
+    folders = (str(folder) for member in read_manifest(".")["workspace"]["members"] for folder in Path().glob(member))
+    manifests = {folder: read_manifest(folder) for folder in folders}
     ours = {manifest["package"]["name"] for manifest in manifests.values()}
     crates = {}
     for folder, manifest in manifests.items():

@@ -1,35 +1,71 @@
 # Steps that run the tests of the workspace. Sourced by scripts/test.
 
-# tests CARGO_ARGUMENT...: runs tests. All steps select the whole workspace with all features, so
-# that they share one build. Another selection would build most dependencies again.
-tests() {
-    run cargo test --locked --workspace --all-features "$@"
+# on_workspace SUBCOMMAND ARGUMENT...: runs Cargo on the whole workspace with all features. Another
+# selection would build most dependencies again.
+on_workspace() {
+    need_debian pkg-config pkg-config
+    need_debian libpq-dev /usr/include/postgresql/libpq-fe.h
+    need_debian libmariadb-dev mariadb_config
+    need_debian python3 python3
+    # The variable keeps libfuzzer-sys from compiling its C++ sources. The file need not exist,
+    # because no fuzz target is linked here.
+    CUSTOM_LIBFUZZER_PATH=/usr/lib/libfuzzer.a run cargo "$1" --locked --workspace --all-features \
+        --features diesel/mysql,diesel/postgres "${@:2}"
 }
 
-# Builds the `idgen` command and the examples, by building the tests without running them.
-# `cargo build --bin` would select different features of the dependencies, and compile them again.
+# Builds the tests, the examples and the programs that steps run.
 build_with_tests() {
-    tests --no-run --quiet
+    once build_tests
 }
 
-# Prints the arguments that skip tests with `thorough` in their path. With --thorough, prints
-# nothing.
+# Writes the source and the binary of each test program to $common/programs. Steps then run them
+# without Cargo, which would wait for the builds of other steps.
+build_tests() {
+    on_workspace build --tests --examples --bin compare --bin gauntlet --bin idgen-fleet-member \
+        --message-format json-render-diagnostics >"$common/built"
+    need_debian jq jq
+    jq -r --arg root "$(pwd -P)/" 'select(.profile.test) | "\(.target.src_path | ltrimstr($root)) \(.executable)"' \
+        "$common/built" | sort >"$common/programs"
+}
+
+# run_tests SOURCE ARGUMENT...: runs a test program in its crate's folder, as Cargo does, but with a
+# deadline. `within` may hold a command prefix.
+run_tests() {
+    local binary crate=${1%%/src/*}
+    crate=${crate%%/tests/*} && crate=${crate%%/examples/*}
+    binary=$(sed -n "s|^$1 ||p" "$common/programs")
+    [[ -n $binary ]] || fail "no test program was built from $1"
+    run "${within[@]}" env -C "$crate" timeout --foreground --verbose "$(form 20m 5h)" "$binary" "${@:2}"
+}
+
+# tests CRATE ARGUMENT...: runs those integration tests of a crate that the arguments select.
+tests() {
+    local source=("$1"/tests/*/main.rs)
+    build_with_tests
+    [[ $(run_tests "$source" --list "${@:2}" 2>&1) == *": test"* ]] || fail "$1 has no tests for: ${*:2}"
+    run_tests "$source" "${@:2}"
+}
+
+# skipped NAME...: prints the arguments that skip these tests, and those with `thorough` in their
+# path. With --thorough, prints nothing.
 skipped() {
-    ((thorough)) || echo "--skip thorough"
+    ((thorough)) || printf -- '--skip %s ' thorough "$@"
 }
 
 step_test() {
+    local source failed=()
     need_debian tzdata /usr/share/zoneinfo/Europe/Berlin
     need_debian curl curl
     need_debian openssl openssl
-    if cargo nextest --version >/dev/null 2>&1; then
-        # Many tests only wait for clocks and locks, so run three tests per core.
-        run cargo nextest run --locked --workspace --all-features \
-            --test-threads "$(($(nproc) * 3))" -- $(skipped)
-    else
-        build_with_tests
-        tests --lib --bins --tests --examples -- $(skipped)
-    fi
+    need_debian faketime faketime
+    build_with_tests
+    # These two crates have steps of their own.
+    for source in $(cut -d ' ' -f 1 "$common/programs" | grep -Ev '^testing/(databases|models)/'); do
+        # Many tests only wait for clocks and locks.
+        run_tests "$source" --test-threads "$(($(nproc) * 4))" || failed+=("$source")
+    done
+    ((${#failed[@]} == 0)) || fail "tests have failed in: ${failed[*]}"
+    ((!thorough)) || tests tools/guess --ignored thorough
 }
 
 step_masked() {
@@ -38,7 +74,8 @@ step_masked() {
 }
 
 step_doctest() {
-    tests --doc
+    build_with_tests
+    on_workspace test --doc
 }
 
 step_lease() {
@@ -47,17 +84,16 @@ step_lease() {
     need_debian util-linux unshare
     need_debian mount mount
     # libfaketime gives processes a wrong clock.
-    [[ -n $(find /usr/lib /usr/local/lib -name libfaketimeMT.so.1 -print -quit 2>/dev/null) ]] ||
-        need_debian faketime faketime
-    [[ $(tests --test disks -- --ignored --list) == *": test"* ]] ||
-        fail "fleet/lease/tests/disks.rs has no test for a disk"
+    need_debian faketime faketime
     # Mount a tiny file system that the tests can fill. It is in a private mount namespace, so only
     # this command sees it, and it disappears when the command ends.
-    run unshare --map-root-user --mount bash -c 'mount -t tmpfs -o size=256k tmpfs "$0" && IDGEN_TEST_DISK=$0 "$@"' \
-        "$disk" cargo test --locked --workspace --all-features --test disks -- --ignored
+    local within=(unshare --map-root-user --mount
+        bash -c 'mount -t tmpfs -o size=256k tmpfs "$0" && IDGEN_TEST_DISK=$0 "$@"' "$disk")
+    tests fleet/lease --ignored disks::
+    within=()
     IDGEN_TEST_LEASE_IDS=${IDGEN_TEST_LEASE_IDS:-$(form 100000 5000000)} \
         IDGEN_TEST_LEASE_KILLS=${IDGEN_TEST_LEASE_KILLS:-$(form 16 100)} \
-        tests --test never_twice -- --ignored --nocapture --test-threads 1
+        tests programs/cli never_twice:: "$(form --ignored --include-ignored)" --nocapture --test-threads 1
     # docs/testing.md uses a patch that adds a bug on purpose, to prove that `idgen torture`
     # finds duplicates. Check that this patch still applies.
     need_debian git git
@@ -80,14 +116,10 @@ step_readers() {
     local count=20000 idgen=$target_dir/light/idgen
     need_debian nodejs node
     need_debian npm npm
-    need_debian python3-venv python3
+    need_python
     light_command
     cp -r scripts/readers "$scratch/readers"
     (cd "$scratch/readers" && run npm install --no-audit --no-fund --no-package-lock --loglevel=error)
     run node "$scratch/readers/javascript.mjs" "$(realpath "$idgen")" "$count"
-    run python3 -m venv "$scratch/venv" ||
-        fail "python3 cannot make a virtual environment (Debian's package python3-venv)"
-    run "$scratch/venv/bin/pip" install --quiet --disable-pip-version-check \
-        -r "$scratch/readers/requirements.txt"
-    run "$scratch/venv/bin/python" "$scratch/readers/python.py" "$idgen" "$count"
+    run python "$scratch/readers/python.py" "$idgen" "$count"
 }

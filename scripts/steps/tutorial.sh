@@ -4,7 +4,7 @@
 step_tutorial() {
     local shop=$scratch/shop redis first second id store
     local -x CARGO_TARGET_DIR DATABASE_URL
-    CARGO_TARGET_DIR=$(realpath -m "$target_dir")/tutorial
+    CARGO_TARGET_DIR=$target_dir/tutorial
     need_debian curl curl
     need_debian git git
     mkdir -p "$shop/src"

@@ -175,10 +175,16 @@ def name_of(thread):
         return (thread / "comm").read_text().strip()
 
 
+TIMEBASES = 3  # of UUIDv7 and ULID, of the snowflake, and of roomy.toml
+
+
 def resources():
     with open("/proc/self/statm") as statm:
         kibibytes = int(statm.read().split()[1]) * os.sysconf("SC_PAGE_SIZE") // 1024
-    return kibibytes, len(os.listdir("/proc/self/task")), len(os.listdir("/proc/self/fd"))
+    names = [name_of(thread) for thread in Path("/proc/self/task").iterdir()]
+    # Each timebase gets a ticker thread once its rate is high enough, and that depends on the load.
+    threads = len(names) - min(names.count("idgen-ticker"), TIMEBASES)
+    return kibibytes, threads, len(os.listdir("/proc/self/fd"))
 
 
 def assert_flat(work, rounds):

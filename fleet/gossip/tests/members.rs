@@ -8,12 +8,12 @@ use std::io::ErrorKind;
 use std::net::UdpSocket;
 use std::sync::{Arc, Mutex};
 
-use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::generator::{Builder, Generator, Shared};
 use idgen_gossip::{Gossip, Settings};
 use idgen_lease::{FileStore, Idle, Lease, LeaseError, Leased};
 use idgen_metrics::Metrics;
 use idgen_snowflake::Snowflake;
+use idgen_testkit::eventually;
 use tempfile::TempDir;
 
 const SECRET: &str = "a secret for the tests";
@@ -62,18 +62,6 @@ impl Machine {
 
 fn loopback() -> Settings {
     Settings::new(([127, 0, 0, 1], 0).into())
-}
-
-/// Polls until the condition holds. Fails after about a minute.
-#[track_caller]
-fn eventually(mut holds: impl FnMut() -> bool) {
-    for _ in 0..3_000 {
-        if holds() {
-            return;
-        }
-        SystemClock.wait(Duration::from_millis(20));
-    }
-    panic!("the condition never held");
 }
 
 fn next_id(ids: &Ids) -> idgen_core::Id<Snowflake> {

@@ -45,7 +45,7 @@
 //!
 //! It would not be enough to record afterwards what was issued, for instance every 10,000 ids. The
 //! ids since the last record would be forgotten in a crash, and the next process would repeat them
-//! if its clock were behind. `tests/checkpoints.rs` shows both approaches.
+//! if its clock were behind. `tests/integration/checkpoints.rs` shows both approaches.
 //!
 //! # What it does not prevent
 //!

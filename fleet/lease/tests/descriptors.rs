@@ -10,6 +10,7 @@ use idgen_core::catalog::Settings;
 use idgen_core::generator::{Builder, Generator};
 use idgen_lease::{FileStore, Lease};
 use idgen_snowflake::Snowflake;
+use idgen_testkit::Deadline;
 use rustix::process::{Resource, getrlimit, setrlimit};
 
 #[test]
@@ -27,7 +28,9 @@ fn renewals_open_no_files() {
     // the record, and the temporary file for its next version.
     for _ in 0..2 {
         let end = ids.window_end();
+        let deadline = Deadline::start();
         while ids.window_end() == end {
+            deadline.check();
             ids.generate().unwrap();
         }
     }
@@ -37,7 +40,9 @@ fn renewals_open_no_files() {
     let files: Vec<_> = std::iter::from_fn(|| File::open(folder.path()).ok()).collect();
     assert!(File::open(folder.path()).is_err());
     let (held, end) = (ids.held(), ids.window_end());
+    let deadline = Deadline::start();
     while ids.window_end() < end + 1_000 {
+        deadline.check();
         ids.generate().unwrap();
     }
     assert!(ids.held() == held && ids.health().is_good(), "{:?}", ids.health());

@@ -1,4 +1,5 @@
 //! What a program without a `Watch` finds in its log, with the subscriber of `tracing-subscriber`.
+//! The subscriber applies to the whole process, so these tests have their own binary.
 
 #![allow(clippy::unwrap_used, reason = "a test ends where it fails")]
 

@@ -3,6 +3,8 @@
 //! This program replaces three functions of the C library. Two of them hide every fork from idgen,
 //! so a child is an exact copy of its parent's memory, like a restored snapshot. The third moves
 //! the wall clock. A copy has only one thread, so the tests renew its leases themselves.
+//!
+//! The replacements apply to the whole process, so these tests have their own binary.
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 #![expect(unsafe_code, reason = "the tests replace C functions")]
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
@@ -22,7 +24,7 @@ use idgen::snowflake::Snowflake;
 use idgen::ulid::Ulid;
 use idgen::uuid::{UuidV1, UuidV4, UuidV7};
 use idgen::{IdScheme, after_restore};
-use idgen_testkit::in_child;
+use idgen_testkit::{eventually, in_child};
 use libc::{c_int, c_void, clockid_t, timespec};
 
 /// How many seconds the wall clock of this process is ahead.
@@ -86,16 +88,10 @@ fn many<I: Into<u128>>(next: impl FnMut() -> I) -> Vec<u128> {
     std::iter::repeat_with(next).take(COUNT).map(Into::into).collect()
 }
 
-fn wait_until(is_done: impl Fn() -> bool) {
-    while !is_done() {
-        SystemClock.wait(Duration::from_millis(1));
-    }
-}
-
 /// Waits until the ticker thread sleeps, as it does in an idle process.
 fn become_idle<S: IdScheme>() {
     let ticks = Ticker::global().ticks(S::TIMEBASE.unwrap()).unwrap();
-    wait_until(|| ticks.peek() == u64::MAX);
+    eventually(|| ticks.peek() == u64::MAX);
     // Let the thread finish its last round, so that it holds no lock in the snapshot.
     SystemClock.wait(Duration::from_millis(50));
 }
@@ -202,7 +198,7 @@ fn copies_of_a_resting_lamport_clock_repeat_nothing() {
             let ids =
                 lease.start(|settings| Lamport::builder().settings(settings).shared()).unwrap();
             take_kept(&ids);
-            wait_until(|| {
+            eventually(|| {
                 ids.keep();
                 ids.is_resting()
             });

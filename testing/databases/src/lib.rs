@@ -1,6 +1,6 @@
 //! Provides ids for tests on databases, and runs the examples of `docs/databases.md`.
 //!
-//! Each library has one program in `tests/`, which checks each scheme on each database. To add a
+//! Each library has one module in `tests/`, which checks each scheme on each database. To add a
 //! scheme, add its name to [`each_narrow`], [`each_full`] or [`each_wide`].
 
 use idgen::layout::Parts;

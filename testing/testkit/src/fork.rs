@@ -2,6 +2,8 @@
 
 use std::io::{Read, Write, pipe};
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::process::Command;
+use std::{env, thread};
 
 use fork::{Fork, fork, waitpid};
 
@@ -46,4 +48,23 @@ pub fn in_child(child: impl FnOnce() -> Vec<u128>) -> Vec<u128> {
         }
         Err(error) => panic!("cannot fork: {error}"),
     }
+}
+
+/// Runs the calling test again in a process without other tests, and calls `test` only there. A
+/// forked child would otherwise inherit the locks that those tests hold.
+///
+/// # Panics
+/// If the test fails in that process.
+#[track_caller]
+pub fn alone(test: impl FnOnce()) {
+    const VARIABLE: &str = "IDGEN_TEST_ALONE";
+    if env::var_os(VARIABLE).is_some() {
+        return test();
+    }
+    let thread = thread::current();
+    let arguments = ["--include-ignored", "--nocapture", "--exact", thread.name().unwrap_or("?")];
+    let run = |program| Command::new(program).args(arguments).env(VARIABLE, "1").output();
+    let output = env::current_exe().and_then(run).map(|it| [it.stdout, it.stderr].concat());
+    let text = output.map_or_else(|it| it.to_string(), |it| String::from_utf8_lossy(&it).into());
+    assert!(text.contains("ok. 1 passed"), "{text}");
 }

@@ -43,6 +43,7 @@ pub struct Readme;
 
 mod checks;
 mod conformance;
+mod deadline;
 mod drawn;
 mod executor;
 mod expectation;
@@ -65,10 +66,11 @@ mod violation;
 mod worker;
 
 pub use conformance::{erased, generator, lane, positional, replay};
+pub use deadline::{Deadline, eventually};
 pub use drawn::drawn;
 pub use executor::block_on;
 #[cfg(all(unix, feature = "fork"))]
-pub use fork::in_child;
+pub use fork::{alone, in_child};
 pub use oracle::Oracle;
 pub use promise::{Order, Promise, Setup};
 pub use random::SplitMix64;

@@ -5,7 +5,7 @@ use idgen_core::clock::{Clock, ScriptedClock};
 use idgen_core::generator::{Builder, Generator, Shared};
 use idgen_snowflake::Snowflake;
 #[cfg(unix)]
-use idgen_testkit::in_child;
+use idgen_testkit::{Deadline, in_child};
 
 use super::*;
 use crate::granting::Make;
@@ -36,7 +36,9 @@ fn the_keeper_that_runs_is_the_one_that_is_woken() {
             assert_ne!(count, 2, "a watcher that panics");
         }
     }));
+    let deadline = Deadline::start();
     while threads.lock().unwrap().len() < 3 {
+        deadline.check();
         tenancy.start_keeper().unwrap();
         thread::yield_now();
     }

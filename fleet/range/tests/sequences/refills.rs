@@ -3,17 +3,11 @@
 use core::time::Duration;
 use std::sync::atomic::Ordering::SeqCst;
 
-use idgen_core::clock::{Clock, SystemClock};
 use idgen_range::{Error, State};
+use idgen_testkit::eventually;
 
 use crate::faulty::Store;
 use crate::{take, tens};
-
-#[track_caller]
-fn eventually(holds: impl Fn() -> bool) {
-    let mut tries = (0..60_000).inspect(|_| SystemClock.wait(Duration::from_millis(2)));
-    assert!(tries.any(|_| holds()));
-}
 
 #[test]
 fn the_second_range_comes_early_and_bridges_an_outage() {

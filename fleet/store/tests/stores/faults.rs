@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use idgen_lease::{Store, Wanted};
 use idgen_store::RemoteStore;
+use idgen_testkit::eventually;
 use tempfile::TempDir;
 
 use crate::daemon::{Daemon, as_server, folder_of_server, free_port};
@@ -148,6 +149,19 @@ pub(crate) struct Postgres {
     pub(crate) server: Daemon,
 }
 
+impl Drop for Postgres {
+    /// Removes the segment of System V shared memory that a killed server leaves.
+    fn drop(&mut self) {
+        self.server.kill();
+        let lock = fs::read_to_string(self.folder.path().join("data/postmaster.pid"));
+        // The seventh line of this file has the segment's key and id.
+        let line = lock.as_ref().ok().and_then(|lock| lock.lines().nth(6));
+        if let Some(id) = line.and_then(|line| line.split_whitespace().nth(1)) {
+            let _ = as_server("ipcrm").args(["-m", id]).status();
+        }
+    }
+}
+
 impl Postgres {
     /// Starts an empty server, or a standby if `primary` gives the address of another server.
     pub(crate) fn start(primary: Option<&str>) -> Self {
@@ -280,9 +294,7 @@ fn mariadb_freezes_and_crashes() {
     let address = format!("mysql://idgen@127.0.0.1:{port}/idgen");
     // Wait until the init file has created the user. Then restart without that file, because later
     // restarts must not try to create the user again.
-    while RemoteStore::connect(&address).unwrap().nodes(&realm()).is_err() {
-        pause(100);
-    }
+    eventually(|| RemoteStore::connect(&address).unwrap().nodes(&realm()).is_ok());
     first.kill();
     let mut server = Daemon::start(port, &command);
     survives_a_loss(&address, |fleet| {

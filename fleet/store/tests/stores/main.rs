@@ -301,6 +301,12 @@ fn a_wrong_clock_does_not_move_the_mark(server: &Server) {
 
 #[cfg(unix)]
 fn a_child_of_fork_leaves_its_parents_node_id_alone(server: &Server) {
+    // Another test's thread may hold one of SQLite's global locks during the fork.
+    idgen_testkit::alone(|| fork_beside_a_hold(server));
+}
+
+#[cfg(unix)]
+fn fork_beside_a_hold(server: &Server) {
     let store = unused(server);
     let mut hold = take(&store, Wanted::This(node(7)));
     let window = hold.grant(ask()).unwrap();

@@ -1,5 +1,7 @@
 //! Tests a fleet with a reserve while its store is away. `fleet::outlasts` checks the ids.
 
+use idgen_testkit::eventually;
+
 use crate::daemon::free_port;
 use crate::faults::{Postgres, Redis};
 use crate::fleet::{outlasts, wait_out_an_outage};
@@ -29,9 +31,7 @@ fn redis_hangs() {
 fn a_sentinel_promotes_a_replica() {
     let mut primary = Redis::start(&["--repl-diskless-sync-delay", "0"]);
     let replica = Redis::start(&["--replicaof", "127.0.0.1", &primary.port.to_string()]);
-    while !format!("{:?}", replica.ask(&["ROLE"])).contains("\"connected\"") {
-        pause(100);
-    }
+    eventually(|| format!("{:?}", replica.ask(&["ROLE"])).contains("\"connected\""));
     let sentinel = Redis::sentinel_of(&primary);
     // The first Sentinel of the address is down.
     let address =

@@ -113,7 +113,8 @@ fn postgres_with_a_private_authority_and_client_certificates() {
     fs::write(postgres.folder.path().join("data/pg_hba.conf"), rule).unwrap();
     postgres.server.stop();
     postgres.server.restart();
-    shell(&format!("until pg_isready -q -h 127.0.0.1 -p {}; do sleep 0.1; done", postgres.port));
+    let is_ready = format!("pg_isready -q -h 127.0.0.1 -p {}", postgres.port);
+    shell(&format!("timeout 60 sh -c 'until {is_ready}; do sleep 0.1; done'"));
 
     let own = format!("{}?sslcert={folder}/own.pem&sslkey={folder}/own.key", postgres.address());
     let trusting = format!("{own}&sslrootcert={folder}/ca.pem");

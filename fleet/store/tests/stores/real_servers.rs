@@ -8,11 +8,12 @@ use std::sync::Arc;
 use idgen_lease::Store;
 use idgen_range::{Options, Sequences};
 use idgen_store::RemoteStore;
+use idgen_testkit::eventually;
 use tempfile::TempDir;
 
 use crate::daemon::{Daemon, as_server, folder_of_server, free_port};
 use crate::faults::Redis;
-use crate::{failure, pause, realm, works};
+use crate::{failure, realm, works};
 
 /// A folder with a private authority `ca.pem`, and `own.pem` with `own.key` for 127.0.0.1.
 pub(crate) fn certificates() -> TempDir {
@@ -125,9 +126,7 @@ fn a_cluster_of_redis_is_reached_through_any_of_its_servers() {
     servers[1].ask(&["CLUSTER", "ADDSLOTSRANGE", "8192", "16383"]);
     servers[0].ask(&["CLUSTER", "MEET", "127.0.0.1", &servers[1].port.to_string(), &buses[1]]);
     let is_up = |it: &Redis| format!("{:?}", it.ask(&["CLUSTER", "INFO"])).contains("state:ok");
-    while !servers.iter().all(is_up) {
-        pause(100);
-    }
+    eventually(|| servers.iter().all(is_up));
     let [one, other] =
         servers.each_ref().map(|it| it.address().replace("redis:", "redis+cluster:"));
     works(&one);

@@ -8,6 +8,7 @@ use idgen_lease::remote::Margins;
 use idgen_lease::{Lease, Leased, Store, Wanted};
 use idgen_snowflake::Snowflake;
 use idgen_store::RemoteStore;
+use idgen_testkit::Deadline;
 
 use super::{Server, declared, now, pause, realm, take};
 
@@ -64,7 +65,9 @@ fn a_lease_on_the_programs_pool_never_rests() {
 fn an_id_wakes_the_keeper() {
     let server = Server::sqlite();
     let (_, ids) = start(&server, Duration::from_secs(86_400));
+    let deadline = Deadline::start();
     while !ids.is_resting() || now() < ids.window_end() + 300 {
+        deadline.check();
         pause(20);
     }
     ids.generate().unwrap();

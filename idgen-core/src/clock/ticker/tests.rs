@@ -68,13 +68,14 @@ impl Rig {
 
     /// Lets the woken thread run until it sleeps. Returns how many ticks it wrote.
     fn run_until_asleep(&self) -> u32 {
+        let began = SystemClock.monotonic();
         for written in 1.. {
             self.step.send(()).unwrap();
             while self.waiting.try_recv().is_err() {
                 if self.ticks.peek() == word::ASLEEP {
                     return written;
                 }
-                std::thread::yield_now();
+                yield_to_the_thread(began);
             }
         }
         unreachable!("the thread never sleeps")
@@ -83,10 +84,17 @@ impl Rig {
     /// Drops the last reader, and waits until the thread has dropped its reference to the clock.
     fn end(self) {
         drop((self.ticks, self.step));
+        let began = SystemClock.monotonic();
         while Arc::strong_count(&self.clock) > 1 {
-            std::thread::yield_now();
+            yield_to_the_thread(began);
         }
     }
+}
+
+#[track_caller]
+fn yield_to_the_thread(waiting_since: Duration) {
+    assert!(SystemClock.monotonic() < waiting_since + Duration::from_secs(120), "the thread hangs");
+    std::thread::yield_now();
 }
 
 #[test]

@@ -13,7 +13,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde::Serialize;
 
 use super::Arguments;
-use super::skew::Skew;
+use super::skew::{self, Skew};
 use crate::exit::Failure;
 
 /// Some workers are told to use a specific node id below this number. That forces the same few node
@@ -91,6 +91,7 @@ impl Worker {
         // SIGKILL also ends a stopped process.
         let _ = self.child.kill();
         let _ = self.child.wait();
+        skew::clean_up_after(self.child.id());
     }
 }
 

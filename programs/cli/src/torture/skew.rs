@@ -58,3 +58,11 @@ impl Skew {
             .env("FAKETIME_DONT_RESET", "1");
     }
 }
+
+/// Removes the semaphore and the shared memory that libfaketime leaves if its process is killed.
+pub(super) fn clean_up_after(process: u32) {
+    for name in ["sem.faketime_sem", "faketime_shm"] {
+        // A process with the right clock has neither.
+        let _ = std::fs::remove_file(format!("/dev/shm/{name}_{process}"));
+    }
+}

@@ -112,6 +112,7 @@ fn is_decimal((_, since, make): &System) -> bool {
 }
 
 #[test]
+#[ignore = "long: scripts/test --thorough test"]
 fn thorough_figures() {
     let (mut missed, mut decimal) = (Vec::new(), [Vec::new(), Vec::new()]);
     for (i, system @ (label, ..)) in PUBLIC.iter().chain(PRIVATE).chain(UNKNOWN).enumerate() {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Migration, Options, Phase, Watch};
+use idgen_testkit::Deadline;
 
 use crate::course::{advance_to, begin, options};
 use crate::heard::Heard;
@@ -48,7 +49,9 @@ async fn survives(engine: Engine, later: &str) {
         migration
     });
     let mut waiting = 0;
+    let deadline = Deadline::start();
     while waiting < 2 {
+        deadline.check();
         waiting += kill().await;
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
@@ -57,7 +60,9 @@ async fn survives(engine: Engine, later: &str) {
     let held = old_id(PATH, 500);
     run(&mut holder, &format!("UPDATE customers SET name = 'held' WHERE id = '{held}'")).await;
     other.pause(false).await.unwrap();
+    let deadline = Deadline::start();
     while !waits_for_a_row(&mut observer).await {
+        deadline.check();
         assert!(!filling.is_finished(), "no worker waited for the row");
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
@@ -140,7 +145,9 @@ async fn held(
     let filling = tokio::spawn(async move { migration.advance().await.map(|_| migration) });
     let mut observer = database.session().await;
     let lag = "SELECT coalesce(max(extract(epoch FROM replay_lag) * 1000), 0)::bigint FROM pg_stat_replication";
+    let deadline = Deadline::start();
     while observer.number(lag, &[]).await.unwrap() <= 300 {
+        deadline.check();
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     let mut other =
@@ -190,7 +197,9 @@ async fn postgres_a_lagging_replica_is_waited_for_with_a_limit_and_a_lost_one_is
         );
         if lost {
             let mut admin = database.session().await;
+            let deadline = Deadline::start();
             while !filling.is_finished() {
+                deadline.check();
                 let end = "SELECT pg_terminate_backend(pid) FROM pg_stat_replication";
                 run(&mut admin, end).await;
                 tokio::time::sleep(Duration::from_millis(20)).await;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use idgen_migrate::session::Engine;
 use idgen_migrate::{Error, Failpoints, Migration, Options, Phase};
-use idgen_testkit::SplitMix64;
+use idgen_testkit::{Deadline, SplitMix64};
 use tokio::sync::OnceCell;
 
 use crate::course::{advance_to, begin, options};
@@ -140,7 +140,9 @@ async fn killed_at_random_in_the_backfill_of(engine: Engine, path: Path) {
         // grow with the number of kills, so that the backfill finishes eventually.
         let pause = Duration::from_micros(random.below(4_000) * (kills / 2));
         let killed = async {
+            let deadline = Deadline::start();
             while failpoints.passed().iter().all(|name| name != "chunk begins") {
+                deadline.check();
                 tokio::time::sleep(Duration::from_millis(1)).await;
             }
             tokio::time::sleep(pause).await;

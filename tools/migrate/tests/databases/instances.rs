@@ -11,6 +11,7 @@ use idgen_core::clock::{Clock, ScriptedClock, SystemClock};
 use idgen_migrate::app::Live;
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Check, Error, Failpoints, Migration, Options, Phase, Watch};
+use idgen_testkit::Deadline;
 
 use crate::course::advance_to;
 use crate::every_engine;
@@ -153,7 +154,9 @@ async fn a_gate_waits_for_instances_and_the_fence_with_a_limit(engine: Engine) {
         migration.advance().await.unwrap();
         migration
     });
+    let deadline = Deadline::start();
     while !heard.has("backfilling: not yet at dual-write: web-1 at expanded") {
+        deadline.check();
         assert!(!on.is_finished());
         tokio::time::sleep(Duration::from_millis(10)).await;
     }

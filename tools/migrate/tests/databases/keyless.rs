@@ -7,6 +7,7 @@ use std::time::Duration;
 use idgen_migrate::plan::Settings;
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Failpoints, Migration, Options, Phase};
+use idgen_testkit::Deadline;
 
 use crate::course::advance_to;
 use crate::every_engine;
@@ -195,7 +196,9 @@ async fn mariadb_a_table_that_is_filled_at_once_is_waited_for() {
         "SELECT count(*) FROM information_schema.processlist WHERE db = DATABASE() AND info LIKE 'UPDATE%' AND {}",
         crate::server::has_run_for(&watching, 2_000)
     );
+    let deadline = Deadline::start();
     while watching.number(waits, &[]).await.unwrap() == 0 && !filled.is_finished() {
+        deadline.check();
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     run(&mut session, "COMMIT").await;

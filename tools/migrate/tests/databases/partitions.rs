@@ -11,6 +11,7 @@ use idgen_migrate::plan::{Links, Risk, survey, survey_with};
 use idgen_migrate::session::Engine;
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Failpoints, Migration, Options, Phase};
+use idgen_testkit::Deadline;
 use tokio::task::JoinHandle;
 
 use crate::course::{advance_to, back_to_planned};
@@ -287,7 +288,9 @@ async fn postgres_a_partition_that_is_attached_behind_the_last_gate_loses_nothin
     let last = tokio::spawn(async move { (migration.advance().await, migration) });
     let mut other = trial.database.session().await;
     let waits = "SELECT count(*) FROM idgen_migrate.audit WHERE event = 'under way to contracted'";
+    let deadline = Deadline::start();
     while other.number(waits, &[]).await.unwrap() == 0 {
+        deadline.check();
         assert!(!last.is_finished());
     }
     trial.run("COMMIT").await;

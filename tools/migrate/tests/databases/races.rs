@@ -7,6 +7,7 @@ use idgen_core::clock::SystemClock;
 use idgen_migrate::plan::{Risk, survey};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Ladder, Migration, Options, Phase, Watch};
+use idgen_testkit::Deadline;
 
 use crate::course::{advance_to, back_to_planned, begin, options};
 use crate::every_engine;
@@ -34,7 +35,9 @@ async fn two_operators_at_once(engine: Engine) {
         // The migration refuses to advance until the clock reaches the first tick that apps may
         // use. Wait here until all checks pass, so that only the race between the two operators can
         // cause a failure.
+        let deadline = Deadline::start();
         while one.status().await.unwrap().gate.iter().any(|check| !check.open) {
+            deadline.check();
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
         let ended = tokio::join!(one.advance(), other.advance());
@@ -202,7 +205,9 @@ async fn a_deadlock_is_retried(engine: Engine) {
         advance_to(&mut migration, Phase::Backfilled).await;
         migration
     });
+    let deadline = Deadline::start();
     while !waits_for_a_row(&mut session).await {
+        deadline.check();
         assert!(!filling.is_finished(), "the chunk did not wait");
         tokio::time::sleep(Duration::from_millis(10)).await;
     }

@@ -4,6 +4,7 @@
 
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Migration, Options, Phase};
+use idgen_testkit::Deadline;
 
 use crate::course::{advance_to, back_to_planned};
 use crate::every_engine;
@@ -245,7 +246,9 @@ async fn postgres_a_reference_written_while_the_old_id_changes_stays_consistent(
         });
         let mut watching = database.session().await;
         let waits = format!("SELECT cardinality(pg_blocking_pids({pid}))");
+        let deadline = Deadline::start();
         while watching.number(&waits, &[]).await.unwrap() == 0 && !written.is_finished() {
+            deadline.check();
             tokio::time::sleep(std::time::Duration::from_millis(5)).await;
         }
         run(&mut session, "COMMIT").await;

@@ -8,6 +8,7 @@ use std::time::Duration;
 use idgen_migrate::segment::{Change, Counter, Number, Segments, Source, Stage, find};
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Failpoints, Options};
+use idgen_testkit::Deadline;
 
 use crate::course::options;
 use crate::server::{Database, run};
@@ -151,7 +152,9 @@ fn is_of_old_writers(error: &Error) -> bool {
 /// Advances to the last stage, and retries until that succeeds. The advance is refused until the
 /// old app version has taken no number from the database for a while.
 async fn guarded(change: &mut Change) {
+    let deadline = Deadline::start();
     while let Err(error) = change.advance().await {
+        deadline.check();
         assert!(is_of_old_writers(&error), "{error}");
     }
     assert_eq!(change.status().await.unwrap().stage, Stage::Guarded);
@@ -179,7 +182,9 @@ async fn there_and_back_under_load(engine: Engine) {
         apps.old.store(false, Ordering::Relaxed);
         let mut change = Change::open(&database.address, "people", options()).await.unwrap();
         guarded(&mut change).await;
+        let deadline = Deadline::start();
         while change.status().await.unwrap().claims <= 3 {
+            deadline.check();
             a_while().await;
         }
         let forgotten = session.run(&single("without a number")).await;

@@ -7,6 +7,7 @@ use idgen_migrate::app::Live;
 use idgen_migrate::plan::{Wish, survey};
 use idgen_migrate::session::Engine;
 use idgen_migrate::{Error, Migration, Options, Phase};
+use idgen_testkit::Deadline;
 
 use crate::course::{advance_to, back_to_planned};
 use crate::every_engine;
@@ -133,7 +134,9 @@ async fn an_instance_outlives_its_migration(engine: Engine) {
         let migration = Migration::open(&database.address, "c", late.clone()).await.unwrap();
         migration.forget().await
     };
+    let deadline = Deadline::start();
     while let Err(error) = forget().await {
+        deadline.check();
         assert!(matches!(error, Error::Gate { .. }), "{error}");
     }
     assert_eq!(live.refresh().await.unwrap(), Phase::Contracted, "old ids are gone all the same");

@@ -1,0 +1,11 @@
+//! The integration tests of this crate. They form one program, so that they are linked once.
+
+#![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
+
+mod change;
+mod checkpoints;
+#[cfg(target_os = "linux")]
+mod disks;
+mod file;
+mod leased;
+mod removed;

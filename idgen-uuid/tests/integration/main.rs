@@ -1,0 +1,9 @@
+//! The integration tests of this crate. They form one program, so that they are linked once.
+
+#![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
+
+mod conformance;
+mod one_call;
+mod reference;
+mod typeid;
+mod uniqueness;

@@ -1,0 +1,17 @@
+//! The integration tests of this crate. They form one program, so that they are linked once.
+
+#![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
+
+#[cfg(feature = "plan")]
+mod choosing;
+mod config;
+mod every_scheme;
+mod first_node;
+mod first_tries;
+#[cfg(unix)]
+mod fork;
+mod ids;
+mod postgres;
+mod ranges;
+#[cfg(all(feature = "arbitrary", feature = "proptest"))]
+mod test_data;

@@ -1,0 +1,79 @@
+//! The first start with a new state folder.
+
+use std::collections::HashSet;
+use std::process::{Command, Stdio};
+
+use assert_cmd::cargo::cargo_bin;
+
+fn idgen(arguments: &str) -> Command {
+    let mut command = Command::new(cargo_bin!("idgen"));
+    command.args(arguments.split_whitespace()).env_remove("XDG_STATE_HOME");
+    command
+}
+
+/// Runs `idgen generate` in five new state folders, and expects more than one node id among them.
+/// Once in 2^40 runs, all five pick the same node id by chance, and the test fails.
+#[test]
+fn the_first_node_id_of_a_new_folder_is_random() {
+    let folders = [(); 5].map(|()| tempfile::tempdir().unwrap());
+    let started = folders.each_ref().map(|folder| {
+        let mut command = idgen("generate");
+        command.env("IDGEN_STATE", folder.path());
+        command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap()
+    });
+    let node = |id: &str| id.trim().parse::<u64>().unwrap() >> 12 & 1_023;
+    let outputs = started.map(|child| child.wait_with_output().unwrap().stdout);
+    let nodes = outputs.map(|ids| node(&String::from_utf8(ids).unwrap()));
+    assert!(HashSet::from(nodes).len() > 1, "all five folders began with {nodes:?}");
+}
+
+#[test]
+fn only_the_first_start_prints_notes() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = || idgen("generate").env("IDGEN_STATE", folder.path()).output().unwrap();
+    let (first, second) = (run(), run());
+    let [first_id, second_id] = [&first, &second].map(|output| {
+        let text = std::str::from_utf8(&output.stdout).unwrap();
+        text.strip_suffix('\n').unwrap().parse::<u64>().unwrap() // the output is only the id
+    });
+    let node = first_id >> 12 & 1_023;
+    let notes = String::from_utf8(first.stderr).unwrap();
+    let unique =
+        format!("note: node id {node} is unique within {} only\n", folder.path().display());
+    assert!(notes.starts_with(&unique), "{notes}");
+    assert!(notes.contains("\nnote: several machines or containers need a --node each"), "{notes}");
+    assert!(notes.contains("\nnote: new folder: waiting "), "{notes}");
+    // The second run normally gets the same node id. But if the ticks that the first run reserved
+    // have not passed yet, it takes the next node id. The search wraps around within each half of
+    // the 1,024 node ids: 511 is followed by 0, and 1,023 by 512.
+    let next = (second_id >> 12 & 1_023) + 1_024 - node;
+    assert!(next % 512 <= 1 && second.stderr.is_empty(), "{next}: {:?}", second.stderr);
+}
+
+/// Containers often have no home folder, or one that is not writable.
+#[test]
+fn without_a_writable_home_the_error_suggests_alternatives() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let run = |arguments: &str, home: Option<&std::path::Path>| {
+        let mut command = idgen(arguments);
+        command.env_remove("IDGEN_STATE").env_remove("HOME");
+        let output = command.envs(home.map(|home| ("HOME", home))).output().unwrap();
+        (output.status.code(), String::from_utf8(output.stderr).unwrap())
+    };
+    let alternative = ", or use --node N --stateless to work without one\n";
+    for (home, code) in [(None, 2), (Some(file.path()), 1)] {
+        let (ended, message) = run("generate", home);
+        assert_eq!(ended, Some(code), "{message}");
+        assert!(
+            message.contains("; give --state DIR") && message.ends_with(alternative),
+            "{message}"
+        );
+        assert_eq!(run("generate --node 7 --stateless", home), (Some(0), String::new()));
+        // `node release` needs a state folder, so its error must not suggest --stateless.
+        let (_, message) = run("node release 7 --yes", home);
+        assert!(
+            message.contains("; give --state DIR") && !message.contains("stateless"),
+            "{message}"
+        );
+    }
+}

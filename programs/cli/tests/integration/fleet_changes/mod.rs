@@ -1,0 +1,16 @@
+//! What an operator does to a fleet, with the real command on real servers: no id and no number may
+//! come twice, and each refusal names the way to go on.
+//!
+//! `scripts/test stores` starts the servers. `scripts/test released` also builds the last release.
+
+mod identity;
+mod load;
+mod losses;
+mod machine;
+mod moves;
+mod ranges;
+mod released;
+mod reserves;
+mod servers;
+mod stalls;
+mod votes;

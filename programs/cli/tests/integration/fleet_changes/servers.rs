@@ -1,0 +1,95 @@
+//! The servers of the tests: the shared ones of `scripts/test`, and a Redis that a test can restart.
+
+use std::env;
+use std::net::{TcpStream, UdpSocket};
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use tempfile::{TempDir, tempdir};
+
+use super::machine::{Process, wait_until};
+
+/// The address of a fleet of its own on the shared server that this variable names.
+pub(crate) fn shared(variable: &str) -> String {
+    static FLEETS: AtomicU32 = AtomicU32::new(0);
+    let server = env::var(variable).unwrap_or_else(|_| panic!("{variable}: scripts/test stores"));
+    format!(
+        "{server}?idgen=changes{}x{}",
+        std::process::id(),
+        FLEETS.fetch_add(1, Ordering::Relaxed)
+    )
+}
+
+/// A fleet of its own on each kind of shared server.
+pub(crate) fn every_shared() -> [String; 5] {
+    ["POSTGRES", "MYSQL", "REDIS", "ETCD", "ZOOKEEPER"]
+        .map(|it| shared(&format!("IDGEN_TEST_{it}")))
+}
+
+/// A Redis without persistence.
+pub(crate) struct Redis {
+    process: Option<Process>,
+    port: u16,
+    folder: TempDir,
+    /// A UDP socket on the same port number. It keeps other tests from choosing the port.
+    _claim: UdpSocket,
+}
+
+impl Redis {
+    pub(crate) fn start() -> Self {
+        // These ports lie below those that the kernel gives to clients.
+        let is_free = |port: &u16| TcpStream::connect(("127.0.0.1", *port)).is_err();
+        let claim = |port| Some((port, UdpSocket::bind(("127.0.0.1", port)).ok()?));
+        let (port, claim) = (9_000..10_000).filter(is_free).find_map(claim).unwrap();
+        let mut redis = Self { process: None, port, folder: tempdir().unwrap(), _claim: claim };
+        redis.restart();
+        redis
+    }
+
+    pub(crate) fn address(&self) -> String {
+        format!("redis://127.0.0.1:{}", self.port)
+    }
+
+    /// Starts a replica, and cuts it off when it has the present data.
+    pub(crate) fn lagging_replica(&self) -> Self {
+        let replica = Self::start();
+        self.send("CONFIG SET repl-diskless-sync-delay 0");
+        replica.send(&format!("REPLICAOF 127.0.0.1 {}", self.port));
+        wait_until("the replica has the data", || replica.send("INFO").contains("link_status:up"));
+        replica.send("CONFIG SET masterauth wrong");
+        replica.send("CLIENT KILL TYPE master");
+        replica
+    }
+
+    /// Kills the server, promotes the replica, and moves that to this server's address.
+    pub(crate) fn fail_over(&mut self, mut replica: Self) {
+        assert!(replica.send("INFO").contains("link_status:down"));
+        self.kill();
+        assert_eq!(replica.send("REPLICAOF NO ONE"), "OK");
+        assert_eq!(replica.send(&format!("CONFIG SET port {}", self.port)), "OK");
+        self.process = replica.process.take();
+    }
+
+    pub(crate) fn kill(&mut self) {
+        self.process = None;
+    }
+
+    /// Kills the server, and starts it again with the data of the last `SAVE`, if there was one.
+    pub(crate) fn restart(&mut self) {
+        self.kill();
+        // Debian's redis-tools has the server's binary under this name.
+        let mut command = Command::new("redis-check-rdb");
+        command.arg0("redis-server").current_dir(&self.folder).stdout(Stdio::null());
+        command.args(["--bind", "127.0.0.1", "--save", "", "--port", &self.port.to_string()]);
+        self.process = Some(Process(command.spawn().unwrap()));
+        wait_until("Redis listens", || TcpStream::connect(("127.0.0.1", self.port)).is_ok());
+    }
+
+    /// Sends a command, and returns the answer.
+    pub(crate) fn send(&self, line: &str) -> String {
+        let mut command = Command::new("redis-cli");
+        command.args(["-p", &self.port.to_string()]).args(line.split(' '));
+        String::from_utf8(command.output().unwrap().stdout).unwrap().trim().into()
+    }
+}

@@ -1,0 +1,38 @@
+//! The integration tests of this crate. They form one program, so that they are linked once.
+
+#![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
+
+mod bench;
+mod command;
+mod first_start;
+#[cfg(all(unix, feature = "stores", feature = "serve"))]
+mod fleet_changes;
+mod input;
+#[cfg(feature = "migrate")]
+mod migrate;
+#[cfg(all(feature = "migrate", unix))]
+mod migrate_killed;
+mod namespaces;
+#[cfg(unix)]
+mod never_twice;
+mod plan;
+mod range;
+mod refusals;
+mod released;
+mod schemes;
+#[cfg(feature = "stores")]
+mod sequence;
+#[cfg(unix)]
+#[allow(dead_code, reason = "only the torture uses the rest")]
+#[path = "../../src/torture/skew.rs"]
+mod skew;
+mod sql;
+#[cfg(unix)]
+mod state_folder;
+#[cfg(feature = "stores")]
+mod store_check;
+#[cfg(unix)]
+mod torture;
+mod vectors;
+mod verify;
+mod width;

@@ -1,0 +1,103 @@
+//! Tests that all spellings of a scheme share their records, and that other overlaps get a warning.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use assert_cmd::Command;
+use assert_cmd::cargo::cargo_bin;
+use idgen::lease::{Ask, FileStore, Hold, Realm, Store, Wanted};
+use idgen::snowflake::{Snowflake, Twitter};
+use idgen::{Name, Scheme};
+
+/// Runs the command on this state folder. Returns whether it succeeded, and its standard error.
+fn run(folder: &Path, arguments: &str) -> (bool, String) {
+    let mut command = Command::new(cargo_bin!("idgen"));
+    command.env("IDGEN_STATE", folder).env_remove("IDGEN_STORE").env_remove("COLUMNS");
+    let output = command.args(arguments.split(' ')).output().unwrap();
+    (output.status.success(), String::from_utf8(output.stderr).unwrap())
+}
+
+/// Holds node id 7, with one recorded window.
+fn hold(folder: &Path, realm: Realm) -> Box<dyn Hold> {
+    let store = FileStore::new(folder).longest_window(Duration::from_millis(10));
+    let mut hold =
+        store.acquire(&realm, Wanted::This(realm.block(7, 0).unwrap()), &|_| ()).unwrap();
+    hold.grant(Ask { from: hold.begins(), length: 1 }).unwrap();
+    hold
+}
+
+#[test]
+fn flags_that_spell_out_a_scheme_share_its_node_ids() {
+    let folder = tempfile::tempdir().unwrap();
+    let schemes = [Scheme::of::<Snowflake>(), Scheme::of::<Twitter>()];
+    let _held = schemes.map(|scheme| hold(folder.path(), Realm::of(scheme)));
+    for flags in [
+        "--epoch 2020-01-01",
+        "--tick 1ms",
+        "--node-bits 10",
+        "--layout 41:10:12 --epoch 2020-01-01",
+        "twitter --epoch 2020-01-01",
+        "--epoch 1288834974657",
+    ] {
+        let (is_done, errors) = run(folder.path(), &format!("generate --node 7 {flags}"));
+        assert!(!is_done && errors.contains("node id 7"), "{flags}: {errors}");
+    }
+    assert!(run(folder.path(), "node show 7 --epoch 2020-01-01").0);
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 2);
+}
+
+#[test]
+fn records_under_a_fingerprint_stay_in_use() {
+    let folder = tempfile::tempdir().unwrap();
+    let earlier = Realm::by_layout(Scheme::of::<Snowflake>());
+    let _held = hold(folder.path(), earlier);
+    let (is_done, errors) = run(folder.path(), "generate --node 7 --epoch 2020-01-01");
+    assert!(!is_done && errors.contains("these flags mean snowflake"), "{errors}");
+    let (is_done, errors) = run(folder.path(), "generate");
+    assert!(is_done && errors.contains(earlier.namespace().as_str()), "{errors}");
+}
+
+/// Earlier versions read a node id's record only if it has the same names as the namespace's.
+#[test]
+fn a_namespace_accepts_other_names_and_keeps_its_own() {
+    let folder = tempfile::tempdir().unwrap();
+    drop(hold(folder.path(), Realm::of(Scheme::of::<Snowflake>()).named(Name::new("orders"))));
+    let generate = "generate --node 8 --namespace orders --layout 41:10:12 --epoch";
+    let (is_done, errors) = run(folder.path(), &format!("{generate} 2020-01-01"));
+    assert!(is_done, "{errors}");
+    let files = fs::read_dir(folder.path().join("orders")).unwrap().map(|it| it.unwrap().path());
+    let records: Vec<_> =
+        files.filter(|it| it.extension().is_some_and(|it| it == "json")).collect();
+    assert_eq!(records.len(), 3);
+    for record in records {
+        let text = fs::read_to_string(record).unwrap();
+        assert!(text.contains("snowflake") && text.contains("datacenter"), "{text}");
+    }
+    assert!(!run(folder.path(), &format!("{generate} 2020-01-02")).0);
+}
+
+#[test]
+fn only_namespaces_that_may_overlap_by_mistake_get_a_warning() {
+    let cases = [
+        ("twitter", "leaf", true),
+        ("snowflake", "--epoch 2021-01-01", true),
+        ("snowflake", "--node-bits 8", true),
+        ("snowflake", "twitter", false),
+        ("snowflake", "js53", false),
+        ("snowflake", "--namespace orders", false),
+        ("--namespace orders", "snowflake", false),
+    ];
+    // Each new namespace waits two seconds, so the cases run side by side.
+    std::thread::scope(|scope| {
+        for (first, second, is_warned) in cases {
+            scope.spawn(move || {
+                let folder = tempfile::tempdir().unwrap();
+                assert!(run(folder.path(), &format!("generate {first}")).0);
+                let (is_done, errors) = run(folder.path(), &format!("generate {second}"));
+                assert!(is_done, "{errors}");
+                assert_eq!(errors.contains("can be equal"), is_warned, "{second}: {errors}");
+            });
+        }
+    });
+}

@@ -1,0 +1,52 @@
+//! Tests the command's errors when something is wrong with the state folder or the output.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use assert_cmd::cargo::cargo_bin;
+
+/// Runs a shell command line in which `idgen` is the program under test. Returns the exit code,
+/// standard output and standard error.
+fn shell(folder: &Path, line: &str) -> (Option<i32>, String, String) {
+    let script = format!("idgen() {{ '{}' \"$@\"; }}\n{line}", cargo_bin!("idgen").display());
+    let output = Command::new("sh").arg("-c").arg(script).env("IDGEN_STATE", folder).output();
+    let output = output.unwrap();
+    let text = |bytes| String::from_utf8(bytes).unwrap();
+    (output.status.code(), text(output.stdout), text(output.stderr))
+}
+
+#[test]
+fn ids_for_a_closed_standard_output_are_an_error() {
+    let folder = tempfile::tempdir().unwrap();
+    let (code, _, errors) = shell(folder.path(), "idgen generate --node 7 --stateless >&-");
+    assert_eq!(code, Some(1));
+    assert!(errors.contains("standard output is closed"), "{errors}");
+    // Output that is redirected to /dev/null must not count as closed.
+    for null in [">/dev/null", "1<>/dev/null"] {
+        let line = format!("idgen generate --node 7 --stateless {null}");
+        assert_eq!(shell(folder.path(), &line), (Some(0), String::new(), String::new()));
+    }
+}
+
+#[test]
+fn too_many_open_files_are_not_taken_for_a_full_disk() {
+    let folder = tempfile::tempdir().unwrap();
+    let (code, _, errors) = shell(folder.path(), "ulimit -n 8; idgen generate");
+    assert_eq!(code, Some(1));
+    assert!(errors.contains("ulimit -n") && !errors.contains("make room"), "{errors}");
+}
+
+/// Truncates a node id's record, and checks that the remedy in the error message works.
+#[test]
+fn a_damaged_record_is_listed_and_released() {
+    let folder = tempfile::tempdir().unwrap();
+    assert_eq!(shell(folder.path(), "idgen generate --node 7").0, Some(0));
+    let record = folder.path().join("snowflake/node-7.json");
+    fs::File::options().write(true).open(record).unwrap().set_len(20).unwrap();
+    assert!(shell(folder.path(), "idgen node list").1.contains("record damaged"));
+    let (code, _, errors) = shell(folder.path(), "idgen generate --node 7");
+    assert!(code == Some(1) && errors.contains("idgen node release"), "{errors}");
+    assert_eq!(shell(folder.path(), "idgen node release 7 --yes").0, Some(0));
+    assert_eq!(shell(folder.path(), "idgen generate --node 7").0, Some(0));
+}

@@ -1,0 +1,37 @@
+//! `idgen torture` for a few seconds, with real processes.
+
+use assert_cmd::Command;
+use assert_cmd::cargo::cargo_bin;
+use serde_json::Value;
+
+fn torture(seconds: u64) -> Value {
+    let arguments = format!("torture --seconds {seconds} --processes 4 --seed 1 --json");
+    let mut command = Command::new(cargo_bin!("idgen"));
+    let output = command.args(arguments.split_whitespace()).output().unwrap();
+    let report: Value = serde_json::from_slice(&output.stdout)
+        .unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&output.stderr)));
+    let is_idle = report["found"]["ids"] == 0;
+    assert_eq!(output.status.code(), Some(i32::from(is_idle)), "{report:#}");
+    report
+}
+
+/// Each kind of fault must occur at least once, and on a busy machine a short run may not be
+/// enough. In that case the test runs again with a longer duration.
+#[test]
+fn a_short_torture_finds_no_duplicates() {
+    let is_done = |report: &Value| {
+        let done = ["started", "killed", "paused", "forked"].map(|what| &report["counts"][what]);
+        let ids = &report["found"]["ids"];
+        done.iter().all(|count| **count != 0) && ids.as_u64().is_some_and(|ids| ids > 1_000)
+    };
+    let reports = [4, 16, 64, 256].into_iter().map(torture);
+    let mut reports = reports.inspect(|report| assert_eq!(report["found"]["duplicates"], 0));
+    assert!(reports.any(|report| is_done(&report)), "some kind of fault never occurred");
+}
+
+#[test]
+fn schemes_without_node_ids_are_rejected() {
+    let output = Command::new(cargo_bin!("idgen")).args(["torture", "uuid-v4"]).output().unwrap();
+    assert_eq!(output.status.code(), Some(2));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("uuid-v4 generators use no node ids"));
+}

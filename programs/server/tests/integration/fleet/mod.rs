@@ -1,0 +1,11 @@
+//! Tests the Rust client against real server processes, while making servers and their store fail.
+//!
+//! `scripts/test serve` runs the ignored tests.
+
+mod client;
+mod failover;
+mod faults;
+mod load;
+mod process;
+mod sequences;
+mod wire;

@@ -1,0 +1,150 @@
+//! Clients that ask for too much, or are too slow.
+
+use std::io::Write;
+use std::thread;
+
+use idgen_testkit::eventually;
+use rustix::process::Signal;
+
+use super::peer::Peer;
+use super::running::Server;
+
+/// A configuration with enough memory for one answer to [`LARGE`], but not for two.
+pub(crate) const ONE_LARGE: &str = "max-batch = 300000\nanswer-memory-mib = 13\n";
+
+/// A request whose answer of 11 MB exceeds the buffers of a socket.
+pub(crate) const LARGE: &str = "GET /v1/ids/uuid-v4?count=300000 HTTP/1.1\r\n\r\n";
+
+#[test]
+fn a_rate_covers_both_protocols_and_changes_without_a_restart() {
+    let server = Server::start("rate = 1");
+    assert_eq!(server.get("/v1/ids/ulid?count=60").status, 200);
+    let refused = server.get("/v1/ids/ulid");
+    refused.assert_refused(429, "1 a second");
+    assert!(refused.header("retry-after").is_some());
+    assert!(Peer::connect(&server.redis).command("INCR a").starts_with("-TRYAGAIN"));
+
+    server.configure("max-batch = 5");
+    server.signal(Signal::HUP);
+    eventually(|| server.get("/v1/ids/ulid?count=5").status == 200);
+    server.get("/v1/ids/ulid?count=6").assert_refused(400, "5 ids at most");
+}
+
+#[test]
+fn one_request_takes_a_minute_of_the_rate_at_most() {
+    let server = Server::start("rate = 10");
+    server.get("/v1/sequences/a/numbers?count=10000000").assert_refused(400, "600 at most");
+    server.get("/v1/ids/ulid?count=601").assert_refused(400, "too_many_ids");
+    assert!(Peer::connect(&server.redis).command("INCRBY a 601").contains("600 at most"));
+    // A client of tinyid cannot ask for a smaller segment.
+    assert_eq!(server.get("/tinyid/id/nextSegmentIdSimple?bizType=a").text(), "0,120,600,1,0");
+}
+
+#[test]
+fn a_reload_forgives_no_debt() {
+    let server = Server::start("rate = 10");
+    assert_eq!(server.get("/v1/ids/ulid?count=600").status, 200);
+    assert_eq!(server.request("POST /v1/reload", "", "").status, 200);
+    assert_eq!(server.get("/v1/ids/ulid").status, 429);
+}
+
+#[test]
+fn a_server_at_its_limit_of_connections_is_live() {
+    let server = Server::start("max-connections = 1");
+    let mut first = Peer::connect(&server.redis);
+    assert_eq!(first.command("PING"), "+PONG");
+    // On a busy machine, the probe may come too late for the server's short wait.
+    eventually(|| server.get("/health/live").status == 200);
+    assert_eq!(server.get("/health/ready").status, 503);
+    assert_eq!(first.command("PING"), "+PONG");
+}
+
+#[test]
+fn a_connection_over_the_limit_gets_an_error() {
+    let server = Server::start("max-connections = 1");
+    let mut first = Peer::connect(&server.redis);
+    assert_eq!(first.command("PING"), "+PONG");
+    Peer::connect(&server.http).reply().assert_refused(503, "too many connections");
+    assert_eq!(Peer::connect(&server.redis).line(), "-ERR max number of clients reached");
+    drop(first);
+    eventually(|| server.get("/v1/ids/ulid").status == 200);
+}
+
+#[test]
+fn a_request_that_trickles_in_is_cut_off() {
+    let server = Server::start("client-timeout = '500ms'");
+    let starts = [(&server.http, "GET /", "408"), (&server.redis, "INCR ", "no complete request")];
+    for (address, start, words) in starts {
+        let mut client = Peer::connect(address);
+        let mut writer = client.send(start).0.get_ref().try_clone().unwrap();
+        let trickle = thread::spawn(move || eventually(|| writer.write_all(b"a").is_err()));
+        assert!(client.line().contains(words));
+        trickle.join().unwrap();
+    }
+}
+
+#[test]
+fn an_idle_connection_is_closed_unless_it_belongs_to_a_redis_client() {
+    let server = Server::start("idle-timeout = '200ms'");
+    let (mut redis, mut http) = (Peer::connect(&server.redis), Peer::connect(&server.http));
+    assert_eq!(redis.command("PING"), "+PONG");
+    // In a new state folder, the first id takes 2 s, far longer than the idle timeout. The request
+    // must still succeed, because time spent in the server does not count against the client.
+    assert_eq!(http.request("GET /v1/ids", "", "").status, 200);
+    assert_eq!(http.line(), "");
+    assert_eq!(redis.command("PING"), "+PONG");
+}
+
+#[test]
+fn unread_answers_are_limited_and_leave_room_for_single_ids() {
+    let server = Server::start(&format!("{ONE_LARGE}client-timeout = '10min'"));
+    let mut stuck = Peer::connect(&server.http);
+    assert_eq!(stuck.send(LARGE).head().status, 200);
+    server.get("/v1/ids/uuid-v4?count=50000").assert_refused(503, "13 MiB");
+    assert_eq!(server.get("/v1/ids/uuid-v4").status, 200);
+}
+
+#[test]
+fn the_memory_of_an_unread_answer_is_freed_after_the_timeout() {
+    let server = Server::start(&format!("{ONE_LARGE}client-timeout = '3s'"));
+    // Cover both code paths: the HTTP/1.1 request takes the server's fast path, and the HTTP/1.0
+    // request goes through hyper.
+    for request in [LARGE, &LARGE.replace("1.1", "1.0")] {
+        let mut stuck = Peer::connect(&server.http);
+        eventually(|| {
+            stuck = Peer::connect(&server.http);
+            stuck.send(request).head().status == 200
+        });
+        eventually(|| server.get("/v1/ids/uuid-v4?count=50000").status == 200);
+    }
+}
+
+#[test]
+fn a_transaction_is_limited_by_the_same_memory() {
+    let server = Server::start("max-batch = 1\nanswer-memory-mib = 1");
+    let mut client = Peer::connect(&server.redis);
+    client.send(format!("MULTI\n{}", "INCR a\n".repeat(5_000)));
+    assert!((0..5_000).any(|_| client.line().contains("1 MiB")));
+}
+
+#[test]
+fn oversized_and_malformed_requests_are_refused() {
+    let server = Server::start("");
+    let send = |bytes: &[u8]| Peer::connect(&server.http).send(bytes).reply();
+    let huge = send(b"POST /v1/ids HTTP/1.1\r\ncontent-length: 99999999999\r\n\r\n");
+    huge.assert_refused(413, "4 KiB");
+    assert_eq!(send(format!("GET / HTTP/1.1\r\nx: {}", "a".repeat(99_999)).as_bytes()).status, 431);
+    assert_eq!(send(b"\xff\xfeG\0E\0T\0 \0/\0\r\0\n\0").status, 400);
+}
+
+#[test]
+fn an_answer_does_not_lift_the_time_limit_of_an_unfinished_request() {
+    let server = Server::start("client-timeout = '3s'");
+    let mut redis = Peer::connect(&server.redis);
+    assert_eq!(redis.send("PING\r\nIN").line(), "+PONG");
+    let mut http = Peer::connect(&server.http);
+    http.send("POST /v1/ids HTTP/1.1\r\nexpect: 100-continue\r\ncontent-length: 7\r\n\r\n");
+    assert_eq!([http.line(), http.line()], ["HTTP/1.1 100 Continue", ""]);
+    http.reply().assert_refused(408, "the body did not come");
+    assert!(redis.line().contains("no complete request"));
+}

@@ -1,0 +1,77 @@
+//! Settings from environment variables and from files.
+
+use std::fs;
+
+use idgen_testkit::eventually;
+use rustix::process::Signal;
+use tempfile::TempDir;
+
+use super::running::{Server, command};
+
+#[test]
+fn variables_alone_set_up_a_server_and_a_reload_reads_its_token_again() {
+    let folder = TempDir::new().unwrap();
+    fs::write(folder.path().join("token"), "the-first-token\n").unwrap();
+    fs::write(folder.path().join("limits.toml"), "limits.max-batch = 5").unwrap();
+    let mut by_variables = command(folder.path());
+    by_variables.args(["--log-format", "json"]).envs([
+        ("IDGEN_LISTEN", "0"),
+        ("IDGEN_REDIS", "0"),
+        ("IDGEN_CONFIG", "limits.toml"),
+        ("IDGEN_TOKEN_FILE", "token"),
+        ("IDGEN_GENERATOR", "ulid,twitter"),
+        ("IDGEN_NODE", "77"),
+        ("IDGEN_WINDOW", "1s"),
+        ("IDGEN_ACCESS_LOG", "1"),
+        ("IDGEN_LOG_FORMAT", "text"),
+    ]);
+    let server = Server::run(folder, by_variables);
+    let ask = |count: u8, token: &str| {
+        let line = format!("GET /v1/ids?count={count}");
+        server.request(&line, &format!("authorization: Bearer {token}\r\n"), "")
+    };
+    assert_eq!(ask(5, "the-first-token").json()["scheme"], "ulid");
+    ask(6, "the-first-token").assert_refused(400, "5 ids at most");
+    assert!(server.log().contains(r#""token":"$IDGEN_TOKEN_FILE""#));
+    eventually(|| server.log().contains("twitter: node id 77"));
+
+    fs::write(server.folder.path().join("token"), "the-second-token").unwrap();
+    server.signal(Signal::HUP);
+    eventually(|| ask(1, "the-second-token").status == 200);
+    assert_eq!(ask(1, "the-first-token").status, 401);
+}
+
+#[test]
+fn a_wrong_variable_opens_nothing() {
+    let folder = TempDir::new().unwrap();
+    fs::write(folder.path().join("empty"), "").unwrap();
+    // The address is in use, so a server that accepts the variable ends too.
+    let occupant = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let public = format!("0.0.0.0:{}", occupant.local_addr().unwrap().port());
+    for (name, value, words) in [
+        ("IDGEN_ALLOW_ANONYMOUS", "false", "without a token"),
+        ("IDGEN_ALLOW_ANONYMOUS", "perhaps", "--allow-anonymous"),
+        ("IDGEN_ALLOW_HOST", "*", "a host's name"),
+        ("IDGEN_REDIS", "redis://app:hunter2@cache", "give a port"),
+        ("IDGEN_TOKEN_FILE", "", "--token-file"),
+        ("IDGEN_TOKEN_FILE", "empty", "8 or more"),
+        ("IDGEN_TOKEN_FILE", "hunter2hunter2", "--token-file: No such file"),
+    ] {
+        let output = command(folder.path()).env(name, value).args(["--listen", &public]).output();
+        let error = String::from_utf8(output.unwrap().stderr).unwrap();
+        assert!(error.contains(words) && !error.contains("hunter2"), "{name}={value}: {error}");
+    }
+}
+
+#[test]
+fn a_value_of_the_wrong_type_is_named_by_its_key() {
+    let server = Server::start("");
+    for (config, words) in [
+        ("rate = \"1000\"", "line 3, key limits.rate: expected a whole number"),
+        ("[tokens]\nshop = { secret = 'a=b', rate = '1' }", "key tokens.shop.rate"),
+        ("[anonymous]\nnamespaces = [\n  7]", "line 5, key anonymous.namespaces"),
+    ] {
+        server.configure(config);
+        server.request("POST /v1/reload", "", "").assert_refused(409, words);
+    }
+}

@@ -1,0 +1,70 @@
+//! Tests storing and loading ids with diesel on PostgreSQL and MariaDB. These tests link libpq and
+//! libmariadb, so they have their own binary.
+
+#[macro_use]
+#[path = "integration/diesel_checks/mod.rs"]
+mod diesel_checks;
+
+use diesel::prelude::*;
+use idgen::snowflake::{Discord, Snowflake};
+use idgen::uuid::UuidV7;
+use idgen_databases::{any, each_full, each_narrow, each_wide, fits_signed};
+
+checks!(postgres_integers: PgConnection, u64, BigInt);
+checks!(postgres_uuids: PgConnection, u128, Uuid);
+checks!(mysql_integers: MysqlConnection, u64, BigInt);
+checks!(mysql_unsigned: MysqlConnection, u64, Unsigned<BigInt>);
+checks!(mysql_binary: MysqlConnection, u128, Binary);
+
+/// Connects to a server of `scripts/test databases`.
+fn connect<C: Connection>(variable: &str) -> C {
+    C::establish(&idgen_databases::address(variable)).unwrap()
+}
+
+#[test]
+#[ignore = "needs servers: scripts/test databases"]
+fn postgres_each_scheme_in_its_column() {
+    let db = &mut connect("IDGEN_TEST_POSTGRES");
+    each_narrow!(S => postgres_integers::all::<S>(db, "BIGINT", any));
+    each_full!(S => postgres_integers::all::<S>(db, "BIGINT", fits_signed));
+    each_wide!(S => postgres_uuids::all::<S>(db, "UUID", any));
+}
+
+#[test]
+#[ignore = "needs servers: scripts/test databases"]
+fn postgres_foreign_values_are_refused() {
+    let db = &mut connect("IDGEN_TEST_POSTGRES");
+    let negative = "the column holds -1, but a";
+    postgres_integers::refuses::<Snowflake>(db, "-1::bigint", negative);
+    postgres_integers::refuses::<Discord>(db, "-1::bigint", negative);
+    let uuid = "'00000000-0000-4000-8000-000000000000'::uuid";
+    postgres_uuids::refuses::<UuidV7>(db, uuid, "field 'ver' holds 4, but must hold 7");
+    postgres_uuids::refuses::<UuidV7>(db, "'\\x00'::bytea", "the column holds 1 byte,");
+}
+
+#[test]
+#[ignore = "needs servers: scripts/test databases"]
+fn mysql_each_scheme_in_its_column() {
+    let db = &mut connect("IDGEN_TEST_MYSQL");
+    each_narrow!(S => mysql_integers::all::<S>(db, "BIGINT", any));
+    each_full!(S => mysql_integers::all::<S>(db, "BIGINT", fits_signed));
+    each_narrow!(S => mysql_unsigned::all::<S>(db, "BIGINT UNSIGNED", any));
+    each_full!(S => mysql_unsigned::all::<S>(db, "BIGINT UNSIGNED", any));
+    each_wide!(S => mysql_binary::all::<S>(db, "BINARY(16)", any));
+    each_wide!(S => mysql_binary::all::<S>(db, "VARBINARY(16)", any));
+}
+
+#[test]
+#[ignore = "needs servers: scripts/test databases"]
+fn mysql_foreign_values_are_refused() {
+    let db = &mut connect("IDGEN_TEST_MYSQL");
+    let signed = "CAST(-1 AS SIGNED)";
+    mysql_integers::refuses::<Snowflake>(db, signed, "the column holds -1, but a");
+    let unsigned = "CAST(18446744073709551615 AS UNSIGNED)";
+    let sign = "the column holds 18446744073709551615";
+    mysql_unsigned::refuses::<Snowflake>(db, unsigned, sign);
+    mysql_binary::refuses::<UuidV7>(db, "x'0102'", "the column holds 2 bytes");
+    mysql_binary::refuses::<UuidV7>(db, "UUID()", "the column holds 36 bytes");
+    let version = "x'00000000000040008000000000000000'";
+    mysql_binary::refuses::<UuidV7>(db, version, "field 'ver' holds 4, but must hold 7");
+}

@@ -1,0 +1,12 @@
+//! The integration tests of this crate. They form one program, so that they are linked once.
+
+#![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
+
+mod diesel;
+mod rusqlite;
+#[cfg(feature = "sea-orm")]
+mod sea_orm;
+mod sqlx08;
+mod sqlx09;
+mod tokio_postgres;
+mod utoipa;

@@ -1,0 +1,60 @@
+//! Tests storing and loading ids with rusqlite.
+
+use idgen::snowflake::Snowflake;
+use idgen::typed::TypedId;
+use idgen::uuid::UuidV7;
+use idgen::{Id, IdScheme};
+use idgen_databases::{Order, each_full, each_narrow, each_wide, edges, fits_signed, shuffled};
+use rusqlite::Connection;
+
+/// The ids that fit come back equal and in order, plain or typed. The others are refused.
+fn all<S: IdScheme>(column: &str) {
+    let db = Connection::open_in_memory().unwrap();
+    let create = format!("CREATE TABLE item (id {column} PRIMARY KEY, parent {column}) STRICT");
+    db.execute_batch(&create).unwrap();
+    let parent = |id: Id<S>| (u128::from(id) % 2 == 0).then_some(TypedId::<Order, S>::new(id));
+    for id in shuffled(edges::<S>()) {
+        let inserted = db.execute("INSERT INTO item VALUES (?, ?)", (id, parent(id)));
+        assert_eq!(inserted.is_ok(), fits_signed(&id), "{id}");
+        if let Err(error) = inserted {
+            assert!(error.to_string().contains("does not fit a signed 64-bit"), "{error}");
+        }
+    }
+    let mut select = db.prepare("SELECT id, parent FROM item ORDER BY id").unwrap();
+    let rows = select
+        .query_map((), |row| Ok((row.get(0)?, row.get::<_, Option<TypedId<Order, S>>>(1)?)))
+        .unwrap();
+    let found: Vec<(Id<S>, Option<_>)> = rows.map(Result::unwrap).collect();
+    let expected = edges::<S>().into_iter().filter(fits_signed).map(|id| (id, parent(id)));
+    assert_eq!(found, expected.collect::<Vec<_>>());
+    assert!(found.len() > 20);
+}
+
+fn refuses<S: IdScheme>(value: &str, expected: &str) {
+    let db = Connection::open_in_memory().unwrap();
+    let read = db.query_row(&format!("SELECT {value}"), (), |row| row.get::<_, Id<S>>(0));
+    let error = read.unwrap_err().to_string();
+    assert!(error.contains(expected), "{value}: {error}");
+}
+
+#[test]
+fn each_scheme_in_its_column() {
+    each_narrow!(S => all::<S>("INTEGER"));
+    each_full!(S => all::<S>("INTEGER"));
+    each_wide!(S => all::<S>("BLOB"));
+}
+
+#[test]
+fn foreign_values_are_refused() {
+    refuses::<Snowflake>("-1", "the column holds -1, but a");
+    refuses::<Snowflake>("'7'", "the column holds a text");
+    refuses::<Snowflake>("7.0", "the column holds a real number");
+    refuses::<Snowflake>("x'07'", "the column holds a blob");
+    refuses::<Snowflake>("NULL", "Invalid column type Null");
+    refuses::<UuidV7>("x'0102'", "the column holds 2 bytes");
+    refuses::<UuidV7>("7", "the column holds an integer");
+    refuses::<UuidV7>(
+        "x'00000000000040008000000000000000'",
+        "field 'ver' holds 4, but must hold 7",
+    );
+}

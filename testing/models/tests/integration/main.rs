@@ -1,0 +1,6 @@
+//! The integration tests of this crate. They form one program, so that they are linked once.
+
+mod fleet;
+mod reserve;
+mod verdicts;
+mod vote;

@@ -1,0 +1,61 @@
+//! Limits how long a test waits, so that a hang becomes a failure that names its line.
+
+use core::time::Duration;
+
+use idgen_core::clock::{Clock, SystemClock};
+
+/// So long that only a hang reaches it, even on a busy machine.
+const LIMIT: Duration = Duration::from_secs(120);
+
+/// Polls until the condition holds.
+///
+/// # Panics
+/// After two minutes.
+///
+/// # Example
+/// ```
+/// let worker = std::thread::spawn(|| 7);
+/// idgen_testkit::eventually(|| worker.is_finished());
+/// assert_eq!(worker.join().unwrap(), 7);
+/// ```
+#[track_caller]
+pub fn eventually(mut holds: impl FnMut() -> bool) {
+    let (deadline, mut pause) = (Deadline::start(), Duration::from_millis(1));
+    while !holds() {
+        deadline.check();
+        SystemClock.wait(pause);
+        pause = (pause * 2).min(Duration::from_millis(20));
+    }
+}
+
+/// The limit of [`eventually`], for a loop that works or awaits between its tries.
+#[derive(Clone, Copy, Debug)]
+pub struct Deadline(Duration);
+
+impl Deadline {
+    /// A deadline two minutes from now.
+    #[must_use]
+    pub fn start() -> Self {
+        Self(SystemClock.monotonic() + LIMIT)
+    }
+
+    /// Call this in each round of the loop.
+    ///
+    /// # Panics
+    /// If the deadline has passed.
+    #[track_caller]
+    pub fn check(self) {
+        assert!(SystemClock.monotonic() < self.0, "still waiting after {LIMIT:?}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    #[should_panic = "still waiting after 120s"]
+    fn a_deadline_that_has_passed_fails_the_test() {
+        Deadline(SystemClock.monotonic()).check();
+    }
+}

@@ -1,0 +1,31 @@
+//! Checks the structure of the whole workspace: no modules import each other, and no crate depends
+//! on a crate of a higher layer.
+//!
+//! The tests read the sources and the manifests as text, so that they see the code of all features
+//! and all systems. They rely on the format that rustfmt gives to the code.
+
+#![allow(clippy::unwrap_used, clippy::panic, reason = "a test ends where it fails")]
+
+mod circles;
+mod crates;
+mod modules;
+mod steps;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The path of a file or folder, given relative to the root of the workspace.
+fn in_workspace(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
+}
+
+fn read(file: &Path) -> String {
+    fs::read_to_string(file).unwrap_or_else(|error| panic!("{}: {error}", file.display()))
+}
+
+/// The folders of the workspace's default members.
+fn members() -> Vec<String> {
+    let manifest = read(&in_workspace("Cargo.toml"));
+    let list = manifest.split_once("\ndefault-members = [").unwrap().1.split_once(']').unwrap().0;
+    list.split('"').skip(1).step_by(2).map(str::to_owned).collect()
+}

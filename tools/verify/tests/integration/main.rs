@@ -1,0 +1,7 @@
+//! The integration tests of this crate. They form one program, so that they are linked once.
+
+#![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
+
+mod causes;
+mod explanations;
+mod model;

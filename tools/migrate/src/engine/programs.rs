@@ -14,6 +14,9 @@ use crate::session::Session;
 /// The keywords that come before a table's name.
 const BEFORE_TABLE: [&str; 3] = ["FROM", "JOIN", "UPDATE"];
 
+/// The words before parentheses in which a `*` may stand for any number of columns.
+const ANY_WIDTH: [&str; 7] = ["FROM", "JOIN", "AS", "count", "row_to_json", "to_json", "to_jsonb"];
+
 /// A trigger, a routine or a view.
 struct Program {
     /// The program's kind and name, for messages.
@@ -148,6 +151,22 @@ fn words(syntax: Syntax, text: &str) -> Vec<Word> {
     words
 }
 
+/// Leaves out each pair of parentheses that follows one of `openers`, with its contents.
+fn without_groups<'a>(words: impl Iterator<Item = &'a Word>, openers: &[&str]) -> Vec<&'a Word> {
+    let (mut kept, mut depth) = (Vec::new(), 0);
+    let opens = |word: &&Word| openers.iter().any(|opener| word.spells(opener));
+    for word in words {
+        if word.spells("(") && (depth > 0 || kept.last().is_some_and(opens)) {
+            depth += 1;
+        } else if depth == 0 {
+            kept.push(word);
+        } else if word.spells(")") {
+            depth -= 1;
+        }
+    }
+    kept
+}
+
 fn lower(text: &str) -> impl Iterator<Item = char> {
     text.chars().flat_map(char::to_lowercase)
 }
@@ -188,13 +207,14 @@ impl Program {
             let Some(start) = statement.iter().position(|word| word.spells("INTO")) else {
                 return false;
             };
-            let rest = &statement[start..];
+            let rest = without_groups(statement[start..].iter(), &["EXISTS"]);
             let has =
                 |names: &[&str]| rest.iter().any(|word| names.iter().any(|name| word.spells(name)));
-            let is_star = |pair: &[Word]| {
-                pair[1].spells("*") && ["SELECT", ".", ","].iter().any(|word| pair[0].spells(word))
+            let is_star = |pair: &[&Word]| {
+                pair[1].spells("*")
+                    && ["SELECT", "DISTINCT", ".", ","].iter().any(|word| pair[0].spells(word))
             };
-            rest.windows(2).any(is_star)
+            without_groups(rest.iter().copied(), &ANY_WIDTH).windows(2).any(is_star)
                 && (has(tables) || self.is_trigger_of(tables) && has(&["NEW", "OLD"]))
         })
     }
@@ -289,6 +309,13 @@ mod tests {
             ("INSERT INTO s.p VALUES (1)", true),
             ("INSERT INTO other SELECT * FROM p", true),
             ("INSERT INTO other SELECT count(*) * 2 FROM p", false),
+            ("INSERT INTO log (n) SELECT 1 WHERE EXISTS (SELECT * FROM p)", false),
+            ("INSERT INTO log SELECT * FROM other WHERE EXISTS (SELECT 1 FROM p)", false),
+            ("INSERT INTO log (n) SELECT x.n FROM (SELECT * FROM p) x", false),
+            ("INSERT INTO log (n) SELECT to_jsonb(p.*) FROM p", false),
+            ("INSERT INTO other SELECT * FROM (SELECT * FROM p) x", true),
+            ("INSERT INTO other SELECT EXISTS (SELECT (1)), p.* FROM p", true),
+            ("INSERT INTO other (SELECT * FROM p)", true),
             ("SELECT id FROM other", false),
             ("SELECT id_new AS id FROM p -- was id", false),
             ("SELECT o.id FROM p JOIN s.other o ON o.n = p.n", false),

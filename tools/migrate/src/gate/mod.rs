@@ -12,7 +12,8 @@ use idgen_core::UnixTime;
 
 use crate::backfill::{missing, missing_ids_check};
 use crate::check::{
-    Check, DUPLICATES, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES, SCHEMA, SHADOW, UNLINKED,
+    Check, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES, SCHEMA, SHADOW,
+    UNLINKED,
 };
 use crate::engine::{dialect, made_by_trigger, trigger_of};
 use crate::options::Options;
@@ -65,7 +66,7 @@ pub(crate) async fn before(
             // clients may already have been dropped.
             if !state.is_contracting() && !state.plan.widens() {
                 checks.push(old_writers(session, state, options).await?);
-                checks.extend(objects::key_default(&state.plan));
+                checks.extend(key_default(session, &state.plan).await?);
             }
             checks.extend(objects::dependents(session, &state.plan).await?);
         }
@@ -272,20 +273,11 @@ async fn old_writers(
     let plan = &state.plan;
     let sql = dialect(plan.engine);
     let lanes = plan.target.lanes()?;
-    let new = sql.new_column(&plan.target, &plan.key().new);
     let quiet = millis::of_duration(options.quiet);
     // Use the database's clock, because the times in the triggers' ids come from that clock.
     let since = UnixTime::from_millis(store::now(session).await?.saturating_sub(quiet));
     let tick = lanes.timebase().nearest_tick(since);
-    let least = lanes.scheme().format(lanes.least_of(tick)?).to_string();
-    let query = format!(
-        "SELECT count(*) FROM {} WHERE {} >= {} AND {}",
-        sql.table(plan, 0),
-        sql.quote(&new.name),
-        sql.write("?", &new),
-        made_by_trigger(sql, &lanes, &new)?
-    );
-    let count = session.number(&query, &[least.into()]).await?;
+    let count = inserted_without_new_id(session, plan, since).await?;
     let (rows, were) = (plural::rows(count), plural::form(count, "was", "were"));
     let mut found =
         format!("{rows} without a new id {were} written in the last {:?}", options.quiet);
@@ -309,6 +301,50 @@ async fn old_writers(
         found += &format!("; if no more writes have only old ids, {opens}");
     }
     Ok(Check::new(OLD_WRITERS, open, found))
+}
+
+/// Checks that no client relies on a default that the key loses in the last phase. Returns `None` if
+/// the old key has no default either.
+async fn key_default(session: &mut Session, plan: &Plan) -> Result<Option<Check>, Error> {
+    let (table, key) = (&plan.root().name, plan.key());
+    if key.column.default.is_none() {
+        return Ok(None);
+    }
+    if dialect(plan.engine).generates_keys(plan) {
+        let found = format!("{} of {table} gets a default that makes new ids", key.new);
+        return Ok(Some(Check::new(KEY_DEFAULT, true, found)));
+    }
+    let swapped = store::now(session).await? - watched_millis(session, plan).await?;
+    let count = inserted_without_new_id(session, plan, UnixTime::from_millis(swapped)).await?;
+    let found = format!(
+        "the database generates {} of {table}, but cannot generate {}, so an INSERT without a key \
+         will fail; {} came without a new id since the phase swapped: make sure that every client \
+         writes the new id",
+        key.column.name,
+        key.new,
+        plural::rows(count)
+    );
+    Ok(Some(Check::new(KEY_DEFAULT, count == 0, found)))
+}
+
+/// Counts the rows whose new id a trigger has generated since this time of the database's clock.
+async fn inserted_without_new_id(
+    session: &mut Session,
+    plan: &Plan,
+    since: UnixTime,
+) -> Result<i64, Error> {
+    let (sql, lanes) = (dialect(plan.engine), plan.target.lanes()?);
+    let new = sql.new_column(&plan.target, &plan.key().new);
+    let least = lanes.least_of(lanes.timebase().nearest_tick(since))?;
+    let least = lanes.scheme().format(least).to_string();
+    let query = format!(
+        "SELECT count(*) FROM {} WHERE {} >= {} AND {}",
+        sql.table(plan, 0),
+        sql.quote(&new.name),
+        sql.write("?", &new),
+        made_by_trigger(sql, &lanes, &new)?
+    );
+    session.number(&query, &[least.into()]).await
 }
 
 /// Returns how many milliseconds ago the migration entered `swapped`, by the database's clock.

@@ -1,6 +1,6 @@
 //! The checks for objects and columns of the app that a phase would break.
 
-use crate::check::{COLUMNS, Check, DEPENDENTS, KEY_DEFAULT, LOST, MISSING, READERS, UNLINKED};
+use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED};
 use crate::engine::{SAFEGUARD, dialect};
 use crate::schema::{self, Plan};
 use crate::session::Session;
@@ -110,23 +110,6 @@ pub(super) async fn column_counts(session: &mut Session, plan: &Plan) -> Result<
         true => Check::new(COLUMNS, true, "no trigger or routine relies on the number of columns"),
         false => Check::new(COLUMNS, false, found.join("; ")),
     })
-}
-
-/// Checks that an INSERT without a key still works after the last phase. Returns `None` if the old
-/// key has no default either.
-pub(super) fn key_default(plan: &Plan) -> Option<Check> {
-    let (table, key) = (&plan.root().name, plan.key());
-    key.column.default.as_ref()?;
-    let open = dialect(plan.engine).generates_keys(plan);
-    let found = match open {
-        true => format!("{} of {table} gets a default that makes new ids", key.new),
-        false => format!(
-            "the database generates {} of {table}, but cannot generate {}, so an INSERT without a \
-             key will fail: make sure that every client writes the new id",
-            key.column.name, key.new
-        ),
-    };
-    Some(Check::new(KEY_DEFAULT, open, found))
 }
 
 /// Checks that no column without a foreign key holds old ids, except for those that the operator

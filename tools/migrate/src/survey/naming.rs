@@ -22,6 +22,14 @@ pub(super) fn is_named_after(column: &str, table: &str, key: &str) -> bool {
     endings(column).iter().any(|ending| names.contains(ending))
 }
 
+/// Whether the table holds users and the column names one, as `created_by` and `author_id` do.
+pub(super) fn is_named_after_user(column: &str, table: &str) -> bool {
+    let noun = words_of(table).pop().unwrap_or_default();
+    let role = words_of(column).into_iter().rfind(|word| word != "id").unwrap_or_default();
+    singulars(&noun).any(|noun| ["user", "person"].contains(&&*noun))
+        && ["by", "author", "owner", "creator", "assignee"].contains(&&*role)
+}
+
 /// Returns the tables whose names fit a class best. `Forum::Post` gives `forum_posts` if that table
 /// exists, and otherwise `posts`.
 pub(super) fn tables_of_class<'a>(class: &str, tables: &'a [Table]) -> Vec<&'a Table> {

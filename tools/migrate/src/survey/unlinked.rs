@@ -2,14 +2,14 @@
 //! their references would be cut off in the last phase.
 //!
 //! The values decide. A UUID or a long number does not match an id by chance, so one match is
-//! enough. A small number does, so the column's name or the range of its values must agree too.
+//! enough. A small number does, so it closes a gate only if the column's name points to the table.
 //!
 //! A polymorphic column is judged once for each type, also after some of its types are declared.
 
 use idgen_core::shell::quoted;
 
 use super::links::{full_name, misfit};
-use super::naming::is_named_after;
+use super::naming::{is_named_after, is_named_after_user};
 use super::polymorphic::{Meaning, Type, guess_type_column, type_column, types};
 use super::sample::{Sample, follows_key, sample};
 use crate::Error;
@@ -220,12 +220,12 @@ impl Candidate<'_> {
         // The ids of other types may have hidden the references. The type column is only a guess,
         // so the evidence names the whole column.
         if matches!(hint, Hint::Referring)
-            && found.is_none()
+            && !found.as_ref().is_some_and(|it| it.is_likely)
             && let Some((types, one)) =
                 guess_type_column(session, catalog, plan, table, column).await?
         {
             let typed = self.weigh_type(session, types, &one).await?;
-            found = typed.map(|it| Evidence::new(it.is_likely, it.why));
+            found = typed.map(|it| Evidence::new(it.is_likely, it.why)).or(found);
         }
         Ok(Vec::from_iter(found))
     }
@@ -249,14 +249,20 @@ impl Candidate<'_> {
             Hint::Root => true,
             Hint::Other => return Ok(None),
             _ if ids * 10 < sample.values * 9 => return Ok(None),
-            Hint::Referring => true,
+            _ if is_named_after_user(&column.name, &plan.root().name) => true,
             Hint::Nothing if ids < SEVERAL => return Ok(None),
             Hint::Key if ids < MANY => return Ok(None),
-            _ if plan.key().column.kind != Kind::Integer => true,
-            _ => follows_key(session, plan, table, column).await?,
+            _ if sample.ids.iter().any(|id| id.parse::<i64>().is_err()) => true,
+            Hint::Nothing
+                if ids < MANY
+                    && plan.key().column.kind == Kind::Integer
+                    && !follows_key(session, plan, table, column).await? =>
+            {
+                return Ok(None);
+            }
+            _ => false,
         };
-        Ok((is_likely || ids >= MANY)
-            .then(|| Evidence::new(is_likely, self.why(is_likely, &sample))))
+        Ok(Some(Evidence::new(is_likely, self.why(is_likely, &sample))))
     }
 
     async fn weigh_type(

@@ -78,6 +78,12 @@ async fn inserts_without_a_key_work_after_the_end_or_close_the_gate(engine: Engi
             assert!(error.contains("`--accept key-default`"), "{error}");
             let breakages = migration.plan().breakages();
             assert!(breakages.iter().any(|breakage| breakage.name == "key-default"));
+            // If no such INSERT was seen, the check only warns.
+            let (_trial, mut unseen) = before_the_end(engine, key, target).await;
+            let mut checks = unseen.advance().await.unwrap().checks.into_iter();
+            assert!(
+                checks.any(|check| check.open && check.found.contains("without a key will fail"))
+            );
             continue;
         }
         advance_to(&mut migration, Phase::Contracted).await;

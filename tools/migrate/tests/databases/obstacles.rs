@@ -152,6 +152,26 @@ async fn mariadb_writers_of_new_ids_outlast_the_old_key() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a MariaDB: scripts/test migrate"]
+async fn mariadb_an_unsigned_key_with_millions_left_stops_the_plan_only_if_they_go_quickly() {
+    let schema = "CREATE TABLE p (id INT UNSIGNED AUTO_INCREMENT PRIMARY KEY, n INT); \
+        INSERT INTO p VALUES (3900000000, 0)";
+    let trial = Trial::new(Engine::MariaDb, schema).await;
+    trial.assert_finding("", "if they may run out").await;
+    let mut app = trial.database.session().await;
+    let inserts = async {
+        for id in (3_900_010_000_u32..).step_by(10_000) {
+            app.run(&format!("INSERT INTO p VALUES ({id}, 0)")).await.unwrap();
+            tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+        }
+    };
+    tokio::select! {
+        () = trial.assert_finding("room", "widen the key first") => {}
+        () = inserts => unreachable!(),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
 async fn mariadb_an_unsigned_key_that_would_run_out_must_be_widened_first() {
     let schema = "CREATE TABLE p (id INT UNSIGNED AUTO_INCREMENT PRIMARY KEY, n INT); \
         INSERT INTO p VALUES (4294967293, 0)";

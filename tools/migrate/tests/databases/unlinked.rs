@@ -48,10 +48,22 @@ async fn small_numbers_need_more_evidence(engine: Engine) {
     );
     let mut trial = Trial::new(engine, &schema).await;
     trial.wish.table = "posts".into();
-    assert_eq!(
-        stopping(&trial).await,
-        ["e.owner_id:owner_type=Blog::Post", "e.post_id", "e.topic"]
-    );
+    assert_eq!(stopping(&trial).await, ["e.owner_id:owner_type=Blog::Post", "e.post_id"]);
+    trial.assert_finding("", "e.topic may hold ids of posts").await;
+}
+
+async fn small_numbers_stop_the_plan_only_under_a_telling_name(engine: Engine) {
+    let rows = (1..=50).map(|n| format!("({n}, {n})")).collect::<Vec<_>>().join(", ");
+    for (table, stops) in [("acc", &[][..]), ("users", &["e.created_by"])] {
+        let schema = format!(
+            "CREATE TABLE e (id INT PRIMARY KEY, created_by INT); INSERT INTO e VALUES {rows}; \
+             CREATE TABLE {table} (id INT PRIMARY KEY); INSERT INTO {table} SELECT id FROM e"
+        );
+        let mut trial = Trial::new(engine, &schema).await;
+        trial.wish.table = table.into();
+        assert_eq!(stopping(&trial).await, stops);
+        trial.assert_finding("", "e.id may hold").await;
+    }
 }
 
 async fn a_reference_that_appears_later_closes_the_last_gate(engine: Engine) {
@@ -71,5 +83,6 @@ async fn a_reference_that_appears_later_closes_the_last_gate(engine: Engine) {
 every_engine!(
     uuids_give_a_reference_away_whatever_its_name,
     small_numbers_need_more_evidence,
+    small_numbers_stop_the_plan_only_under_a_telling_name,
     a_reference_that_appears_later_closes_the_last_gate
 );

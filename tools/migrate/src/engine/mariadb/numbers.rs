@@ -61,7 +61,8 @@ impl Numbers for MariaDb {
     }
 }
 
-/// Returns a finding if an unsigned AUTO_INCREMENT key is nearly used up.
+/// Returns a finding if an unsigned AUTO_INCREMENT key is nearly used up. The finding stops the
+/// plan if the key would not last for a day at the rate of one second's inserts.
 ///
 /// Every row needs an old id until the last phase. A signed key has its negative numbers for that.
 /// An unsigned key has nothing left, so all inserts would fail in the middle of the migration.
@@ -72,16 +73,22 @@ pub(super) async fn unsigned_runs_out(
     let (root, key) = (plan.root(), &plan.key().column);
     let counted = MariaDb.counted(session, root, key).await?;
     let full = counted.filter(|it| super::is_unsigned(&key.sql_type) && is_nearly_full(*it));
-    Ok(full.map(|(last, top)| {
-        let left = i64::try_from(top - last).unwrap_or(i64::MAX).max(0);
-        let what = format!(
-            "the unsigned key {} of {} has {} left, and each insert needs one until the migration \
-             ends: widen the key first, with --to bigint",
-            key.name,
-            root.name,
-            plural::counted_as(left, "number", "numbers")
-        );
-        Finding::stop(ROOM, what)
+    let Some((before, top)) = full else { return Ok(None) };
+    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    let last = MariaDb.counted(session, root, key).await?.map_or(before, |(last, _)| last);
+    // A second without an insert says little, so assume one a minute.
+    let in_a_day = ((last - before) * 86_400).max(1_440);
+    let left = i64::try_from(top - last).unwrap_or(i64::MAX).max(0);
+    let fact = format!(
+        "the unsigned key {} of {} has {} left, and each insert needs one until the migration ends",
+        key.name,
+        root.name,
+        plural::counted_as(left, "number", "numbers")
+    );
+    let way = "widen the key first, with --to bigint";
+    Ok(Some(match top - last < in_a_day {
+        true => Finding::stop(ROOM, format!("{fact}: {way}")),
+        false => Finding::care(format!("{fact}: if they may run out by then, {way}")),
     }))
 }
 

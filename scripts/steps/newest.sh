@@ -32,11 +32,12 @@ newest_rusqlite() (
     # 0.43 is the newest version with the trait that we implement. It needs a newer SQLite than
     # Debian has.
     run cargo add -q rusqlite@0.43 --features bundled
-    run cargo add -q sqlx@0.8 --no-default-features
+    run cargo add -q sqlx@0.8 --no-default-features --features mysql
     cat >src/lib.rs <<'RUST'
-//! The feature `sqlx-postgres` also enables sqlx's driver and its UUIDs.
+//! The feature `sqlx-postgres` also enables sqlx's driver, and UUIDs on both servers.
 pub fn bind(id: idgen::Id<idgen::uuid::UuidV7>) {
     let _ = sqlx::query::<sqlx::Postgres>("").bind(id).bind(sqlx::types::Uuid::from(id));
+    let _ = sqlx::query::<sqlx::MySql>("").bind(sqlx::types::Uuid::from(id));
 }
 RUST
     test_program

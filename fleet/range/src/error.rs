@@ -48,7 +48,7 @@ pub enum Error {
         /// The smallest next number that is accepted.
         least: u64,
     },
-    /// The caller tried to set a stopped sequence to a number that is not above the stored one. The
+    /// The caller tried to set a stopped sequence to a number that may have been issued. The
     /// error names no better number, because the store does not know one.
     #[error(
         "the sequence '{name}' is stopped, because {loss}, and this number is too low; the store \
@@ -83,11 +83,11 @@ pub enum Error {
     #[error(
         "the sequence '{name}' is in the folder {}, so a new one in this store would repeat its \
          numbers; move the folder's records with `idgen store move {} URL`; or stop the folder's \
-         programs, and continue above {} with `idgen sequence set`; or, if the two sequences are \
+         programs, and continue {} with `idgen sequence set`; or, if the two sequences are \
          unrelated, run `idgen sequence create --unrelated`",
         folder.display(),
         idgen_lease::shell::quoted(&folder.to_string_lossy()),
-        next.map_or("all numbers that they issued".into(), |next| format!("their next number, {next},"))
+        next.map_or("above all numbers that they issued".into(), |next| format!("at their next number, {next},"))
     )]
     InFolder {
         /// The sequence.

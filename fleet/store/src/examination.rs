@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use idgen_core::Name;
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_lease::StoreError;
 use idgen_lease::remote::Server;
 use idgen_range::{Entry, Error, SequenceStore};
 
@@ -40,30 +41,32 @@ impl RemoteStore {
         let is_barred = |it: &Finding| it.level == Level::Fault && it.topic == "rights";
         let has_answered = findings.iter().any(|it| it.topic == "losses");
         if has_answered && !(findings.iter().any(is_barred) && self.records().fleet().is_err()) {
-            findings.push(self.check_clock());
+            findings
+                .push(self.check_clock().unwrap_or_else(|error| fleet::failure("clock", &error)));
             findings.extend(fleet::findings(self.records(), Some(terms)));
             findings.extend(fleet::sequences(Arc::new(Unadmitted(self.clone()))));
         }
         sorted(findings)
     }
 
-    fn check_clock(&self) -> Finding {
+    /// Says how far the clocks of the server and this machine differ, if that is a fault.
+    pub(crate) fn clock_warning(&self) -> Option<String> {
+        let fault = self.check_clock().ok().filter(|it| it.level == Level::Fault)?;
+        Some(format!("{}; {}", fault.fact, fault.remedy?))
+    }
+
+    fn check_clock(&self) -> Result<Finding, StoreError> {
         let asked = SystemClock.wall();
-        let reading = self.connection.read(Name::new("check"), None);
+        let reading = self.connection.read(Name::new("check"), None)?;
         // The servers with one size of blocks have no request for their time. It comes in whole
         // seconds with an answer, or with a write.
         let is_coarse = self.connection.has_one_block_size();
-        match reading {
-            Ok(reading) if is_coarse && reading.server.is_none() => {
-                let fact = "the server shows its time only to a write";
-                Finding::unknown("clock", fact, "check again after `idgen store init`")
-            }
-            Ok(reading) => {
-                let step = Duration::from_secs(is_coarse.into());
-                fleet::clock(reading.now, asked, SystemClock.wall(), step)
-            }
-            Err(error) => fleet::failure("clock", &error),
+        if is_coarse && reading.server.is_none() {
+            let fact = "the server shows its time only to a write";
+            return Ok(Finding::unknown("clock", fact, "check again after `idgen store init`"));
         }
+        let step = Duration::from_secs(is_coarse.into());
+        Ok(fleet::clock(reading.now, asked, SystemClock.wall(), step))
     }
 }
 

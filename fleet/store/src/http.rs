@@ -6,13 +6,15 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use idgen_core::UnixTime;
 use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, DATE};
 use reqwest::redirect::Policy;
-use reqwest::{Client, ClientBuilder, Method, StatusCode};
+use reqwest::{Client, ClientBuilder, Method, StatusCode, Url};
 use serde_json::Value;
 
 use crate::client::Fault;
 use crate::tls::Certificates;
 
 const CONNECT_WITHIN: Duration = Duration::from_secs(1);
+
+const MOST_REDIRECTS: usize = 10;
 
 /// A client of a service that runs on one or more servers.
 pub(crate) struct Http {
@@ -39,8 +41,12 @@ impl Http {
     ) -> Result<Self, Fault> {
         #[cfg(feature = "tls")]
         install_ciphers();
-        // Following a redirect would turn a write into a GET, whose success says nothing.
-        let client = Client::builder().redirect(Policy::none());
+        let client = Client::builder().redirect(Policy::custom(|attempt| {
+            match may_follow(attempt.status(), attempt.previous(), attempt.url()) {
+                true => attempt.follow(),
+                false => attempt.stop(),
+            }
+        }));
         let client = client.connect_timeout(CONNECT_WITHIN).no_proxy();
         // Load the system's certificates only if a server uses HTTPS. Loading them is slow: it
         // takes longer than leasing a node id.
@@ -96,6 +102,17 @@ impl Http {
     }
 }
 
+/// Only 307 and 308 repeat a request; other redirects turn a write into a GET, whose success says
+/// nothing. The request may carry a password, so it must keep its host and its encryption.
+fn may_follow(status: StatusCode, previous: &[Url], to: &Url) -> bool {
+    let is_kept = |from: &Url| {
+        from.host() == to.host() && (from.scheme() == "http" || to.scheme() == "https")
+    };
+    matches!(status, StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT)
+        && previous.len() <= MOST_REDIRECTS
+        && previous.iter().all(is_kept)
+}
+
 /// Returns a function that gives an HTTP client these certificates.
 #[cfg(feature = "tls")]
 pub(crate) fn presenting(
@@ -140,7 +157,8 @@ fn install_ciphers() {
 async fn read(response: reqwest::Response) -> Result<Reply, Fault> {
     let status = response.status();
     if status.is_redirection() {
-        let why = "the server redirects, and idgen follows no redirects; correct the address";
+        let why = "the server redirects, and idgen follows no redirects but a few of status 307 or \
+                   308 that keep the host and the encryption; correct the address";
         return Err(format!("{status}: {why}").into());
     }
     let date = response.headers().get(DATE).and_then(|date| date.to_str().ok());
@@ -164,4 +182,27 @@ fn with_causes(error: reqwest::Error) -> Fault {
         cause = error.source();
     }
     text.into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_redirect_keeps_the_host_and_the_encryption_and_ends() {
+        for (from, hops, to, is_followed) in [
+            ("http://a/", 1, "https://a:2379/v3", true),
+            ("https://a/", 1, "https://a/v3", true),
+            ("https://a/", 1, "http://a/", false),
+            ("http://a/", 1, "http://b/", false),
+            ("http://a/", 11, "http://a/", false),
+        ] {
+            let (previous, to) = (vec![from.parse().unwrap(); hops], to.parse().unwrap());
+            assert_eq!(
+                may_follow(StatusCode::PERMANENT_REDIRECT, &previous, &to),
+                is_followed,
+                "{to}"
+            );
+        }
+    }
 }

@@ -134,7 +134,8 @@ impl Options {
                     options.theirs.push(option.into());
                 }
                 _ => {
-                    check_unknown(name, tls)?;
+                    let is_harmless = verifies(scheme, query) || turns_tls_off(name, value);
+                    check_unknown(name, Some(tls).filter(|_| !is_harmless))?;
                     options.ignored.push(name.into());
                 }
             }
@@ -172,8 +173,29 @@ fn set_once<T: PartialEq>(place: &mut Option<T>, value: T, what: &str) -> Result
     Ok(())
 }
 
-/// Refuses an unknown option that looks like one of ours, or concerns TLS.
-fn check_unknown(name: &str, tls: &str) -> Result<(), String> {
+/// Whether the address makes the client check the server's certificate. The last mode counts.
+fn verifies(scheme: &str, query: &str) -> bool {
+    let options = query.rsplit('&').filter_map(|option| option.split_once('='));
+    let mut modes = options.filter(|(name, _)| ["sslmode", "ssl-mode"].contains(name));
+    match scheme.split('+').next() {
+        Some("rediss" | "valkeys" | "etcds" | "kubernetess") => true,
+        Some("postgres" | "postgresql" | "mysql" | "mariadb") => {
+            modes.next().is_some_and(|(_, mode)| mode.to_lowercase().starts_with("verify"))
+        }
+        _ => false,
+    }
+}
+
+/// Whether an option asks for less protection, as `useSSL=false` does. `insecure=false` asks for more.
+fn turns_tls_off(name: &str, value: &str) -> bool {
+    let negations = ["insecur", "skip", "trust", "allow", "accept", "disab", "ignor", "no"];
+    ["false", "0", "no", "off", "disable", "disabled"].contains(&&*value.to_lowercase())
+        && !negations.iter().any(|negation| name.to_lowercase().contains(negation))
+}
+
+/// Refuses an unknown option that looks like one of ours. With the advice `tls`, also refuses one
+/// that concerns TLS.
+fn check_unknown(name: &str, tls: Option<&str>) -> Result<(), String> {
     let letters =
         name.chars().filter(char::is_ascii_alphanumeric).collect::<String>().to_lowercase();
     let is_near = |ours: &&str| strsim::osa_distance(&letters, ours) <= 1 + ours.len() / 7;
@@ -181,6 +203,7 @@ fn check_unknown(name: &str, tls: &str) -> Result<(), String> {
     if let Some(ours) = OURS.into_iter().find(is_near).or_else(by_stem) {
         return Err(format!("there is no option '{name}'; write {ours}, or remove it"));
     }
+    let Some(tls) = tls else { return Ok(()) };
     if TLS_STEMS.iter().any(|stem| letters.contains(stem)) || ["ca", "cafile"].contains(&&*letters)
     {
         return Err(format!("the option '{name}' would have no effect; {tls}"));
@@ -219,11 +242,27 @@ mod tests {
             ("mysql", "verifyServerCertificate=true", "ssl-mode"),
             ("postgres", "ssl=true", "sslmode"),
             ("postgres", "channel_binding=require", "sslmode"),
+            ("postgres", "sslmode=require&channel_binding=require", "sslmode"),
+            ("mysql", "trustServerCertificate=false", "ssl-mode"),
+            ("redis", "sslmode=verify-full", "rediss://"),
             ("redis", "tls=true", "rediss://"),
             ("etcd", "cacert=ca.pem", "etcds://"),
         ] {
             let error = Options::read(scheme, query).unwrap_err();
             assert!(error.contains(way), "{query}: {error}");
+        }
+    }
+
+    #[test]
+    fn an_unknown_option_for_tls_is_ignored_if_no_verification_depends_on_it() {
+        for (scheme, query, name) in [
+            ("postgres", "channel_binding=require&sslmode=verify-full", "channel_binding"),
+            ("postgres", "channel_binding=disable", "channel_binding"),
+            ("mysql", "useSSL=false", "useSSL"),
+            ("mysql", "ssl-mode=VERIFY_IDENTITY&useSSL=true", "useSSL"),
+            ("rediss", "ssl_cert_reqs=required", "ssl_cert_reqs"),
+        ] {
+            assert_eq!(Options::read(scheme, query).unwrap().ignored, [name]);
         }
     }
 

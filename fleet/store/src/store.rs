@@ -271,7 +271,7 @@ impl RemoteStore {
     }
 
     /// What an operator should know at the start of a process: options of the address that have no
-    /// effect, and losses that cannot be noticed on this server.
+    /// effect, losses that cannot be noticed on this server, and clocks that are seconds apart.
     ///
     /// The call may wait a few seconds for the server. If the server does not answer, only the
     /// warnings about the address are returned.
@@ -281,7 +281,8 @@ impl RemoteStore {
         let ignored =
             ignored.map(|name| format!("the option '{name}' in the address has no effect"));
         let found = self.connection.query("inspect the server", Client::warnings);
-        ignored.chain(found.unwrap_or_default()).collect()
+        let clock = found.is_ok().then(|| self.clock_warning()).flatten();
+        ignored.chain(found.unwrap_or_default()).chain(clock).collect()
     }
 
     pub(crate) fn failed(&self, doing: &'static str, fault: Fault) -> StoreError {

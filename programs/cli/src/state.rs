@@ -80,8 +80,8 @@ impl State {
         })?;
         if self.is_variable_blank() && !HAS_NOTED_BLANK.swap(true, Relaxed) {
             note(&format!(
-                "{STORE_VARIABLE} is empty, so node ids are unique within {} only; set it to the \
-                 address of a server, or unset it",
+                "{STORE_VARIABLE} is empty, so node ids and numbers are unique within {} only; set \
+                 it to the address of a server, or unset it",
                 folder.display()
             ));
         }

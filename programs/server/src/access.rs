@@ -32,7 +32,7 @@ pub(crate) enum Source {
     Direct,
     /// A proxy has added a forwarding header.
     Proxy,
-    /// The server listens on loopback, and the request names another host. A proxy may have passed
+    /// The server listens on loopback, and a browser names another host. A proxy may have passed
     /// that name on, or a web page may have made its own name resolve to loopback (DNS rebinding).
     UnknownHost,
     /// The operator has named the hosts, and the request names another one.
@@ -176,13 +176,20 @@ impl Caller {
         self.charge(count)
     }
 
+    /// The most that the rate allows in one request. A token pays for a large request by waiting.
+    /// Clients without one share their rate, so the debt of one would lock out all others.
+    pub(crate) fn largest_batch(&self) -> u64 {
+        self.rate.as_ref().filter(|_| !self.has_token).map_or(u64::MAX, Rate::per_minute)
+    }
+
     /// Counts ids or numbers against the caller's rate limit, and fails if the limit is exceeded.
     pub(crate) fn charge(&self, count: u64) -> Result<(), Refusal> {
         let Some(rate) = &self.rate else { return Ok(()) };
-        let (limit, most) = (rate.per_second, rate.largest_batch());
+        let (limit, most) = (rate.per_second, self.largest_batch());
         if count > most {
             return Err(Reason::TooManyIds.because(format!(
-                "the rate is limited to {limit} a second, so a request may take {most} at most"
+                "the rate is limited to {limit} a second, so a request without a token may take \
+                 {most} at most"
             )));
         }
         rate.take(count, SystemClock.monotonic()).map_err(|wait| {

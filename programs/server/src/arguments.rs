@@ -1,10 +1,13 @@
 //! The flags of the server.
 
+use std::ffi::OsStr;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use clap::builder::BoolishValueParser;
+use clap::builder::{BoolishValueParser, TypedValueParser};
+use clap::parser::ValueSource;
+use clap::{Arg, Command};
 use idgen::Recipe;
 use idgen::config::parse_window;
 
@@ -70,8 +73,8 @@ pub struct Arguments {
     #[arg(env = "IDGEN_ALLOW_HOST")]
     pub(crate) allowed_hosts: Vec<String>,
     /// Node id of all generators, such as the index of a StatefulSet's pod [default: a free one]
-    #[arg(long, value_name = "N", env = "IDGEN_NODE")]
-    pub(crate) node: Option<u64>,
+    #[arg(long, value_name = "N", value_parser = NodeParser, env = "IDGEN_NODE")]
+    node: Option<Node>,
     /// Renew all leases even while the server is idle, so that no request has to wait for the store
     #[arg(long, value_parser = BoolishValueParser::new(), env = "IDGEN_ALWAYS_RENEW")]
     pub(crate) always_renew: bool,
@@ -107,6 +110,9 @@ pub struct Arguments {
     pub(crate) access_log: bool,
 }
 
+/// A node id, or `None` if `IDGEN_NODE` holds something else, such as a host's name.
+type Node = Option<u64>;
+
 #[derive(clap::ValueEnum, Clone, Copy, Debug, Default)]
 pub(crate) enum LogLevel {
     Error,
@@ -134,6 +140,14 @@ impl Arguments {
         values.collect()
     }
 
+    pub(crate) const fn node(&self) -> Option<u64> {
+        self.node.flatten()
+    }
+
+    pub(crate) const fn ignores_node_variable(&self) -> bool {
+        matches!(self.node, Some(None))
+    }
+
     pub(crate) const fn names_generator(&self) -> bool {
         !self.generators.is_empty()
     }
@@ -142,6 +156,36 @@ impl Arguments {
     pub(crate) fn public_address(&self) -> Option<SocketAddr> {
         let mut addresses = [self.listen].into_iter().chain(self.redis);
         addresses.find(|address| !address.ip().to_canonical().is_loopback())
+    }
+}
+
+/// Requires a number from the flag, but not from the variable, which may have another use.
+#[derive(Clone)]
+struct NodeParser;
+
+impl TypedValueParser for NodeParser {
+    type Value = Node;
+
+    fn parse_ref(
+        &self,
+        command: &Command,
+        flag: Option<&Arg>,
+        text: &OsStr,
+    ) -> Result<Node, clap::Error> {
+        clap::value_parser!(u64).parse_ref(command, flag, text).map(Some)
+    }
+
+    fn parse_ref_(
+        &self,
+        command: &Command,
+        flag: Option<&Arg>,
+        text: &OsStr,
+        source: ValueSource,
+    ) -> Result<Node, clap::Error> {
+        match self.parse_ref(command, flag, text) {
+            Err(_) if source == ValueSource::EnvVariable => Ok(None),
+            parsed => parsed,
+        }
     }
 }
 

@@ -73,14 +73,14 @@ impl Generators {
         };
         let with_node = |mut recipe: Recipe| {
             recipe.settings.node =
-                arguments.node.filter(|_| recipe.needs_node()).or(recipe.settings.node);
+                arguments.node().filter(|_| recipe.needs_node()).or(recipe.settings.node);
             recipe
         };
         let values = values.into_iter().chain(default);
         let named = values.map(|value| Ok((value, with_node(recipe(value)?))));
         let named: Vec<_> = named.collect::<Result<_, Error>>()?;
         for &(value, recipe) in &named {
-            if arguments.node.is_some() {
+            if arguments.node().is_some() {
                 recipe.check().map_err(|error| Error::usage(format!("--node: {error}")))?;
             }
             // The operator may serve an old layout beside its successor.

@@ -1,7 +1,7 @@
 //! A rate limit in ids per second, implemented as a token bucket in one atomic integer.
 //!
 //! A batch may be larger than the bucket. The caller then goes into debt, and has to wait longer
-//! for its next batch. The debt is limited, so that one request cannot block a token for long.
+//! for its next batch.
 
 use std::num::NonZeroU64;
 use std::sync::Arc;
@@ -10,9 +10,6 @@ use std::time::Duration;
 
 /// One second in nanoseconds. The bucket holds as many ids as the rate allows in this time.
 const SECOND_NANOS: u64 = 1_000_000_000;
-
-/// One batch may cost this many seconds of the rate.
-const LONGEST_DEBT_SECONDS: u64 = 60;
 
 /// Clones share one bucket.
 #[derive(Clone, Debug)]
@@ -28,8 +25,8 @@ impl Rate {
         Self { per_second, full_at: old.map(|old| Arc::clone(&old.full_at)).unwrap_or_default() }
     }
 
-    pub(crate) const fn largest_batch(&self) -> u64 {
-        self.per_second.get().saturating_mul(LONGEST_DEBT_SECONDS)
+    pub(crate) const fn per_minute(&self) -> u64 {
+        self.per_second.get().saturating_mul(60)
     }
 
     /// Takes `count` ids from the bucket. If the bucket is empty, returns how long to wait.

@@ -69,6 +69,9 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
     let mut signals =
         Signals::new().map_err(|error| Error::data(format!("cannot handle signals: {error}")))?;
     let connections = listen(arguments, service)?;
+    if arguments.ignores_node_variable() {
+        warn!("IDGEN_NODE is not a number, so it is ignored; set it to a node id, or remove it");
+    }
     // The call may wait for the store, which must not delay the start.
     let place = service.place.clone();
     tokio::task::spawn_blocking(move || place.warnings().iter().for_each(|line| warn!("{line}")));

@@ -10,6 +10,7 @@ use idgen_core::UnixTime;
 
 use crate::format::Format;
 use crate::habits::either;
+use crate::java::JAVA;
 use crate::known::{find, formats};
 use crate::radix::entropy;
 use crate::reading::{Reading, readings};
@@ -97,6 +98,19 @@ impl Guesser {
             reading.probability = (cost - own).exp2();
         }
         Single { text: text.id, readings, cost }
+    }
+}
+
+/// If the most probable reading is of a library that copies Twitter's layout and epoch, moves the
+/// reading of `twitter` before it. Both give the same fields, and `twitter` is the scheme's name.
+/// [`Certainty`] then lists the library as alike.
+pub fn put_layout_first(ranked: &mut [Reading<'_>]) {
+    let Some(best) = ranked.first() else { return };
+    let is_original = |it: &Reading<'_>| it.format.name() == "twitter" && it.time == best.time;
+    if JAVA.iter().any(|library| library.name() == best.format.name())
+        && let Some(at) = ranked.iter().position(is_original)
+    {
+        ranked[..=at].rotate_right(1);
     }
 }
 

@@ -48,7 +48,7 @@ pub use codec::{Codec, is_usual_uuid};
 pub use decoded::Value;
 pub use fit::{Dated, Fit, fit};
 pub use format::Format;
-pub use guesser::Guesser;
+pub use guesser::{Guesser, put_layout_first};
 pub use known::{find, formats};
 pub use presets::PRESETS;
 pub use reading::{Reading, read};

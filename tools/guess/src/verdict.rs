@@ -43,7 +43,7 @@ pub struct Verdict {
 
 impl<'f> Certainty<'f> {
     /// Returns how certain the first reading is. `ranked` must list the most probable reading
-    /// first.
+    /// first, or one with the same time.
     #[must_use]
     pub fn of(ranked: &[Reading<'f>]) -> Self {
         Self::with(ranked, |best, other| best.time.is_some() && best.time == other.time)
@@ -63,12 +63,13 @@ impl<'f> Certainty<'f> {
             Self { probability: 0.0, rivals: Vec::new(), alike: Vec::new(), unknown: 1.0 };
         let Some((best, others)) = ranked.split_first() else { return found };
         found.probability = best.probability;
+        let greatest = ranked.iter().map(|it| it.probability).fold(0.0, f64::max);
         for other in others {
             let agrees = agree(best, other);
             if agrees {
                 found.probability = (found.probability + other.probability).min(1.0);
             }
-            if other.probability >= best.probability * RIVAL_RATIO {
+            if other.probability >= greatest * RIVAL_RATIO {
                 let names = if agrees { &mut found.alike } else { &mut found.rivals };
                 names.push(other.format.name());
             }

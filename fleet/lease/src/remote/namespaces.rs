@@ -13,9 +13,14 @@ use crate::{Block, StoreError};
 /// The most attempts at a step that can conflict with other clients.
 pub(crate) const TRIES: u32 = 20;
 
-/// How far the clocks of a client and a server may differ when the client records a loss. The time
-/// of a loss decides where all later windows begin, so one clock alone is not trusted with it.
+/// How far a server's clock may be ahead of a client's when the client records a loss. The time of
+/// a loss decides where all later windows begin, so one clock alone is not trusted with it.
 pub const CLOCKS_AGREE_WITHIN: Duration = Duration::from_secs(5);
+
+/// How far the client's clock may be ahead instead. The wait after a loss counts from the later
+/// clock, so no id repeats, but the whole fleet waits that much longer. A client that is farther
+/// ahead would be past the end of every window of the usual length.
+const CLIENT_AHEAD_WITHIN: Duration = Duration::from_secs(11);
 
 /// A [`Reading`], with this machine's wall time before and after the request.
 pub(crate) struct Timed {
@@ -106,7 +111,7 @@ impl Namespaces {
         let within = CLOCKS_AGREE_WITHIN.max(margins.max_skew + margins.server_skew);
         let (way, from) = if now > after(read.answered, within) {
             ("ahead of", read.answered)
-        } else if after(now, within) < read.asked {
+        } else if after(now, within.max(CLIENT_AHEAD_WITHIN)) < read.asked {
             ("behind", read.asked)
         } else {
             return Ok(());

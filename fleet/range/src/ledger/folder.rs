@@ -22,9 +22,11 @@ impl Ledger {
             _ if has_moved(&folder) => Ok(()),
             Ok(Decoded::Intact(old)) if !old.kind.reuses_numbers() => {
                 let stride = self.options.stride.unwrap_or(Stride::ALL);
+                // A stopped sequence may have issued its stored number.
+                let least = old.next.saturating_add(old.history.stopped.into());
                 if !stride.overlaps(old.stride()) {
                     Ok(())
-                } else if first.is_none_or(|first| first <= old.next) {
+                } else if first.is_none_or(|first| first < least) {
                     Err(in_folder((!old.history.stopped).then_some(old.next)))
                 } else {
                     old.check_stride(stride)

@@ -194,9 +194,12 @@ impl Ledger {
                 before.check_stride(new.stride())?;
             }
             match old {
-                // The stored number is only a lower bound. To continue exactly there is to declare
-                // that nothing was lost, which is what `resume` is for.
-                Some((old, Some(Error::Stopped { loss, .. }))) if new.next <= old.next => {
+                // To continue at the stored number is to declare that nothing was lost. As for
+                // `resume`, that is refused if more than a restart speaks against it.
+                Some((old, Some(Error::Stopped { loss, .. })))
+                    if new.next < old.next
+                        || new.next == old.next && loss != Loss::NewIncarnation =>
+                {
                     Err(Error::TooLow { name: name.into(), loss })
                 }
                 Some((old, _)) if new.next < old.next => {

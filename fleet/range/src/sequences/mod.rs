@@ -147,8 +147,8 @@ impl Sequences {
     /// # Errors
     /// If the name is invalid, or `next` is greater than the sequence's [limit](Options::limit).
     /// Also if the store or this process knows that `next` has already been reserved, or if
-    /// [`Options::stride`] has numbers that the sequence's stride lacks. A stopped sequence needs a
-    /// number above the stored one; to continue exactly there, call [`resume`](Self::resume).
+    /// [`Options::stride`] has numbers that the sequence's stride lacks. A stopped sequence accepts its
+    /// stored number only where [`resume`](Self::resume) would, and with the same risk.
     pub fn set_next(&self, name: &str, next: u64) -> Result<(), Error> {
         self.set(name, next, None, false)
     }

@@ -9,12 +9,12 @@ use crate::faulty::Store;
 use crate::{take, tens};
 
 #[test]
-fn a_stopped_sequence_names_no_number_and_is_not_set_to_its_stale_one() {
+fn a_stopped_sequence_names_no_number_and_is_not_set_below_its_stale_one() {
     let store = Store::new();
     let user = store.process();
     user.create("orders", 1_001).unwrap();
     store.faults.incarnation.store(1, SeqCst);
-    for (process, next) in [(&user, 500), (&store.process(), 500), (&store.process(), 1_001)] {
+    for (process, next) in [(&user, 500), (&store.process(), 500), (&store.process(), 1_000)] {
         let error = process.set_next("orders", next).unwrap_err();
         assert!(matches!(error, Error::TooLow { loss: Loss::NewIncarnation, .. }), "{error}");
         assert!(!error.to_string().contains(char::is_numeric), "{error}");
@@ -23,6 +23,16 @@ fn a_stopped_sequence_names_no_number_and_is_not_set_to_its_stale_one() {
     assert_eq!(store.process().resume().unwrap()[0].next, 1_001);
     assert_eq!(take(&user, 1), Ok(1_001));
     user.open_or_create("new").unwrap();
+}
+
+#[test]
+fn after_a_restart_a_sequence_is_set_to_its_stored_number() {
+    let store = Store::new();
+    let user = store.process();
+    user.create("orders", 1_001).unwrap();
+    store.faults.incarnation.store(1, SeqCst);
+    user.set_next("orders", user.status("orders").unwrap().next).unwrap();
+    assert_eq!(take(&user, 1), Ok(1_001));
 }
 
 #[test]
@@ -114,7 +124,7 @@ fn a_sequence_of_the_folder_does_not_begin_again_in_another_store() {
     let new = with(tens());
     for refused in [
         new.open_or_create("orders").map(drop),
-        new.create("orders", 500).map(drop),
+        new.create("orders", 499).map(drop),
         new.set_next("orders", 7),
         new.take_unbuffered("orders", 1).map(drop),
     ] {
@@ -123,7 +133,7 @@ fn a_sequence_of_the_folder_does_not_begin_again_in_another_store() {
     assert!(moving::survey(&*store).unwrap().is_blank);
     assert!(matches!(new.set_next("odd", 900), Err(Error::WiderStride { .. })));
     with(tens().stride(Stride::EVEN)).open_or_create("odd").unwrap();
-    new.check_folder("orders", Some(501)).unwrap();
+    new.check_folder("orders", Some(500)).unwrap();
 
     moving::seal(&*files).unwrap();
     assert!(new.check_folder("orders", None).is_err());

@@ -46,8 +46,9 @@ fn a_process_that_sees_a_restored_backup_stops_all_others() {
     assert_eq!(take(&witness, 1), Ok(1));
     fs::write(store.record("orders"), backup).unwrap();
     assert_eq!([take(&witness, 20), take(&store.process(), 1)], [Err(Loss::Forgotten); 2]);
-    let too_low = store.process().set_next("orders", 5);
-    assert!(matches!(too_low, Err(Error::TooLow { .. })));
+    for next in [5, store.process().status("orders").unwrap().next] {
+        assert!(matches!(store.process().set_next("orders", next), Err(Error::TooLow { .. })));
+    }
 }
 
 #[test]

@@ -3,10 +3,17 @@
 use crate::address::Address;
 use crate::client::Fault;
 
+const OPTIONS: [&str; 4] = ["sslrootcert", "ssl-root-cert", "ssl-ca", "sslca"];
+
+/// Whether the address names an authority. A mode that requires TLS must then verify it, as in libpq.
+pub(super) fn is_named(address: &Address) -> bool {
+    OPTIONS.iter().any(|option| address.option(option).is_some())
+}
+
 /// Fails if sqlx would ignore the authority, or would report its missing file as a fault of the
 /// network. `verifies` is whether the address's mode checks certificates, and `mode` is one that does.
 pub(super) fn check(address: &Address, verifies: bool, mode: &str) -> Result<(), Fault> {
-    for option in ["sslrootcert", "ssl-root-cert", "ssl-ca", "sslca"] {
+    for option in OPTIONS {
         let Some(path) = address.option(option) else { continue };
         if !verifies {
             return Err(format!("{option} would have no effect; add {mode}, or remove it").into());

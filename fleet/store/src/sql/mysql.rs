@@ -82,7 +82,12 @@ impl Engine for MySql {
 
 /// The settings for the host of an address that begins with `scheme`.
 pub(crate) fn host(scheme: &str, address: &Address) -> Result<MySqlConnectOptions, Fault> {
-    let options: MySqlConnectOptions = address.url().replacen(scheme, "mysql", 1).parse()?;
+    let mut options: MySqlConnectOptions = address.url().replacen(scheme, "mysql", 1).parse()?;
+    if matches!(options.get_ssl_mode(), MySqlSslMode::Required)
+        && super::authority::is_named(address)
+    {
+        options = options.ssl_mode(MySqlSslMode::VerifyCa);
+    }
     let verifies =
         matches!(options.get_ssl_mode(), MySqlSslMode::VerifyCa | MySqlSslMode::VerifyIdentity);
     super::authority::check(address, verifies, "ssl-mode=VERIFY_IDENTITY")?;

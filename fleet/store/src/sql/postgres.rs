@@ -92,10 +92,15 @@ pub(crate) fn hosts(address: &Address) -> Result<Vec<PgConnectOptions>, Fault> {
     let options = |host: &str| {
         // With `?host=/folder` there is no host, but a URL with a login needs one.
         let host = if host.is_empty() && !login.is_empty() { "localhost" } else { host };
-        let options: PgConnectOptions =
+        let mut options: PgConnectOptions =
             format!("{scheme}://{login}{host}{database}?{query}").parse()?;
         if trusts_system && !matches!(options.get_ssl_mode(), PgSslMode::VerifyFull) {
             return Err("sslrootcert=system needs sslmode=verify-full".into());
+        }
+        if matches!(options.get_ssl_mode(), PgSslMode::Require)
+            && super::authority::is_named(address)
+        {
+            options = options.ssl_mode(PgSslMode::VerifyCa);
         }
         let verifies =
             matches!(options.get_ssl_mode(), PgSslMode::VerifyCa | PgSslMode::VerifyFull);

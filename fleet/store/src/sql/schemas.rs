@@ -14,7 +14,7 @@ const LOCK: i64 = 0x69_6467_656e;
 
 /// The schemas that hold idgen's tables, as quoted names.
 pub(super) struct Schemas {
-    /// The schema whose tables this connection uses.
+    /// The schema whose tables this connection uses, or else the one that its address names.
     own: Option<String>,
     others: Vec<String>,
 }
@@ -30,7 +30,14 @@ impl Schemas {
         let prefix = Value::Text(prefix.to_ascii_lowercase());
         let rows = Postgres::rows(connection, sql, &[prefix]).await?;
         let visible = rows.iter().find(|row| row.text(1) == Some("true"));
-        let own = visible.and_then(|row| row.text(0));
+        // These two sources are the address's options, and a `SET` by the program's own pool.
+        let named = "SELECT quote_ident(current_schema()) FROM pg_settings \
+            WHERE name = 'search_path' AND source IN ('client', 'session')";
+        let named = match visible {
+            Some(_) => Vec::new(),
+            None => Postgres::rows(connection, named, &[]).await?,
+        };
+        let own = visible.or(named.first()).and_then(|row| row.text(0));
         let all = rows.iter().filter_map(|row| row.text(0));
         let mut others: Vec<String> = all.filter(|&it| Some(it) != own).map(Into::into).collect();
         others.sort_unstable();
@@ -68,7 +75,8 @@ impl Schemas {
     }
 }
 
-/// Creates the missing tables beside the existing ones. Refuses to begin a second set.
+/// Creates the missing tables beside the existing ones. Begins a second set only in a schema that
+/// the address names.
 pub(super) async fn make_tables(connection: &mut PgConnection, prefix: &str) -> Result<(), Fault> {
     // At this level, the catalog shows the tables of the client that held the lock before.
     let mut transaction = connection.begin_with("BEGIN ISOLATION LEVEL READ COMMITTED").await?;

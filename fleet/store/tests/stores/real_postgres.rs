@@ -120,6 +120,12 @@ fn postgres_with_a_private_authority_and_client_certificates() {
     let trusting = format!("{own}&sslrootcert={folder}/ca.pem");
     works(&format!("{trusting}&sslmode=verify-full&idgen=name"));
     works(&format!("{trusting}&sslmode=verify-ca&idgen=authority"));
+    works(&format!("{trusting}&sslmode=require&idgen=required"));
+    works(&format!("{trusting}&sslmode=verify-full&channel_binding=require&idgen=bound"));
+    let stranger = self::certificates();
+    let error =
+        failure(&format!("{own}&sslmode=require&sslrootcert={}/ca.pem", stranger.path().display()));
+    assert!(error.contains("certificate"), "{error}");
     // The certificate is for 127.0.0.1 alone.
     let other_name = trusting.replace("127.0.0.1", "[::1]");
     let error = failure(&format!("{other_name}&sslmode=verify-ca"));

@@ -8,9 +8,9 @@ use std::thread;
 use idgen_range::{Entry, SequenceStore};
 use idgen_store::RemoteStore;
 
-/// Starts a server that redirects each request to `/elsewhere`, where any request succeeds. Returns
-/// its host and port, and the first line of each request.
-fn redirecting(status: u16) -> (String, Receiver<String>) {
+/// Starts a server that redirects each request to its path below `base`. Any request below
+/// `/elsewhere` succeeds. Returns its host and port, and the first line of each request.
+fn redirecting(status: u16, base: String) -> (String, Receiver<String>) {
     let (listener, (sender, requests)) = (TcpListener::bind("127.0.0.1:0").unwrap(), channel());
     let address = listener.local_addr().unwrap().to_string();
     thread::spawn(move || {
@@ -22,10 +22,11 @@ fn redirecting(status: u16) -> (String, Receiver<String>) {
                 .read_exact(&mut vec![0; length.map_or(0, |it| it.parse().unwrap())])
                 .unwrap();
             let status = if head[0].contains("/elsewhere") { 200 } else { status };
-            sender.send(head[0].clone()).unwrap();
+            let _ = sender.send(head[0].clone());
+            let path = head[0].split(' ').nth(1).unwrap();
             let body = r#"{"succeeded":true}"#;
             let answer = format!(
-                "HTTP/1.1 {status} \r\nLocation: /elsewhere\r\nConnection: close\r\n\
+                "HTTP/1.1 {status} \r\nLocation: {base}{path}\r\nConnection: close\r\n\
                  Date: Thu, 01 Jan 2026 00:00:00 GMT\r\nContent-Length: {}\r\n\r\n{body}",
                 body.len()
             );
@@ -38,8 +39,8 @@ fn redirecting(status: u16) -> (String, Receiver<String>) {
 #[test]
 fn a_redirected_write_fails_and_is_not_followed() {
     for kind in ["kubernetes", "etcd"] {
-        for status in [301, 302, 303, 307, 308] {
-            let (server, requests) = redirecting(status);
+        for status in [301, 302, 303] {
+            let (server, requests) = redirecting(status, "/elsewhere".into());
             let store = RemoteStore::connect(&format!("{kind}://{server}")).unwrap();
             let missing = Entry::new("orders", None, "any").with_version("0".into());
             let written = store.replace(&missing, "record").map_err(|error| error.to_string());
@@ -47,5 +48,15 @@ fn a_redirected_write_fails_and_is_not_followed() {
             assert!(is_refused, "{kind}, {status}: {written:?}");
             assert_eq!(requests.try_iter().count(), 1, "{kind}, {status}");
         }
+    }
+}
+
+#[test]
+#[ignore = "needs an etcd: scripts/test stores"]
+fn etcd_works_behind_a_redirect_that_repeats_the_request() {
+    let etcd = std::env::var("IDGEN_TEST_ETCD").unwrap().replacen("etcd", "http", 1);
+    for status in [307, 308] {
+        let (server, _) = redirecting(status, etcd.clone());
+        crate::works(&format!("etcd://{server}?idgen=behind_{status}_{}", std::process::id()));
     }
 }

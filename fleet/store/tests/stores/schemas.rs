@@ -36,6 +36,22 @@ fn schemas(database: &str) -> Vec<String> {
 
 #[test]
 #[ignore = "needs a PostgreSQL: scripts/test stores"]
+fn an_address_that_names_its_schema_gets_its_own_tables_and_a_warning() {
+    let database = new_database("tenants");
+    sql(&database, "CREATE SCHEMA a; CREATE SCHEMA b; CREATE SCHEMA c");
+    assert_eq!(next(&format!("{database}?options[search_path]=a")).unwrap(), 1);
+    for option in ["options[search_path]=b", "options=-csearch_path%3Dc"] {
+        let tenant = format!("{database}?{option}");
+        assert!(
+            RemoteStore::connect(&tenant).unwrap().warnings().concat().contains("the same ids")
+        );
+        assert_eq!(next(&tenant).unwrap(), 1);
+    }
+    assert_eq!(schemas(&database).len(), 3);
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test stores"]
 fn a_second_role_is_refused_and_both_ways_to_go_on_work() {
     let database = new_database("two_roles");
     let ((owner, first), (guest, second)) = (role(&database, "owner"), role(&database, "guest"));

@@ -150,7 +150,8 @@ impl Inspector {
     fn inspect(&self, set: &[Id], answered: usize) -> Vec<Result<String, String>> {
         let texts: Vec<_> =
             set.iter().map(|id| Text { id: &id.text, form: id.form.or(self.form) }).collect();
-        let ranked = self.guesser.as_ref().map(|it| it.rank_each(&texts)).unwrap_or_default();
+        let mut ranked = self.guesser.as_ref().map(|it| it.rank_each(&texts)).unwrap_or_default();
+        ranked.iter_mut().for_each(|readings| idgen_guess::put_layout_first(readings));
         let answer = |i: usize| {
             if let Some(both) = &self.succession {
                 return self.of_either(both, texts[i]);

@@ -22,14 +22,21 @@ pub(super) struct Location {
 }
 
 impl Location {
-    pub(super) fn place(&self) -> Result<Place, Failure> {
+    /// With a blank `$IDGEN_STORE`, the default folder serves only if `is_in_use` says so of its
+    /// sequences. A new sequence there could repeat the numbers of the store that was meant.
+    pub(super) fn place(&self, is_in_use: impl Fn(&Sequences) -> bool) -> Result<Place, Failure> {
         // clap does not detect the conflict if one flag is before the subcommand and one after it.
         if self.store.is_some() && self.state.is_some() {
             return Err(Failure::Usage("give either --store or --state".into()));
         }
         let (store, state) = (self.store.clone(), self.state.clone());
         let state = State { store, state, replica: None, namespace: None };
-        state.refuse_blank_variable()?;
+        if let Err(refusal) = state.refuse_blank_variable() {
+            let folder = idgen::state_folder().map(|path| Place::in_folder(path).sequence_store());
+            if !folder.is_some_and(|folder| is_in_use(&Sequences::new(folder, Options::new()))) {
+                return Err(refusal);
+            }
+        }
         let place = state.place()?;
         // A command lasts only a moment, so it need not follow a move while it runs.
         match state::following(place.clone())?.next() {

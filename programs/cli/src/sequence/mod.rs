@@ -30,6 +30,11 @@ Exit codes:
   1  data: the sequence is unknown, stopped or exhausted, or a store or source refuses
   2  usage: a bad flag or value";
 
+/// The warning for a command that lets a stopped sequence continue at its stored number.
+const NOTHING_LOST: &str = "this declared that the store has lost no write; if it came back from a \
+    snapshot, a replica or a backup, numbers now repeat, so set each sequence above its issued \
+    numbers at once";
+
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
@@ -97,8 +102,8 @@ enum Action {
     /// sequence needs --first
     Confirm {
         /// Declare that you have set every sequence that the store has lost. A missing one would
-        /// begin at 1 again. Required after a restart of Redis, and after a restore that idgen or
-        /// a running process has recognised
+        /// begin at 1 again. Required after a restore or a loss that idgen or a running process
+        /// has recognised
         #[arg(long)]
         none_missing: bool,
     },
@@ -108,7 +113,7 @@ enum Action {
     Resume {
         /// Declare that the store has every write, as after a clean restart, or after restoring a
         /// backup that was made with all writers stopped. If it has not, numbers repeat. Required
-        /// on Redis, and after a restore that idgen has recognised
+        /// after a restore that idgen has recognised
         #[arg(long)]
         nothing_was_lost: bool,
     },
@@ -116,8 +121,26 @@ enum Action {
     TakeOver(takeover::Action),
 }
 
+impl Action {
+    /// Whether the store already has the sequences that the command is about.
+    fn finds_its_sequences(&self, sequences: &Sequences) -> bool {
+        match self {
+            Self::Show { name, .. }
+            | Self::Create { name, .. }
+            | Self::Next { name, .. }
+            | Self::Set { name, .. } => {
+                !matches!(sequences.status(name), Err(Error::Unknown { .. }))
+            }
+            Self::List { .. } | Self::Confirm { .. } | Self::Resume { .. } => {
+                !sequences.list().is_ok_and(|all| all.is_empty())
+            }
+            Self::TakeOver(_) => false,
+        }
+    }
+}
+
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let place = arguments.location.place()?;
+    let place = arguments.location.place(|folder| arguments.action.finds_its_sequences(folder))?;
     place.warnings().iter().for_each(|warning| note(warning));
     let site = &Site::new(&place);
     let sequences = &match &arguments.action {
@@ -257,6 +280,9 @@ fn set(
         note(&format!("'{name}' is a plain sequence, because no flag named another kind"));
     }
     note_wait(&status);
+    if before.as_ref().is_ok_and(|before| before.is_stale() && before.next == next) {
+        note(NOTHING_LOST);
+    }
     match before {
         Ok(Status { kind: Kind::Ordered, .. }) => {}
         Ok(Status { error: Some(Error::Stopped { .. }), .. }) => note(&format!(
@@ -295,27 +321,22 @@ fn confirm(site: &Site, sequences: &Sequences, none_missing: bool) -> Result<(),
         Some(Loss::Restored) => true,
         // A volatile store shows this also while it is new.
         Some(Loss::Forgotten) => !is_volatile || survey.was_confirmed,
-        // A volatile store now has its records from a snapshot or a replica.
-        Some(Loss::NewIncarnation) => is_volatile,
         _ => false,
     };
     if is_likely_loss && !none_missing {
         return Err(Failure::Data(site.completed(&may_lack(site))));
     }
     site.checked(sequences.confirm())?;
+    if survey.loss == Some(Loss::NewIncarnation) && !none_missing {
+        note(
+            "this declared that no sequence is missing; if the store came back from a snapshot, a \
+             replica or a backup, a missing one now begins at 1 again, so set it at once",
+        );
+    }
     print(&format!("names that are not in {} now count as new sequences", site.place))
 }
 
 fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<(), Failure> {
-    if !nothing_was_lost && site.store.may_come_back_empty() {
-        // Such a store has its records from a snapshot or a replica, which usually lags.
-        let mut errors = site.checked(sequences.list())?.into_iter().filter_map(|it| it.error);
-        let is_restart =
-            |it: &Error| matches!(it, Error::Stopped { loss: Loss::NewIncarnation, .. });
-        if let Some(error) = errors.find(is_restart) {
-            return Err(Failure::Data(site.message(&error)));
-        }
-    }
     let resumed =
         if nothing_was_lost { sequences.declare_nothing_lost() } else { sequences.resume() };
     if let Err(error @ Error::Stopped { loss: Loss::Restored, .. }) = &resumed {
@@ -336,10 +357,7 @@ fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<
         (false, _) => site.note_write(),
     }
     if !resumed.is_empty() && !nothing_was_lost {
-        note(
-            "this declared that the store has lost no write; if it was restored from a snapshot or a \
-             backup, numbers now repeat, so set each sequence above its issued numbers at once",
-        );
+        note(NOTHING_LOST);
     }
     if may_lack_any {
         site.advise(&may_lack(site));

@@ -152,10 +152,12 @@ fn the_page_lists_events_and_escapes_html() {
 #[test]
 fn rival_epochs_are_shown_alike() {
     let shown = expect("inspect 1399697232491446272 --now 2026-12-01", "", 0, "does not know");
-    for row in ["2021-06-01T12:00:00Z, 5 years 5 months ago, if hutool", "2025-07-29T10:17:05.343Z"]
+    for row in
+        ["2021-06-01T12:00:00Z, 5 years 5 months ago, if twitter", "2025-07-29T10:17:05.343Z"]
     {
         assert!(shown.contains(&format!("  time      {row}")), "{shown}");
     }
+    assert!(shown.starts_with("twitter ") && shown.contains("the same for hutool"), "{shown}");
     let link = "inspect https://x.com/someone/status/1399697232491446272";
     assert!(!expect(link, "", 0, "twitter 1399697232491446272").contains("guess"));
 }

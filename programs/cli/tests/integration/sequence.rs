@@ -72,6 +72,15 @@ fn an_empty_address_is_refused_for_sequences_and_noted_for_node_ids() {
 }
 
 #[test]
+fn an_empty_address_is_only_noted_for_a_sequence_of_the_folder() {
+    let state = tempdir().unwrap();
+    sequence(&state, "create orders", 0);
+    for (line, code) in [("next orders", 0), ("set orders 9", 0), ("list", 0), ("set other 9", 2)] {
+        assert!(on_server(&state, "", line, code).1.contains("IDGEN_STORE is empty"), "{line}");
+    }
+}
+
+#[test]
 fn processes_share_a_folder_without_duplicates_or_gaps() {
     let state = tempdir().unwrap();
     sequence(&state, "create orders", 0);
@@ -110,13 +119,13 @@ fn a_sequence_of_the_folder_does_not_begin_again_on_a_server() {
     sequence(&state, "create orders --first 500", 0);
     sequence(&state, "create other", 0);
     let advice = format!("`idgen store move {} '{store}'`", state.path().display());
-    for line in ["create orders", "create orders --first 500", "set orders 9", "next orders"] {
+    for line in ["create orders", "create orders --first 499", "set orders 9", "next orders"] {
         assert!(run(line, 1).1.contains(&advice), "{line}");
     }
-    assert!(run("set orders 501", 0).1.contains(&format!("{store} had no sequence 'orders'")));
+    assert!(run("set orders 500", 0).1.contains(&format!("{store} had no sequence 'orders'")));
     let written = format!("note: written to {store}\n");
     assert_eq!(run("create other --unrelated", 0), ("other begins at 1\n".into(), written.clone()));
-    assert_eq!(run("next orders", 0), ("501\n".into(), written));
+    assert_eq!(run("next orders", 0), ("500\n".into(), written));
     let (_, notes) = on_server(&state, &format!("{store}&colour=red"), "list", 0);
     assert!(notes.contains("'colour' in the address has no effect"), "{notes}");
 }
@@ -209,7 +218,7 @@ fn all_sequences_resume_after_a_restart() {
     let crash = format!("TRUNCATE {prefix}_server");
     assert_cmd::Command::new("psql").args([&url, "-c", &crash]).assert().success();
     run("next a").code(1);
-    for line in ["set a 5", "set a 7", "list", "show a"] {
+    for line in ["set a 5", "list", "show a"] {
         let output = run(line).get_output().clone();
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert!(text.contains("stopped") && !text.contains(" 7"), "{text}");

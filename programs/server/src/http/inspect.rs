@@ -43,10 +43,11 @@ pub(super) async fn inspect(call: Call) -> Answer {
         }
     };
     let format = scheme.map(Format::of);
-    let readings = match (&format, &namespace) {
+    let mut readings = match (&format, &namespace) {
         (None, None) => Guesser::at(now).rank(text),
         _ => format.iter().filter_map(|format| idgen_guess::read(format, text, now)).collect(),
     };
+    idgen_guess::put_layout_first(&mut readings);
     if readings.is_empty() {
         let (id, kind) = (excerpt(&id), namespace.as_deref().unwrap_or("any known format"));
         let since = namespace.as_deref().and_then(|name| generators.present(name).ok());

@@ -164,19 +164,19 @@ pub(super) fn write_numbers(run: &Run, separator: u8, out: &mut Vec<u8>) {
     }
 }
 
-/// Refuses to skip more than half of the numbers that a sequence has left, because nothing can undo
-/// that. `old` is `None` for a new sequence.
+/// Refuses a leap that leaves less than a thousandth of the remaining numbers, because nothing can
+/// undo it. `old` is `None` for a new sequence.
 fn check_leap(old: Option<&Status>, next: u64) -> Result<(), Refusal> {
     let (from, limit) = match old {
         Some(old) if old.kind.reuses_numbers() => return Ok(()),
         Some(old) if old.limit > 0 => (old.next, old.limit),
         _ => (1, MAX_NUMBER),
     };
-    if next > limit || next.saturating_sub(from) <= limit.saturating_sub(from).div_ceil(2) {
+    if next > limit || limit - next >= limit.saturating_sub(from) / 1_000 {
         return Ok(());
     }
     Err(Reason::Conflict.because(format!(
-        "next={next} would use up most of the numbers up to the limit of {limit}, and a sequence \
+        "next={next} would use up nearly all numbers up to the limit of {limit}, and a sequence \
          never goes back; if you mean that, add confirm_leap=true"
     )))
 }

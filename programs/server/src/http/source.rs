@@ -19,6 +19,9 @@ struct Seen<'a> {
     fetch_site: Option<&'a str>,
     origin: Option<&'a str>,
     referer: Option<&'a str>,
+    fetch_mode: Option<&'a str>,
+    language: Option<&'a str>,
+    agent: Option<&'a str>,
     is_forwarded: bool,
 }
 
@@ -32,7 +35,10 @@ pub(super) fn of(headers: &HeaderMap, arguments: &Arguments) -> Source {
         None if seen.names_other_origin(hosts) => Source::OtherOrigin,
         _ if is_unknown && !hosts.is_empty() => Source::RefusedHost,
         // A server on a public address cannot know the names under which clients reach it.
-        _ if is_unknown && arguments.listen.ip().to_canonical().is_loopback() => {
+        _ if is_unknown
+            && seen.is_from_browser()
+            && arguments.listen.ip().to_canonical().is_loopback() =>
+        {
             Source::UnknownHost
         }
         _ if seen.is_forwarded => Source::Proxy,
@@ -53,11 +59,25 @@ impl<'a> Seen<'a> {
                 "sec-fetch-site" => &mut seen.fetch_site,
                 "origin" => &mut seen.origin,
                 "referer" => &mut seen.referer,
+                "sec-fetch-mode" => &mut seen.fetch_mode,
+                "accept-language" => &mut seen.language,
+                "user-agent" => &mut seen.agent,
                 _ => continue,
             };
             *place = Some(value.to_str().unwrap_or_default());
         }
         seen
+    }
+
+    /// A page can hide `Referer`, and in some browsers change `User-Agent`, so `Accept-Language`
+    /// counts too. Node's `fetch` sends that as well, but with a lone `Sec-Fetch-Mode`, which no
+    /// page can set.
+    fn is_from_browser(&self) -> bool {
+        self.fetch_site.or(self.origin).or(self.referer).is_some()
+            || self.language.is_some() && self.fetch_mode.is_none()
+            || self
+                .agent
+                .is_some_and(|it| it.starts_with("Mozilla/") && !it.contains("PowerShell/"))
     }
 
     fn names_other_origin(&self, hosts: &[String]) -> bool {

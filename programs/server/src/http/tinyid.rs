@@ -89,8 +89,7 @@ async fn take(call: &Call, count: u64) -> Result<Run, Refusal> {
     let caller = call.caller_by_parameter()?;
     let name = call.parameter("bizType");
     let name = name.ok_or_else(|| Reason::BadRequest.because("give the parameter bizType"))?;
-    let count = count.min(caller.max_range);
-    let count = caller.rate.as_ref().map_or(count, |rate| count.min(rate.largest_batch()));
+    let count = count.min(caller.max_range).min(caller.largest_batch());
     call.service.take(&caller, &name, count).await.map(|Lasting(run)| run)
 }
 

@@ -47,15 +47,23 @@ fn a_store_whose_clock_disagrees_records_no_loss() {
     let (machine, redis) = (Machine::new(), Redis::start());
     let line = format!("generate --store {}", redis.address());
     for (offset, way) in [("-1h", "ahead of"), ("+1h", "behind")] {
-        let inner = machine.command(&line);
-        let mut command = Command::new("faketime");
-        command.args(["-m", "--exclude-monotonic", "-f", offset]).arg(inner.get_program());
-        let output =
-            command.args(inner.get_args()).env_remove("IDGEN_NEXT_STORE").output().unwrap();
+        let output = machine.with_clock(offset, &line).output().unwrap();
         let error = String::from_utf8(output.stderr).unwrap();
         assert!(output.stdout.is_empty() && error.contains(&format!("s {way} this")), "{error}");
     }
     assert_eq!(redis.send("DBSIZE"), "0");
+}
+
+#[test]
+#[ignore = "needs libfaketime: scripts/test stores"]
+fn a_first_client_that_is_seconds_ahead_warns_and_waits_by_its_own_clock() {
+    let (machine, redis, began) = (Machine::new(), Redis::start(), now());
+    let line = format!("generate --max-wait 1m --store {}", redis.address());
+    let output = machine.with_clock("+6", &line).output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("s behind this"), "{output:?}");
+    // If it is the store's clock that fell behind, lost windows reach 11 s past the client's time.
+    let ids = parsed(&String::from_utf8(output.stdout).unwrap());
+    assert!(millis_of(ids[0]) >= began + 6_000 + 11_000);
 }
 
 /// Redis cannot notice that `COPY … REPLACE` has brought back an old hash.
@@ -102,16 +110,15 @@ fn a_holder_is_the_witness_of_a_restored_folder() {
 
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
-fn after_a_snapshot_of_redis_only_the_flags_declare() {
+fn after_a_restart_of_redis_resume_and_confirm_warn() {
     let (machine, mut redis) = (Machine::new(), Redis::start());
     let store = format!("--store {}", machine.init(&redis.address()));
     machine.ok(&format!("sequence create orders {store}"));
     redis.send("SAVE");
     redis.restart();
-    machine.refuses(&format!("sequence resume {store}"), "--nothing-was-lost");
-    machine.refuses(&format!("sequence confirm {store}"), "--none-missing");
     machine.refuses(&format!("sequence next orders {store}"), "stopped");
-    machine.ok(&format!("sequence resume --nothing-was-lost {store}"));
+    machine.warns(&format!("sequence confirm {store}"), "begins at 1 again");
+    machine.warns(&format!("sequence resume {store}"), "numbers now repeat");
     assert_eq!(machine.ok(&format!("sequence next orders {store}")), "1\n");
 }
 
@@ -131,5 +138,6 @@ fn after_a_witness_has_seen_a_loss_only_the_flag_confirms() {
                 .run(&format!("sequence next orders {store}"))
                 .is_err_and(|it| it.contains("forgotten"))
     });
+    machine.refuses(&format!("sequence resume {store}"), "forgotten");
     machine.refuses(&format!("sequence confirm {store}"), "--none-missing");
 }

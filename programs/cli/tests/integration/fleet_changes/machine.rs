@@ -52,6 +52,13 @@ impl Machine {
         command
     }
 
+    /// The command, with a wall clock that is wrong by `offset`, such as `+6` seconds or `-1h`.
+    pub(crate) fn with_clock(&self, offset: &str, line: &str) -> Command {
+        let mut command = self.command(line);
+        crate::skew::Skew::installed().unwrap().set(&mut command, offset);
+        command
+    }
+
     /// Runs the command. Returns its output, or its standard error if it fails.
     pub(crate) fn run(&self, line: &str) -> Result<String, String> {
         let output = self.command(line).output().unwrap();
@@ -69,6 +76,14 @@ impl Machine {
     pub(crate) fn refuses(&self, line: &str, words: &str) {
         let result = self.run(line);
         assert!(result.as_ref().is_err_and(|error| error.contains(words)), "{line}: {result:?}");
+    }
+
+    /// Checks that the command succeeds with a note that contains `words`.
+    #[track_caller]
+    pub(crate) fn warns(&self, line: &str, words: &str) {
+        let output = self.command(line).output().unwrap();
+        let notes = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success() && notes.contains(words), "{line}: {output:?}");
     }
 
     /// Runs `idgen store init`, and returns the address to deploy.

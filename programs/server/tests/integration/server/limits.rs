@@ -41,6 +41,14 @@ fn one_request_takes_a_minute_of_the_rate_at_most() {
 }
 
 #[test]
+fn a_token_goes_into_debt_for_a_large_request() {
+    let server =
+        Server::start("[tokens.a]\nsecret = 'for-the-job'\nnamespaces = ['*']\nrate = 1000");
+    let ask = |line| server.request(line, "authorization: Bearer for-the-job\r\n", "").status;
+    assert_eq!([ask("GET /v1/ids/ulid?count=100000"), ask("GET /v1/ids/ulid")], [200, 429]);
+}
+
+#[test]
 fn a_reload_forgives_no_debt() {
     let server = Server::start("rate = 10");
     assert_eq!(server.get("/v1/ids/ulid?count=600").status, 200);

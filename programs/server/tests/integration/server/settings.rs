@@ -42,6 +42,18 @@ fn variables_alone_set_up_a_server_and_a_reload_reads_its_token_again() {
 }
 
 #[test]
+fn a_node_that_is_no_number_is_ignored_in_the_variable_and_refused_in_the_flag() {
+    let folder = TempDir::new().unwrap();
+    let by_flag = command(folder.path()).args(["--node", "web-1"]).output().unwrap();
+    assert_eq!(by_flag.status.code(), Some(2));
+    let mut by_variable = command(folder.path());
+    by_variable.args(["--listen", "0", "--redis", "0"]).env("IDGEN_NODE", "web-1");
+    let server = Server::run(folder, by_variable);
+    eventually(|| server.get("/v1/ids").status == 200);
+    eventually(|| server.log().contains("IDGEN_NODE is not a number"));
+}
+
+#[test]
 fn a_wrong_variable_opens_nothing() {
     let folder = TempDir::new().unwrap();
     fs::write(folder.path().join("empty"), "").unwrap();

@@ -5,6 +5,8 @@ use tempfile::TempDir;
 
 use super::running::{Server, command};
 
+const BROWSER: &str = "user-agent: Mozilla/5.0";
+
 /// The statuses of a request for numbers, of one for the status, and of a reload.
 fn rights(server: &Server, headers: &str) -> [u16; 3] {
     let headers: String = headers.split(", ").map(|header| format!("{header}\r\n")).collect();
@@ -54,13 +56,31 @@ fn a_page_with_a_token_may_have_another_origin() {
 fn a_foreign_host_gets_only_ids_and_numbers() {
     let server = Server::start("");
     for host in ["other.example:7474", "localhost.other.example", "127.0.0.1.other.example"] {
-        assert_eq!(rights(&server, &format!("host: {host}")), [200, 403, 403], "{host}");
+        assert_eq!(rights(&server, &format!("host: {host}, {BROWSER}")), [200, 403, 403], "{host}");
     }
     for host in ["LOCALHOST:7474", "ids.localhost", "localhost.", "127.0.0.1", "[::1]:7474"] {
-        assert_eq!(rights(&server, &format!("host: {host}")), [200; 3], "{host}");
+        assert_eq!(rights(&server, &format!("host: {host}, {BROWSER}")), [200; 3], "{host}");
     }
-    server.request("GET /metrics", "host: ids\r\n", "").assert_refused(403, "--allow-host");
-    assert_eq!(server.request("GET /health", "host: ids\r\n", "").json().get("problems"), None);
+    let page = format!("host: ids\r\n{BROWSER}\r\n");
+    server.request("GET /metrics", &page, "").assert_refused(403, "--allow-host");
+    assert_eq!(server.request("GET /health", &page, "").json().get("problems"), None);
+}
+
+#[test]
+fn a_foreign_host_costs_only_a_browser_its_rights() {
+    let server = Server::start("");
+    for (headers, status) in [
+        ("user-agent: curl/8.5.0", 200),
+        ("user-agent: node, accept-language: *, sec-fetch-mode: cors", 200),
+        ("user-agent: curl/8.5.0, accept-language: en", 403),
+        ("referer: http://myhost/", 403),
+    ] {
+        assert_eq!(
+            rights(&server, &format!("host: myhost, {headers}")),
+            [200, status, status],
+            "{headers}"
+        );
+    }
 }
 
 #[test]
@@ -104,6 +124,7 @@ fn a_leap_over_most_of_a_sequence_needs_a_confirmation() {
     let set =
         |name, query: &str| server.request(&format!("PUT /v1/sequences/{name}?{query}"), "", "");
     assert_eq!(set("old", "next=1000000000000000000").status, 200);
+    assert_eq!(set("old", "next=9000000000000000000").status, 200);
     for name in ["old", "new"] {
         let leap = format!("next={}", i64::MAX);
         set(name, &leap).assert_refused(409, "confirm_leap=true");

@@ -1,32 +1,30 @@
 # The step `api`: programs written for the release still compile. Sourced by scripts/test.
 
-# The commit of the release.
-released=c8a9c35
+# The releases whose commands run beside this one, the oldest first. The API is compared with the
+# last, which has everything that the earlier ones had.
+releases=(c8a9c35 ec6ade7)
 
 # Changes that the check reports, but that break no program. A reported line is ignored if it begins
 # with one of these entries. Give the reason for each entry in a comment.
 harmless=(
     "idgen_sim " # a tool of this workspace, which no other program uses
-    # Re-exported from idgen-lease, with the same signature. names.py checks the name.
-    "idgen_migrate function_missing: function idgen_migrate::session::without_password,"
 )
 
-# need_release: fails unless this clone has the commit of the release.
-need_release() {
+# unpack_release COMMIT FOLDER: replaces the folder with the files of a release.
+unpack_release() {
     need_debian git git
-    git cat-file -e "$released^{commit}" 2>/dev/null ||
-        fail "this clone lacks the commit $released of the last release; for a shallow clone run:" \
-            "git fetch --unshallow"
+    git cat-file -e "$1^{commit}" 2>/dev/null ||
+        fail "this clone lacks the commit $1 of a release; for a shallow clone run:" "git fetch --unshallow"
+    rm -rf "$2"
+    mkdir -p "$2"
+    git archive "$1" | tar -xC "$2"
 }
 
 step_api() {
-    local old=$target_dir/api/released library line start count=0 lost=()
+    local released=${releases[-1]} old=$target_dir/api/released library line start count=0 lost=()
     need_debian python3 python3
-    need_release
+    unpack_release "$released" "$old"
     need_cargo cargo-semver-checks semver-checks
-    rm -rf "$old"
-    mkdir -p "$old"
-    git archive "$released" | tar -xC "$old"
     describe "$old" "$scratch/released"
     describe . "$scratch/present"
     run python3 scripts/steps/names.py "$scratch/released" "$scratch/present" >"$scratch/breaks"

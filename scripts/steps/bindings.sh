@@ -13,6 +13,9 @@ step_bindings() {
         [[ -z $changed ]] || fail "idgen-$name adds features to these crates, so they and all that depends on" \
             "them are compiled again; enable the features in bindings/shared/Cargo.toml too:" "$changed"
     done
+    need_debian python3 python3
+    need_debian default-jdk-headless javac
+    run python3 scripts/fixtures/surface.py
     run cargo build --locked --profile "$IDGEN_PROFILE" -p idgen-c -p idgen-java -p idgen-node
 }
 

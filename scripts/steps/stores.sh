@@ -22,28 +22,37 @@ step_stores() {
     tests programs/cli --ignored sequence::
     need_debian faketime faketime
     ((!thorough)) || export IDGEN_TEST_EVERY_REQUEST=1
-    tests programs/cli --ignored --test-threads 4 fleet_changes:: --skip released:: "${debian[@]}"
+    tests programs/cli --ignored --test-threads 4 fleet_changes:: --skip released:: --skip scripts:: "${debian[@]}"
     three_replicas
     torture_over_servers
 }
 
-# step_released: builds the command of the last release, and runs it beside the present one on every
-# kind of store, and in migrations. IDGEN_TEST_RELEASED can name a binary that is built already.
+# step_released: runs the command of each release beside the present one, on every kind of store and
+# in migrations. IDGEN_TEST_RELEASES can name a folder with these commands, as COMMIT/idgen.
 step_released() {
-    local old=$target_dir/released/$released
-    if [[ -z ${IDGEN_TEST_RELEASED:-} ]]; then
-        need_release
-        mkdir -p "$old"
-        git archive "$released" | tar -xC "$old"
-        run cargo build --locked --manifest-path "$old/Cargo.toml" --target-dir "$old/target" --bin idgen
-        IDGEN_TEST_RELEASED=$(realpath "$old/target/debug/idgen")
-    fi
-    export IDGEN_TEST_RELEASED
-    tests programs/cli --ignored last_release::
+    local release programs=${IDGEN_TEST_RELEASES:-$scratch}
     start_redis
     start_etcd
     start_zookeeper
-    tests programs/cli --ignored --test-threads 1 fleet_changes::released::
+    for release in "${releases[@]}"; do
+        [[ -n ${IDGEN_TEST_RELEASES:-} ]] || build_release "$release"
+        export IDGEN_TEST_RELEASED=$programs/$release/idgen
+        tests programs/cli --ignored fleet_changes::scripts:: released::an_upgrade
+    done
+    # The other tests are about formats that the oldest of them cannot read.
+    IDGEN_TEST_RELEASED=$programs/${releases[0]}/idgen
+    tests programs/cli --ignored last_release::
+    tests programs/cli --ignored --test-threads 1 fleet_changes::released:: --skip an_upgrade
+}
+
+# build_release COMMIT: builds $scratch/COMMIT/idgen.
+build_release() {
+    local built=$target_dir/released
+    unpack_release "$1" "$built/source"
+    # The releases share their dependencies. Cargo would also mistake their crates for each other.
+    rm -rf "$built"/debug/.fingerprint/idgen*
+    run cargo build --locked --manifest-path "$built/source/Cargo.toml" --target-dir "$built" --bin idgen
+    install -D "$built/debug/idgen" "$scratch/$1/idgen"
 }
 
 # start_redis [SETTING...]: starts a Redis with these settings on the loopback interface, and

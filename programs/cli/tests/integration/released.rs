@@ -104,7 +104,7 @@ fn every_released_argument_is_accepted() {
             let (subcommand, needed) = (fields.next().unwrap(), fields.next().unwrap());
             let is_built = match subcommand.first() {
                 Some(&"migrate") => cfg!(feature = "migrate"),
-                Some(&"sequence" | &"store") => cfg!(feature = "stores"),
+                Some(&"fleet" | &"sequence" | &"store") => cfg!(feature = "stores"),
                 Some(&"serve") => cfg!(feature = "serve"),
                 Some(&"torture") => cfg!(unix),
                 _ => true,

@@ -11,6 +11,8 @@ mod moves;
 mod ranges;
 mod released;
 mod reserves;
+#[cfg(feature = "migrate")]
+mod scripts;
 mod servers;
 mod stalls;
 mod votes;

@@ -5,7 +5,7 @@ use std::{env, thread};
 use super::machine::{Machine, Replica, assert_unique, millis_of, now, wait_until};
 use super::servers::every_shared;
 
-fn released() -> Machine {
+pub(super) fn released() -> Machine {
     let program = env::var_os("IDGEN_TEST_RELEASED");
     Machine::with_program(
         program.unwrap_or_else(|| panic!("IDGEN_TEST_RELEASED: scripts/test released")),

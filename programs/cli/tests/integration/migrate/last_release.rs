@@ -1,13 +1,12 @@
 //! Migrations that pass between the last release's command and this one.
 
 use std::process::Command;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::{env, thread};
 
 use idgen_migrate::Phase;
 use idgen_migrate::session::Session;
 
-use super::database::Database;
+use super::database::{Database, on_server};
 use super::{output_of, words};
 
 const SHOP: &str = "CREATE TABLE p (id INT PRIMARY KEY, n INT); \
@@ -15,19 +14,6 @@ const SHOP: &str = "CREATE TABLE p (id INT PRIMARY KEY, n INT); \
     INSERT INTO p VALUES (1, 71); INSERT INTO o VALUES (1, 1, 71)";
 
 const START: &str = "start p --to snowflake";
-
-/// Returns an empty database on the server that `variable` names.
-fn on_server(variable: &str) -> Database {
-    static COUNT: AtomicU32 = AtomicU32::new(0);
-    let number = COUNT.fetch_add(1, Ordering::Relaxed);
-    let name = format!("idgen_release_{}_{number}", std::process::id());
-    let address =
-        env::var(variable).unwrap_or_else(|_| panic!("{variable}: scripts/test released"));
-    let mut database = Database { address, folder: tempfile::tempdir().unwrap() };
-    database.run(&format!("CREATE DATABASE {name}"));
-    database.address = format!("{}/{name}", database.address.rsplit_once('/').unwrap().0);
-    database
-}
 
 fn postgres() -> Database {
     on_server("IDGEN_TEST_POSTGRES")

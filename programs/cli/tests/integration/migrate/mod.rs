@@ -1,7 +1,7 @@
 //! Tests the output and exit codes of `idgen migrate` on SQLite. `scripts/test migrate` also tests
 //! them on a server.
 
-mod database;
+pub(crate) mod database;
 mod first_time;
 mod last_release;
 #[cfg(unix)]

@@ -61,7 +61,7 @@ on_benches() {
 step_bench() {
     local programs=$target_dir/$(form debug release)
     if ((thorough)); then on_benches build --release --bins; else build_with_tests; fi
-    run "$programs/compare" --quick
+    run "$programs/compare" "$(form --check --quick)"
     # Exposes generators to faults such as clock steps and forks. Only idgen's own generators must
     # pass.
     run "$programs/gauntlet" --only "$(form 'idgen ' '')"

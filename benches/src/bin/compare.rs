@@ -1,7 +1,7 @@
 //! Runs the benchmarks, and prints each of our times next to another library's time and our goal.
 //! The tables are for docs/benchmarks.md.
 //!
-//!     cargo run --release --manifest-path benches/Cargo.toml --bin compare -- [FILTER] [--quick]
+//!     cargo run --release --manifest-path benches/Cargo.toml --bin compare -- [FILTER] [--quick | --check]
 //!
 //! The whole measurement runs three times, and each figure is the median of the three runs. A run
 //! consists of rounds, and each round measures every implementation of a group once.
@@ -29,6 +29,7 @@ struct Results {
 fn main() {
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     let quick = arguments.iter().any(|argument| argument == "--quick");
+    let only_checks = arguments.iter().any(|argument| argument == "--check");
     let filter = arguments.iter().find(|argument| !argument.starts_with("--"));
     let mut results = Results::default();
     for (_, cases) in FAMILIES {
@@ -41,11 +42,17 @@ fn main() {
                 groups.entry(group).or_default().push(case.contender);
             }
         }
+        if only_checks {
+            continue;
+        }
         for _ in 0..if quick { 1 } else { RUNS } {
             for (group, contenders) in &mut groups {
                 results.run(group, contenders, if quick { &Plan::QUICK } else { &Plan::FULL });
             }
         }
+    }
+    if only_checks {
+        return println!("the ids of {} cases are right", results.carries.len());
     }
     println!("{}.\n", Machine::here());
     println!("Optional instructions in use: {}.\n", instructions());

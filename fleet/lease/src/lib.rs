@@ -67,54 +67,25 @@
 #[doc = include_str!("../README.md")]
 pub struct Readme;
 
-pub mod change;
-mod charter;
-pub mod choice;
-mod configuration;
-mod dated_tick;
-mod error;
-mod file;
-mod first_window;
-pub mod fleet;
-pub mod grant;
-mod granting;
-mod health;
 mod holder;
-mod interned;
-mod interval;
-mod keeper;
-mod lease;
-mod leased;
-mod link;
-mod margins;
-pub mod moving;
-mod node;
-mod on_thread;
-pub mod password;
-mod process;
-mod realm;
-pub mod remote;
-mod reserve;
-mod rest;
-pub mod shell;
-mod start;
-mod store;
-mod timer;
-#[cfg(feature = "tracing")]
-mod trace;
+mod operator;
+mod rules;
+mod stores;
 
+pub use holder::interval::Interval;
+pub use holder::lease::Lease;
+pub use holder::leased::Leased;
+pub use holder::rest::Idle;
+pub use holder::timer::pause;
+pub use operator::{change, fleet, moving};
+pub use rules::dated_tick::DatedTick;
+pub use rules::error::{LeaseError, StoreError};
+pub use rules::health::{Event, Health, ReserveHealth, Watch};
+pub use rules::process::PerProcess;
+pub use rules::realm::{Block, Realm};
+pub use rules::store::{Ask, Hold, NodeState, ReserveStore, Store, Wanted};
+pub use rules::{choice, grant, password, shell};
 #[cfg(feature = "conformance")]
-pub mod conformance;
-
-pub use dated_tick::DatedTick;
-pub use error::{LeaseError, StoreError};
-pub use file::{Disk, FileStore, Folder, Lock, SystemDisk};
-pub use health::{Event, Health, ReserveHealth, Watch};
-pub use interval::Interval;
-pub use lease::Lease;
-pub use leased::Leased;
-pub use process::PerProcess;
-pub use realm::{Block, Realm};
-pub use rest::Idle;
-pub use store::{Ask, Hold, NodeState, ReserveStore, Store, Wanted};
-pub use timer::pause;
+pub use stores::conformance;
+pub use stores::folder::{Disk, FileStore, Folder, Lock, SystemDisk};
+pub use stores::remote;

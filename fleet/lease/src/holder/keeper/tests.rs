@@ -1,0 +1,239 @@
+use std::sync::{Mutex, Weak};
+
+use idgen_core::catalog::Settings;
+use idgen_core::clock::{Clock, ScriptedClock};
+use idgen_core::generator::{Builder, Generator, Shared};
+use idgen_snowflake::Snowflake;
+#[cfg(unix)]
+use idgen_testkit::{Deadline, in_child};
+
+use super::*;
+use crate::holder::granting::Make;
+use crate::{FileStore, SystemDisk};
+
+fn begun(lease: Lease) -> Arc<Tenancy<Shared<Snowflake>>> {
+    let make = |settings: &_| Builder::<Snowflake>::new().settings(settings).shared();
+    Tenancy::begin(lease, Maker::fixed(Arc::new(make)), &AtomicBool::new(false)).unwrap()
+}
+
+/// A lease with short windows, so that a test uses many of them. Calls wait long enough for the
+/// next window even on a busy machine.
+fn lease(folder: &tempfile::TempDir) -> Lease {
+    let store = FileStore::new(folder.path()).longest_window(Duration::from_millis(40));
+    let mut settings = Settings::default();
+    settings.max_wait = Some(Duration::from_secs(60));
+    Lease::of::<Snowflake>(store).settings(settings)
+}
+
+#[test]
+fn the_keeper_that_runs_is_the_one_that_is_woken() {
+    let (folder, threads) = (tempfile::tempdir().unwrap(), Arc::new(Mutex::new(Vec::new())));
+    let observed = Arc::clone(&threads);
+    let tenancy = begun(lease(&folder).watch(move |event: &Event| {
+        if matches!(event, Event::Granted { .. }) {
+            observed.lock().unwrap().push(thread::current().id());
+            let count = observed.lock().unwrap().len();
+            assert_ne!(count, 2, "a watcher that panics");
+        }
+    }));
+    let deadline = Deadline::start();
+    while threads.lock().unwrap().len() < 3 {
+        deadline.check();
+        tenancy.start_keeper().unwrap();
+        thread::yield_now();
+    }
+    let keepers = threads.lock().unwrap()[1..3].to_vec();
+    assert_ne!(keepers[0], keepers[1]);
+    let woken = tenancy.process.here().keeper().unwrap();
+    assert_eq!(woken.id(), keepers[1]);
+    tenancy.end();
+}
+
+fn drawn(tenancy: &Arc<Tenancy<Shared<Snowflake>>>) -> Vec<u128> {
+    let ids = crate::Leased::new(Arc::clone(tenancy));
+    (0..10).filter_map(|_| ids.generate_word().ok()).collect()
+}
+
+/// The parent forks while another of its threads is adding a replacement generator. That thread
+/// does not exist in the child, so the child must not wait for it.
+#[cfg(unix)]
+#[test]
+fn a_child_does_not_wait_for_the_link_that_its_parent_was_setting() {
+    let folder = tempfile::tempdir().unwrap();
+    let tenancy = begun(lease(&folder));
+    let (begin, begun) = mpsc::channel();
+    let (end, ended) = mpsc::channel::<()>();
+    let words = thread::scope(|scope| {
+        let setting = Arc::clone(&tenancy);
+        scope.spawn(move || {
+            setting.first.next.get_or_init(|| {
+                begin.send(()).unwrap();
+                ended.recv().unwrap_err();
+                Box::new(
+                    Link::acquire(
+                        &setting.lease,
+                        &setting.maker.make,
+                        0,
+                        false,
+                        &setting.ended,
+                        &drop,
+                    )
+                    .unwrap(),
+                )
+            });
+        });
+        begun.recv().unwrap();
+        let words = in_child(|| drawn(&tenancy));
+        drop(end);
+        words
+    });
+    assert_eq!(words.len(), 10, "the child waits");
+    tenancy.end();
+}
+
+/// A generator has lost its node id, and is then dropped. The keeper must not replace the node id.
+/// The test covers a drop during a call of `keep`, and a drop before the call.
+#[test]
+fn a_dropped_generator_gets_no_other_node_id() {
+    let folder = tempfile::tempdir().unwrap();
+    let (tenancy, events) = dropped_at(&folder, |event| matches!(event, Event::Acquired { .. }));
+    tenancy.keep(); // dropped during this call
+    assert!(tenancy.first.next.get().is_none(), "it took another node id");
+    tenancy.keep(); // dropped before this call
+    let events = events.lock().unwrap();
+    assert!(events.len() == 1 && events[0].starts_with("Acquired"), "{events:?}");
+}
+
+/// The keeper has taken a new node id, and has to wait before it can get the first window. If the
+/// generator is dropped during that wait, the keeper must stop waiting.
+#[test]
+fn a_wait_ends_when_the_generator_is_dropped() {
+    let (folder, begin) = (tempfile::tempdir().unwrap(), UnixTime::from_seconds(1_700_000_000));
+    let (clock, ended) = (Arc::new(ScriptedClock::at(begin)), Arc::new(AtomicBool::new(false)));
+    let store = FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock));
+    let observed = Arc::clone(&ended);
+    let lease = Lease::of::<Snowflake>(store.longest_window(Duration::from_secs(3_600)));
+    let lease = lease.watch(move |event: &Event| {
+        observed.fetch_or(matches!(event, Event::Waiting { .. }), Ordering::Relaxed);
+    });
+    let own_clock = Arc::clone(&clock);
+    let make: Make<Shared<Snowflake, _>> = Arc::new(move |settings| {
+        Builder::<Snowflake>::on(Arc::clone(&own_clock)).settings(settings).shared()
+    });
+    let taken = Link::acquire(&lease, &make, 0, false, &ended, &drop);
+    assert!(matches!(taken, Err(LeaseError::Ended)));
+    assert!(clock.wall() < UnixTime::from_seconds(1_700_000_060), "it waited on");
+}
+
+/// The keeper takes a new node id to replace a lost one. Just after it gets the first window, the
+/// generator is dropped. The keeper must give back both the window and the new node id.
+#[test]
+fn a_window_that_comes_after_the_drop_is_given_back() {
+    let folder = tempfile::tempdir().unwrap();
+    let (tenancy, events) = dropped_at(&folder, |event| matches!(event, Event::Granted { .. }));
+    tenancy.keep();
+    assert!(tenancy.first.next.get().is_some());
+    let events = events.lock().unwrap();
+    assert!(events.last().unwrap().starts_with("Released"), "{events:?}");
+    let nodes = tenancy.lease.store.nodes(&tenancy.lease.realm).unwrap();
+    assert!(nodes.iter().all(|node| node.holder.is_none()), "{nodes:?}");
+}
+
+#[test]
+fn the_health_names_the_wait_after_a_lost_node_id() {
+    let folder = tempfile::tempdir().unwrap();
+    let clock = Arc::new(ScriptedClock::at(UnixTime::from_seconds(1_700_000_000)));
+    let store = FileStore::on(folder.path(), SystemDisk, Arc::clone(&clock));
+    let (kept, healths) = (Arc::new(Mutex::new(Weak::new())), EventLog::default());
+    let (watched, observed) = (Arc::clone(&kept), Arc::clone(&healths));
+    let lease =
+        Lease::of::<Snowflake>(store).node(1).without_keeper().watch(move |event: &Event| {
+            let tenancy: Option<Arc<Tenancy<_>>> = watched.lock().unwrap().upgrade();
+            if let (Event::Waiting { .. }, Some(tenancy)) = (event, tenancy) {
+                observed.lock().unwrap().push(tenancy.health().to_string());
+            }
+        });
+    let own_clock = Arc::clone(&clock);
+    let make: Make<Shared<Snowflake, _>> = Arc::new(move |settings| {
+        Builder::<Snowflake>::on(Arc::clone(&own_clock)).settings(settings).shared()
+    });
+    let tenancy = Tenancy::begin(lease, Maker::fixed(make), &AtomicBool::new(false)).unwrap();
+    *kept.lock().unwrap() = Arc::downgrade(&tenancy);
+    std::fs::remove_dir_all(folder.path()).unwrap();
+    clock.wait(Duration::from_millis(1_500));
+    tenancy.keep();
+    let healths = healths.lock().unwrap();
+    assert!(matches!(&healths[..], [health] if health.contains("ids resume then")), "{healths:?}");
+    assert!(tenancy.health().is_good());
+}
+
+/// Events as text.
+type EventLog = Arc<Mutex<Vec<String>>>;
+
+type Ended = fn(&Arc<Tenancy<Shared<Snowflake>>>);
+
+/// The keeper gets a window just after the generator was abandoned. It must not give that window
+/// back.
+#[test]
+fn a_window_that_comes_after_abandoning_is_not_given_back() {
+    let folder = tempfile::tempdir().unwrap();
+    let granted = |event: &Event| matches!(event, Event::Granted { .. });
+    let (tenancy, events) = ended_at(&folder, granted, Tenancy::abandon);
+    tenancy.keep();
+    let next = tenancy.first.next.get().unwrap();
+    assert!(next.is_abandoned() && tenancy.own().all(Link::is_abandoned));
+    let events = events.lock().unwrap();
+    assert!(events.last().unwrap().starts_with("Granted"), "{events:?}");
+    let nodes = tenancy.lease.store.nodes(&tenancy.lease.realm).unwrap();
+    assert!(nodes.iter().all(|node| node.holder.is_none()), "{nodes:?}");
+}
+
+/// Creates a lease that has lost its node id, and returns it together with a log of its events. The
+/// generator is dropped at the first event for which `is_due` returns true.
+fn dropped_at(
+    folder: &tempfile::TempDir,
+    is_due: fn(&Event) -> bool,
+) -> (Arc<Tenancy<Shared<Snowflake>>>, EventLog) {
+    ended_at(folder, is_due, |tenancy| _ = tenancy.end())
+}
+
+/// Like `dropped_at`, but calls `end` instead of dropping the generator.
+fn ended_at(
+    folder: &tempfile::TempDir,
+    is_due: fn(&Event) -> bool,
+    end: Ended,
+) -> (Arc<Tenancy<Shared<Snowflake>>>, EventLog) {
+    let kept = Arc::new(Mutex::new(None::<Weak<Tenancy<Shared<Snowflake>>>>));
+    let events = Arc::new(Mutex::new(Vec::new()));
+    let (dropped, observed) = (Arc::clone(&kept), Arc::clone(&events));
+    let tenancy = begun(lease(folder).without_keeper().watch(move |event: &Event| {
+        observed.lock().unwrap().push(format!("{event:?}"));
+        let kept = dropped.lock().unwrap().clone().filter(|_| is_due(event));
+        if let Some(kept) = kept.as_ref().and_then(Weak::upgrade) {
+            end(&kept);
+        }
+    }));
+    tenancy.first.abandon();
+    *kept.lock().unwrap() = Some(Arc::downgrade(&tenancy));
+    events.lock().unwrap().clear();
+    (tenancy, events)
+}
+
+/// The process forks while it holds all of the lease's mutexes, so they stay locked in the child.
+/// The child must not block on any of them.
+#[cfg(unix)]
+#[test]
+fn a_child_goes_on_and_tells_its_health_whatever_is_locked() {
+    let folder = tempfile::tempdir().unwrap();
+    let tenancy = begun(lease(&folder).node(7));
+    let (hold, parent) = (tenancy.first.hold(), tenancy.process.here());
+    let (health, keeper) = (parent.health(), parent.keeper_lock());
+    let from_child = in_child(|| {
+        tenancy.keep();
+        let ids = crate::Leased::new(Arc::clone(&tenancy));
+        vec![ids.try_generate().is_ok().into(), tenancy.health().is_good().into()]
+    });
+    assert_eq!(from_child, [0, 0], "the child issues ids of the node id that its parent holds");
+    drop((hold, health, keeper));
+    tenancy.end();
+}

@@ -1,0 +1,250 @@
+//! Settings of a lease.
+
+use core::time::Duration;
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use idgen_core::catalog::Settings;
+use idgen_core::succession::Succession;
+use idgen_core::{IdScheme, Scheme, UnixTime};
+
+use crate::rules::configuration::Change;
+use crate::rules::store::MAX_START_WAIT;
+use crate::{Event, Idle, Interval, LeaseError, Realm, Store, Wanted, Watch};
+
+/// How long a generator may wait for an id by default. If two ticks are longer than this, the
+/// default is two ticks instead.
+const MAX_WAIT: Duration = Duration::from_secs(1);
+
+/// The default idle time after which a lease rests, which means that it stops renewing windows.
+const REST_AFTER: Duration = Duration::from_secs(5);
+
+/// A builder that leases a node id from a store, and starts a generator with that node id.
+///
+/// | setting | default |
+/// |---|---|
+/// | [`node`](Self::node) | any free one |
+/// | [`settings`](Self::settings) | those of the generator |
+/// | [`namespace`](Realm::named) | the scheme's name |
+/// | [`interval`](Self::interval) | as long as the store allows: about 2 s for a folder |
+/// | [`max_start_wait`](Self::max_start_wait) | 10 s |
+/// | [`when_idle`](Self::when_idle) | [`Idle::Auto`]: an idle lease normally stops renewing |
+/// | [`rest_after`](Self::rest_after) | 5 s |
+/// | [`watch`](Self::watch) | events go only to `tracing`, if that feature is on |
+/// | [`without_keeper`](Self::without_keeper) | not set: a background thread renews the windows |
+///
+/// # Example
+/// ```
+/// use core::time::Duration;
+/// use idgen_core::generator::{Builder, Generator};
+/// use idgen_lease::{Event, FileStore, Lease};
+/// use idgen_snowflake::Snowflake;
+///
+/// let folder = tempfile::tempdir()?;
+/// let longest = Duration::from_millis(50);
+/// let ids = Lease::of::<Snowflake>(FileStore::new(folder.path()).longest_window(longest))
+///     .node(7)
+///     .watch(|event: &Event| eprintln!("{event:?}"))
+///     .start(|settings| Builder::<Snowflake>::new().settings(settings).laned())?;
+/// assert_eq!(ids.generate()?.node(), 7);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+#[derive(Clone)]
+#[must_use = "a lease makes no generator before `start` is called"]
+pub struct Lease {
+    pub(crate) realm: Realm,
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) settings: Settings,
+    pub(crate) interval: Option<Interval>,
+    pub(crate) max_start_wait: Duration,
+    pub(crate) watch: Option<Arc<dyn Watch>>,
+    pub(crate) kept: bool,
+    pub(crate) idle: Idle,
+    pub(crate) rest_after: Duration,
+    /// The latest change of the layout that the lease has followed.
+    pub(crate) succession: Option<Succession>,
+    /// When the layout of `realm` replaced an earlier one, if it did.
+    pub(crate) since: Option<UnixTime>,
+    /// How long before its first tick the lease requests the first window.
+    pub(crate) early: Duration,
+    /// Whether events are left out, because the lease of another configuration is in use. The flag
+    /// guards no other memory.
+    pub(crate) is_quiet: Arc<AtomicBool>,
+}
+
+impl Lease {
+    /// A lease of a node id of the scheme `S`, in the namespace that has the scheme's name.
+    pub fn of<S: IdScheme>(store: impl Store + 'static) -> Self {
+        Self::new(Realm::of(Scheme::of::<S>()), store)
+    }
+
+    /// A lease of a node id, for the namespace and scheme in `realm`.
+    pub fn new(realm: Realm, store: impl Store + 'static) -> Self {
+        Self {
+            realm,
+            store: Arc::new(store),
+            settings: Settings::default(),
+            interval: None,
+            max_start_wait: MAX_START_WAIT,
+            watch: None,
+            kept: true,
+            idle: Idle::Auto,
+            rest_after: REST_AFTER,
+            succession: None,
+            since: None,
+            early: Duration::ZERO,
+            is_quiet: Arc::default(),
+        }
+    }
+
+    /// Takes exactly this node id. A forked child then cannot issue ids, because its parent holds
+    /// the node id.
+    pub fn node(mut self, node: u64) -> Self {
+        self.settings.node = Some(node);
+        self
+    }
+
+    /// Settings of the generator: node id, size of the block of node ids, drift and waits.
+    pub fn settings(mut self, settings: Settings) -> Self {
+        self.settings = settings;
+        self
+    }
+
+    /// Says that the lease's layout is a successor, and when it began. After the next change of the
+    /// layout, [`Leased::succession`](crate::Leased::succession) then leaves out still older ids.
+    pub fn since(mut self, change: Option<UnixTime>) -> Self {
+        self.since = change;
+        self
+    }
+
+    /// Sets how far ahead the lease reserves ticks. For a scheme with a clock, the default is the
+    /// store's longest window minus the generator's allowed drift.
+    pub fn interval(mut self, interval: Interval) -> Self {
+        self.interval = Some(interval);
+        self
+    }
+
+    /// Sets how long [`start`](Self::start) may wait. It has to wait if its first window begins in
+    /// the future.
+    ///
+    /// A new store might replace a lost one, whose windows are still in use. So a new store delays
+    /// its first window by its maximum window length (at least two ticks). `start` always waits out
+    /// this delay, even if `wait` is shorter.
+    pub fn max_start_wait(mut self, wait: Duration) -> Self {
+        self.max_start_wait = wait;
+        self
+    }
+
+    /// Sets what the lease does while no ids are made. To keep renewing the window even then, pass
+    /// [`Idle::Renew`].
+    pub fn when_idle(mut self, idle: Idle) -> Self {
+        self.idle = idle;
+        self
+    }
+
+    /// Sets the idle time after which the lease rests (stops renewing its window). A time shorter
+    /// than two ticks counts as two ticks.
+    pub fn rest_after(mut self, idle: Duration) -> Self {
+        self.rest_after = idle;
+        self
+    }
+
+    /// Reports every event to this callback.
+    pub fn watch(mut self, watch: impl Watch + 'static) -> Self {
+        self.watch = Some(Arc::new(watch));
+        self
+    }
+
+    /// Turns off the keeper thread, which renews windows in the background. The program must then
+    /// call [`Leased::keep`](crate::Leased::keep) itself. That call blocks on the disk, and so does
+    /// dropping the generator.
+    pub fn without_keeper(mut self) -> Self {
+        self.kept = false;
+        self
+    }
+
+    pub(crate) fn wanted(&self) -> Result<Wanted, LeaseError> {
+        let bits = self.settings.block_bits;
+        match self.settings.node {
+            Some(node) => self.realm.block(node, bits).map(Wanted::This),
+            None => self.realm.block(0, bits).map(|_| Wanted::Any { bits }),
+        }
+    }
+
+    pub(crate) fn max_wait(&self) -> Duration {
+        self.settings.max_wait.unwrap_or(MAX_WAIT.max(self.two_ticks()))
+    }
+
+    /// The time without ids after which the lease rests. `None` if it never rests.
+    pub(crate) fn idle_limit(&self) -> Option<Duration> {
+        let rests = match self.idle {
+            Idle::Auto => self.kept && self.max_wait() >= MAX_WAIT,
+            Idle::Rest => true,
+            Idle::Renew => false,
+        };
+        // The keeper thread sees activity only when the generator moves on to a new tick. So within
+        // one tick, even a busy lease looks idle. A limit of at least two ticks prevents that
+        // mistake.
+        rests.then(|| self.rest_after.max(self.two_ticks()))
+    }
+
+    fn two_ticks(&self) -> Duration {
+        self.realm.scheme().timebase.map_or(Duration::ZERO, |base| base.tick() * 2)
+    }
+
+    /// The change that ends the namespace, as far as this process knows.
+    pub(crate) fn change(&self) -> Option<Change> {
+        self.store.changes()?.known().next(self.realm.namespace())
+    }
+
+    /// The change that has begun the namespace, as far as this process knows.
+    pub(crate) fn origin(&self) -> Option<Change> {
+        self.store.changes()?.known().origin(self.realm.namespace())
+    }
+
+    /// [`Store::longest_window`] in the lease's configuration.
+    pub(crate) fn longest_window(&self) -> Duration {
+        self.origin().map_or_else(|| self.store.longest_window(), |it| it.configuration.window)
+    }
+
+    /// [`Store::longest_start`] in the lease's configuration.
+    pub(crate) fn longest_start(&self) -> Duration {
+        self.store.longest_start()
+            + self.longest_window().saturating_sub(self.store.longest_window())
+    }
+
+    /// Whether the process would be safe in a store that has forgotten the change, with the reason.
+    pub(crate) fn check_settings(&self) -> Result<String, String> {
+        let (window, own) = (self.longest_window(), self.store.changes().map(|it| it.own_window()));
+        if self.succession.is_some() {
+            Err("its own settings name an earlier layout".into())
+        } else if own.is_some_and(|own| own < window) {
+            Err(format!("its own settings name a window shorter than {window:?}"))
+        } else {
+            Ok("its own settings name this configuration".into())
+        }
+    }
+
+    pub(crate) fn set_quiet(&self, is_quiet: bool) {
+        self.is_quiet.store(is_quiet, Ordering::Relaxed);
+    }
+
+    pub(crate) fn report(&self, event: &Event) {
+        if self.is_quiet.load(Ordering::Relaxed) {
+            return;
+        }
+        #[cfg(feature = "tracing")]
+        super::trace::event(&self.realm, event);
+        if let Some(watch) = &self.watch {
+            watch.event(event);
+        }
+    }
+}
+
+impl fmt::Debug for Lease {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut shown = f.debug_struct("Lease");
+        shown.field("realm", &self.realm).field("store", &self.store).finish_non_exhaustive()
+    }
+}

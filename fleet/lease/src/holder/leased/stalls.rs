@@ -1,0 +1,263 @@
+//! What a leased generator does when it stalls: it moves on to a newer generator, wakes the keeper
+//! thread, waits, and explains why no id came.
+
+use core::time::Duration;
+
+use idgen_core::clock::Ticks;
+use idgen_core::generator::{ErasedGenerator, Generator, Patience};
+use idgen_core::{FillError, GenerateError, Id, Stall, restore};
+use idgen_fork::generation;
+
+use super::Leased;
+use crate::Idle;
+use crate::holder::keeper::Tenancy;
+
+/// How often a stalled generator checks whether a new generator has replaced it, as after a fork.
+const POLL: Duration = Duration::from_millis(1);
+
+/// Limits how much of the caller's `max_wait` a single sleep can use up.
+///
+/// A sleep should last only [`POLL`]. If it takes far longer, the process was stopped or the
+/// machine was suspended. The keeper thread had no chance to renew the window meanwhile, so the
+/// lost time should not make the caller give up.
+const LONGEST_POLL: Duration = Duration::from_millis(10);
+
+/// How often one call turns to the reserve. The turn can pass back to the usual generator, or a slice
+/// can end, before the caller has used it.
+const RESERVE_TRIES: u32 = 3;
+
+/// The reason given for a stall while a renewal is still waiting for the store.
+const STORE_HANGS: &str =
+    "the disk or server that stores the lease does not answer; ids will resume when it does";
+
+/// The reason given for a stall while the lease waits for the end of a dropped window.
+const RESTORED: &str = "the process may be a restored snapshot, so it dropped its window; ids will \
+    resume when that window has ended";
+
+/// The reason given for a stall after the lease has ended.
+const CLOSED: &str = "the lease was closed; start a new lease for more ids";
+
+impl<G: ErasedGenerator + 'static> Leased<G> {
+    /// Handles a stall by trying the newest generator, which later calls then try first.
+    ///
+    /// A generator is replaced when the process forks, loses its node id, or follows a change of
+    /// configuration. If the usual generator has no window, this method tries the reserve, and wakes
+    /// the keeper thread.
+    #[cold]
+    fn try_successors<R>(
+        &self,
+        stall: Stall,
+        mut attempt: impl FnMut(&G) -> Result<R, Stall>,
+    ) -> Result<R, Stall> {
+        let first = self.cursor.owner();
+        let has_successor = first.successor().is_some();
+        // A clone that was idle for long may still refer to a layout that has ended since.
+        let is_outdated = has_successor && matches!(stall, Stall::LayoutEnded { .. });
+        if !(is_outdated || matches!(stall, Stall::WindowEnded { .. })) || self.is_closed() {
+            return Err(stall);
+        }
+        let mut stall = stall;
+        if has_successor || first.first.next.get().is_some() || first.reserve.has_generators() {
+            self.tenancy().hand_over();
+            self.cursor.move_to(Tenancy::usual);
+            match attempt(self.generator()) {
+                Err(ended @ Stall::WindowEnded { .. }) => stall = ended,
+                tried => return tried,
+            }
+        }
+        let tried = self.try_reserve(stall, attempt);
+        #[cfg(feature = "tracing")]
+        if matches!(tried, Err(Stall::WindowEnded { .. })) {
+            self.tenancy().calls.lacks_window(&self.tenancy().lease.realm);
+        }
+        self.tenancy().rest().interrupt();
+        if self.tenancy().lease.kept {
+            // If the thread cannot be started, the next call tries again.
+            let _ = self.tenancy().start_keeper();
+            // Wake the keeper only if renewals are working. If they are failing, making it retry
+            // sooner would not help.
+            if self.health().is_good() {
+                self.tenancy().wake();
+            }
+        }
+        tried
+    }
+
+    /// Tries the reserve after the usual generator has stalled. Returns that stall if there is none.
+    fn try_reserve<R>(
+        &self,
+        stall: Stall,
+        mut attempt: impl FnMut(&G) -> Result<R, Stall>,
+    ) -> Result<R, Stall> {
+        for _ in 0..RESERVE_TRIES {
+            let mut tried = None;
+            self.cursor.move_to(|tenancy| {
+                let generator = tenancy.stand_in();
+                tried = generator.map(&mut attempt);
+                generator.unwrap_or_else(|| tenancy.usual())
+            });
+            match tried {
+                Some(Err(Stall::WindowEnded { .. })) => {}
+                Some(tried) => return tried,
+                None => break,
+            }
+        }
+        Err(stall)
+    }
+
+    /// Like `try_successors`, for calls that make only one attempt, such as `try_generate`.
+    ///
+    /// With [`Idle::Auto`], an idle lease stops renewing its window, but that must not make these
+    /// calls fail. So if the lease has been idle, this method waits for the next window, and keeps
+    /// the lease renewing from then on.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn try_successors_once<R>(
+        &self,
+        stall: Stall,
+        mut attempt: impl FnMut(&G) -> Result<R, Stall>,
+    ) -> Result<R, Stall> {
+        let (tried, lease) = (self.try_successors(stall, &mut attempt), &self.tenancy().lease);
+        if matches!(tried, Err(Stall::WindowEnded { .. }))
+            && lease.idle == Idle::Auto
+            && !self.is_closed()
+            && self.tenancy().rest().has_rested()
+        {
+            self.never_rest();
+            self.tenancy().rest().wait_until_awake(lease.max_wait());
+            return attempt(self.tenancy().usual());
+        }
+        tried
+    }
+
+    /// Tries the current generator and then the newest one, without waiting.
+    pub(super) fn attempt<R>(
+        &self,
+        mut attempt: impl FnMut(&G) -> Result<R, Stall>,
+    ) -> Result<R, Stall> {
+        attempt(self.generator()).or_else(|stall| self.try_successors(stall, attempt))
+    }
+
+    #[cold]
+    #[inline(never)]
+    pub(super) fn generate_after_stall<R>(
+        &self,
+        stall: Stall,
+        attempt: impl Fn(&G) -> Result<R, Stall>,
+    ) -> Result<R, GenerateError> {
+        self.try_successors(stall, &attempt)
+            .or_else(|stall| self.wait(stall, || self.attempt(&attempt)))
+    }
+
+    /// Retries until an attempt succeeds, the lease is closed, or its `max_wait` has passed.
+    #[cold]
+    fn wait<R>(
+        &self,
+        stall: Stall,
+        mut attempt: impl FnMut() -> Result<R, Stall>,
+    ) -> Result<R, GenerateError> {
+        let (ticks, name) = (LastLine(self), self.scheme().name);
+        let closed = |stall| GenerateError::from_stall(name, stall, Duration::ZERO);
+        if self.is_closed() {
+            return Err(self.explained(closed(stall)));
+        }
+        let mut attempt = || match attempt() {
+            Err(stall) if self.is_closed() => Ok(Err(closed(stall))),
+            tried => tried.map(Ok),
+        };
+        let mut wait = |most| Patience::new(&ticks, most, name).until(stall, &mut attempt);
+        let extension = self.extension();
+        wait(self.tenancy().lease.max_wait())
+            .or_else(|error| extension().map_or(Err(error), wait))
+            .and_then(|made| made)
+            .map_err(|error| self.give_up(error))
+    }
+
+    /// Call this when a wait begins. When `max_wait` has passed, the returned closure says how much
+    /// longer the call waits.
+    ///
+    /// A step of the clock can drop the window, and must not make calls fail. So unless the program
+    /// has set `max_wait`, the call also waits for the end of a dropped window.
+    pub(super) fn extension(&self) -> impl FnOnce() -> Option<Duration> {
+        let (lease, link) = (&self.tenancy().lease, self.tenancy().last());
+        let era = link.era();
+        move || {
+            let is_dropped = link.born == generation() && era != restore::era();
+            (is_dropped && lease.settings.max_wait.is_none())
+                .then(|| lease.max_wait().saturating_add(lease.longest_window()))
+        }
+    }
+
+    /// Fills the rest of `out`. Its first `filled` ids are already there.
+    #[cold]
+    #[inline(never)]
+    pub(super) fn fill_from(
+        &self,
+        filled: usize,
+        out: &mut [Id<G::Scheme>],
+    ) -> Result<(), FillError>
+    where
+        G: Generator,
+    {
+        let (_, rest) = out.split_at_mut(filled);
+        self.fill_all(rest, |rest| self.attempt(|ids| ids.try_fill(rest)))
+            .map_err(|failed| FillError::new(filled + failed.filled, out.len(), failed.error))
+    }
+
+    /// Fills `out` in parts, and waits whenever the generator stalls.
+    pub(super) fn fill_all<I>(
+        &self,
+        out: &mut [I],
+        attempt: impl Fn(&mut [I]) -> Result<usize, Stall>,
+    ) -> Result<(), FillError> {
+        let (mut filled, asked) = (0, out.len());
+        while filled < asked {
+            let rest = &mut out[filled..];
+            filled += attempt(rest)
+                .or_else(|stall| self.wait(stall, || attempt(rest)))
+                .map_err(|error| FillError::new(filled, asked, error))?;
+        }
+        Ok(())
+    }
+
+    /// The error for a call that has stopped waiting.
+    pub(super) fn give_up(&self, error: GenerateError) -> GenerateError {
+        let error = self.explained(error);
+        #[cfg(feature = "tracing")]
+        if !self.is_closed() {
+            self.tenancy().calls.failed(&self.tenancy().lease.realm, &error);
+        }
+        error
+    }
+
+    /// If the error is that the window has ended, adds the reason why it was not renewed.
+    fn explained(&self, error: GenerateError) -> GenerateError {
+        let GenerateError::WindowEnded(ended) = error else { return error };
+        match self.health().error() {
+            _ if self.is_closed() => ended.because(CLOSED).into(),
+            Some(why) => ended.because(why.in_short()).into(),
+            None if self.tenancy().last().is_renewing() => ended.because(STORE_HANGS).into(),
+            None if self.held().is_some() && self.tenancy().last().is_dropped() => {
+                ended.because(RESTORED).into()
+            }
+            None => error,
+        }
+    }
+}
+
+/// The clock on which a stalled caller waits. It reads the time from this process's newest
+/// generator.
+///
+/// It sleeps for at most [`POLL`] at a time, so that the caller soon notices if a new generator
+/// takes over.
+struct LastLine<'a, G: ErasedGenerator + 'static>(&'a Leased<G>);
+
+impl<G: ErasedGenerator + 'static> Ticks for LastLine<'_, G> {
+    fn now(&self) -> u64 {
+        self.0.tenancy().last().line().now()
+    }
+
+    fn wait_for(&self, tick: u64, at_most: Duration) -> Duration {
+        self.0.tenancy().last().line().wait_for(tick, at_most.min(POLL)).min(LONGEST_POLL)
+    }
+}

@@ -1,0 +1,417 @@
+//! Connects one generator to one leased node id, and passes the store's windows to the generator.
+
+use core::time::Duration;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError, TryLockError};
+
+use idgen_core::clock::{Clock, SystemClock};
+use idgen_core::generator::ErasedGenerator;
+use idgen_core::{UnixTime, Window, WindowError, Windowed, restore};
+use idgen_fork::generation;
+use once_cell::race::OnceBox;
+
+use super::first_window::wait_for_start;
+use super::granting::{Make, build, grant_in_era, line_of, within_layout};
+use super::interval::Progress;
+use super::rest::Activity;
+use super::stock::Reserve;
+use crate::rules::grant::{Reach, Refusal};
+use crate::{Ask, Block, Event, Hold, Interval, Lease, LeaseError, StoreError};
+
+/// The greatest factor by which an [`Interval::Count`] may grow.
+const GROWTH: u64 = 64;
+
+/// A generator together with its leased node id, which never changes.
+///
+/// Links form a chain. The next link takes over when this link can issue no more ids, which happens
+/// in a forked child, in a restored snapshot, or when the node id is lost.
+pub(crate) struct Link<G> {
+    pub(crate) generator: G,
+    /// The value of `idgen_fork::generation` when this link was made. If the current value differs,
+    /// this process is a forked child, and the link belongs to its parent.
+    pub(crate) born: u64,
+    /// The [era](restore::era) in which the current window was requested. In a later era the
+    /// process may be one of several copies with this window, so the window is *dropped*: it is
+    /// neither used nor given back. Synchronised like `end`.
+    era: AtomicU64,
+    /// The era of the oldest request that has not been answered with a window, or 0. A store may
+    /// answer a later request with the window of that one. Only used under the lock of `hold`.
+    asked_in: AtomicU64,
+    /// The store's handle for the node id, or `None` once the node id is released.
+    ///
+    /// This mutex can stay locked for a long time, because it is held during calls to the store: by
+    /// the keeper thread when it renews the window, and by a thread that frees the node id. A
+    /// thread that must not block therefore never locks it. A forked child never locks it either,
+    /// because the fork may have copied it in the locked state.
+    hold: Mutex<Option<Box<dyn Hold>>>,
+    /// The leased block of node ids, and its term: a number that grows each time the block is
+    /// leased.
+    held: (Block, u64),
+    /// Whether this link has given up its node id. The flag is set before the store is told, so the
+    /// store might still list the node id as held.
+    ///
+    /// `release` must not give back any ticks of an abandoned node id, so it has to see this flag.
+    /// Relaxed ordering is enough, because of the mutex `hold`: `abandon` sets the flag before it
+    /// locks the mutex, and `release` reads the flag with the mutex locked. No other reader depends
+    /// on the flag for safety.
+    abandoned: AtomicBool,
+    /// The first tick after the current window. Written under the lock of `hold`. Threads without
+    /// the lock only report the value, so relaxed ordering suffices.
+    end: AtomicU64,
+    /// The first tick of the first window.
+    first: u64,
+    /// The tick to which the generator last jumped because there was a gap between two windows. For
+    /// example, if one window ends at 100 and the next starts at 150, this is 150.
+    ///
+    /// A jump advances the generator although it has issued no id. The keeper thread must not
+    /// mistake that for use of the lease. Synchronised like `end`.
+    moved_to: AtomicU64,
+    /// How often an idle lease must contact the store: see [`rest_period`](Hold::rest_period).
+    pub(crate) rest_period: Option<Duration>,
+    /// The current and the maximum number of ticks to reserve at a time. Synchronised like `end`.
+    interval: AtomicU64,
+    longest: u64,
+    /// How far ahead of the clock the window may reach.
+    reach: Reach,
+    /// The next link in the chain, which replaces this one. It is set by one atomic pointer swap,
+    /// so a child of fork never sees a half-written link.
+    pub(crate) next: OnceBox<Self>,
+}
+
+impl<G: ErasedGenerator> Link<G> {
+    /// Takes a node id, builds a generator, waits until the first window may begin, and requests
+    /// that window. The window begins at the tick `from` or later, and the generator gets it from
+    /// [`open`](Self::open). `is_restored` says that the previous link has
+    /// [dropped](Self::is_dropped) its window.
+    ///
+    /// The flag `ended` is set when the application ends the lease or cancels its start. This
+    /// function then fails without requesting a window.
+    ///
+    /// It would be wrong to request the window first and wait afterwards, for two reasons:
+    ///
+    /// - The window could end too far ahead of the clock. The limit is the store's
+    ///   `longest_window`.
+    /// - If the wait then failed, the unused window would still have raised the node id's
+    ///   high-water mark (the end of its reserved ticks).
+    pub(crate) fn acquire(
+        lease: &Lease,
+        make: &Make<G>,
+        from: u64,
+        is_restored: bool,
+        ended: &AtomicBool,
+        announce_wait: &dyn Fn(UnixTime),
+    ) -> Result<Self, LeaseError> {
+        let is_wanted =
+            || if ended.load(Ordering::Relaxed) { Err(LeaseError::Ended) } else { Ok(()) };
+        is_wanted()?;
+        let (born, era) = (generation(), restore::era());
+        let report = |event| lease.report(&event);
+        let mut hold = lease.store.acquire(&lease.realm, lease.wanted()?, &report)?;
+        is_wanted()?;
+        let generator = build(make, lease.settings, hold.block())?;
+        let scheme = lease.realm.scheme();
+        let line = generator.windowed().ok_or(LeaseError::NoLine { scheme: scheme.name })?;
+        let reach = Reach::of(lease.realm.scheme().timebase, lease.longest_window());
+        let (interval, longest) = intervals(lease, line, reach)?;
+        if is_restored {
+            catch_up_with_store(line, &*hold, reach);
+        }
+        let early = wait_for_start(lease, line, &*hold, from, reach, ended, announce_wait)?;
+        is_wanted()?;
+        if born != generation() {
+            // An event callback forked, and this is the child. The node id belongs to the parent.
+            return Err(LeaseError::Forked);
+        }
+        let progress =
+            Progress { now: line.now(), reached: hold.begins().max(from), end: hold.begins() };
+        // `ask` returns `None` if the clock was set back after the wait.
+        let ask = progress.ask(interval, reach).ok_or_else(early)?;
+        let ask = within_layout(line, ask).map_err(|Ask { from: start, length }| {
+            let (end, last) = (start.saturating_add(length), line.last_tick());
+            WindowError::PastEnd { start, end, last }
+        })?;
+        let window = hold.grant(ask).inspect_err(|error| fall_back(line, ask, error))?;
+        let first = Window::new(window.start().max(from), window.end())?.start();
+        lease.report(&Event::Granted { start: window.start(), end: window.end() });
+        Ok(Self {
+            end: AtomicU64::new(window.end()),
+            first,
+            moved_to: AtomicU64::new(0),
+            rest_period: hold.rest_period(),
+            generator,
+            born,
+            era: AtomicU64::new(era),
+            asked_in: AtomicU64::new(0),
+            held: (hold.block(), hold.term()),
+            abandoned: AtomicBool::new(false),
+            hold: Mutex::new(Some(hold)),
+            interval: AtomicU64::new(interval),
+            longest,
+            reach,
+            next: OnceBox::new(),
+        })
+    }
+
+    /// Gives the generator its first window, without the ticks before `floor`.
+    pub(crate) fn open(&self, floor: u64) -> Result<(), WindowError> {
+        self.line().watch_for_restore();
+        let window = Window::new(self.first.max(floor), self.end());
+        window.map_or(Ok(()), |window| grant_in_era(self.line(), window, self.era()))
+    }
+
+    /// Simulates a fork, and returns the child's link. Its generator continues where this link's
+    /// generator stands, but has no window and holds no node id. Returns `None` if this link has
+    /// given up its node id.
+    #[cfg(feature = "simulation")]
+    pub(crate) fn forked(&self, lease: &Lease, make: &Make<G>) -> Option<Result<Self, LeaseError>> {
+        let (block, _) = self.held()?;
+        Some(build(make, lease.settings, block).map_err(LeaseError::from).map(|generator| {
+            let copy = Self {
+                end: AtomicU64::new(self.end()),
+                first: self.first,
+                moved_to: AtomicU64::new(0),
+                rest_period: None,
+                generator,
+                born: self.born.wrapping_sub(1), // in another process
+                era: AtomicU64::new(restore::era()),
+                asked_in: AtomicU64::new(0),
+                hold: Mutex::new(None),
+                held: self.held,
+                abandoned: AtomicBool::new(true),
+                interval: AtomicU64::new(self.interval()),
+                longest: self.longest,
+                reach: self.reach,
+                next: OnceBox::new(),
+            };
+            let reached = self.line().reached();
+            if let Ok(window) = Window::new(reached, reached.saturating_add(1))
+                && copy.line().grant(window).is_ok()
+            {
+                copy.line().revoke();
+            }
+            copy
+        }))
+    }
+
+    /// The part of the generator that tracks its position and accepts windows.
+    pub(crate) fn line(&self) -> &dyn Windowed {
+        line_of(&self.generator)
+    }
+
+    /// Renews the window if half of it is used up.
+    pub(crate) fn renew(
+        &self,
+        lease: &Lease,
+        reserve: &Reserve<G>,
+        ended: &AtomicBool,
+    ) -> Result<(), StoreError> {
+        // The event callback may call into the lease, so no lock is held while it runs.
+        if let Some(window) = self.next_window(reserve, ended)? {
+            lease.report(&Event::Granted { start: window.start(), end: window.end() });
+        }
+        Ok(())
+    }
+
+    /// Keeps the node id without renewing the window.
+    pub(crate) fn keep_resting(&self) -> Result<(), StoreError> {
+        self.line().watch_for_restore();
+        self.hold().as_mut().map_or(Ok(()), |hold| hold.keep_resting())
+    }
+
+    /// Whether the window was dropped because the process may be a restored snapshot, and no later
+    /// window has been granted.
+    pub(crate) fn is_dropped(&self) -> bool {
+        self.born == generation() && self.era() != restore::era()
+    }
+
+    /// The era in which the current window was requested.
+    pub(crate) fn era(&self) -> u64 {
+        self.era.load(Ordering::Relaxed)
+    }
+
+    /// The generator's progress and the current time, from which the keeper decides whether the
+    /// lease is idle. The time comes from the generator's clock, or from the system if the scheme
+    /// has no clock.
+    pub(crate) fn activity(&self, lease: &Lease) -> Activity {
+        let line = self.line();
+        let now = match lease.realm.scheme().timebase {
+            Some(base) => Duration::from_nanos(line.now().saturating_mul(base.tick_nanos())),
+            None => SystemClock.monotonic(),
+        };
+        let moved_to = self.moved_to.load(Ordering::Relaxed);
+        Activity { now, used: Some(line.reached()).filter(|&reached| reached != moved_to) }
+    }
+
+    /// Gets the next window if half of the current window is used up.
+    fn next_window(
+        &self,
+        reserve: &Reserve<G>,
+        ended: &AtomicBool,
+    ) -> Result<Option<Window>, StoreError> {
+        let (line, mut hold) = (self.line(), self.hold());
+        let Some(hold) = hold.as_mut() else { return Ok(None) };
+        let (era, end, interval) = (restore::era(), self.end(), self.interval());
+        let is_dropped = self.era() != era;
+        if is_dropped {
+            line.revoke();
+        }
+        let (now, reached) = (line.now(), if is_dropped { end } else { line.reached() });
+        // After a dropped window, ask only when the generator can use the next one.
+        let is_early = is_dropped && now.saturating_add(line.max_drift()) < end;
+        let ask = Progress { now, reached, end }.due(interval, self.reach).filter(|_| !is_early);
+        let Some(Ok(ask)) = ask.map(|ask| within_layout(line, ask)) else {
+            return hold.keep().map(|()| None);
+        };
+        let _ = self.asked_in.compare_exchange(0, era, Ordering::Relaxed, Ordering::Relaxed);
+        let window = hold.grant(ask)?;
+        let era = self.asked_in.swap(0, Ordering::Relaxed);
+        if is_dropped {
+            catch_up_with_store(line, &**hold, self.reach);
+        } else if interval < self.longest && (reached >= end || line.now() >= window.end()) {
+            // The store is too slow for this interval: the last window was used up before the new
+            // window arrived, or the new window has already expired.
+            self.interval.store(self.longest.min(interval.saturating_mul(2)), Ordering::Relaxed);
+        }
+        let granted = reserve.hand_back(|floor| {
+            let start = window.start().max(floor);
+            // This call should not fail, because the window fits the layout and comes after the
+            // previous window. If the lease has ended meanwhile, the generator must stay stopped.
+            let grant = |rest| grant_in_era(line, rest, era).is_ok();
+            let granted = ended.load(Ordering::Relaxed)
+                || Window::new(start, window.end()).map_or(true, grant);
+            if granted {
+                self.era.store(era, Ordering::Relaxed);
+                if start > end || is_dropped {
+                    self.moved_to.store(start, Ordering::Relaxed);
+                }
+                self.end.store(window.end(), Ordering::Relaxed);
+            }
+            granted
+        });
+        Ok(granted.then_some(window))
+    }
+
+    /// The first tick of the first window.
+    pub(crate) const fn first(&self) -> u64 {
+        self.first
+    }
+
+    /// The first tick after the current window.
+    pub(crate) fn end(&self) -> u64 {
+        self.end.load(Ordering::Relaxed)
+    }
+
+    /// The present length of an interval, in ticks.
+    pub(crate) fn interval(&self) -> u64 {
+        self.interval.load(Ordering::Relaxed)
+    }
+
+    /// Stops the generator and frees the node id. Returns the first tick that the generator has not
+    /// used.
+    ///
+    /// Unlike `release`, this does not give the unused ticks back to the store, because another
+    /// process may hold the node id already. If a renewal is in progress, this call blocks until it
+    /// has finished.
+    pub(crate) fn abandon(&self) -> u64 {
+        self.give_up();
+        let mut held = self.hold();
+        self.line().revoke();
+        *held = None;
+        self.line().reached()
+    }
+
+    /// Flags the node id as abandoned, so that none of its ticks are given back.
+    pub(crate) fn give_up(&self) {
+        self.abandoned.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether the node id was given up, so that this generator issues no more ids.
+    pub(crate) fn is_abandoned(&self) -> bool {
+        self.abandoned.load(Ordering::Relaxed)
+    }
+
+    /// Gives the unused ticks back to the store, and waits for the disk. Other threads may still be
+    /// using the generator.
+    pub(crate) fn release(&self, lease: &Lease) {
+        let (reached, hold) = {
+            let mut held = self.hold();
+            let reached = self.line().seal().unwrap_or_else(|| self.end());
+            (reached, held.take().filter(|_| !self.abandoned.swap(true, Ordering::Relaxed)))
+        };
+        // Another copy of this process may be using a dropped window, so nothing is given back.
+        let Some(hold) = hold.filter(|_| !self.is_dropped()) else { return };
+        let block = hold.block();
+        // If the release fails, the rest of the window is wasted, as after a crash.
+        if hold.release(reached.max(self.moved_to.load(Ordering::Relaxed))).is_ok() {
+            lease.report(&Event::Released { block });
+        }
+    }
+
+    /// Returns the leased block of node ids and its term (see `Hold::term`), or `None` if the block
+    /// was given up. The call never blocks.
+    pub(crate) fn held(&self) -> Option<(Block, u64)> {
+        (!self.is_abandoned()).then_some(self.held)
+    }
+
+    /// Whether the keeper thread is waiting for the store. This call never blocks.
+    pub(crate) fn is_renewing(&self) -> bool {
+        self.born == generation() && matches!(self.hold.try_lock(), Err(TryLockError::WouldBlock))
+    }
+
+    pub(crate) fn hold(&self) -> MutexGuard<'_, Option<Box<dyn Hold>>> {
+        self.hold.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Moves the generator's clock forward if the store's clock is far ahead. A disciplined clock does
+/// not follow the jump of wall time in a restored snapshot, but the store's clock confirms it.
+fn catch_up_with_store(line: &dyn Windowed, hold: &dyn Hold, reach: Reach) {
+    if let Ok(Some(shown)) = hold.shown(0)
+        && shown > reach.end(line.now())
+    {
+        line.go_on_from(shown);
+    }
+}
+
+/// Moves the generator's clock back if the store has refused `ask` because that clock is far ahead.
+/// A disciplined clock does not follow a large correction of wall time, but the store's clock
+/// confirms it.
+fn fall_back(line: &dyn Windowed, ask: Ask, error: &StoreError) {
+    if let StoreError::Refused { refusal: Refusal::TooFarAhead { start, now }, .. } = *error
+        && start == ask.from
+        && start <= line.now()
+    {
+        line.fall_back_to(now);
+    }
+}
+
+/// Returns the initial and the maximum number of ticks that the lease reserves at a time.
+///
+/// The two differ only if the interval is a number of ids, as it always is in a scheme without a
+/// clock. Such an interval grows if the generator uses up its ids faster than the store renews the
+/// window.
+pub(crate) fn intervals(
+    lease: &Lease,
+    line: &dyn Windowed,
+    reach: Reach,
+) -> Result<(u64, u64), LeaseError> {
+    let (base, longest) = (lease.realm.scheme().timebase, reach.ticks());
+    let drift = base.map_or(0, |_| line.max_drift());
+    if let Some(base) = base.filter(|_| drift > longest / 2 || drift + 2 > longest) {
+        let time = |ticks: u64| Duration::from_nanos(ticks.saturating_mul(base.tick_nanos()));
+        return Err(LeaseError::Drift { drift: time(drift), longest: time(longest) });
+    }
+    let most = longest - drift;
+    let interval = match lease.interval {
+        None if base.is_some() => return Ok((most, most)),
+        None => Interval::TIMELESS,
+        Some(interval) => interval,
+    };
+    let ticks = interval.ticks(base, line.sequence_bits());
+    if ticks > most {
+        let tick = base.map(|base| base.tick());
+        return Err(LeaseError::Interval { interval: ticks, longest: most, tick });
+    }
+    let by_time = matches!(interval, Interval::Time(_)) && base.is_some();
+    Ok((ticks, if by_time { ticks } else { most.min(ticks.saturating_mul(GROWTH)) }))
+}

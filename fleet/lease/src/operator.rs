@@ -1,0 +1,7 @@
+//! What the operator's commands do to a whole store.
+
+pub mod change;
+pub mod fleet;
+mod identity;
+pub mod moving;
+mod reserving;

@@ -1,0 +1,216 @@
+//! What an operator proposes, and the configuration that follows from it.
+
+use core::time::Duration;
+
+use idgen_core::layout::Layout;
+use idgen_core::succession::{AfterEnd, Predecessor, Succession, SuccessionError};
+use idgen_core::{Scheme, Timebase, UnixTime};
+
+use crate::Realm;
+use crate::rules::configuration::{Configuration, NewIds};
+use crate::rules::fleet_record::{Fleet, LONGEST_NOTE};
+use crate::rules::margins::after;
+use crate::rules::nodes::{Granted, Nodes};
+use crate::rules::records::Contents;
+
+/// The time between the end of the longest window and the fence, for delays and clocks.
+const SPARE: Duration = Duration::from_secs(2);
+
+/// The shortest and the longest window that a proposal may name.
+const WINDOWS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(3_600));
+
+/// The earliest epoch that a configuration file can spell: the start of the year 1.
+const EARLIEST_EPOCH: UnixTime = UnixTime::from_seconds(-62_135_596_800);
+
+/// What a [`Vote`](super::Vote) is about. A field that is `None` keeps its present value.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Proposal {
+    /// The new layout. Its epoch is computed, so that its ids lie above the old ones.
+    pub layout: Option<Layout>,
+    /// The new length of a tick. The epoch is computed as for a layout.
+    pub tick: Option<Duration>,
+    /// The namespace's share of the node ids that the store grants.
+    pub nodes: Option<Nodes>,
+    /// How far ahead of the clock a window may end: from 1 s to 1 h, rounded up to a millisecond.
+    pub window: Option<Duration>,
+    /// When the change takes effect, rounded up to a second. By default, soon after the vote.
+    pub at: Option<UnixTime>,
+    /// For how long after the change the old layout's ids are left out: 30 days by default.
+    pub gap: Duration,
+    /// How long the vote waits for silent holders: 30 s by default. An idle holder needs up to 20 s.
+    pub wait: Duration,
+}
+
+impl Default for Proposal {
+    fn default() -> Self {
+        let (gap, wait) = (Duration::from_secs(30 * 86_400), Duration::from_secs(30));
+        Self { layout: None, tick: None, nodes: None, window: None, at: None, gap, wait }
+    }
+}
+
+/// The namespace that a proposal is about.
+pub(super) struct Present<'a> {
+    pub(super) realm: &'a Realm,
+    pub(super) origin: Option<&'a Configuration>,
+    pub(super) contents: &'a Contents,
+    pub(super) fleet: &'a Fleet,
+    pub(super) now: UnixTime,
+}
+
+impl Present<'_> {
+    fn window(&self) -> Duration {
+        let recorded = self.contents.margins.map_or(self.contents.reach, |it| it.longest_window);
+        self.origin.map_or(recorded, |origin| origin.window)
+    }
+
+    /// How long before the fence a change to windows of this length must be committed. By then all
+    /// earlier windows have ended, and the wait of the new namespace is over.
+    pub(super) fn lead(&self, window: Duration) -> Duration {
+        let skew = self.contents.margins.map_or(Duration::ZERO, |it| it.wait() - it.longest_window);
+        let outage = self.fleet.reserve().map_or(Duration::ZERO, |it| it.outage());
+        self.contents.reach.max(window.max(outage) + skew) + SPARE
+    }
+}
+
+impl Proposal {
+    /// Returns the window if a proposal may name it.
+    ///
+    /// # Errors
+    /// If it is shorter than 1 s or longer than 1 h.
+    pub fn check_window(window: Duration) -> Result<Duration, String> {
+        let is_allowed = (WINDOWS.0..=WINDOWS.1).contains(&window);
+        is_allowed.then_some(window).ok_or_else(|| "a window lasts from 1s to 1h".into())
+    }
+
+    /// Returns the configuration, or why the proposal cannot work.
+    pub(super) fn configuration(&self, present: &Present<'_>) -> Result<Configuration, String> {
+        let (realm, old) = (present.realm, present.realm.scheme());
+        let base = old.timebase.ok_or("its ids contain no time, so no fence can separate them")?;
+        let window = whole_millis(self.window.unwrap_or_else(|| present.window()));
+        self.window.map(Self::check_window).transpose()?;
+        let at = self.time(present, window)?;
+        let (layout, tick) = (self.layout.unwrap_or(old.layout), self.tick.unwrap_or(base.tick()));
+        if self.layout.is_some_and(|new| new.width() != 64) {
+            return Err("the new layout has more than 64 bits; give its fields fewer".into());
+        }
+        let timebase = Some(Timebase::try_new(base.epoch(), tick).map_err(|it| it.to_string())?);
+        let wanted = Scheme { layout, timebase, ..*old };
+        let ids = match Realm::of(wanted).has_same_ids(realm) {
+            true => None,
+            false => Some(self.successor(present, wanted, at)?),
+        };
+        let present_nodes = present.origin.and_then(|origin| origin.nodes.clone());
+        let nodes = match self.nodes {
+            None => present_nodes.clone(),
+            Some(Nodes::All) => None,
+            Some(nodes) => Some(nodes.of(&layout)?),
+        };
+        if ids.is_none() && (window, &nodes) == (present.window(), &present_nodes) {
+            return Err(
+                "it has this configuration; name another layout, tick, range or window".into()
+            );
+        }
+        let (number, replaces) = (present.origin.map_or(1, |it| it.number + 1), realm.namespace());
+        let old_wait = whole_millis(present.contents.reach);
+        let new = Configuration {
+            number,
+            namespace: replaces,
+            replaces,
+            at,
+            window,
+            nodes,
+            ids,
+            old_wait,
+        };
+        check_nodes(&new, present)?;
+        if new.text().len() > LONGEST_NOTE {
+            return Err(
+                "the layout does not fit into a record; give its fields shorter names".into()
+            );
+        }
+        Ok(new.with_own_namespace())
+    }
+
+    fn time(&self, present: &Present<'_>, window: Duration) -> Result<UnixTime, String> {
+        let lead = present.lead(window);
+        // A loss of the store makes the vote longer by its wait.
+        let soon = after(present.now, self.wait + present.contents.reach + lead);
+        let at = whole_seconds(self.at.unwrap_or(soon));
+        if at < after(present.now, lead) {
+            return Err(format!(
+                "the change must lie at least {} s after the vote, so that all earlier windows have \
+                 ended; {} leaves time for the vote too, and is the default",
+                lead.as_secs(),
+                whole_seconds(soon)
+            ));
+        }
+        if present.realm.scheme().has_ended(at) {
+            let way = "choose an earlier time, or use `idgen plan --successor-of`";
+            return Err(format!("its layout ends before {at}; {way}"));
+        }
+        Ok(at)
+    }
+
+    fn successor(
+        &self,
+        present: &Present<'_>,
+        wanted: Scheme,
+        at: UnixTime,
+    ) -> Result<NewIds, String> {
+        if self.at.is_none() && present.fleet.nodes.is_some_and(|nodes| nodes != Nodes::All) {
+            return Err("the store has a range, so other stores may make these ids too; name a \
+                 time, and make the same change with the same time on each of them"
+                .into());
+        }
+        if self.gap < present.contents.reach {
+            return Err("the gap is shorter than a window; choose a longer one".into());
+        }
+        let gap_ends = whole_seconds(after(at, self.gap));
+        let old = Predecessor::until(*present.realm.scheme(), 0, gap_ends, AfterEnd::Stop);
+        let both = old.and_then(|old| Succession::above(old, wanted, at));
+        let timebase = match both.map(|both| both.successor().timebase) {
+            Ok(Some(timebase)) if timebase.epoch() >= EARLIEST_EPOCH => timebase,
+            Ok(_) | Err(SuccessionError::NoRoom) => {
+                return Err(
+                    "the old ids leave no room above them for this layout and tick; `idgen \
+                     plan --successor-of` designs one that fits, also below them"
+                        .into(),
+                );
+            }
+            Err(error) => return Err(error.to_string()),
+        };
+        let new = Scheme { timebase: Some(timebase), ..wanted };
+        if new.has_ended(gap_ends) {
+            return Err("the new layout would end within the gap; give its tick more bits".into());
+        }
+        Ok(NewIds { layout: wanted.layout, timebase, gap_ends })
+    }
+}
+
+/// Fails if the configuration keeps no usual node id of the store, or none of its reserve.
+fn check_nodes(new: &Configuration, present: &Present<'_>) -> Result<(), String> {
+    let realm = new.realm(present.realm);
+    let all = Granted::new(present.fleet.nodes, &realm.scheme().layout, "the store");
+    let (usual, reserved) =
+        all.map_err(|it| it.to_string())?.split(&realm, present.fleet.reserve());
+    let parts = [("usual node ids", Some(usual)), ("node ids of the reserve", reserved)];
+    for (name, Granted { nodes, .. }) in
+        parts.into_iter().filter_map(|(name, it)| Some((name, it?)))
+    {
+        if new.share(&nodes).is_empty() {
+            return Err(format!(
+                "the range has none of the store's {name}, {nodes:?}; include some"
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn whole_seconds(time: UnixTime) -> UnixTime {
+    UnixTime::from_nanos(-(-time.as_nanos()).div_euclid(1_000_000_000) * 1_000_000_000)
+}
+
+fn whole_millis(time: Duration) -> Duration {
+    Duration::from_millis(time.as_nanos().div_ceil(1_000_000).try_into().unwrap_or(u64::MAX))
+}

@@ -1,0 +1,215 @@
+//! The operator's part of a change: proposes it, counts the votes, and commits or aborts.
+
+use core::time::Duration;
+
+use idgen_core::{Name, UnixTime};
+
+use super::proposal::{Present, Proposal};
+use super::status::{Voter, holders, now, present};
+use crate::rules::charter::is_same_space;
+use crate::rules::configuration::{Change, Configuration, Stage};
+use crate::rules::margins::after;
+use crate::rules::records::Records;
+use crate::rules::shell::flag_for;
+use crate::stores::notes::{
+    advance, check_open, configuration, next, replace, stored, written_back,
+};
+use crate::{Realm, StoreError};
+
+/// A vote that is under way. If it is dropped undecided, the fleet goes on as it is.
+#[derive(Clone, Debug)]
+pub struct Vote {
+    change: Change,
+    /// The realm that the change replaces.
+    realm: Realm,
+    /// How long before the fence the change must be committed.
+    lead: Duration,
+    opened: UnixTime,
+    /// When the vote stops waiting for silent holders.
+    ends: UnixTime,
+    voters: Vec<Voter>,
+}
+
+impl Vote {
+    /// Records a proposal for the configuration that is in force. Holders vote at their next renewal.
+    ///
+    /// # Errors
+    /// If the store cannot be reached or takes part in a move, if another change is under way, or if
+    /// the proposal cannot work.
+    pub fn open(
+        store: &dyn Records,
+        realm: &Realm,
+        proposal: &Proposal,
+    ) -> Result<Self, StoreError> {
+        let (fleet, realm) = (check_open(store)?, present(store, realm)?);
+        let namespace = realm.namespace();
+        let refuse = |why: &str| cannot(store, "change", namespace, why);
+        let contents = store.contents(namespace)?.ok_or_else(|| {
+            refuse("it has no records; check the scheme and the store, or start a process first")
+        })?;
+        if !is_same_space(&contents.realm, &realm.describe()) {
+            return Err(refuse(&format!("it has {}; name that scheme", contents.realm)));
+        }
+        let old = stored(store, namespace)?;
+        if old.as_ref().is_some_and(|old| old.stage != Stage::Aborted) {
+            let flag = flag_for(&store.place());
+            return Err(refuse(&format!(
+                "another change is under way; wait for it, or end it with `idgen fleet abort {flag}`"
+            )));
+        }
+        let (origin, now) = (configuration(store, namespace)?, now(store, Some(&contents)));
+        let present = Present {
+            realm: &realm,
+            origin: origin.as_ref(),
+            contents: &contents,
+            fleet: &fleet,
+            now,
+        };
+        let configuration = proposal.configuration(&present).map_err(|why| refuse(&why))?;
+        let lead = present.lead(configuration.window);
+        let millis = u64::try_from(now.as_millis()).unwrap_or(0);
+        let serial = millis.max(old.as_ref().map_or(0, |old| old.serial + 1));
+        let change = Change { configuration, stage: Stage::Voting, serial, restored: 0 };
+        if !replace(store, old.as_ref(), &change)? {
+            return Err(refuse("another process has just proposed a change"));
+        }
+        let (ends, voters) = (after(now, proposal.wait), Vec::new());
+        Ok(Self { change, realm, lead, opened: now, ends, voters })
+    }
+
+    /// What the vote is about.
+    #[must_use]
+    pub const fn configuration(&self) -> &Configuration {
+        &self.change.configuration
+    }
+
+    /// The realm that the change replaces.
+    #[must_use]
+    pub const fn realm(&self) -> &Realm {
+        &self.realm
+    }
+
+    /// The live holders at the last [count](Self::count).
+    #[must_use]
+    pub fn voters(&self) -> &[Voter] {
+        &self.voters
+    }
+
+    /// Whether a holder has renewed its node id since the vote began. If it is silent all the same,
+    /// it is a release of idgen that knows no votes.
+    #[must_use]
+    pub fn has_renewed(&self, voter: &Voter) -> bool {
+        voter.node.record.written > after(self.opened, Duration::from_secs(1))
+    }
+
+    /// Whether it is too late to commit, by this machine's clock.
+    #[must_use]
+    pub fn is_late(&self, store: &dyn Records) -> bool {
+        after(store.wall(), self.lead) > self.configuration().at
+    }
+
+    /// Reads the ballots. Returns whether the vote is over, because every holder has voted or the
+    /// time is up. If the store has forgotten the proposal, the call records it again.
+    ///
+    /// # Errors
+    /// If the store cannot be reached; call it again then. Also if the change was aborted.
+    pub fn count(&mut self, store: &dyn Records) -> Result<bool, StoreError> {
+        let namespace = self.realm.namespace();
+        let found = next(store, namespace)?;
+        if found.as_ref().map(Change::rank) < Some(self.change.rank()) {
+            check_open(store)?;
+            replace(store, found.as_ref(), &written_back(store, self.change.clone()))?;
+            return Ok(false);
+        }
+        self.check_is_open(store, found.as_ref())?;
+        let contents = store.contents(namespace)?;
+        self.voters = holders(store, namespace, contents.as_ref(), Some(&self.change))?;
+        let now = now(store, contents.as_ref());
+        // After a loss, the holders need the store's wait to appear again.
+        let is_whole = contents.is_some_and(|it| {
+            it.last_loss.is_none_or(|loss| now >= after(loss, it.reach + Duration::from_secs(1)))
+        });
+        let have_all_voted = self.voters.iter().all(|voter| voter.ballot.is_some());
+        Ok(is_whole && (have_all_voted || now >= self.ends) || self.is_late(store))
+    }
+
+    /// How many holders can follow.
+    #[must_use]
+    pub fn in_favour(&self) -> usize {
+        self.voters.iter().filter(|it| it.ballot.as_ref().is_some_and(|it| it.is_yes)).count()
+    }
+
+    /// Commits the change if every holder of the last count can follow, and otherwise aborts it.
+    /// With `may_leave_behind`, more than half of the holders suffice. Returns the new stage.
+    ///
+    /// # Errors
+    /// If the store cannot be reached or has forgotten the proposal; count again then. Also if the
+    /// change was aborted, or if it is too late for its time.
+    pub fn decide(&self, store: &dyn Records, may_leave_behind: bool) -> Result<Stage, StoreError> {
+        let (namespace, yes, all) = (self.realm.namespace(), self.in_favour(), self.voters.len());
+        let passes = yes == all || (may_leave_behind && 2 * yes > all);
+        let is_late = || {
+            let now = now(store, store.contents(namespace)?.as_ref());
+            Ok::<_, StoreError>(after(now, self.lead) > self.configuration().at)
+        };
+        let stage = if passes && !is_late()? { Stage::Committed } else { Stage::Aborted };
+        check_open(store)?;
+        advance(store, namespace, |found| self.check_is_open(store, found).map(|()| stage))?;
+        if !passes {
+            return Ok(stage);
+        }
+        // This process may have been paused before its write.
+        if stage == Stage::Aborted || is_late()? {
+            if stage == Stage::Committed {
+                abort(store, &self.realm)?;
+            }
+            let why =
+                "the vote has ended too close to the change, so it is aborted; choose a later time";
+            return Err(cannot(store, "change", namespace, why));
+        }
+        store.set_fenced(namespace, true)?;
+        store.interrupt(namespace).map(|()| stage)
+    }
+
+    /// Fails unless the store has this change, undecided or committed by an earlier attempt.
+    fn check_is_open(&self, store: &dyn Records, found: Option<&Change>) -> Result<(), StoreError> {
+        let why = match found.map(|it| (it.serial.cmp(&self.change.serial), it.stage)) {
+            Some((order, Stage::Voting | Stage::Committed)) if order.is_eq() => return Ok(()),
+            Some((order, _)) if order.is_ge() => "the proposal was aborted or replaced meanwhile",
+            _ => {
+                let (place, source) = (store.place(), "it has forgotten the proposal".into());
+                return Err(StoreError::Server { doing: "decide the vote", place, source });
+            }
+        };
+        Err(cannot(store, "change", self.realm.namespace(), why))
+    }
+}
+
+/// Aborts the latest change of a realm, and returns it. Old releases may use the namespace again.
+///
+/// # Errors
+/// If the store cannot be reached, if there is no change, or if a process has begun to follow it.
+pub fn abort(store: &dyn Records, realm: &Realm) -> Result<Change, StoreError> {
+    let (fleet, mut namespace) = (check_open(store)?, realm.namespace());
+    while let Some(done) = stored(store, namespace)?.filter(|it| it.stage == Stage::Final) {
+        if stored(store, done.configuration.namespace)?.is_none() {
+            break;
+        }
+        namespace = done.configuration.namespace;
+    }
+    let aborted = advance(store, namespace, |found| match found.map(|it| it.stage) {
+        None => Err(cannot(store, "abort a change of", namespace, "none was proposed")),
+        Some(Stage::Final) => Err(cannot(
+            store,
+            "abort the change of",
+            namespace,
+            "the new configuration grants windows already; propose another change instead",
+        )),
+        Some(_) => Ok(Stage::Aborted),
+    })?;
+    store.set_fenced(namespace, fleet.restricts()).map(|()| aborted)
+}
+
+fn cannot(store: &dyn Records, verb: &str, namespace: Name, why: &str) -> StoreError {
+    StoreError::fleet(&store.place(), format!("cannot {verb} {namespace}: {why}"))
+}

@@ -1,0 +1,30 @@
+//! What a store records about its whole fleet: an identity, a range, a reserve and a seal.
+//!
+//! Ids are unique as long as one set of records covers each id space. The [`Fleet`] record keeps a
+//! second set from beginning by accident:
+//!
+//! | part | a process refuses if |
+//! |---|---|
+//! | [`FleetId`] | its address names one fleet, and the store has another or none |
+//! | [`Nodes`] | its node id lies outside the range, which may belong to another store |
+//! | [`Reserve`] | its address names another reserve; usual windows avoid its node ids |
+//! | [`Door`] | the fleet has [moved](crate::moving) away, or has not arrived yet |
+//!
+//! A renewal does not read this record. So a change has two steps: the operator writes the record,
+//! and then [fences](Records::fence) each namespace, which fails the next renewal of every holder.
+//! The holder then reads the record.
+//!
+//! **Invariant:** a process reads the fleet's record *after* the records that its writes depend on:
+//! after the namespace's incarnation on a server, and after taking its locks in a folder. It
+//! therefore either sees a change, or is stopped by the fence that follows the change.
+
+mod overlap;
+mod range;
+
+pub use overlap::overlaps;
+pub use range::{Effect, effects, effects_of_reserve, set_range};
+
+pub use crate::rules::fleet_record::{Door, Fleet, FleetId};
+pub use crate::rules::nodes::Nodes;
+pub use crate::rules::records::{Contents, Records};
+pub use crate::rules::reserve::Reserve;

@@ -1,0 +1,138 @@
+//! Finds namespaces of one store whose ids can be equal.
+//!
+//! Each namespace leases its node ids separately. That is intended if the user named the namespace.
+//! But a namespace is also chosen by a scheme's name or by flags, and then two can arise by mistake.
+
+use core::ops::RangeInclusive;
+use core::time::Duration;
+
+use idgen_core::Name;
+use idgen_core::layout::{Layout, Parts};
+
+use super::{Contents, Records};
+use crate::StoreError;
+use crate::rules::charter::{is_same_space, namespace_by_layout, scheme_in, time_in};
+use crate::rules::margins::after;
+
+/// A namespace counts as out of use if none of its records was written for this long.
+const OUT_OF_USE: Duration = Duration::from_secs(7 * 86_400);
+
+/// Returns a warning for each pair of namespaces whose ids can be equal, or only for the pairs that
+/// include the namespace `of`. Writes nothing.
+///
+/// `is_built_in` says whether a name is that of a built-in scheme. These pairs get no warning:
+///
+/// - The user named one of the namespaces, or they belong to two schemes of the user's own.
+/// - Both are built-in schemes, and their epochs or ticks differ.
+/// - Their ids have the same layout and time, and one has been out of use for a week.
+///
+/// # Errors
+/// If the store cannot be reached.
+pub fn overlaps(
+    store: &dyn Records,
+    of: Option<Name>,
+    is_built_in: &dyn Fn(&str) -> bool,
+) -> Result<Vec<String>, StoreError> {
+    let names = if of.is_some() { store.likely_namespaces()? } else { store.namespaces()? };
+    // Read only the namespaces that can be in a pair. Each pair has a built-in scheme, or a name
+    // that ends in a fingerprint.
+    let stems: Vec<_> = names.iter().filter_map(|name| stem(name.as_str())).collect();
+    let is_candidate = |name: &str| {
+        is_built_in(name) || stem(name).is_some() || stems.iter().any(|it| name.starts_with(it))
+    };
+    let names: Vec<_> = names.iter().filter(|name| is_candidate(name.as_str())).collect();
+    if names.len() < 2 || of.is_some_and(|of| !names.contains(&&of)) {
+        return Ok(Vec::new());
+    }
+    let mut spaces = Vec::new();
+    for &name in names {
+        spaces.extend(store.contents(name)?.and_then(|it| Space::new(name, it, is_built_in)));
+    }
+    spaces.sort_by(|a, b| a.name.as_str().cmp(b.name.as_str()));
+    let pairs = (0..spaces.len()).flat_map(|i| (0..i).map(move |j| (j, i)));
+    let pairs = pairs.map(|(j, i)| (&spaces[j], &spaces[i]));
+    let pairs = pairs.map(|(a, b)| if of == Some(a.name) { (b, a) } else { (a, b) });
+    let pairs = pairs.filter(|(a, b)| of.is_none_or(|of| of == b.name) && a.overlaps(b));
+    Ok(pairs.map(|(a, b)| warning(a, b)).collect())
+}
+
+/// The part of a name before its fingerprint, if it seems to have one.
+fn stem(name: &str) -> Option<&str> {
+    let (stem, end) = name.rsplit_once('-')?;
+    (end.len() == 8 && end.bytes().all(|byte| byte.is_ascii_hexdigit())).then_some(stem)
+}
+
+/// A namespace whose name the user did not choose with `--namespace`.
+struct Space {
+    name: Name,
+    contents: Contents,
+    layout: Layout,
+    /// The name of the scheme, if the user defined it.
+    own_scheme: Option<String>,
+    /// Whether this is a built-in scheme that no flag has changed.
+    is_built_in: bool,
+}
+
+impl Space {
+    fn new(name: Name, contents: Contents, is_built_in: &dyn Fn(&str) -> bool) -> Option<Self> {
+        let scheme = scheme_in(&contents.realm);
+        let is_plain = name.as_str() == scheme;
+        if !is_plain && Some(name) != namespace_by_layout(&contents.realm) {
+            return None;
+        }
+        let is_ours = is_built_in(scheme) || (!is_plain && scheme == "custom");
+        let own_scheme = (!is_ours).then(|| scheme.into());
+        let (layout, is_built_in) = (contents.layout()?, is_plain && is_ours);
+        Some(Self { name, contents, layout, own_scheme, is_built_in })
+    }
+
+    fn overlaps(&self, other: &Self) -> bool {
+        let (ours, theirs) = (&self.contents.realm, &other.contents.realm);
+        if self.own_scheme != other.own_scheme
+            || (self.is_built_in && other.is_built_in && time_in(ours) != time_in(theirs))
+        {
+            return false;
+        }
+        if is_same_space(ours, theirs) && self.contents.has_time() {
+            return self.is_in_use() && other.is_in_use();
+        }
+        let (a, b) = (self.future_ids(), other.future_ids());
+        let (a_mask, b_mask) = (constant_bits(&self.layout), constant_bits(&other.layout));
+        self.layout.width() == other.layout.width()
+            && (self.layout.stamp(0) ^ other.layout.stamp(0)) & a_mask & b_mask == 0
+            && a.start() <= b.end()
+            && b.start() <= a.end()
+    }
+
+    fn is_in_use(&self) -> bool {
+        let Contents { nodes, now, .. } = &self.contents;
+        let mut records = nodes.iter().map(|node| node.record);
+        nodes.is_empty() || records.any(|it| it.stamp != 0 || after(it.written, OUT_OF_USE) > *now)
+    }
+
+    /// Bounds on the ids that the namespace has yet to issue.
+    fn future_ids(&self) -> RangeInclusive<u128> {
+        let tick = self.contents.nodes.iter().map(|node| node.record.mark).min().unwrap_or(0);
+        let first = self.layout.pack(Parts { tick, ..Parts::default() }).ok();
+        first.filter(|_| self.layout.is_time_ordered()).unwrap_or(0)..=self.layout.stamp(u128::MAX)
+    }
+}
+
+/// The bits that are the same in all ids of a layout.
+fn constant_bits(layout: &Layout) -> u128 {
+    !(layout.stamp(0) ^ layout.stamp(u128::MAX))
+}
+
+fn warning(first: &Space, second: &Space) -> String {
+    let (a, b) = (first.name, second.name);
+    let (cause, remedy) = match is_same_space(&first.contents.realm, &second.contents.realm) {
+        true => ("lease the same node ids", format!("use only one (--namespace {a})")),
+        false => {
+            ("differ in layout or epoch", "keep to the layout and epoch of the first ids".into())
+        }
+    };
+    format!(
+        "the namespaces {a} and {b} {cause}, so their ids can be equal; if the ids meet, as in one \
+         table, {remedy}; if they never meet, you can ignore this"
+    )
+}

@@ -1,0 +1,108 @@
+//! Gives a store that is in use another range of node ids.
+
+use core::ops::RangeInclusive;
+use core::time::Duration;
+
+use idgen_core::Name;
+
+use crate::StoreError;
+use crate::rules::fleet_record::Fleet;
+use crate::rules::node::Node;
+use crate::rules::nodes::Nodes;
+use crate::rules::records::{Contents, Records, amend};
+use crate::rules::reserve::Reserve;
+use crate::rules::shell::flag_for;
+
+/// What a range of node ids means for one namespace.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Effect {
+    /// The namespace.
+    pub namespace: Name,
+    /// Why the namespace has no node id in the range, if it has none. All its ids then stop.
+    pub refusal: Option<String>,
+    /// How many holders the namespace has.
+    pub holders: usize,
+    /// The holders whose node ids lie outside the range.
+    pub outside: Vec<Node>,
+    /// How long the windows that were granted before the change can still last.
+    pub settles_in: Duration,
+}
+
+/// Returns what [`set_range`] would do to each namespace. Writes nothing.
+///
+/// # Errors
+/// If the store cannot be reached.
+pub fn effects(store: &dyn Records, nodes: Nodes) -> Result<Vec<Effect>, StoreError> {
+    effects_of(store, |contents| nodes.of(&contents.layout().ok_or("its layout cannot be read")?))
+}
+
+/// Returns what a new reserve would do to each namespace. Writes nothing.
+///
+/// # Errors
+/// If the store cannot be reached.
+pub fn effects_of_reserve(
+    store: &dyn Records,
+    reserve: Reserve,
+) -> Result<Vec<Effect>, StoreError> {
+    let nodes = store.fleet()?.nodes.unwrap_or(Nodes::All);
+    effects_of(store, |contents| {
+        let all = nodes.of(&contents.layout().ok_or("its layout cannot be read")?)?;
+        Ok(reserve.split(&all).filter(|_| contents.has_time()).map_or(all, |(usual, _)| usual))
+    })
+}
+
+/// `granted` returns the node ids that a namespace keeps, or why it keeps none.
+fn effects_of(
+    store: &dyn Records,
+    granted: impl Fn(&Contents) -> Result<RangeInclusive<u64>, String>,
+) -> Result<Vec<Effect>, StoreError> {
+    let mut effects = Vec::new();
+    for namespace in store.namespaces()?.into_iter().filter(|&it| !Reserve::is_namespace(it)) {
+        let Some(contents) = store.contents(namespace)? else { continue };
+        let range = granted(&contents);
+        let is_inside = |node: &Node| {
+            range.as_ref().is_ok_and(|it| it.contains(&node.first) && it.contains(&node.last()))
+        };
+        let mut outside = contents.nodes;
+        outside.retain(|node| node.record.stamp != 0);
+        let holders = outside.len();
+        outside.retain(|node| !is_inside(node));
+        let settles_in = contents.reach;
+        effects.push(Effect { namespace, refusal: range.err(), holders, outside, settles_in });
+    }
+    Ok(effects)
+}
+
+/// Makes a store grant only these node ids, in all its namespaces. After a failure, call it again.
+///
+/// A holder outside the range takes another node id, or stops if it asked for that one. Programs
+/// that know no ranges stop. Both can still finish their windows, so other stores may use the node
+/// ids outside the range only after [`Effect::settles_in`].
+///
+/// # Errors
+/// If the store cannot be reached, belongs to another fleet, has a reserve, or takes part in a move.
+pub fn set_range(store: &dyn Records, nodes: Nodes) -> Result<(), StoreError> {
+    let place = store.place();
+    let check = |fleet: &Fleet| {
+        fleet.check_id(store.pinned(), &place)?;
+        fleet.check_door(&place)?;
+        // If the store has lost its reserve, a new range would make processes forget it too.
+        fleet.check_reserve(store.named_reserve(), &place)?;
+        // The reserve is a share of the range, so its border would move under its windows.
+        if fleet.reserve.is_some() && fleet.nodes != Some(nodes) {
+            let flag = flag_for(&place);
+            let why = format!("has a reserve; end it first with `idgen store reserve off {flag}`");
+            return Err(StoreError::fleet(&place, why));
+        }
+        Ok(())
+    };
+    check(&store.fleet()?)?;
+    // Node ids that the store gains were used elsewhere until now.
+    store.namespaces()?.into_iter().try_for_each(|namespace| store.skip_past(namespace))?;
+    let fleet = amend(store, |fleet| {
+        let set_at = fleet.next_set_at(store.wall());
+        check(fleet).map(|()| Fleet { nodes: Some(nodes), set_at, ..fleet.clone() })
+    })?;
+    store.namespaces()?.into_iter().try_for_each(|namespace| store.fence(namespace, &fleet))
+}

@@ -1,0 +1,99 @@
+//! Gives a server the identity of its fleet.
+
+use idgen_core::UnixTime;
+
+use crate::rules::charter::is_short_counter;
+use crate::rules::fleet_record::{Fleet, FleetId};
+use crate::rules::margins::before;
+use crate::rules::records::{Records, amend};
+use crate::stores::remote::{Client, Incarnation, Initialised, Namespace, Rewrite, TRIES};
+use crate::{Block, Realm, StoreError};
+
+impl Client {
+    /// Gives the server an identity if it has none, and creates the namespace of `realm`.
+    ///
+    /// Without [`Terms::fleet`](crate::remote::Terms::fleet), the call declares that no id was ever made in
+    /// the namespace. Its ids then begin at once, unless the server shows signs of a loss. With a
+    /// fleet, the call declares nothing, and is always safe: it restores a lost identity, and
+    /// keeps the wait.
+    ///
+    /// # Errors
+    /// As for [`admit`](Self::admit), and if the namespace belongs to another scheme.
+    pub fn init(&self, realm: &Realm) -> Result<Initialised, StoreError> {
+        let (found, others) = (self.fleet()?, self.namespaces.read_all(None)?);
+        let is_known = self.read(realm, Some(Block::FIRST))?.reading.namespace.is_some();
+        let pinned = self.terms.fleet;
+        let is_restored = found.id.is_none() && pinned.is_some();
+        if is_restored {
+            let named = Fleet { id: pinned, ..Fleet::default() };
+            self.admit_knowing(&named.or_named(self.terms.nodes, self.terms.reserve))?;
+        }
+        let last_loss = others.iter().filter_map(|(_, it)| it.reading.last_loss()).max();
+        let is_unused = pinned.is_none() && self.create(realm, last_loss)?;
+        let opened = self.open(realm, Some(Block::FIRST))?;
+        if is_unused {
+            self.create_unused_reserve(realm, last_loss)?;
+        }
+        let id = Some(FleetId(self.server().random()?));
+        let fleet = amend(self, |fleet| Ok(Fleet { id: fleet.id.or(id), ..fleet.clone() }))?;
+        let begins = realm.dated(opened.incarnation.begins(realm, &opened.margins)).time;
+        let waits_until = begins.filter(|&begins| begins > opened.now);
+        let was_empty = found.id.is_none() && pinned.is_none() && !is_known && others.is_empty();
+        let is_identity_new = fleet.id == id;
+        Ok(Initialised {
+            fleet,
+            is_restored,
+            is_identity_new,
+            was_empty,
+            is_new: !is_known,
+            waits_until,
+        })
+    }
+
+    /// Declares that no id was ever made in a namespace, so that its first windows begin at once.
+    /// Returns `false`, and changes nothing, if the server knows the namespace.
+    ///
+    /// # Errors
+    /// As for [`admit`](Self::admit), and if the namespace belongs to another scheme.
+    pub fn declare_unused(&self, realm: &Realm) -> Result<bool, StoreError> {
+        let is_new = self.create(realm, None)?;
+        if is_new {
+            self.create_unused_reserve(realm, None)?;
+        }
+        Ok(is_new)
+    }
+
+    /// Creates a namespace that was first seen at this time, unless it exists. A counter that is too
+    /// short to skip a loss is created as unused, because it could never be used otherwise.
+    fn create(&self, realm: &Realm, first_seen: Option<UnixTime>) -> Result<bool, StoreError> {
+        for _ in 0..TRIES {
+            let reading = self.read(realm, Some(Block::FIRST))?.reading;
+            let fleet = self.admit_with_range(&reading)?;
+            self.granted(realm, &fleet)?;
+            if reading.namespace.is_some() {
+                return Ok(false);
+            }
+            let Some(server) = reading.server else {
+                self.server().prepare()?;
+                continue;
+            };
+            let (realm_text, margins) = (realm.describe(), self.terms.margins);
+            // Another store may have used the node ids of a range until now. So grant no past tick,
+            // even to a holder whose clock is behind.
+            let past = fleet.restricts().then(|| before(reading.now, margins.wait()));
+            let first_seen =
+                first_seen.max(past).filter(|_| !is_short_counter(&realm_text, reading.now));
+            let record = Namespace {
+                format: fleet.format(),
+                realm: realm_text,
+                margins,
+                incarnation: Incarnation { token: self.server().random()?, server, first_seen },
+            };
+            let rewrite = Rewrite { replaces: None, record, is_loss: false };
+            if self.server().rewrite(realm.namespace(), rewrite)? {
+                return Ok(true);
+            }
+        }
+        Err(self.namespaces.contended())
+    }
+}

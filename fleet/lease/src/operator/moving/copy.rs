@@ -1,0 +1,219 @@
+//! Copies one namespace to the target of a move.
+
+use idgen_core::{Name, UnixTime};
+
+use crate::rules::charter::is_short_counter;
+use crate::rules::fleet_record::{FENCED, Fleet};
+use crate::rules::records::{Contents, Records};
+use crate::stores::notes;
+use crate::stores::remote::{
+    Acquisition, CLOCKS_AGREE_WITHIN, Client, Incarnation, Margins, Namespace, Node, Rewrite,
+    TRIES, after,
+};
+use crate::{Block, StoreError};
+
+/// What was copied of one namespace.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Copied {
+    /// The namespace.
+    pub namespace: Name,
+    /// How many blocks of node ids have a record.
+    pub records: usize,
+    /// How many of these blocks have a holder.
+    pub holders: usize,
+    /// When the target's first windows begin.
+    pub begins: UnixTime,
+}
+
+/// A namespace that has been copied, and is not open yet.
+pub(super) struct Arrival {
+    namespace: Name,
+    /// The source's records, read after its fence.
+    source: Contents,
+    /// The time from which the target's wait must count, at the earliest.
+    granted_until: UnixTime,
+}
+
+impl Arrival {
+    /// Fails if the namespace cannot be copied. Writes nothing.
+    pub(super) fn check(from: &dyn Records, to: &Client, name: Name) -> Result<(), StoreError> {
+        let Some(source) = from.contents(name)? else { return Ok(()) };
+        let read = to.namespaces.read(name, Some(Block::FIRST))?;
+        to.namespaces.check_clocks(&read, &to.terms.margins)?;
+        read.reading.namespace.map_or(Ok(()), |known| to.check_realm(name, &source.realm, &known))
+    }
+
+    /// Fences the namespace in both stores, and raises the target's marks to the source's.
+    pub(super) fn copy(
+        from: &dyn Records,
+        sealed: &Fleet,
+        to: &Client,
+        namespace: Name,
+    ) -> Result<Option<Self>, StoreError> {
+        let Some(before) = from.contents(namespace)? else { return Ok(None) };
+        notes::copy(from, to, namespace)?;
+        // A folder forgets its holders in the fence. If the move were interrupted there, new
+        // processes could take their node ids. So the target learns of them first.
+        let held =
+            before.nodes.iter().filter(|it| before.margins.is_none() && it.record.stamp != 0);
+        if held.clone().next().is_some() {
+            Self::write(to, namespace, before.clone())?;
+        }
+        from.fence(namespace, sealed)?;
+        let mut source = from.contents(namespace)?.unwrap_or_else(|| before.clone());
+        for held in held {
+            if let Some(node) = source.nodes.iter_mut().find(|it| it.block() == held.block()) {
+                (node.record.stamp, node.holder) = (held.record.stamp, held.holder.clone());
+            }
+        }
+        Self::write(to, namespace, source).map(Some)
+    }
+
+    /// Fences the target's namespace, and raises its marks to those of `source`.
+    fn write(to: &Client, namespace: Name, source: Contents) -> Result<Self, StoreError> {
+        // If the source's clock is far ahead, the holders' windows still followed their own clocks.
+        let now = source.now.min(after(to.server().clock().wall(), CLOCKS_AGREE_WITHIN));
+        let granted_until = source.last_loss.map_or(now, |loss| loss.max(now));
+        let mut arrival = Self { namespace, source, granted_until };
+        arrival.rewrite(to, FENCED)?;
+        arrival.raise_marks(to)?;
+        Ok(arrival)
+    }
+
+    /// Gives the namespace the incarnation with which the target opens.
+    pub(super) fn begin(&self, to: &Client, fleet: &Fleet) -> Result<Copied, StoreError> {
+        let format = if notes::is_bound(to, self.namespace)? { FENCED } else { fleet.format() };
+        let Namespace { margins, incarnation, .. } = self.rewrite(to, format)?;
+        let nodes = &self.source.nodes;
+        Ok(Copied {
+            namespace: self.namespace,
+            records: nodes.len(),
+            holders: nodes.iter().filter(|node| node.record.stamp != 0).count(),
+            begins: incarnation.first_seen.map_or(UnixTime::EPOCH, |it| after(it, margins.wait())),
+        })
+    }
+
+    /// Gives the target's namespace this format and a new incarnation, and returns its record.
+    fn rewrite(&self, to: &Client, format: u64) -> Result<Namespace, StoreError> {
+        let (name, realm) = (self.namespace, &self.source.realm);
+        for _ in 0..TRIES {
+            let read = to.namespaces.read(name, Some(Block::FIRST))?;
+            let known = read.reading.namespace.as_ref();
+            known.map_or(Ok(()), |known| to.check_realm(name, realm, known))?;
+            let margins = known.map(|known| known.margins).or(self.source.margins);
+            let margins = margins.unwrap_or(to.terms.margins);
+            let is_intact = known.is_none()
+                || read.reading.current().is_some_and(|it| it.incarnation.first_seen.is_none());
+            let is_written = match &read.reading.server {
+                Some(server) if is_intact && self.is_intact_short_counter() => {
+                    let (token, server) = (to.server().random()?, server.clone());
+                    let incarnation = Incarnation { token, server, first_seen: None };
+                    let record = Namespace { format, realm: realm.clone(), margins, incarnation };
+                    let replaces = known.map(|known| known.incarnation.token);
+                    to.server().rewrite(name, Rewrite { replaces, record, is_loss: false })?
+                }
+                _ => {
+                    let record = (format, known.map_or(&**realm, |known| &known.realm), margins);
+                    to.namespaces.record_loss(name, &read, record, self.wait_from(&margins))?
+                }
+            };
+            let read = to.namespaces.read(name, Some(Block::FIRST))?;
+            if let Some(record) = read.reading.namespace.filter(|_| is_written) {
+                return Ok(record);
+            }
+        }
+        Err(to.namespaces.contended())
+    }
+
+    /// The time from which a wait with these margins must count, to outlast the source's windows.
+    fn wait_from(&self, margins: &Margins) -> UnixTime {
+        after(self.granted_until, self.source.reach.saturating_sub(margins.wait()))
+    }
+
+    /// Whether the ids are a counter that has too few bits to skip a loss, and has never had one.
+    /// Its marks are then complete, and are all that keeps its ids apart.
+    fn is_intact_short_counter(&self) -> bool {
+        self.source.last_loss.is_none() && is_short_counter(&self.source.realm, self.source.now)
+    }
+
+    fn raise_marks(&mut self, to: &Client) -> Result<(), StoreError> {
+        let mut nodes = self.source.nodes.clone();
+        // Held blocks come last, because a write removes the holders of overlapping blocks.
+        nodes.sort_by_key(|node| (node.record.stamp != 0, node.record.written));
+        if to.server().has_one_block_size() {
+            let present = to.namespaces.read(self.namespace, None)?.reading.nodes;
+            let bits = present.first().or(nodes.last()).map_or(0, |node| node.bits);
+            nodes = nodes.into_iter().flat_map(|node| self.resized(node, bits)).collect();
+        }
+        nodes.iter().try_for_each(|node| self.raise(to, node))
+    }
+
+    /// Returns records of blocks with 2^`bits` node ids that cover `node`. If the ids have a time,
+    /// the target's wait covers a block of another size instead, which needs no write.
+    fn resized(&mut self, node: Node, bits: u32) -> Vec<Node> {
+        if node.bits == bits {
+            return vec![node];
+        }
+        if self.source.has_time() {
+            self.granted_until = self.granted_until.max(node.record.written);
+            return Vec::new();
+        }
+        let record = crate::stores::remote::Record { stamp: 0, ..node.record };
+        let indices = node.first >> bits..=node.last() >> bits;
+        indices.map(|index| Node { first: index << bits, bits, record, ..node.clone() }).collect()
+    }
+
+    /// Raises the mark of one block, and names its holder if the target has none. A holder that the
+    /// folder has forgotten stays.
+    fn raise(&self, to: &Client, node: &Node) -> Result<(), StoreError> {
+        let (block, is_held) = (node.block(), node.record.stamp != 0);
+        for _ in 0..TRIES {
+            let reading = to.namespaces.read(self.namespace, Some(block))?.reading;
+            let Some(known) = reading.current() else { break };
+            let overlapping: Vec<_> =
+                reading.nodes.iter().map(|it| (it.block(), it.record)).collect();
+            let own = overlapping.iter().find(|(other, _)| *other == block);
+            if own.is_some_and(|(_, own)| {
+                own.mark >= node.record.mark && (own.stamp != 0 || !is_held)
+            }) {
+                return Ok(());
+            }
+            let records = || overlapping.iter().map(|(_, record)| record).chain([&node.record]);
+            let is_live = |it: &&Node| !it.record.is_free(reading.now, to.terms.time_to_live);
+            let present = reading.nodes.iter().filter(is_live).find(|it| it.block() == block);
+            let kept = present.filter(|_| !is_held && self.source.margins.is_none());
+            let holder = kept.unwrap_or(node).holder.clone();
+            let acquisition = Acquisition {
+                incarnation: known.incarnation.token,
+                block,
+                stamp: if is_held || kept.is_some() { to.server().random()? } else { 0 },
+                mark: records().map(|record| record.mark).max().unwrap_or(0),
+                term: records().map(|record| record.term).max().unwrap_or(0),
+                overlapping,
+            };
+            if to.server().acquire(self.namespace, acquisition, holder)?.is_some() {
+                return Ok(());
+            }
+        }
+        Err(to.namespaces.contended())
+    }
+}
+
+/// Gives a namespace that only the target has the format and the incarnation with which the target
+/// opens. It waits too, because the source may have lost that namespace just before the move.
+pub(super) fn begin_other(to: &Client, fleet: &Fleet, name: Name) -> Result<(), StoreError> {
+    for _ in 0..TRIES {
+        let read = to.namespaces.read(name, Some(Block::FIRST))?;
+        let Some(known) = &read.reading.namespace else { return Ok(()) };
+        if is_short_counter(&known.realm, read.reading.now) {
+            // It has too few bits to skip a loss, and a recorded loss would stop it for good.
+            return to.fence(name, fleet);
+        }
+        let record = (fleet.format(), &*known.realm, known.margins);
+        if to.namespaces.record_loss(name, &read, record, UnixTime::EPOCH)? {
+            return Ok(());
+        }
+    }
+    Err(to.namespaces.contended())
+}

@@ -1,0 +1,278 @@
+//! The steps of a move, in their order.
+
+use super::copy::{Arrival, Copied, begin_other};
+use crate::StoreError;
+use crate::rules::fleet_record::{Door, Fleet};
+use crate::rules::records::{Records, amend, put_note};
+use crate::rules::shell::flag_for;
+use crate::stores::following::{key_of_move, key_of_source};
+use crate::stores::remote::Client;
+
+/// The key of a note that shows whether two addresses lead to one store.
+const PROBE: &str = "probe";
+
+/// The result of a move.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Moved {
+    /// The target's record of the fleet.
+    pub fleet: Fleet,
+    /// Whether an earlier call had completed the move, so that this call changed nothing.
+    pub was_complete: bool,
+    /// The namespaces that were copied.
+    pub namespaces: Vec<Copied>,
+}
+
+/// Moves all node ids from one store to another. After a failure or a crash, call it again.
+///
+/// `copy_more` runs while neither store grants anything. It seals and copies what else the stores
+/// keep, such as sequences, and must be safe to repeat.
+///
+/// The target takes over the source's identity and range, unless it has its own. It also takes over
+/// the source's reserve, and must then have the source's range.
+///
+/// # Errors
+/// If a store cannot be reached, takes part in another move, or belongs to another fleet than its
+/// address says. Also if a namespace has different schemes in the two stores.
+pub fn run<E: From<StoreError>>(
+    from: &dyn Records,
+    to: &Client,
+    copy_more: impl FnOnce() -> Result<(), E>,
+) -> Result<Moved, E> {
+    let (source, target) = (from.fleet()?, to.fleet()?);
+    source.check_id(from.pinned(), &from.place())?;
+    Fleet { id: target.id.or(source.id), ..Fleet::default() }.check_id(to.pinned(), &to.place())?;
+    let Some(seal) = seal_to_use(from, &source, to, &target)? else {
+        return Ok(Moved { fleet: target, was_complete: true, namespaces: Vec::new() });
+    };
+    check_reserve(from, &source, to, &target)?;
+    check(from, to)?;
+    let servers = || Ok::<_, StoreError>((from.identity()?, to.identity()?));
+    let before = servers()?;
+
+    let sealed = seal_source(from, to, seal)?;
+    let arrival = close_target(from, &sealed, to, seal)?;
+    let mut arrivals = Vec::new();
+    for namespace in from.namespaces()? {
+        arrivals.extend(Arrival::copy(from, &sealed, to, namespace)?);
+    }
+    copy_more()?;
+    // Once the source names this target, no other can open. So the target must still be arriving.
+    let fleet = opened(to, &to.fleet()?, arrival)?;
+    name_target(from, to, seal, arrival)?;
+    let namespaces = begin_target(from, to, &fleet, (seal, arrival), &arrivals)?;
+    // A server that failed over may have kept a later write of the move and lost an earlier one.
+    if servers()? != before {
+        let why = format!("or {} may have lost writes during the move; run it again", to.place());
+        return Err(StoreError::fleet(&from.place(), why).into());
+    }
+    let fleet = amend(to, |fleet| opened(to, fleet, arrival))?;
+    Ok(Moved { fleet, was_complete: false, namespaces })
+}
+
+/// Returns the seal of an interrupted move, or a new one. Returns `None` if the move is complete.
+fn seal_to_use(
+    from: &dyn Records,
+    source: &Fleet,
+    to: &Client,
+    target: &Fleet,
+) -> Result<Option<u64>, StoreError> {
+    let seal = match (&source.door, &target.door) {
+        (Door::Arriving { .. }, _) => return source.check_door(&from.place()).map(|()| None),
+        (Door::Sealed { seal, arrival: Some(named), to: first }, door) => {
+            if matches!(door, Door::Arriving { arrival, .. } if arrival == named)
+                || caught_up(source, to, door).is_some()
+            {
+                return Ok(Some(*seal));
+            }
+            if to.note(&key_of_move(*seal))? == Some(named.to_string()) {
+                return Ok(None);
+            }
+            let why = format!(
+                "has moved to {first} already, so its records are outdated; use that store, or \
+                 move the fleet on from there"
+            );
+            return Err(StoreError::fleet(&from.place(), why));
+        }
+        (Door::Sealed { seal, .. }, _) => *seal,
+        // The source has forgotten the seal of this very move.
+        (Door::Open, Door::Arriving { seal, source, .. })
+            if *source == key_of_source(&from.label()) =>
+        {
+            *seal
+        }
+        (Door::Open, _) => to.server().random()?,
+    };
+    check_target(from, to, target, seal).map(|()| Some(seal))
+}
+
+/// A failover can take the target back to an earlier attempt of this move. If the source has named
+/// the target's address, returns the door of the attempt that it has named.
+fn caught_up(source: &Fleet, to: &Client, door: &Door) -> Option<Door> {
+    match (&source.door, door) {
+        (
+            Door::Sealed { seal: ours, to: named, arrival: Some(arrival) },
+            Door::Arriving { seal, source: key, .. },
+        ) if seal == ours && *named == address_in(source, to) => {
+            Some(Door::Arriving { seal: *seal, arrival: *arrival, source: key.clone() })
+        }
+        _ => None,
+    }
+}
+
+/// The target's address for the source's record. One that does not fit is cut, and ends in its hash.
+fn address_in(source: &Fleet, to: &Client) -> String {
+    let is_plain = |letter: &char| letter.is_ascii_graphic() && !"\"\\".contains(*letter);
+    let address: String = to.label().chars().filter(is_plain).collect();
+    let (room, end) =
+        (source.room_for_address(), format!("...{:08x}", crc32fast::hash(address.as_bytes())));
+    if address.len() <= room { address } else { address[..room - end.len()].to_owned() + &end }
+}
+
+/// Fails if the target takes part in another move, unless this move reverses that one.
+fn check_target(
+    from: &dyn Records,
+    to: &Client,
+    target: &Fleet,
+    ours: u64,
+) -> Result<(), StoreError> {
+    match &target.door {
+        Door::Arriving { seal, .. } if *seal == ours => Ok(()),
+        Door::Sealed { seal, arrival: Some(arrival), .. }
+            if from.note(&key_of_move(*seal))? == Some(arrival.to_string()) =>
+        {
+            Ok(())
+        }
+        _ => target.check_door(&to.place()),
+    }
+}
+
+/// The target's record with the identity, the range and the reserve that it has after the move.
+fn merged(source: &Fleet, to: &Client, target: &Fleet) -> Fleet {
+    let named =
+        target.or_named(to.terms.nodes, to.terms.reserve.filter(|_| source.reserve.is_none()));
+    let nodes = target.nodes.or(to.terms.nodes).or(source.nodes).or(named.nodes);
+    Fleet { id: target.id.or(source.id), nodes, reserve: source.reserve.or(named.reserve), ..named }
+}
+
+/// Fails if the source has a reserve, and the target would grant its node ids in another way.
+/// Windows of the reserve last far longer than the target's wait.
+fn check_reserve(
+    from: &dyn Records,
+    source: &Fleet,
+    to: &Client,
+    target: &Fleet,
+) -> Result<(), StoreError> {
+    let Some(reserve) = source.reserve() else { return Ok(()) };
+    let is_same = target.reserve().or(to.terms.reserve).is_none_or(|other| other == reserve);
+    if is_same && merged(source, to, target).nodes == source.nodes {
+        return Ok(());
+    }
+    let why = format!(
+        "has a reserve, so {} needs the same range and the same reserve; use a new store, or end the \
+         reserve first with `idgen store reserve off {}`",
+        to.place(),
+        flag_for(&from.place())
+    );
+    Err(StoreError::fleet(&from.place(), why))
+}
+
+/// Finds what would fail later, while the source still grants.
+fn check(from: &dyn Records, to: &Client) -> Result<(), StoreError> {
+    let probe = to.server().random()?.to_string();
+    put_note(to, PROBE, &probe)?;
+    if from.note(PROBE)? == Some(probe) {
+        let why = format!("is the same store as {}; name another target", to.place());
+        return Err(StoreError::fleet(&from.place(), why));
+    }
+    from.namespaces()?.into_iter().try_for_each(|namespace| Arrival::check(from, to, namespace))
+}
+
+/// Step 1.
+fn seal_source(from: &dyn Records, to: &Client, ours: u64) -> Result<Fleet, StoreError> {
+    amend(from, |fleet| match fleet.door {
+        Door::Sealed { seal, arrival: Some(_), .. } if seal == ours => Ok(fleet.clone()),
+        Door::Sealed { seal, .. } if seal != ours => Err(overtaken(from)),
+        Door::Arriving { .. } => Err(overtaken(from)),
+        _ => {
+            let door = Door::Sealed { seal: ours, to: address_in(fleet, to), arrival: None };
+            Ok(Fleet { door, ..fleet.clone() })
+        }
+    })
+}
+
+/// Step 2. Returns the number that identifies the target.
+fn close_target(
+    from: &dyn Records,
+    sealed: &Fleet,
+    to: &Client,
+    seal: u64,
+) -> Result<u64, StoreError> {
+    let (arrival, source) = (to.server().random()?, key_of_source(&from.label()));
+    let fleet = amend(to, |fleet| {
+        check_target(from, to, fleet, seal)?;
+        if matches!(fleet.door, Door::Arriving { .. }) {
+            let door = caught_up(sealed, to, &fleet.door).unwrap_or_else(|| fleet.door.clone());
+            return Ok(Fleet { door, ..fleet.clone() });
+        }
+        // Another run of this move may have completed it since this run began.
+        if matches!(from.fleet()?.door, Door::Sealed { arrival: Some(_), .. }) {
+            return Err(overtaken(from));
+        }
+        check_reserve(from, sealed, to, fleet)?;
+        let door = Door::Arriving { seal, arrival, source: source.clone() };
+        Ok(Fleet { door, ..merged(sealed, to, fleet) })
+    })?;
+    Ok(if let Door::Arriving { arrival, .. } = fleet.door { arrival } else { arrival })
+}
+
+/// Step 4.
+fn name_target(from: &dyn Records, to: &Client, ours: u64, target: u64) -> Result<(), StoreError> {
+    let named = amend(from, |fleet| match &fleet.door {
+        Door::Sealed { seal, arrival, .. }
+            if *seal == ours && arrival.is_none_or(|it| it == target) =>
+        {
+            // A move to another target may have left its address since step 1.
+            let door =
+                Door::Sealed { seal: ours, to: address_in(fleet, to), arrival: Some(target) };
+            Ok(Fleet { door, ..fleet.clone() })
+        }
+        _ => Err(overtaken(from)),
+    });
+    named.map(drop)
+}
+
+/// Step 5, up to the write that opens the target. `fleet` is the record that this write will leave.
+fn begin_target(
+    from: &dyn Records,
+    to: &Client,
+    fleet: &Fleet,
+    (seal, ours): (u64, u64),
+    arrivals: &[Arrival],
+) -> Result<Vec<Copied>, StoreError> {
+    let namespaces = arrivals.iter().map(|arrival| arrival.begin(to, fleet));
+    let namespaces: Vec<_> = namespaces.collect::<Result<_, _>>()?;
+    for other in to.namespaces()? {
+        if namespaces.iter().all(|copied| copied.namespace != other) {
+            begin_other(to, fleet, other)?;
+        }
+    }
+    for key in [key_of_move(seal), key_of_source(&from.label())] {
+        put_note(to, &key, &ours.to_string())?;
+    }
+    Ok(namespaces)
+}
+
+/// Returns the target's record with an open door. Fails unless the target awaits this arrival.
+fn opened(to: &Client, fleet: &Fleet, ours: u64) -> Result<Fleet, StoreError> {
+    match fleet.door {
+        Door::Arriving { arrival, .. } if arrival == ours => {
+            Ok(Fleet { door: Door::Open, ..fleet.clone() })
+        }
+        _ => Err(overtaken(to)),
+    }
+}
+
+fn overtaken(store: &dyn Records) -> StoreError {
+    StoreError::fleet(&store.place(), "has changed during the move; run it again")
+}

@@ -1,0 +1,170 @@
+//! Opens and ends a server's [reserve](crate::fleet::Reserve).
+
+use core::time::Duration;
+
+use idgen_core::{Name, UnixTime};
+
+use crate::rules::fleet_record::{FENCED, Fleet};
+use crate::rules::margins::{after, before};
+use crate::rules::nodes::Nodes;
+use crate::rules::records::{Records, amend};
+use crate::rules::reserve::{Recorded, Reserve, Stage};
+use crate::rules::shell::flag_for;
+use crate::stores::remote::{Client, Incarnation, Namespace, Rewrite, TRIES};
+use crate::{Block, Realm, StoreError};
+
+impl Client {
+    /// Creates the reserve of a namespace that was just declared to be unused, if the fleet has one.
+    pub(super) fn create_unused_reserve(
+        &self,
+        realm: &Realm,
+        last_loss: Option<UnixTime>,
+    ) -> Result<(), StoreError> {
+        let reserve = self.memory().fleet.reserve();
+        let usual = self.read(realm, Some(Block::FIRST))?.reading.namespace;
+        let (Some(reserve), Some(usual)) = (reserve, usual) else { return Ok(()) };
+        self.create_reserve(reserve.namespace(realm.namespace()), reserve, &usual, last_loss)
+    }
+
+    /// Sets aside a reserve on a server that is in use, and returns the time from which processes
+    /// can use it. After a failure, call it again.
+    ///
+    /// A holder of one of its node ids takes another, or stops if it asked for that one. Programs
+    /// that know no reserve stop.
+    ///
+    /// # Errors
+    /// If the server cannot be reached, belongs to another fleet, takes part in a move, or has
+    /// another reserve.
+    pub fn open_reserve(&self, reserve: Reserve) -> Result<UnixTime, StoreError> {
+        let fleet = self.changeable()?;
+        if fleet.reserve().is_some_and(|other| other != reserve) {
+            let flag = flag_for(self.server().place());
+            let why =
+                format!("has another reserve; end it first with `idgen store reserve off {flag}`");
+            return Err(StoreError::fleet(self.server().place(), why));
+        }
+        if let Some((_, from)) = fleet.open_reserve() {
+            return self.fence_all(&fleet).map(|()| from);
+        }
+        let fleet = self.change(&fleet, Some(Recorded { reserve, stage: Stage::Changing }))?;
+        let namespaces = self.namespaces.read_all(None)?;
+        // A loss may have hidden an earlier reserve, whose windows are still in use.
+        let last_loss = namespaces.iter().filter_map(|(_, read)| read.reading.last_loss()).max();
+        let mut wait = self.terms.margins.wait();
+        for (name, read) in namespaces.iter().filter(|(name, _)| !Reserve::is_namespace(*name)) {
+            let Some(usual) = &read.reading.namespace else { continue };
+            wait = wait.max(usual.margins.wait());
+            self.create_reserve(reserve.namespace(*name), reserve, usual, last_loss)?;
+        }
+        let from = seconds_after(self.times()?.1, wait);
+        self.record(&fleet, Some(Recorded { reserve, stage: Stage::Open(from) }))?;
+        // The holders read the record again, and find the reserve open.
+        self.fence_all(&fleet)?;
+        Ok(UnixTime::from_seconds(from.cast_signed()))
+    }
+
+    /// Ends the reserve. Processes that are cut off can still use it, so its node ids stay aside
+    /// until the returned time, and every address must name it until then. A call after that time
+    /// makes the node ids usual ones, and returns `None`.
+    ///
+    /// # Errors
+    /// If the server cannot be reached, belongs to another fleet, takes part in a move, or has lost
+    /// the fleet's record.
+    pub fn end_reserve(&self) -> Result<Option<UnixTime>, StoreError> {
+        let fleet = self.changeable()?;
+        let lacks_id = fleet.id.is_none() && self.terms.fleet.is_some();
+        if fleet.nodes.is_none() && (self.terms.reserve.is_some() || lacks_id) {
+            let why = "may have lost the record of a reserve that is still in use; restore the \
+                record first: run `idgen store init` if the address has fleet=, and otherwise start \
+                a process with this address";
+            return Err(StoreError::fleet(self.server().place(), why));
+        }
+        let Some(Recorded { reserve, stage }) = fleet.reserve else {
+            return self.fence_all(&fleet).map(|()| None);
+        };
+        let Stage::Ended(over) = stage else {
+            let fleet = self.change(&fleet, Some(Recorded { reserve, stage: Stage::Changing }))?;
+            let recorded = self.namespaces.read_all(None)?.into_iter();
+            let recorded = recorded.filter_map(|(_, it)| Some(it.reading.namespace?.margins));
+            let margins = recorded.chain([self.terms.margins]).map(|it| reserve.margins(it));
+            let wait = margins.map(|it| it.wait()).max().unwrap_or_default();
+            let over = seconds_after(self.times()?.1, wait);
+            self.record(&fleet, Some(Recorded { reserve, stage: Stage::Ended(over) }))?;
+            return Ok(Some(UnixTime::from_seconds(over.cast_signed())));
+        };
+        let over = UnixTime::from_seconds(over.cast_signed());
+        if self.times()?.0 < over {
+            return Ok(Some(over));
+        }
+        // A holder whose clock is behind must not get ticks that the reserve has issued.
+        self.namespaces()?.into_iter().try_for_each(|namespace| self.skip_past(namespace))?;
+        self.change(&fleet, None).map(|_| None)
+    }
+
+    /// Reads the fleet's record. Fails unless this client may change it.
+    fn changeable(&self) -> Result<Fleet, StoreError> {
+        let (fleet, place) = (self.fleet()?, self.server().place());
+        fleet.check_id(self.terms.fleet, place)?;
+        fleet.check_door(place).map(|()| fleet)
+    }
+
+    /// Records a reserve, and makes every holder read it before its next window.
+    fn change(&self, read: &Fleet, reserve: Option<Recorded>) -> Result<Fleet, StoreError> {
+        let fleet = self.record(read, reserve)?;
+        self.fence_all(&fleet).map(|()| fleet)
+    }
+
+    /// Records a reserve, unless the record has changed since it was read.
+    fn record(&self, read: &Fleet, reserve: Option<Recorded>) -> Result<Fleet, StoreError> {
+        amend(self, |fleet| {
+            if fleet != read {
+                let why = "was changed by another process meanwhile; run the command again";
+                return Err(StoreError::fleet(self.server().place(), why));
+            }
+            let (nodes, set_at) = (
+                fleet.nodes.or(self.terms.nodes).or(Some(Nodes::All)),
+                fleet.next_set_at(self.wall()),
+            );
+            Ok(Fleet { nodes, reserve, set_at, ..fleet.clone() })
+        })
+    }
+
+    fn fence_all(&self, fleet: &Fleet) -> Result<(), StoreError> {
+        self.namespaces()?.into_iter().try_for_each(|namespace| self.fence(namespace, fleet))
+    }
+
+    /// Creates the namespace of a reserve, unless it exists. It waits only for an earlier loss.
+    fn create_reserve(
+        &self,
+        name: Name,
+        reserve: Reserve,
+        usual: &Namespace,
+        last_loss: Option<UnixTime>,
+    ) -> Result<(), StoreError> {
+        let margins = reserve.margins(usual.margins);
+        for _ in 0..TRIES {
+            let reading = self.namespaces.read(name, Some(Block::FIRST))?.reading;
+            let (None, Some(server)) = (reading.namespace, reading.server) else { return Ok(()) };
+            let first_seen = last_loss.max(Some(before(reading.now, margins.wait())));
+            let incarnation = Incarnation { token: self.server().random()?, server, first_seen };
+            let realm = usual.realm.clone();
+            let record = Namespace { format: FENCED, realm, margins, incarnation };
+            if self.server().rewrite(name, Rewrite { replaces: None, record, is_loss: false })? {
+                return Ok(());
+            }
+        }
+        Err(self.namespaces.contended())
+    }
+
+    /// The earlier and the later of the server's time and this machine's.
+    fn times(&self) -> Result<(UnixTime, UnixTime), StoreError> {
+        // Any namespace will do, and it need not exist.
+        let server = self.server().read(Name::new("any"), Some(Block::FIRST))?.now;
+        Ok((server.min(self.wall()), server.max(self.wall())))
+    }
+}
+
+/// The first whole second after `time + wait`.
+fn seconds_after(time: UnixTime, wait: Duration) -> u64 {
+    u64::try_from(after(time, wait).as_millis() / 1_000).unwrap_or(0) + 1
+}

@@ -1,0 +1,21 @@
+//! The values, traits and pure functions on which holders, stores and operators agree.
+
+pub(crate) mod charter;
+pub mod choice;
+pub(crate) mod configuration;
+pub(crate) mod dated_tick;
+pub(crate) mod error;
+pub(crate) mod fleet_record;
+pub mod grant;
+pub(crate) mod health;
+pub(crate) mod interned;
+pub(crate) mod margins;
+pub(crate) mod node;
+pub(crate) mod nodes;
+pub mod password;
+pub(crate) mod process;
+pub(crate) mod realm;
+pub(crate) mod records;
+pub(crate) mod reserve;
+pub mod shell;
+pub(crate) mod store;

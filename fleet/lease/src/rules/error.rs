@@ -1,0 +1,9 @@
+//! The errors of leases and stores.
+
+mod refusal;
+mod request;
+mod starting;
+
+pub use refusal::Refusal;
+pub use request::StoreError;
+pub use starting::LeaseError;

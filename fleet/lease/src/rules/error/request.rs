@@ -1,0 +1,362 @@
+//! Why an operation on a store failed, and what the operator can do.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use idgen_core::{Name, UnixTime};
+
+use super::Refusal;
+use crate::DatedTick;
+
+/// Why an operation on a store failed.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum StoreError {
+    /// The operating system reports an error.
+    #[error("cannot {doing} {}: {source}", .path.display())]
+    Io {
+        /// What the store was doing.
+        doing: &'static str,
+        /// The file or folder.
+        path: PathBuf,
+        /// The error.
+        source: io::Error,
+    },
+    /// The store's second folder, meant for copies of the records, is the same as its first.
+    #[error(
+        "the second folder {} is the same as the first, {}; put the second folder on another \
+         disk, or use only one",
+        .second.display(), .first.display()
+    )]
+    SameFolder {
+        /// The path of the first folder.
+        first: PathBuf,
+        /// The path of the second folder, which leads to the same folder.
+        second: PathBuf,
+    },
+    /// Another process holds the node id.
+    #[error(
+        "{what} of {namespace} is held by another process{} ({place}); choose another node id, or \
+         leave it unset to get a free one",
+        .process.map(|process| format!(", {process}")).unwrap_or_default()
+    )]
+    Held {
+        /// The node id, or the block.
+        what: String,
+        /// The namespace.
+        namespace: Name,
+        /// The process that holds the node id, if the store knows the process.
+        process: Option<u32>,
+        /// Where the store saw that the node id is held, such as the path of a lock file.
+        place: String,
+    },
+    /// No node id is free. Each one is either held by a process or has an unreadable record.
+    #[error(
+        "all node ids of {namespace} are held{} ({place}); wait until one of the processes exits, \
+         or use a layout with more node bits",
+        except_damaged(*.damaged)
+    )]
+    NoneFree {
+        /// The namespace.
+        namespace: Name,
+        /// How many records cannot be read.
+        damaged: usize,
+        /// Where the store looked for a free node id.
+        place: String,
+    },
+    /// A record cannot be read.
+    #[error(
+        "the record {} is damaged: {why}; copy it from the second folder if there is one, or {}",
+        .path.display(), remedy_for_damage(.path)
+    )]
+    Damaged {
+        /// The record.
+        path: PathBuf,
+        /// What is wrong with it.
+        why: String,
+    },
+    /// The namespace belongs to a scheme with another layout, epoch or tick.
+    #[error(
+        "namespace {namespace} has {theirs} ({}), not {ours}; use another namespace for this \
+         scheme",
+        .path.display()
+    )]
+    Foreign {
+        /// The namespace.
+        namespace: Name,
+        /// The scheme, layout, epoch and tick in the namespace's record.
+        theirs: String,
+        /// The scheme, layout, epoch and tick of the caller.
+        ours: String,
+        /// The record.
+        path: PathBuf,
+    },
+    /// A node id cannot be released, because its record has reserved ticks that are still in the
+    /// future. Ids with those ticks may exist, and the next holder could repeat them.
+    #[error(
+        "{what} may have issued ids up to {until}, which is ahead of the clock; use another node \
+         id until then, or, if those ids were never used, forget them with `idgen node release \
+         {release} --yes --forget`"
+    )]
+    Ahead {
+        /// The node id, or the block.
+        what: String,
+        /// The high-water mark of the node id.
+        until: DatedTick,
+        /// Arguments for `idgen node release`: the node id, scheme, namespace and folders.
+        release: String,
+    },
+    /// The requested window breaks one of the store's rules for granting windows.
+    #[error(
+        "{what}: {refusal}{}; check the clock (date -u), or use another node id",
+        .times
+            .map(|(starts, now)| format!(": it starts at {starts}, and now is {now}"))
+            .unwrap_or_default()
+    )]
+    Refused {
+        /// The node id, or the block.
+        what: String,
+        /// Why the window was refused.
+        refusal: Refusal,
+        /// The time at which the window would start, and the store's current time. `None` if the
+        /// scheme's ids contain no time.
+        times: Option<(UnixTime, UnixTime)>,
+    },
+    /// The lease had to change its node id and found a free one, but cannot issue ids with it yet.
+    #[error("another node id is free, but nothing can be issued with it yet: {why}")]
+    NotStarted {
+        /// The error from the attempt to start with that node id.
+        why: String,
+    },
+    /// The process no longer holds the node id: another process has taken the node id, or the
+    /// record or lock file is gone.
+    #[error("{what} is lost: {why}")]
+    Lost {
+        /// The node id, or the block.
+        what: String,
+        /// What the process found.
+        why: String,
+    },
+    /// A server refuses, or does not answer.
+    #[error("cannot {doing} at {place}: {source}")]
+    Server {
+        /// What the store was doing.
+        doing: &'static str,
+        /// The server's address, without a password.
+        place: String,
+        /// The client library's error.
+        source: Box<dyn std::error::Error + Send + Sync>,
+    },
+    /// The folder's recorded creation time is far in the future. A folder never grants ticks that
+    /// lie before its creation time, so no ids can be issued.
+    #[error(
+        "the folder {} was created at {created}, and now is {now}; if the clock is wrong now, \
+         correct it (date -u); if it was wrong when the folder was created, repair the folder \
+         with `idgen node release {release} --yes --forget`",
+        .path.display()
+    )]
+    CreatedAhead {
+        /// The namespace's folder.
+        path: PathBuf,
+        /// When the folder was created, by the clock of the process that created it.
+        created: UnixTime,
+        /// The time of the clock.
+        now: UnixTime,
+        /// Arguments for the `idgen node release` command that repairs the folder. With `--forget`,
+        /// that command resets the folder's creation time to now. It needs some node id to release,
+        /// so these arguments name an unused one.
+        release: String,
+    },
+    /// The store is sealed, because its fleet has [moved](crate::moving).
+    #[error(
+        "{place} is sealed, because its fleet has moved to {to}; use that store (IDGEN_STORE, \
+         --store), or run `idgen store move` again if it was interrupted"
+    )]
+    Moved {
+        /// The folder, or the server's address without a password.
+        place: String,
+        /// The address of the fleet's new store, without login and options.
+        to: String,
+    },
+    /// The store's [record of its fleet](crate::fleet) does not allow the request.
+    #[error("{place} {why}")]
+    Fleet {
+        /// The folder, or the server's address without a password.
+        place: String,
+        /// What the record says, and what to do.
+        why: String,
+    },
+    /// A [change of configuration](crate::change) ends the namespace.
+    #[error(
+        "{namespace} grants no ticks from {at} on, when its configuration {number} begins; a \
+         process that cannot follow needs the settings that `idgen fleet status` shows"
+    )]
+    Replaced {
+        /// The namespace.
+        namespace: Name,
+        /// The number of the configuration that replaces it.
+        number: u32,
+        /// The time of the change.
+        at: UnixTime,
+    },
+}
+
+impl StoreError {
+    pub(crate) fn fleet(place: &str, why: impl Into<String>) -> Self {
+        Self::Fleet { place: place.into(), why: why.into() }
+    }
+
+    /// Whether the node id is lost for good, so that the process has to take another.
+    #[must_use]
+    pub const fn is_lost(&self) -> bool {
+        matches!(self, Self::Lost { .. })
+    }
+
+    pub(crate) const fn is_replaced(&self) -> bool {
+        matches!(self, Self::Replaced { .. })
+    }
+
+    /// Returns whether this process, or the machine, has reached its limit of open files. In that
+    /// case, trying another state folder would not help.
+    #[must_use]
+    pub fn is_limit_on_files(&self) -> bool {
+        matches!(self, Self::Io { source, .. } if is_limit_on_files(source))
+    }
+
+    /// Returns advice for the operator if this is an I/O error. Returns `None` for all other
+    /// errors, because their messages already include advice.
+    #[must_use]
+    pub fn remedy(&self) -> Option<&'static str> {
+        let Self::Io { source, .. } = self else { return None };
+        Some(match source.kind() {
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
+                "make room (df -h; df -i for inodes)"
+            }
+            io::ErrorKind::ReadOnlyFilesystem => "make it writable",
+            io::ErrorKind::PermissionDenied => "make it writable for this user",
+            _ if is_limit_on_files(source) => "raise the limit on open files (ulimit -n)",
+            _ => "check the disk for faults",
+        })
+    }
+
+    /// Returns a short description of this error as a static string. Generators use it, because
+    /// their errors can only hold static text.
+    #[must_use]
+    pub fn in_short(&self) -> &'static str {
+        match self {
+            Self::Io { source, .. } => match source.kind() {
+                io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
+                    "the disk with the state folder is full; make room (df -h; df -i for inodes), \
+                     and ids will resume"
+                }
+                io::ErrorKind::ReadOnlyFilesystem => {
+                    "the state folder is read-only; make it writable, and ids will resume"
+                }
+                io::ErrorKind::PermissionDenied => {
+                    "this user may not write to the state folder; make it writable, and ids will \
+                     resume"
+                }
+                _ if is_limit_on_files(source) => {
+                    "windows cannot be recorded, because too many files are open; raise the limit \
+                     (ulimit -n), and ids will resume"
+                }
+                _ => "windows cannot be recorded; see the health of the lease for the error",
+            },
+            Self::Server { place, .. } => crate::rules::interned::interned(&format!(
+                "{place} grants no window; check the server and the network, and see the health \
+                 of the lease; ids will resume when the server recovers"
+            )),
+            Self::Damaged { .. } => {
+                "the record of this node id is damaged; see the health of the lease"
+            }
+            Self::CreatedAhead { .. } => {
+                "the clock is far behind the time at which the folder was created; see the health of \
+                 the lease"
+            }
+            Self::Refused { .. } | Self::Ahead { .. } => {
+                "the clock is far behind the last window of this node id; correct the clock"
+            }
+            Self::NotStarted { .. } => {
+                "nothing can be issued yet with another node id; see the health of the lease"
+            }
+            Self::Lost { .. } => {
+                "the node id was lost to another process, or its folder was removed"
+            }
+            Self::Held { .. } | Self::NoneFree { .. } => "no node id is free for this process",
+            Self::Moved { .. } | Self::Replaced { .. } => {
+                crate::rules::interned::interned(&self.to_string())
+            }
+            Self::Fleet { .. } => {
+                "the store is in a move, or does not match this fleet; see the health of the lease"
+            }
+            Self::Foreign { .. } => "the namespace belongs to another scheme",
+            Self::SameFolder { .. } => "the second folder is the same as the first",
+        }
+    }
+
+    /// Returns a closure for `map_err` that adds the action and the path to an I/O error.
+    pub(crate) fn io(
+        doing: &'static str,
+        path: impl Into<PathBuf>,
+    ) -> impl FnOnce(io::Error) -> Self {
+        let path = path.into();
+        move |source| Self::Io { doing, path, source }
+    }
+}
+
+/// Whether the process or the machine has reached its limit of open files.
+fn is_limit_on_files(error: &io::Error) -> bool {
+    #[cfg(unix)]
+    {
+        use rustix::io::Errno;
+        matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE))
+    }
+    #[cfg(not(unix))]
+    {
+        let _ = error;
+        false
+    }
+}
+
+/// Returns the clause that the `NoneFree` message adds if some node ids have damaged records.
+fn except_damaged(records: usize) -> String {
+    match records {
+        0 => String::new(),
+        1 => " except one whose record is damaged, which `idgen node release` frees".into(),
+        _ => {
+            format!(" except {records} whose records are damaged, which `idgen node release` frees")
+        }
+    }
+}
+
+/// Returns advice for a damaged record that has no copy in a second folder. The advice depends on
+/// whether `path` is the record of a node id or of the namespace.
+fn remedy_for_damage(path: &Path) -> &'static str {
+    if path.ends_with("namespace.json") {
+        "stop all processes that use the folder, make sure that the clock is right, and remove \
+         the record; ids then begin one longest window later"
+    } else {
+        "use another node id, or release this one with `idgen node release`"
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use rustix::io::Errno;
+
+    use super::*;
+
+    #[test]
+    fn errors_of_the_operating_system_name_their_remedy() {
+        for (errno, remedy, in_short) in [
+            (Errno::MFILE, "(ulimit -n)", "too many files are open"),
+            (Errno::NOSPC, "df -i for inodes", "df -i for inodes"),
+            (Errno::ACCESS, "make it writable for this user", "this user may not write"),
+            (Errno::IO, "check the disk for faults", "see the health of the lease"),
+        ] {
+            let error = StoreError::io("write", "node-7.json")(errno.into());
+            assert!(error.remedy().unwrap().contains(remedy), "{error}: {:?}", error.remedy());
+            assert!(error.in_short().contains(in_short), "{error}: {}", error.in_short());
+        }
+    }
+}

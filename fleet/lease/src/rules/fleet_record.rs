@@ -1,0 +1,304 @@
+//! The record that a store keeps about its fleet.
+
+use core::fmt;
+use core::str::FromStr;
+
+use idgen_core::UnixTime;
+use serde::{Deserialize, Serialize};
+
+use super::nodes::Nodes;
+use super::reserve::{Recorded, Reserve, Stage};
+use super::shell::flag_for;
+use crate::StoreError;
+
+/// The format of a namespace that every released program can use.
+pub(crate) const PLAIN: u64 = 1;
+
+/// The format of a namespace that only a program that obeys the [`Fleet`] record may use.
+pub(crate) const FENCED: u64 = 2;
+
+/// How many bytes of the target's address a seal records at most.
+const LONGEST_ADDRESS: usize = 56;
+
+/// The most bytes that a [note](crate::fleet::Records) can have.
+pub(crate) const LONGEST_NOTE: usize = 255;
+
+/// The identity of a fleet: a random number, written as 16 hexadecimal digits.
+///
+/// # Example
+/// ```
+/// let id: idgen_lease::fleet::FleetId = "5f0c9a1b7e3d2c48".parse()?;
+/// assert_eq!(id.to_string(), "5f0c9a1b7e3d2c48");
+/// # Ok::<(), String>(())
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub struct FleetId(pub(crate) u64);
+
+impl fmt::Display for FleetId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:016x}", self.0)
+    }
+}
+
+impl FromStr for FleetId {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let is_whole = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let number = u64::from_str_radix(text, 16).ok().filter(|_| is_whole);
+        let rule = "a fleet's id has 16 hexadecimal digits; `idgen store init` prints it";
+        number.map(Self).ok_or_else(|| rule.into())
+    }
+}
+
+impl From<FleetId> for String {
+    fn from(id: FleetId) -> Self {
+        id.to_string()
+    }
+}
+
+impl TryFrom<String> for FleetId {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        text.parse()
+    }
+}
+
+/// What a store records about its fleet. A store without the record has the default value.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Fleet {
+    /// The identity, if `idgen store init` has created one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub id: Option<FleetId>,
+    /// The node ids that the store grants. `None`, if no range was ever set, means all.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub nodes: Option<Nodes>,
+    /// A record with a reserve also has a range.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) reserve: Option<Recorded>,
+    /// When the range or the reserve was last set, in Unix seconds, or 0. It grows with each change,
+    /// so a running process can tell a newer record from one that a restore has brought back.
+    pub(crate) set_at: u64,
+    /// Whether the store grants anything.
+    pub door: Door,
+}
+
+/// A store's part in a [move](crate::moving). A store grants nothing unless its door is open.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Door {
+    /// The store is in use.
+    #[default]
+    Open,
+    /// The store is the source of a move.
+    Sealed {
+        /// A random number that identifies the move.
+        seal: u64,
+        /// The target's address, without login and options.
+        to: String,
+        /// The `arrival` of the only target that may open. It is `None` until the copy is complete.
+        arrival: Option<u64>,
+    },
+    /// The store is the target of a move that is not complete.
+    Arriving {
+        /// The source's `seal`.
+        seal: u64,
+        /// A random number that identifies this target.
+        arrival: u64,
+        /// A fingerprint of the source's address.
+        source: String,
+    },
+}
+
+impl Fleet {
+    /// Whether a program that does not read this record must be kept out of the store.
+    #[must_use]
+    pub fn restricts(&self) -> bool {
+        self.door != Door::Open
+            || self.nodes.is_some_and(|nodes| nodes != Nodes::All)
+            || self.reserve.is_some()
+    }
+
+    /// The reserve whose node ids are set aside, even if it has ended.
+    #[must_use]
+    pub fn reserve(&self) -> Option<Reserve> {
+        self.reserve.map(|it| it.reserve)
+    }
+
+    /// The reserve if it grants windows, and the time from which they may be used.
+    #[must_use]
+    pub fn open_reserve(&self) -> Option<(Reserve, UnixTime)> {
+        let Recorded { reserve, stage: Stage::Open(from) } = self.reserve? else { return None };
+        Some((reserve, UnixTime::from_seconds(from.cast_signed())))
+    }
+
+    /// If the reserve has ended, the time at which its last window ends.
+    #[must_use]
+    pub fn end_of_reserve(&self) -> Option<UnixTime> {
+        let Stage::Ended(over) = self.reserve?.stage else { return None };
+        Some(UnixTime::from_seconds(over.cast_signed()))
+    }
+
+    /// Returns this record with the range and the reserve that an address names, unless it has a
+    /// range already. Only a store that has granted nothing may begin like this.
+    pub(crate) fn or_named(&self, nodes: Option<Nodes>, reserve: Option<Reserve>) -> Self {
+        if self.nodes.is_some() {
+            return self.clone();
+        }
+        let reserve = reserve.map(|reserve| Recorded { reserve, stage: Stage::Open(0) });
+        Self { nodes: nodes.or(reserve.map(|_| Nodes::All)), reserve, ..self.clone() }
+    }
+
+    /// Returns this record with a reserve that issues no id before `time`.
+    pub(crate) fn with_reserve_after(mut self, time: Option<UnixTime>) -> Self {
+        let second = time.and_then(|time| u64::try_from(time.as_millis() / 1_000 + 1).ok());
+        if let Some(Recorded { stage: Stage::Open(from), .. }) = &mut self.reserve
+            && let Some(second) = second.filter(|second| second > from)
+        {
+            *from = second;
+            self.set_at += 1;
+        }
+        self
+    }
+
+    /// The value of `set_at` for a change at this time.
+    pub(crate) fn next_set_at(&self, now: UnixTime) -> u64 {
+        u64::try_from(now.as_millis() / 1_000).unwrap_or(0).max(self.set_at + 1)
+    }
+
+    /// Returns this record with the parts of `known` that a store must have lost to show it.
+    pub(crate) fn restored(&self, known: &Self) -> Self {
+        let is_older = self.nodes.is_none() || self.set_at < known.set_at;
+        let Self { nodes, mut reserve, set_at, .. } = *if is_older { known } else { self };
+        // A loss has undone the end of the reserve. It may have granted windows since, which the old
+        // end does not wait for. So the operator must end it again.
+        let has_ended =
+            |it: Option<Recorded>| it.is_none_or(|it| matches!(it.stage, Stage::Ended(_)));
+        if has_ended(reserve) && !has_ended(self.reserve) {
+            reserve = self.reserve.map(|it| Recorded { stage: Stage::Changing, ..it });
+        }
+        Self { id: self.id.or(known.id), nodes, reserve, set_at, door: self.door.clone() }
+    }
+
+    /// How many bytes of an address fit into this record, once it has a complete seal.
+    pub(crate) fn room_for_address(&self) -> usize {
+        let door = Door::Sealed { seal: u64::MAX, to: String::new(), arrival: Some(u64::MAX) };
+        let text = serde_json::to_string(&Self { door, ..self.clone() }).unwrap_or_default();
+        LONGEST_NOTE.saturating_sub(text.len()).min(LONGEST_ADDRESS)
+    }
+
+    /// The format that the store's namespaces need.
+    pub(crate) fn format(&self) -> u64 {
+        if self.restricts() { FENCED } else { PLAIN }
+    }
+
+    /// Fails unless the door of the store at `place` is open.
+    pub(crate) fn check_door(&self, place: &str) -> Result<(), StoreError> {
+        match &self.door {
+            Door::Open => Ok(()),
+            Door::Sealed { to, .. } => {
+                Err(StoreError::Moved { place: place.into(), to: to.clone() })
+            }
+            Door::Arriving { .. } => Err(StoreError::fleet(
+                place,
+                "is the target of a move that is not complete; wait for `idgen store move`, or run \
+                 it again if it was interrupted",
+            )),
+        }
+    }
+
+    /// Fails if the store at `place` belongs to a fleet other than `pinned`.
+    pub(crate) fn check_id(&self, pinned: Option<FleetId>, place: &str) -> Result<(), StoreError> {
+        match (self.id, pinned) {
+            (Some(id), Some(pinned)) if id != pinned => Err(StoreError::fleet(
+                place,
+                format!(
+                    "belongs to the fleet {id}, not to {pinned}; correct the host, the database \
+                     and the options in the address"
+                ),
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if the address names a reserve, and the store at `place` has another one or none.
+    pub(crate) fn check_reserve(
+        &self,
+        named: Option<Reserve>,
+        place: &str,
+    ) -> Result<(), StoreError> {
+        let Some(named) = named.filter(|&it| Some(it) != self.reserve()) else { return Ok(()) };
+        let why = match self.reserve() {
+            Some(recorded) => {
+                format!("has {recorded}, but the address says {named}; correct the address")
+            }
+            None => format!(
+                "has no reserve, but the address says {named}; correct the address, or set the \
+                 reserve aside with `idgen store reserve {} {}`",
+                named.arguments(),
+                flag_for(place),
+            ),
+        };
+        Err(StoreError::fleet(place, why))
+    }
+
+    /// Fails if a namespace has a format that calls for a range or a seal, and this record has
+    /// neither. The store must then have lost the record.
+    pub(crate) fn check_explains(&self, format: u64, place: &str) -> Result<(), StoreError> {
+        if format == PLAIN || self.nodes.is_some() {
+            return Ok(());
+        }
+        let why = format!(
+            "had a range of node ids or a seal, and has lost that record; if the fleet has moved, \
+             use its new store; otherwise set the range again with `idgen store range RANGE {}`; \
+             if it never had one, it has failed over during a vote or a move, and RANGE is `all`",
+            flag_for(place)
+        );
+        Err(StoreError::fleet(place, why))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_end_of_a_reserve_that_a_loss_has_undone_begins_again() {
+        let reserve = Reserve::new(core::time::Duration::from_secs(3_600)).unwrap();
+        let record = |stage: Option<Stage>, set_at| {
+            let reserve = stage.map(|stage| Recorded { reserve, stage });
+            Fleet { nodes: Some(Nodes::All), reserve, set_at, ..Fleet::default() }
+        };
+        for known in [record(Some(Stage::Ended(9)), 2), record(None, 2)] {
+            let restored = record(Some(Stage::Open(0)), 1).restored(&known);
+            assert_eq!(restored, record(Some(Stage::Changing), 2));
+            assert_eq!(restored.restored(&known), restored);
+            assert_eq!(Fleet::default().restored(&known), known);
+        }
+    }
+
+    /// The text is stored, so it must stay readable. MySQL's column holds 255 characters.
+    #[test]
+    fn the_longest_record_fits_every_store() {
+        let reserve = Reserve::new(core::time::Duration::from_secs(604_800)).unwrap();
+        let mut fleet = Fleet {
+            id: Some(FleetId(7)),
+            nodes: Some(Nodes::Range(u64::MAX, u64::MAX)),
+            reserve: Some(Recorded { reserve, stage: Stage::Ended(u32::MAX.into()) }),
+            set_at: u32::MAX.into(),
+            door: Door::Open,
+        };
+        let (seal, to) = (u64::MAX, "x".repeat(fleet.room_for_address()));
+        assert!(to.len() >= "...01234567".len(), "no room for the hash of an address: {to}");
+        fleet.door = Door::Sealed { seal, to, arrival: Some(seal) };
+        let text = serde_json::to_string(&fleet).unwrap();
+        assert!(text.len() <= 255, "{}: {text}", text.len());
+        assert!(text.starts_with(r#"{"id":"0000000000000007","nodes":{"range":[1844"#), "{text}");
+        assert_eq!(serde_json::from_str::<Fleet>(&text).unwrap(), fleet);
+    }
+}

@@ -1,0 +1,227 @@
+//! The range of node ids that a store grants.
+
+use core::fmt;
+use core::ops::RangeInclusive;
+use core::str::FromStr;
+
+use idgen_core::layout::{Kind, Layout};
+use serde::{Deserialize, Serialize};
+
+use super::choice::Order;
+use super::configuration::Configuration;
+use super::reserve::Reserve;
+use super::shell::flag_for;
+use crate::{Block, Realm, StoreError};
+
+/// The node ids that a store grants. Stores with disjoint ranges never grant the same node id.
+///
+/// # Example
+/// ```
+/// use idgen_core::IdScheme;
+/// use idgen_lease::fleet::Nodes;
+/// use idgen_snowflake::Snowflake;
+///
+/// assert_eq!("32-511".parse(), Ok(Nodes::Range(32, 511)));
+/// assert_eq!(Nodes::Datacenter(3).of(&Snowflake::LAYOUT), Ok(96..=127));
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Nodes {
+    /// Every node id of a layout.
+    All,
+    /// The first and the last node id. In a layout with fewer node ids, the range ends with the
+    /// layout's last node id.
+    Range(u64, u64),
+    /// The node ids that have this value in the layout's field `datacenter`.
+    Datacenter(u64),
+}
+
+impl Nodes {
+    /// Returns the node ids of this range that a layout has.
+    ///
+    /// # Errors
+    /// If the layout has none of them. The text says why.
+    pub fn of(self, layout: &Layout) -> Result<RangeInclusive<u64>, String> {
+        let bits = layout.node_bits();
+        let greatest = u64::MAX.checked_shr(u64::BITS - bits).unwrap_or(0);
+        match self {
+            Self::All => Ok(0..=greatest),
+            Self::Range(first, last) if first <= greatest => Ok(first..=last.min(greatest)),
+            Self::Range(..) => Err(format!("the layout's node ids end at {greatest}")),
+            Self::Datacenter(number) => {
+                let field = layout.field("datacenter").filter(|field| field.kind() == Kind::Node);
+                let field = field.ok_or("the layout has no field `datacenter`")?;
+                let rest = bits - u32::from(field.bits());
+                // A datacenter is a range only if its field has the highest bits of the node id.
+                if layout.unpack(1 << field.offset()).node != 1 << rest {
+                    return Err("the field `datacenter` does not lead the layout's node id".into());
+                }
+                if number > field.max() {
+                    return Err(format!("the layout's datacenters end at {}", field.max()));
+                }
+                Ok(number << rest..=number << rest | ((1 << rest) - 1))
+            }
+        }
+    }
+
+    /// The option that names this range in an address: `nodes=32-511` or `datacenter=3`.
+    #[must_use]
+    pub fn option(self) -> String {
+        match self {
+            Self::Datacenter(_) => self.to_string(),
+            _ => format!("nodes={self}"),
+        }
+    }
+}
+
+/// Formats the range as [`FromStr`] reads it: `all`, `32-511` or `datacenter=3`.
+impl fmt::Display for Nodes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::All => f.write_str("all"),
+            Self::Range(first, last) => write!(f, "{first}-{last}"),
+            Self::Datacenter(number) => write!(f, "datacenter={number}"),
+        }
+    }
+}
+
+impl FromStr for Nodes {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let range = text.strip_prefix("nodes=").unwrap_or(text);
+        let (first, last) = range.split_once('-').unwrap_or((range, range));
+        match (text.strip_prefix("datacenter=").map(str::parse), first.parse(), last.parse()) {
+            _ if range == "all" => Ok(Self::All),
+            (Some(Ok(number)), ..) => Ok(Self::Datacenter(number)),
+            (None, Ok(first), Ok(last)) if first <= last => Ok(Self::Range(first, last)),
+            _ => Err("a range of node ids is FIRST-LAST, such as 32-511, or datacenter=NUMBER, \
+                      or all"
+                .into()),
+        }
+    }
+}
+
+/// The node ids that a store grants in one namespace.
+#[derive(Clone, Debug)]
+pub(crate) struct Granted {
+    pub(crate) nodes: RangeInclusive<u64>,
+    place: String,
+}
+
+impl Granted {
+    /// Applies the range of the store at `place` to a layout.
+    pub(crate) fn new(
+        nodes: Option<Nodes>,
+        layout: &Layout,
+        place: &str,
+    ) -> Result<Self, StoreError> {
+        let nodes = nodes.unwrap_or(Nodes::All);
+        let range = nodes.of(layout).map_err(|why| {
+            let change = format!("`idgen store range RANGE {}`", flag_for(place));
+            let way = format!("use another scheme or store, or change the range with {change}");
+            StoreError::fleet(place, format!("grants only {}, but {why}; {way}", nodes.option()))
+        })?;
+        Ok(Self { nodes: range, place: place.into() })
+    }
+
+    /// Divides these node ids between usual windows and a reserve. A scheme without time has no
+    /// reserve, because its windows do not expire.
+    pub(crate) fn split(self, realm: &Realm, reserve: Option<Reserve>) -> (Self, Option<Self>) {
+        let reserve = reserve.filter(|_| realm.scheme().timebase.is_some());
+        let part = |nodes| Self { nodes, place: self.place.clone() };
+        match reserve.and_then(|reserve| reserve.split(&self.nodes)) {
+            Some((usual, reserved)) => (part(usual), Some(part(reserved))),
+            None => (self, None),
+        }
+    }
+
+    /// The share of these node ids that a configuration keeps.
+    pub(crate) fn within(self, configuration: Option<&Configuration>) -> Result<Self, StoreError> {
+        let Some(configuration) = configuration else { return Ok(self) };
+        let nodes = configuration.share(&self.nodes);
+        if nodes.is_empty() {
+            let why = format!(
+                "grants only the node ids {:?} here, and {} has none of them; change one of the two \
+                 ranges, with `idgen store range` or `idgen fleet propose --nodes`",
+                self.nodes, configuration.namespace
+            );
+            return Err(StoreError::fleet(&self.place, why));
+        }
+        Ok(Self { nodes, ..self })
+    }
+
+    pub(crate) fn contains(&self, block: Block) -> bool {
+        self.nodes.contains(&block.first()) && self.nodes.contains(&block.last())
+    }
+
+    /// The error for a search that found no free block of 2^`bits` node ids at `place`.
+    pub(crate) fn none_free(
+        &self,
+        realm: &Realm,
+        bits: u32,
+        damaged: usize,
+        place: &str,
+    ) -> StoreError {
+        let (namespace, nodes) = (realm.namespace(), &self.nodes);
+        if Order::within(realm, bits, 0, nodes).next().is_none() {
+            let why = format!(
+                "grants only the node ids {nodes:?}, which contain no block of 2^{bits}; use a \
+                 smaller block"
+            );
+            return StoreError::fleet(&self.place, why);
+        }
+        let place = match *nodes == (0..=realm.last_node()) {
+            true => place.into(),
+            false => format!("{place}, which grants only {nodes:?}"),
+        };
+        StoreError::NoneFree { namespace, damaged, place }
+    }
+
+    /// Fails if a node id of the block lies outside the range.
+    pub(crate) fn check(&self, block: Block) -> Result<(), StoreError> {
+        if self.contains(block) {
+            return Ok(());
+        }
+        let why = format!(
+            "grants only the node ids {:?}, and not {block}; choose one of these, or leave it unset \
+             to get a free one",
+            self.nodes
+        );
+        Err(StoreError::fleet(&self.place, why))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_range_is_read_as_it_is_written() {
+        for nodes in [Nodes::All, Nodes::Range(32, 511), Nodes::Range(7, 7), Nodes::Datacenter(3)] {
+            assert_eq!(nodes.to_string().parse(), Ok(nodes));
+            assert_eq!(nodes.option().parse(), Ok(nodes));
+        }
+        for text in ["", "9-1", "1-", "-1", "1..5", "datacenter=", "datacenter=1-2", "1-2-3"] {
+            assert!(text.parse::<Nodes>().is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_range_is_cut_to_the_layout_and_never_moved() {
+        let layout: Layout = "unused=1:tick=51:node=6:sequence=6".parse().unwrap();
+        assert_eq!(Nodes::Range(32, 511).of(&layout), Ok(32..=63));
+        assert!(Nodes::Range(64, 511).of(&layout).unwrap_err().contains("end at 63"));
+        assert!(Nodes::Datacenter(0).of(&layout).unwrap_err().contains("no field"));
+    }
+
+    #[test]
+    fn a_datacenter_must_lead_the_node_id() {
+        let layout = |nodes: &str| format!("unused=1:tick=41:{nodes}:sequence=12").parse().unwrap();
+        let leading = layout("datacenter(node)=2:worker(node)=8");
+        assert_eq!(Nodes::Datacenter(3).of(&leading), Ok(768..=1_023));
+        assert!(Nodes::Datacenter(4).of(&leading).is_err());
+        assert!(Nodes::Datacenter(1).of(&layout("worker(node)=8:datacenter(node)=2")).is_err());
+    }
+}

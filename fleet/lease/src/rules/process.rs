@@ -1,0 +1,140 @@
+//! Keeps a forked child's state separate from its parent's.
+//!
+//! Architecture invariant: all data behind the locks of a lease belongs to one process. A forked
+//! child inherits its parent's memory but not its other threads, so a lock that one of those
+//! threads held is never released in the child. The child therefore creates its own data and never
+//! touches the parent's.
+
+use core::convert::Infallible;
+use core::{fmt, mem};
+
+use idgen_fork::generation;
+use once_cell::race::OnceBox;
+
+/// A value that each process creates for itself. A forked child does not see its parent's value.
+///
+/// No thread waits for another. If two threads race to create the value, each makes one, and both
+/// get the winner's. A child never drops its parent's value: if the value is a connection, dropping
+/// it would close it for the parent too.
+///
+/// # Example
+/// ```
+/// use idgen_lease::PerProcess;
+/// use std::sync::Mutex;
+///
+/// static CONNECTIONS: PerProcess<Mutex<Vec<u32>>> = PerProcess::new();
+///
+/// // No thread of the parent can hold the lock here, also in a child that was forked meanwhile.
+/// CONNECTIONS.here().lock().unwrap().push(1);
+/// ```
+pub struct PerProcess<T> {
+    first: OnceBox<Own<T>>,
+}
+
+/// One process's value, as a node in a linked list. A forked child inherits the list, and appends
+/// its own value through `next`.
+struct Own<T> {
+    /// Identifies the process that made the value, by its fork generation. A forked child has a
+    /// greater generation than its parent.
+    born: u64,
+    /// `None` only while it is dropped.
+    value: Option<T>,
+    next: OnceBox<Self>,
+}
+
+impl<T> Own<T> {
+    fn made(value: T) -> Box<Self> {
+        Box::new(Self { born: generation(), value: Some(value), next: OnceBox::new() })
+    }
+}
+
+impl<T> Drop for Own<T> {
+    fn drop(&mut self) {
+        if self.born != generation() {
+            mem::forget(self.value.take());
+        }
+    }
+}
+
+impl<T> PerProcess<T> {
+    /// Creates an empty cell.
+    #[must_use]
+    pub const fn new() -> Self {
+        Self { first: OnceBox::new() }
+    }
+
+    /// Creates a cell with a value for the calling process.
+    #[must_use]
+    pub fn of(value: T) -> Self {
+        Self { first: OnceBox::with_value(Own::made(value)) }
+    }
+
+    /// Returns this process's own value. If there is none yet, `make` creates it.
+    ///
+    /// # Errors
+    /// The error of `make`. The next call tries again.
+    pub fn try_here<E>(&self, make: impl Fn() -> Result<T, E>) -> Result<&T, E> {
+        let made = || make().map(Own::made);
+        let mut own = self.first.get_or_try_init(made)?;
+        while own.born != generation() {
+            own = own.next.get_or_try_init(made)?;
+        }
+        match &own.value {
+            Some(value) => Ok(value),
+            None => unreachable!("it is empty only while it is dropped"),
+        }
+    }
+}
+
+impl<T: Default> PerProcess<T> {
+    /// Returns this process's own value. If there is none yet, creates a default value.
+    pub fn here(&self) -> &T {
+        match self.try_here(|| Ok::<_, Infallible>(T::default())) {
+            Ok(value) => value,
+        }
+    }
+}
+
+impl<T> Default for PerProcess<T> {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl<T> fmt::Debug for PerProcess<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PerProcess").finish_non_exhaustive()
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::sync::atomic::{AtomicU64, Ordering};
+
+    use idgen_testkit::in_child;
+
+    use super::*;
+
+    #[test]
+    fn a_child_makes_its_own_and_drops_nothing_of_its_parents() {
+        static DROPPED: AtomicU64 = AtomicU64::new(0);
+        struct Counted(u32);
+        impl Drop for Counted {
+            fn drop(&mut self) {
+                DROPPED.fetch_add(1, Ordering::Relaxed);
+            }
+        }
+        let own = PerProcess::new();
+        let pid = || Ok::<_, Infallible>(Counted(std::process::id()));
+        let Ok(Counted(parent)) = own.try_here(pid);
+        let parent = *parent;
+        let from_child = in_child(move || {
+            let Ok(Counted(child)) = own.try_here(pid);
+            let is_its_own = *child == std::process::id() && *child != parent;
+            drop(own);
+            vec![is_its_own.into(), DROPPED.load(Ordering::Relaxed).into()]
+        });
+        assert_eq!(from_child, [1, 1]);
+        assert_eq!(DROPPED.load(Ordering::Relaxed), 1, "the parent drops what it made");
+    }
+}

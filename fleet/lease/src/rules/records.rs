@@ -1,0 +1,181 @@
+//! A store as an operator sees it: its notes, and the records of all its namespaces.
+
+use core::time::Duration;
+
+use idgen_core::layout::Layout;
+use idgen_core::{Name, UnixTime};
+
+use super::charter::{has_time_in, layout_in};
+use super::configuration::Changes;
+use super::fleet_record::{Fleet, FleetId};
+use super::margins::Margins;
+use super::node::Node;
+use super::reserve::Reserve;
+use crate::{Store, StoreError};
+
+/// The key of the note that holds the [`Fleet`] record.
+const FLEET: &str = "fleet";
+
+/// How often a change of the fleet's record is tried while other processes change it too.
+const TRIES: u32 = 20;
+
+/// The records of a store, for operations on the whole fleet. A folder and a server have them.
+///
+/// Beside its namespaces a store keeps *notes*: lines of up to 255 bytes under a short key of
+/// lower-case letters, digits and `-`. Released programs that know no notes never see them.
+pub trait Records: Store + Changes {
+    /// The folder's path, or the server's address without its password.
+    fn place(&self) -> String;
+
+    /// A name for the store that has no secret, and is the same in all processes that use it.
+    fn label(&self) -> String;
+
+    /// The fleet that the store's address names, if it names one.
+    fn pinned(&self) -> Option<FleetId> {
+        None
+    }
+
+    /// The reserve that the store's address names, if it names one.
+    fn named_reserve(&self) -> Option<Reserve> {
+        None
+    }
+
+    /// The wall time of this machine.
+    fn wall(&self) -> UnixTime;
+
+    /// A text that changes whenever the store may have lost writes.
+    ///
+    /// # Errors
+    /// If the store cannot be reached.
+    fn identity(&self) -> Result<String, StoreError> {
+        Ok(String::new())
+    }
+
+    /// Reads a note. Writes nothing.
+    ///
+    /// # Errors
+    /// If the store cannot be reached.
+    fn note(&self, key: &str) -> Result<Option<String>, StoreError>;
+
+    /// Replaces a note if it is still `old`. Returns whether the new text is durable.
+    ///
+    /// # Errors
+    /// If the store cannot be reached. The note may have been replaced.
+    fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError>;
+
+    /// Lists the namespaces. Writes nothing.
+    ///
+    /// # Errors
+    /// If the store cannot be reached.
+    fn namespaces(&self) -> Result<Vec<Name>, StoreError>;
+
+    /// Like [`namespaces`](Self::namespaces), but quick, and without special rights. The list can
+    /// be incomplete on a Redis that has many other keys or denies `SCAN`.
+    ///
+    /// # Errors
+    /// If the store cannot be reached.
+    fn likely_namespaces(&self) -> Result<Vec<Name>, StoreError> {
+        self.namespaces()
+    }
+
+    /// Reads all records of a namespace, or `None` if it has none. Writes nothing.
+    ///
+    /// # Errors
+    /// If the store cannot be reached, or the namespace's own record cannot be read.
+    fn contents(&self, namespace: Name) -> Result<Option<Contents>, StoreError>;
+
+    /// Makes every holder in a namespace read the fleet's record before it gets another window. If
+    /// `fleet` [restricts](Fleet::restricts) the store, programs that do not know that record stop.
+    /// So they do if a [change](crate::change) ends the namespace.
+    ///
+    /// # Errors
+    /// If the store cannot be reached.
+    fn fence(&self, namespace: Name, fleet: &Fleet) -> Result<(), StoreError>;
+
+    /// Makes a server grant no tick of a namespace that lies in the past, even to a holder whose
+    /// clock is behind. A folder has no clock but its holders', and does nothing.
+    ///
+    /// # Errors
+    /// If the store cannot be reached.
+    fn skip_past(&self, namespace: Name) -> Result<(), StoreError> {
+        let _ = namespace;
+        Ok(())
+    }
+
+    /// Reads the fleet's record. Writes nothing.
+    ///
+    /// # Errors
+    /// If the store cannot be reached, or the record cannot be read.
+    fn fleet(&self) -> Result<Fleet, StoreError> {
+        parse(self, self.note(FLEET)?.as_deref())
+    }
+}
+
+/// The records of one namespace.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Contents {
+    /// The scheme, layout, epoch and tick length: see [`Realm::describe`](crate::Realm::describe).
+    pub realm: String,
+    /// The margins. A folder has none.
+    pub margins: Option<Margins>,
+    /// The store's time when the records were read.
+    pub now: UnixTime,
+    /// How far past `now` a window can end, even one that the store has forgotten.
+    pub reach: Duration,
+    /// The last time at which the store may have lost writes of this namespace, if it ever has.
+    pub last_loss: Option<UnixTime>,
+    /// The records of the blocks of node ids. A block without a live holder has the stamp 0.
+    pub nodes: Vec<Node>,
+}
+
+impl Contents {
+    /// The layout of the ids, or `None` if [`realm`](Self::realm) cannot be read.
+    #[must_use]
+    pub fn layout(&self) -> Option<Layout> {
+        layout_in(&self.realm)
+    }
+
+    /// Whether the ids contain a time.
+    #[must_use]
+    pub fn has_time(&self) -> bool {
+        has_time_in(&self.realm)
+    }
+}
+
+/// Changes the fleet's record by compare-and-set, and returns the new record. Writes nothing if
+/// `change` returns the record as it is.
+pub(crate) fn amend(
+    store: &(impl Records + ?Sized),
+    change: impl Fn(&Fleet) -> Result<Fleet, StoreError>,
+) -> Result<Fleet, StoreError> {
+    for _ in 0..TRIES {
+        let text = store.note(FLEET)?;
+        let old = parse(store, text.as_deref())?;
+        let new = change(&old)?;
+        // Serializing cannot fail: the record consists of numbers and strings.
+        let written = serde_json::to_string(&new).unwrap_or_default();
+        if new == old || store.replace_note(FLEET, text.as_deref(), &written)? {
+            return Ok(new);
+        }
+    }
+    Err(StoreError::fleet(&store.place(), "is being changed by other processes; try again"))
+}
+
+/// Writes a note, whatever it was before.
+pub(crate) fn put_note(store: &dyn Records, key: &str, text: &str) -> Result<(), StoreError> {
+    for _ in 0..TRIES {
+        let old = store.note(key)?;
+        if old.as_deref() == Some(text) || store.replace_note(key, old.as_deref(), text)? {
+            return Ok(());
+        }
+    }
+    Err(StoreError::fleet(&store.place(), "is being changed by other processes; try again"))
+}
+
+fn parse(store: &(impl Records + ?Sized), text: Option<&str>) -> Result<Fleet, StoreError> {
+    text.map_or(Ok(Fleet::default()), serde_json::from_str).map_err(|error| {
+        let why = format!("has a record of its fleet that cannot be read ({error}); update idgen");
+        StoreError::fleet(&store.place(), why)
+    })
+}

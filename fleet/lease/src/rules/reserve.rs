@@ -1,0 +1,203 @@
+//! The reserve: a part of a store's node ids whose windows are long enough to outlast an outage.
+//!
+//! The reserve of a namespace is a second namespace with longer margins. So the rules of
+//! [`remote`](crate::remote) apply to it unchanged, including its own wait after a loss.
+//!
+//! **Invariant:** a node id belongs either to the usual namespace or to its reserve. The border moves
+//! only when no window can cross it: see [`Stage`].
+
+use core::fmt;
+use core::ops::RangeInclusive;
+use core::time::Duration;
+
+use idgen_core::Name;
+use serde::{Deserialize, Serialize};
+
+use super::margins::Margins;
+
+/// The share of the node ids that a reserve has by default, in percent.
+const HALF: u8 = 50;
+
+/// The longest outage, in seconds. A reserve is also unavailable for this long after a loss.
+const LONGEST: u32 = 7 * 86_400;
+
+/// How long ids go on without the store, and how many node ids are set aside for that.
+///
+/// # Example
+/// ```
+/// use core::time::Duration;
+/// use idgen_lease::fleet::Reserve;
+///
+/// let reserve = Reserve::new(Duration::from_secs(3_600))?.with_percent(25)?;
+/// assert_eq!(reserve.to_string(), "outage=1h&reserve=25");
+/// assert_eq!(reserve.split(&(0..=1_023)), Some((0..=767, 768..=1_023)));
+/// # Ok::<(), String>(())
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Reserve {
+    seconds: u32,
+    percent: u8,
+}
+
+impl Reserve {
+    /// A reserve of half of the node ids, for outages of up to this length.
+    ///
+    /// # Errors
+    /// Unless the length is a whole number of seconds, from 1 s to 7 days.
+    pub fn new(outage: Duration) -> Result<Self, String> {
+        match u32::try_from(outage.as_secs()) {
+            Ok(seconds @ 1..=LONGEST) if outage.subsec_nanos() == 0 => {
+                Ok(Self { seconds, percent: HALF })
+            }
+            _ => Err("an outage is a whole number of seconds from 1s to 168h, such as 1h".into()),
+        }
+    }
+
+    /// The same reserve with this share of the node ids.
+    ///
+    /// # Errors
+    /// If the share is not in 1..=50. A process needs a usual node id for each one of the reserve.
+    pub fn with_percent(self, percent: u8) -> Result<Self, String> {
+        match percent {
+            1..=HALF => Ok(Self { percent, ..self }),
+            _ => Err("a reserve has 1 to 50 percent of the node ids".into()),
+        }
+    }
+
+    /// How long ids go on without the store.
+    #[must_use]
+    pub const fn outage(self) -> Duration {
+        Duration::from_secs(self.seconds as u64)
+    }
+
+    /// Divides a store's node ids into the usual ones and those of the reserve, which are the
+    /// highest. Returns `None` if the reserve's share is less than one node id.
+    #[must_use]
+    pub fn split(
+        self,
+        nodes: &RangeInclusive<u64>,
+    ) -> Option<(RangeInclusive<u64>, RangeInclusive<u64>)> {
+        let (first, last) = (*nodes.start(), *nodes.end());
+        let share = (u128::from(last - first) + 1) * u128::from(self.percent) / 100;
+        let border = last - u64::try_from(share).ok()?.checked_sub(1)?;
+        Some((first..=border - 1, border..=last))
+    }
+
+    /// The namespace that holds this reserve of the namespace `usual`. The margins of a namespace
+    /// must never change, so each reserve has a name of its own.
+    #[must_use]
+    pub fn namespace(self, usual: Name) -> Name {
+        let fingerprint = crc32fast::hash(format!("{usual} {self}").as_bytes());
+        let stem: String = usual.as_str().chars().take(13).collect();
+        Name::try_new(&format!("{stem}-r{fingerprint:08x}")).unwrap_or(usual)
+    }
+
+    /// Whether [`namespace`](Self::namespace) may have made this name.
+    #[must_use]
+    pub fn is_namespace(name: Name) -> bool {
+        let end = name.as_str().rsplit_once("-r").map_or("", |(_, end)| end);
+        end.len() == 8 && end.bytes().all(|byte| byte.is_ascii_hexdigit())
+    }
+
+    /// The margins of the reserve's namespace, beside usual windows with these margins.
+    pub(crate) const fn margins(self, usual: Margins) -> Margins {
+        Margins { longest_window: self.outage(), ..usual }
+    }
+
+    /// The arguments of `idgen store reserve` that set this reserve.
+    #[must_use]
+    pub fn arguments(self) -> String {
+        self.to_string().replace("outage=", "").replace("&reserve=", " --percent ")
+    }
+}
+
+/// Formats the options that name this reserve in an address.
+impl fmt::Display for Reserve {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.seconds {
+            seconds if seconds % 3_600 == 0 => write!(f, "outage={}h", seconds / 3_600)?,
+            seconds if seconds % 60 == 0 => write!(f, "outage={}m", seconds / 60)?,
+            seconds => write!(f, "outage={seconds}s")?,
+        }
+        if self.percent == HALF { Ok(()) } else { write!(f, "&reserve={}", self.percent) }
+    }
+}
+
+/// A reserve as the fleet's record has it. In every stage, usual windows avoid its node ids.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(into = "(u32, u8, Stage)", try_from = "(u32, u8, Stage)")]
+pub(crate) struct Recorded {
+    pub(crate) reserve: Reserve,
+    pub(crate) stage: Stage,
+}
+
+/// Whether a reserve grants windows. Times are Unix seconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Stage {
+    /// An operator is fencing the holders, to open the reserve or to end it.
+    Changing,
+    /// The reserve grants windows. No holder uses a tick before this time, because its node ids may
+    /// have had usual windows until then.
+    Open(u64),
+    /// The reserve grants nothing, and all its windows are over at this time.
+    Ended(u64),
+}
+
+impl From<Recorded> for (u32, u8, Stage) {
+    fn from(Recorded { reserve, stage }: Recorded) -> Self {
+        (reserve.seconds, reserve.percent, stage)
+    }
+}
+
+impl TryFrom<(u32, u8, Stage)> for Recorded {
+    type Error = String;
+
+    fn try_from((seconds, percent, stage): (u32, u8, Stage)) -> Result<Self, String> {
+        let reserve = Reserve::new(Duration::from_secs(seconds.into()))?.with_percent(percent)?;
+        Ok(Self { reserve, stage })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn hour() -> Reserve {
+        Reserve::new(Duration::from_secs(3_600)).unwrap()
+    }
+
+    proptest! {
+        #[test]
+        fn prop_each_node_id_is_usual_or_reserved(
+            one in prop_oneof![0..9_u64, any::<u64>()], other in prop_oneof![0..9_u64, any::<u64>()],
+            percent in 1..=HALF,
+        ) {
+            let (first, last) = (one.min(other), one.max(other));
+            let split = hour().with_percent(percent).unwrap().split(&(first..=last));
+            prop_assert!(split.is_some() || last - first < 100);
+            if let Some((usual, reserved)) = split {
+                prop_assert_eq!((*usual.start(), *reserved.end()), (first, last));
+                prop_assert_eq!(usual.end() + 1, *reserved.start());
+                prop_assert!(usual.end() - first >= last - reserved.start());
+            }
+        }
+    }
+
+    /// The names are stored, so they must stay as they are.
+    #[test]
+    fn each_reserve_of_each_namespace_has_its_own_name() {
+        let (short, long) = (Name::new("snowflake"), "orders-of-customers-");
+        let names = [
+            hour().namespace(short),
+            hour().with_percent(25).unwrap().namespace(short),
+            hour().namespace(Name::new(&format!("{long}one"))),
+            hour().namespace(Name::new(&format!("{long}two"))),
+        ];
+        assert_eq!(names[0].as_str(), "snowflake-r7891abcd");
+        assert!(names[0] != names[1] && names[2] != names[3]);
+        assert!(names.into_iter().all(Reserve::is_namespace) && !Reserve::is_namespace(short));
+    }
+}

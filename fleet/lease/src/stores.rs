@@ -1,0 +1,10 @@
+//! Where the records are: in a folder, which relies on the locks of the system, or on a server.
+
+#[cfg(feature = "conformance")]
+pub mod conformance;
+pub(crate) mod folder;
+pub(crate) mod following;
+mod guard;
+mod host;
+pub(crate) mod notes;
+pub mod remote;

@@ -1,0 +1,335 @@
+//! Grants and records windows for a block of node ids that this process has locked.
+
+use core::time::Duration;
+use std::fmt;
+use std::io;
+use std::sync::Arc;
+
+use idgen_core::clock::Clock;
+use idgen_core::{Timebase, UnixTime, Window, restore};
+
+use super::disk::Disk;
+use super::folders::Folders;
+use super::lock::Locks;
+use super::record::Record;
+use crate::rules::charter::Charter;
+use crate::rules::grant::{self, Limits, Reach, Refusal, Request};
+use crate::{Ask, Block, Hold, StoreError};
+
+/// The maximum length of `FileHold::stamps`. If more writes than this fail in a row, a process
+/// might mistake its own record for another process's, and lose the node id.
+const MAX_STAMPS: usize = 1_024;
+
+/// How often an idle lease checks that its lock file and its record are still in place.
+const REST_PERIOD: Duration = Duration::from_secs(20);
+
+/// The right to a block of node ids, with the file locks that keep other processes from taking it.
+pub(super) struct FileHold<D> {
+    clock: Arc<dyn Clock>,
+    folders: Folders<D>,
+    block: Block,
+    locks: Locks,
+    /// How many times the block was taken before.
+    last_term: u64,
+    /// The first tick that belongs to this process. When the process took the block, this tick was
+    /// at or after the high-water marks of all overlapping blocks.
+    first: u64,
+    /// The end of the last window that was handed out. The next window cannot begin before this
+    /// tick.
+    mark: u64,
+    /// The high-water mark in the record on disk, or `None` until this process has written one. It
+    /// can be greater than `mark`, if a window was written to disk but an error then kept it from
+    /// being handed out.
+    recorded: Option<u64>,
+    /// The era of the last successful write.
+    recorded_in: u64,
+    /// The monotonic time of the last successful write.
+    recorded_at: Duration,
+    /// Each write stamps the record with the time. These are the stamps of this process's last
+    /// successful write, and of its failed writes since then. A record with any other stamp was
+    /// written by another process.
+    stamps: Vec<u64>,
+    max_ahead: u64,
+    /// The longest window length that is allowed. It must be stored in the namespace's record
+    /// before the first window is granted. `None` once that is done.
+    longest: Option<Duration>,
+    /// The charter in the namespace's record, once that has been read.
+    charter: Charter,
+    /// Makes the names of this holder's drafts unique. A draft is a record's temporary file.
+    draft: String,
+    /// A tick that an earlier holder's clock is known to have reached.
+    shown: Option<u64>,
+    created: Option<Created>,
+}
+
+/// The details for the error [`StoreError::CreatedAhead`]. That error occurs if no window can be
+/// granted because the folder's creation time is far ahead of the clock.
+pub(super) struct Created {
+    pub(super) time: UnixTime,
+    /// The arguments for `idgen node release`, which the error suggests as a repair. That command
+    /// needs some node id, so the arguments name an unused one.
+    pub(super) release: String,
+}
+
+/// What the records say about a block when it is taken.
+pub(super) struct Past {
+    /// How many times the block was taken before.
+    pub(super) term: u64,
+    /// The earliest tick at which the next window may begin.
+    pub(super) mark: u64,
+    /// The greatest high-water mark in the records, or `None` if there is no record. It is used
+    /// to work out how far an earlier holder's clock had advanced.
+    pub(super) recorded: Option<u64>,
+    /// The greatest window length that any process in this namespace was ever allowed.
+    pub(super) longest: Duration,
+    pub(super) created: Option<Created>,
+}
+
+impl<D: Disk> FileHold<D> {
+    pub(super) fn new(
+        clock: &Arc<dyn Clock>,
+        max_ahead: Duration,
+        folders: Folders<D>,
+        block: Block,
+        locks: Locks,
+        Past { term: last_term, mark, recorded, longest, created }: Past,
+    ) -> Self {
+        let base = folders.realm().scheme().timebase;
+        let reach = Reach::of(base, longest);
+        // `max_ahead` limits how far ahead of the clock a window may start. In a normal renewal,
+        // the new window starts where the last one ends, and that can be up to `longest` ahead of
+        // the clock. Raise the limit if necessary, so that a normal renewal is not refused.
+        let ahead = |base: Timebase| base.ticks_in(max_ahead).max(reach.ticks());
+        let nanos = clock.wall().as_nanos();
+        Self {
+            draft: format!("{}-{nanos:x}", last_term + 1),
+            clock: Arc::clone(clock),
+            charter: folders.realm().charter(),
+            folders,
+            block,
+            locks,
+            last_term,
+            first: mark,
+            mark,
+            recorded: None,
+            recorded_in: 0,
+            recorded_at: Duration::ZERO,
+            stamps: Vec::new(),
+            max_ahead: base.map_or(u64::MAX, ahead),
+            longest: Some(longest),
+            shown: recorded.map(|mark| reach.shown(mark)),
+            created,
+        }
+    }
+
+    /// Overwrites the block's record with `self.mark`, whatever the record says now.
+    pub(super) fn reset(mut self) -> Result<(), StoreError> {
+        self.record(self.mark)
+    }
+
+    /// Like `check_record`. If the block is lost because the folder has forgotten a window of this
+    /// process, also records that loss for all other processes.
+    fn check(&mut self) -> Result<(), StoreError> {
+        let checked = self.check_record();
+        // A restored snapshot is no witness: the original may have given the window back.
+        if checked.as_ref().is_err_and(StoreError::is_lost) && self.recorded_in == restore::era() {
+            // The block is lost in any case, and that is what the caller must learn.
+            let present = self.folders.at_present();
+            let _ =
+                present.and_then(|folders| folders.witness(&*self.clock, self.block, self.mark));
+        }
+        checked
+    }
+
+    /// Checks that this process still holds the block: the lock file is in its place, and no other
+    /// process has taken the block.
+    ///
+    /// It is not an error if the record's high-water mark is greater than `self.mark`. That happens
+    /// if this process recorded a window, and then failed before handing it out. No id was issued
+    /// from that window, so it is safe to grant it again. If it were skipped instead, each failure
+    /// would push the next window farther ahead of the clock.
+    ///
+    /// If the record is damaged, the node id counts as lost. This process remembers its own mark,
+    /// but a clone of this machine may have written a greater one in the meantime. Without a
+    /// readable record there is no way to tell.
+    fn check_record(&mut self) -> Result<(), StoreError> {
+        self.check_lock(0)?;
+        if self.recorded.is_none() {
+            return Ok(());
+        }
+        let folder = self.folders.all()[0].path().display();
+        let lost = |why: String| StoreError::Lost { what: self.block.describe(), why };
+        let record = match self.folders.record(self.block, &|_| ()) {
+            Err(error @ StoreError::Damaged { .. }) => return Err(lost(error.to_string())),
+            read => read?,
+        };
+        let Some(record) = record else {
+            return Err(lost(format!("its record in {folder} was removed")));
+        };
+        if record.term != self.term()
+            || record.mark < self.mark
+            || !self.stamps.contains(&record.stamp)
+        {
+            let dated = |mark| self.folders.realm().dated(mark);
+            return Err(lost(format!(
+                "its record in {folder} is not the one that this process wrote (found term {} and \
+                 mark {}; expected term {}, mark {} and the same stamp): either another process \
+                 wrote it, perhaps on a clone of this machine, or an old copy was restored",
+                record.term,
+                dated(record.mark),
+                self.term(),
+                dated(self.mark),
+            )));
+        }
+        self.recorded = Some(record.mark);
+        // When `stamps` is full, its first entry is dropped. The stamp that is on disk must not be
+        // forgotten, so move it to the end.
+        self.stamps.retain(|stamp| *stamp != record.stamp);
+        self.stamps.push(record.stamp);
+        Ok(())
+    }
+
+    /// Checks that the folder with this index, and this process's lock files in it, have not been
+    /// removed or replaced. Otherwise the locks would not keep other processes out.
+    fn check_lock(&self, index: usize) -> Result<(), StoreError> {
+        if self.locks.are_in_place(index, &self.folders)? {
+            return Ok(());
+        }
+        let folder = self.folders.all()[index].path().display();
+        let why = format!("its lock file in {folder} was removed or replaced");
+        Err(StoreError::Lost { what: self.block.describe(), why })
+    }
+
+    /// The window that would be granted at this moment.
+    fn next(&self, ask: Ask) -> Result<Window, StoreError> {
+        // A window is refused if it starts too far ahead of the current tick. If the wall clock was
+        // set back, even a normal renewal would look too far ahead. So compute a second estimate of
+        // the current tick, `had`, and use the later of the two. `had` is the end of the last
+        // window, plus the monotonic time since that window was granted (which can be days if the
+        // lease was idle).
+        let since = self.clock.monotonic().saturating_sub(self.recorded_at);
+        let passed = self.folders.realm().scheme().timebase.map_or(0, |base| base.ticks_in(since));
+        let had = self.recorded.map_or(0, |_| self.mark.saturating_add(passed));
+        let now = self.folders.realm().tick_at(self.clock.wall()).map(|now| now.max(had));
+        let request = Request { from: ask.from, length: ask.length, now };
+        // Skew needs no limit here, because the holder and the store run on the same machine and
+        // share its clock.
+        let limits = Limits { max_skew: u64::MAX, max_ahead: self.max_ahead };
+        grant::next(self.mark, request, limits).map_err(|refusal| self.refused(refusal))
+    }
+
+    fn refused(&self, refusal: Refusal) -> StoreError {
+        match (&self.created, refusal) {
+            (Some(created), Refusal::TooFarAhead { start, .. })
+                if start == self.mark && self.recorded.is_none() =>
+            {
+                StoreError::CreatedAhead {
+                    path: self.folders.all()[0].path().into(),
+                    created: whole_seconds(created.time),
+                    now: whole_seconds(self.clock.wall()),
+                    release: created.release.clone(),
+                }
+            }
+            _ => StoreError::refused(self.folders.realm(), self.block, refusal),
+        }
+    }
+
+    /// Writes a high-water mark to the disk.
+    ///
+    /// If the main state folder has been removed, the write fails. This is reported as the loss of
+    /// the node id, rather than as an I/O error.
+    fn record(&mut self, mark: u64) -> Result<(), StoreError> {
+        self.locks
+            .restore(&mut self.folders, self.block)?
+            .map_err(|blocked| blocked.into_error(&self.folders, self.block))?;
+        if let Some(longest) = self.longest {
+            self.charter = self.folders.allow_windows_of(&*self.clock, longest)?;
+            self.longest = None;
+        }
+        let (charter, now) = (self.charter.clone(), self.clock.wall());
+        // Each write carries a stamp, so that this process can tell its own writes from those of a
+        // clone of this machine. The stamp is the current time, because two clones hardly ever
+        // write in the same nanosecond. A random number would not work, because the random
+        // generator's state is cloned too. A retry must not reuse the stamp of the failed attempt,
+        // because the machine may have been cloned in between.
+        let stamp = u64::try_from(now.as_nanos().rem_euclid(1 << 64)).unwrap_or(0);
+        if self.stamps.len() == MAX_STAMPS {
+            self.stamps.remove(0);
+        }
+        self.stamps.push(stamp);
+        let record = Record::new(charter, self.block, self.term(), mark, now, stamp);
+        let put = self.folders.put_record(self.block, &self.draft, &record, |index| {
+            match self.check_lock(index) {
+                Err(lost) if index > 0 && lost.is_lost() => {
+                    let path = self.folders.all()[index].path();
+                    Err(StoreError::io("lock", path)(io::Error::other(lost.to_string())))
+                }
+                checked => checked,
+            }
+        });
+        put.map_err(|error| match self.check_lock(0) {
+            Err(lost) if lost.is_lost() => lost,
+            _ => error,
+        })?;
+        self.recorded = Some(mark);
+        self.recorded_in = restore::era();
+        self.recorded_at = self.clock.monotonic();
+        self.stamps = vec![stamp];
+        self.mark = mark;
+        Ok(())
+    }
+}
+
+/// The time in whole seconds, for display.
+fn whole_seconds(time: UnixTime) -> UnixTime {
+    UnixTime::from_nanos(time.as_nanos().div_euclid(1_000_000_000) * 1_000_000_000)
+}
+
+impl<D: Disk> Hold for FileHold<D> {
+    fn block(&self) -> Block {
+        self.block
+    }
+
+    fn term(&self) -> u64 {
+        self.last_term + 1
+    }
+
+    fn begins(&self) -> u64 {
+        self.mark
+    }
+
+    fn shown(&self, from: u64) -> Result<Option<u64>, StoreError> {
+        self.next(Ask { from: self.mark.max(from), length: 1 }).map(|_| self.shown)
+    }
+
+    fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
+        self.check()?;
+        let window = self.next(ask)?;
+        self.record(window.end())?;
+        Ok(window)
+    }
+
+    fn rest_period(&self) -> Option<Duration> {
+        Some(REST_PERIOD)
+    }
+
+    fn keep_resting(&mut self) -> Result<(), StoreError> {
+        self.check()
+    }
+
+    fn release(mut self: Box<Self>, reached: u64) -> Result<(), StoreError> {
+        self.check()?;
+        let reached = reached.max(self.first);
+        match self.recorded {
+            Some(mark) if reached < mark => self.record(reached),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl<D> fmt::Debug for FileHold<D> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut shown = f.debug_struct("FileHold");
+        shown.field("block", &self.block).field("mark", &self.mark).finish_non_exhaustive()
+    }
+}

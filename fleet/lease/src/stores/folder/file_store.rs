@@ -1,0 +1,436 @@
+//! `FileStore` and its settings: leases node ids from a folder, without a server.
+
+use core::time::Duration;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use idgen_core::clock::{Clock, SystemClock};
+
+use super::disk::Disk;
+use super::file_hold::{Created, FileHold, Past};
+use super::folders::{Folders, is_unreadable};
+use super::free::{Search, Times};
+use super::lock::Locks;
+use super::owner::Holder;
+use super::record::{NamespaceRecord, Record};
+use super::system::SystemDisk;
+use crate::rules::choice::{self, Order};
+use crate::rules::configuration::{Changes, Known};
+use crate::rules::fleet_record::{FENCED, Fleet};
+use crate::rules::grant::{Reach, first_after};
+use crate::rules::nodes::Granted;
+use crate::rules::records::Records;
+use crate::rules::shell::quoted;
+use crate::stores::guard::guarded;
+use crate::stores::notes::check_explains;
+use crate::{Block, Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
+
+/// The longest window by default.
+const LONGEST: Duration = Duration::from_secs(2);
+
+/// How far ahead of the clock a window may start by default.
+const MAX_AHEAD: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// A record that is older than this causes an `Event::OldRecord`.
+const OLD: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// A store that keeps high-water marks in a folder, on this machine or on a network file system
+/// whose locks work. Any number of processes share the folder.
+///
+/// Each namespace has a folder of its own. In it, each node id that was ever taken has a record and
+/// a lock file. The locks are the operating system's, and end with their process. Before the store
+/// grants a window, it updates the node id's record: it writes a temporary file, syncs it, renames
+/// it to the record's name, and syncs the folder.
+///
+/// # New and removed folders
+///
+/// The store cannot tell whether a folder is really new or replaces one that was removed. Processes
+/// might still be issuing ids from the removed folder's windows. So the store delays the first ids
+/// of every namespace that has no record. The delay runs from the folder's creation and lasts
+/// [`longest_window`](Self::longest_window): 2 s by default, and at least two ticks. By then, all
+/// windows from a removed folder have ended, unless the clock was set back meanwhile.
+///
+/// Waiting does not help ids that contain a counter instead of a time, such as Lamport's. In a new
+/// folder, their counter starts at the number of microseconds since 1970. That is higher than the
+/// counter of any removed folder, provided that the removed folder granted less than one id per
+/// microsecond on average.
+///
+/// If the folder is removed while a process holds a node id, the process loses that node id and has
+/// to acquire one again. It cannot write its old record into a new folder of the same name by
+/// mistake, because it still has the removed folder open. (On Windows, a folder with an open lock
+/// file cannot be removed.)
+///
+/// # A second folder
+///
+/// With [`second`](Self::second), each record is written to another folder as well, which should be
+/// on another disk. Node ids are locked in both. If one folder is lost or damaged, the other
+/// suffices. If they differ, the greater high-water mark is used.
+///
+/// # Example
+/// ```
+/// use idgen_core::Scheme;
+/// use idgen_lease::{Ask, FileStore, Realm, Store, Wanted};
+/// use idgen_snowflake::Snowflake;
+///
+/// let folder = tempfile::tempdir()?;
+/// let store = FileStore::new(folder.path());
+/// let realm = Realm::of(Scheme::of::<Snowflake>());
+/// let mut hold = store.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ())?;
+/// let window = hold.grant(Ask { from: 0, length: 100 })?;
+/// let next = hold.grant(Ask { from: 0, length: 100 })?;
+/// assert_eq!((hold.block().first(), next.start()), (0, window.end()));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+pub struct FileStore<D = SystemDisk> {
+    folder: PathBuf,
+    second: Option<PathBuf>,
+    longest: Duration,
+    max_ahead: Duration,
+    /// The node id that is tried first in a new folder. If too large, only its low bits are used.
+    pub(super) first_node: u64,
+    clock: Arc<dyn Clock>,
+    pub(super) disk: Arc<D>,
+    pub(super) known: Arc<Known>,
+}
+
+impl FileStore {
+    /// Creates a store that keeps its records in `folder`. The folder is created at first use.
+    pub fn new(folder: impl Into<PathBuf>) -> Self {
+        Self::on(folder, SystemDisk, SystemClock)
+    }
+
+    /// The store as a trait object. Unlike a cast in the caller, this does not compile the store's
+    /// code again in the caller's crate.
+    #[must_use]
+    #[inline(never)]
+    pub fn into_shared(self) -> Arc<dyn Store> {
+        Arc::new(self)
+    }
+
+    /// The fleet's records as a trait object, for the same reason as [`Self::into_shared`].
+    #[must_use]
+    #[inline(never)]
+    pub fn as_records(&self) -> &dyn Records {
+        self
+    }
+}
+
+impl<D: Disk> FileStore<D> {
+    /// Like `new`, but with the given file system and clock, such as simulated ones.
+    pub fn on(folder: impl Into<PathBuf>, disk: D, clock: impl Clock + 'static) -> Self {
+        Self {
+            folder: absolute(folder.into()),
+            second: None,
+            longest: LONGEST,
+            max_ahead: MAX_AHEAD,
+            first_node: 0,
+            clock: Arc::new(clock),
+            disk: Arc::new(disk),
+            known: Arc::default(),
+        }
+    }
+
+    /// Sets a second folder that gets a copy of every record. A window is recorded in both folders
+    /// before any of its ids is issued.
+    #[must_use]
+    pub fn second(mut self, folder: impl Into<PathBuf>) -> Self {
+        self.second = Some(absolute(folder.into()));
+        self
+    }
+
+    /// Sets how far ahead of its clock a process may reserve ticks: 2 s by default. Give all
+    /// processes on the folder the same value.
+    ///
+    /// This setting is also the delay before the first window in a new folder, or after a node id
+    /// is [reset](Self::reset). The folder remembers the greatest value that any process has used,
+    /// and records it before granting a window. For example, once a process has used 10 s, the
+    /// delay is 10 s even for a process that uses 2 s.
+    #[must_use]
+    pub fn longest_window(mut self, longest: Duration) -> Self {
+        self.longest = longest;
+        self
+    }
+
+    /// Sets how far ahead of the clock a window may start: a day by default. The store refuses a
+    /// window that would start later, because the clock or the high-water mark must then be wrong.
+    ///
+    /// If the folder has recorded a [`longest_window`](Self::longest_window) greater than `ahead`,
+    /// the store uses that value as the limit instead.
+    #[must_use]
+    pub fn max_ahead(mut self, ahead: Duration) -> Self {
+        self.max_ahead = ahead;
+        self
+    }
+
+    /// Sets the node id that is tried first in a new folder: 0 by default. If `node` is greater
+    /// than the last node id, only its low bits are used.
+    ///
+    /// This setting only matters in the process that creates the folder. That process records the
+    /// number, and all later processes begin their search for a free node id there. [`Order`]
+    /// describes how the search continues. Because all processes search in the same order, the node
+    /// ids in use stay close together, and large blocks of node ids stay free.
+    #[must_use]
+    pub const fn first_node(mut self, node: u64) -> Self {
+        self.first_node = node;
+        self
+    }
+
+    /// Like [`first_node`](Self::first_node), but picks the node id at random.
+    ///
+    /// This limits the damage if machines use separate folders by mistake: by default they would
+    /// all take node id 0 and issue the same ids. It does not prevent duplicates. With 1,024 node
+    /// ids, two machines collide with a probability of 1 in 1,024. Among 38 machines, the chance of
+    /// a collision is 1 in 2. To be safe, share one folder, or give each machine its own node id.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_core::Scheme;
+    /// use idgen_lease::{FileStore, Realm, Store, Wanted};
+    /// use idgen_snowflake::Snowflake;
+    ///
+    /// let folder = tempfile::tempdir()?;
+    /// let store = FileStore::new(folder.path()).random_first_node();
+    /// let realm = Realm::of(Scheme::of::<Snowflake>());
+    /// let hold = store.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ())?;
+    /// assert!((0..1_024).contains(&hold.block().first()));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    #[must_use]
+    pub fn random_first_node(self) -> Self {
+        self.first_node(choice::random())
+    }
+
+    /// The folder.
+    #[must_use]
+    pub fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    pub(super) const fn clock(&self) -> &Arc<dyn Clock> {
+        &self.clock
+    }
+
+    pub(super) const fn ahead(&self) -> Duration {
+        self.max_ahead
+    }
+
+    /// The paths of a namespace's folders.
+    pub(super) fn paths(&self, realm: &Realm) -> Vec<PathBuf> {
+        self.roots().map(|folder| folder.join(realm.namespace().as_str())).collect()
+    }
+
+    /// The folder, and the second folder if there is one.
+    pub(super) fn roots(&self) -> impl Iterator<Item = &PathBuf> {
+        std::iter::once(&self.folder).chain(&self.second)
+    }
+
+    /// Reads the fleet's record, and checks that the namespace may be used. If the namespace was
+    /// created after the folder got a range or a seal, keeps released programs out of it too.
+    fn admit(&self, realm: &Realm, namespace: &NamespaceRecord) -> Result<Fleet, StoreError> {
+        let fleet = self.fleet()?;
+        if fleet.restricts() && !namespace.is_fenced() {
+            self.fence(realm.namespace(), &fleet)?;
+        }
+        fleet.check_door(&self.place())?;
+        if namespace.is_fenced() {
+            check_explains(self, &fleet, realm.namespace(), FENCED)?;
+        }
+        Ok(fleet)
+    }
+
+    /// Returns the `--state` and `--replica` arguments for an `idgen node release` command. The
+    /// command needs both folders: if it discarded a high-water mark in only one, the store would
+    /// read the mark again from the other.
+    pub(super) fn arguments(&self) -> String {
+        let quoted = |path: &Path| quoted(&path.display().to_string());
+        let second = self.second.iter().map(|second| format!(" --replica {}", quoted(second)));
+        format!("--state {}{}", quoted(&self.folder), second.collect::<String>())
+    }
+}
+
+/// A node id without a record, if there is one.
+fn unused<D: Disk>(folders: &Folders<D>, first: u64) -> Result<Option<Block>, StoreError> {
+    let recorded = folders.recorded_blocks()?;
+    let is_unused = |block: &Block| !recorded.iter().any(|other| other.overlaps(*block));
+    Ok(Order::new(folders.realm(), 0, first).find(is_unused))
+}
+
+/// Returns whether any readable record has a high-water mark at `tick` or later. A holder can
+/// reserve only a little ahead of its clock, so this proves that some holder's clock once came
+/// close to `tick`.
+fn was_reached<D: Disk>(folders: &Folders<D>, tick: u64) -> Result<bool, StoreError> {
+    let record = |block| folders.record(block, &|_| ()).ok().flatten();
+    let blocks = folders.recorded_blocks()?;
+    Ok(blocks.into_iter().filter_map(record).any(|record| record.mark >= tick))
+}
+
+impl<D: Disk> FileStore<D> {
+    fn take(
+        &self,
+        realm: &Realm,
+        wanted: Wanted,
+        events: &dyn Fn(Event),
+    ) -> Result<Box<dyn Hold>, StoreError> {
+        let folders = Folders::create(&self.disk, realm, &self.paths(realm))?;
+        let clock = &*self.clock;
+        let (namespace, is_new) = folders.namespace_record(clock, self.first_node, events)?;
+        let fleet = self.admit(realm, &namespace)?;
+        let origin = self.known.origin(realm.namespace()).map(|change| change.configuration);
+        let granted = Granted::new(fleet.nodes, &realm.scheme().layout, &self.place())?;
+        let granted = granted.within(origin.as_ref())?;
+        let longest = origin.map_or(self.longest, |origin| origin.window);
+        let (now, longest) = (clock.wall(), namespace.longest_window().max(longest));
+        let fresh = first_after(realm, namespace.created(), longest);
+        let reach = Reach::of(realm.scheme().timebase, longest);
+        if is_new {
+            events(Event::NewStore { begins: realm.dated(fresh).time });
+        }
+        let (block, locks) = match wanted {
+            Wanted::This(block) => {
+                granted.check(block)?;
+                (block, Locks::take_this(&folders, block, clock)?)
+            }
+            Wanted::Any { bits } => {
+                let order = Order::within(realm, bits, namespace.first_node(), &granted.nodes);
+                let times = Times::new(realm, now, fresh, reach, self.max_ahead);
+                Search { folders: &folders, clock, order, times, granted: &granted }
+                    .lock_any(events)?
+            }
+        };
+        // If the fleet's record has changed meanwhile, its fence may have missed these locks.
+        if self.fleet()? != fleet {
+            drop(locks);
+            return self.take(realm, wanted, events);
+        }
+        // The block is locked, so no other process changes the records that overlap it.
+        let (mut term, mut recorded) = (0, None);
+        for other in folders.recorded_blocks()?.into_iter().filter(|other| block.overlaps(*other)) {
+            let Some(record) = folders.record(other, events)? else { continue };
+            recorded = recorded.max(Some(record.mark));
+            if other == block {
+                term = record.term;
+                let age = now.as_nanos() - record.written().as_nanos();
+                if age > nanos(OLD) {
+                    events(Event::OldRecord { block, written: record.written() });
+                }
+            }
+        }
+        events(Event::Acquired { block, term: term + 1 });
+        let mark = fresh.max(recorded.unwrap_or(0));
+        // The first window begins at `mark`, which is normally at most `longest` from now. If
+        // `mark` is later, and does not come from the block's own record, then the folder's
+        // creation time is in the future. There are two possible causes:
+        //
+        // - The clock was right when the folder was created, and has been set back since.
+        // - The clock was wrongly ahead when the folder was created.
+        //
+        // The creation time cannot tell the two causes apart. But if the record of any other node
+        // id reaches `mark`, a holder's clock really came that far. Then treat `mark` as if it came
+        // from a record.
+        let is_far = realm.tick_at(now).is_some_and(|now| mark > reach.end(now));
+        let mut created = None;
+        if is_far && recorded < Some(mark) {
+            created = unused(&folders, namespace.first_node())?.map(|unused| Created {
+                time: namespace.created(),
+                release: realm.release_arguments(unused, &self.arguments()),
+            });
+            if was_reached(&folders, mark)? {
+                recorded = Some(mark);
+            }
+        }
+        let past = Past { term, mark, recorded, longest, created };
+        Ok(Box::new(FileHold::new(&self.clock, self.max_ahead, folders, block, locks, past)))
+    }
+}
+
+impl<D: Disk> Store for FileStore<D> {
+    fn acquire(
+        &self,
+        realm: &Realm,
+        wanted: Wanted,
+        events: &dyn Fn(Event),
+    ) -> Result<Box<dyn Hold>, StoreError> {
+        guarded(self.clone(), realm, realm.namespace(), true, || self.take(realm, wanted, events))
+    }
+
+    fn nodes(&self, realm: &Realm) -> Result<Vec<NodeState>, StoreError> {
+        let folders = Folders::open_existing(&self.disk, realm, &self.paths(realm))?;
+        let held = folders.held_blocks()?;
+        let mut nodes = Vec::new();
+        for block in folders.recorded_blocks()? {
+            let record = match folders.record(block, &|_| ()) {
+                Ok(Some(record)) => Some(record),
+                Ok(None) => continue,
+                Err(error) if is_unreadable(&error) => None,
+                Err(error) => return Err(error),
+            };
+            let overlapping = held.iter().copied().filter(|held| held.overlaps(block));
+            let holder = overlapping.min_by_key(|&held| (held != block, held));
+            let damaged = record.is_none();
+            nodes.push(state_of(&folders, block, record.as_ref(), damaged, holder));
+        }
+        // A holder that waits for its first window has no record yet.
+        let recorded: Vec<_> = nodes.iter().map(|node| node.block).collect();
+        let waiting = held.into_iter().filter(|held| !recorded.contains(held));
+        nodes.extend(waiting.map(|block| state_of(&folders, block, None, false, Some(block))));
+        nodes.sort_unstable_by_key(|node| (node.block.first(), node.block.bits()));
+        Ok(nodes)
+    }
+
+    fn longest_window(&self) -> Duration {
+        self.longest
+    }
+
+    fn changes(&self) -> Option<&dyn Changes> {
+        Some(self)
+    }
+}
+
+impl<D> Clone for FileStore<D> {
+    fn clone(&self) -> Self {
+        Self {
+            folder: self.folder.clone(),
+            second: self.second.clone(),
+            clock: Arc::clone(&self.clock),
+            disk: Arc::clone(&self.disk),
+            known: Arc::clone(&self.known),
+            ..*self
+        }
+    }
+}
+
+fn state_of<D: Disk>(
+    folders: &Folders<D>,
+    block: Block,
+    record: Option<&Record>,
+    damaged: bool,
+    holder: Option<Block>,
+) -> NodeState {
+    let process = holder.and_then(|holder| folders.holder(holder));
+    NodeState {
+        block,
+        damaged,
+        term: record.map_or(0, |record| record.term),
+        mark: record.map_or(0, |record| record.mark),
+        written: record.map(Record::written),
+        holder,
+        process: process.as_ref().and_then(Holder::process),
+        host: process.as_ref().and_then(Holder::host),
+    }
+}
+
+/// The folder's absolute path, because the process may change its working directory.
+fn absolute(folder: PathBuf) -> PathBuf {
+    std::path::absolute(&folder).unwrap_or(folder)
+}
+
+fn nanos(duration: Duration) -> i128 {
+    i128::try_from(duration.as_nanos()).unwrap_or(i128::MAX / 2)
+}
+
+impl<D> std::fmt::Debug for FileStore<D> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let mut shown = f.debug_struct("FileStore");
+        shown.field("folder", &self.folder).field("second", &self.second).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,161 @@
+//! Finds and locks a free block of node ids, for a process that accepts any node id.
+
+use core::cell::RefCell;
+use core::time::Duration;
+use std::sync::Arc;
+
+use idgen_core::UnixTime;
+use idgen_core::clock::Clock;
+
+use super::disk::Disk;
+use super::folders::{Folders, is_unreadable};
+use super::lock::{Blocked, LOCK_RETRY_PAUSE, Locks};
+use crate::rules::choice::{Order, take_any};
+use crate::rules::grant::Reach;
+use crate::rules::nodes::Granted;
+use crate::rules::store::MAX_START_WAIT;
+use crate::{Block, Event, Realm, StoreError};
+
+/// The limits on when a block's first window can start. All numbers are ticks.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Times {
+    now: u64,
+    /// The tick at which a block's first window starts if the block has no record. It is the
+    /// folder's creation time plus the longest window length. No other block starts earlier.
+    fresh: u64,
+    /// The greatest value that `fresh` can plausibly have if the clock is right. It is `now` plus
+    /// the longest window or `MAX_START_WAIT`, whichever is longer. If `fresh` is greater, the
+    /// clock must have been set back.
+    latest: u64,
+    /// The latest tick at which a window may start. A block that begins later cannot be used.
+    last: u64,
+}
+
+impl Times {
+    pub(super) fn new(
+        realm: &Realm,
+        now: UnixTime,
+        fresh: u64,
+        reach: Reach,
+        max_ahead: Duration,
+    ) -> Self {
+        // If the scheme's ids contain no time, there is no clock to wait for. So set `now` to the
+        // greatest value, which makes every block usable at once.
+        let now = realm.tick_at(now).unwrap_or(u64::MAX);
+        let base = realm.scheme().timebase;
+        let after = |time| now.saturating_add(base.map_or(0, |base| base.ticks_in(time)));
+        Self {
+            now,
+            fresh,
+            latest: reach.end(now).max(after(MAX_START_WAIT)),
+            last: after(max_ahead),
+        }
+    }
+
+    /// Whether the clock must have been set back, because the folder appears to have been created
+    /// in the future.
+    const fn is_set_back(self) -> bool {
+        self.fresh > self.latest
+    }
+}
+
+/// A search for a free block in the folders of a namespace.
+pub(super) struct Search<'a, D> {
+    pub(super) folders: &'a Folders<D>,
+    pub(super) clock: &'a dyn Clock,
+    pub(super) order: Order,
+    pub(super) times: Times,
+    pub(super) granted: &'a Granted,
+}
+
+/// The high-water mark (the end of the last recorded window) of each block that has a record. The
+/// mark is `None` if the record is damaged, or if this user lacks permission to read it.
+type Marks = [(Block, Option<u64>)];
+
+impl<D: Disk> Search<'_, D> {
+    /// Locks any free block. Skips a block if this process cannot use its record or its lock file.
+    pub(super) fn lock_any(&self, events: &dyn Fn(Event)) -> Result<(Block, Locks), StoreError> {
+        let marks = self.read_marks(events)?;
+        let unusable = RefCell::new(None);
+        let mut free = self.lock_free(&marks, &unusable)?;
+        if free.is_none() {
+            self.clock.wait(LOCK_RETRY_PAUSE);
+            free = self.lock_free(&marks, &unusable)?;
+        }
+        let none_free = || {
+            let damaged = marks.iter().filter(|(_, mark)| mark.is_none()).count();
+            let place = format!("lock files in {}", self.folders.all()[0].path().display());
+            self.granted.none_free(self.folders.realm(), self.order.bits(), damaged, &place)
+        };
+        free.ok_or_else(|| unusable.take().unwrap_or_else(none_free))
+    }
+
+    fn read_marks(&self, events: &dyn Fn(Event)) -> Result<Vec<(Block, Option<u64>)>, StoreError> {
+        let mut marks = Vec::new();
+        for block in self.folders.recorded_blocks()? {
+            match self.folders.record(block, events) {
+                Ok(record) => marks.push((block, Some(record.map_or(0, |record| record.mark)))),
+                Err(error) if is_unreadable(&error) => {
+                    events(Event::Damaged { error: Arc::new(error) });
+                    marks.push((block, None));
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(marks)
+    }
+
+    /// Locks the block that [`take_any`] chooses, if any is free.
+    ///
+    /// If the clock was set back to before the folder was created, every block starts in the
+    /// future. In that case, blocks that have a record are tried first. A record shows what time an
+    /// earlier holder's clock had reached, so the new holder can continue from that time instead of
+    /// waiting. A block without a record would not begin any sooner.
+    ///
+    /// `unusable` receives the error from the last lock file that this process cannot use.
+    fn lock_free(
+        &self,
+        marks: &Marks,
+        unusable: &RefCell<Option<StoreError>>,
+    ) -> Result<Option<(Block, Locks)>, StoreError> {
+        let take = |block| {
+            Ok(match Locks::take(self.folders, block)? {
+                Ok(locks) => Ok((block, locks)),
+                Err(Blocked::Held(held)) => Err(held),
+                Err(Blocked::Unusable(block, error)) => {
+                    unusable.replace(Some(error));
+                    Err(block)
+                }
+            })
+        };
+        if self.times.is_set_back() {
+            for block in self.recorded(marks) {
+                if let Ok(taken) = take(block)? {
+                    return Ok(Some(taken));
+                }
+            }
+        }
+        let due = self.times.now.max(self.times.fresh);
+        take_any(self.order.clone(), due, |block| mark_of(block, marks), take)
+    }
+
+    /// Lists the blocks of the wanted size that overlap a recorded block, sorted by when their next
+    /// window can start. Leaves out a block if that start is too far in the future.
+    fn recorded(&self, marks: &Marks) -> Vec<Block> {
+        let blocks = marks.iter().map(|(block, _)| block.sized(self.order.bits()));
+        let blocks = blocks.filter(|&block| self.granted.contains(block));
+        let begins =
+            blocks.filter_map(|block| Some((mark_of(block, marks)?.max(self.times.fresh), block)));
+        let mut begins: Vec<_> = begins.filter(|&(begins, _)| begins <= self.times.last).collect();
+        begins.sort_unstable();
+        begins.dedup();
+        begins.into_iter().map(|(_, block)| block).collect()
+    }
+}
+
+/// The greatest high-water mark of the blocks that overlap `block`, or `None` if one of their
+/// records is unreadable.
+fn mark_of(block: Block, marks: &Marks) -> Option<u64> {
+    let overlapping = marks.iter().filter(|(other, _)| block.overlaps(*other));
+    overlapping.map(|(_, mark)| *mark).try_fold(0, |most, mark| Some(most.max(mark?)))
+}

@@ -1,0 +1,188 @@
+//! File locks that keep two processes from holding the same node id.
+//!
+//! Each block of node ids has a lock file. A holder takes an exclusive lock on the file of its own
+//! block, and a shared lock on the file of every larger block that contains its block. For example,
+//! the holder of node id 5 takes shared locks on the files of blocks 4-5, 4-7, 0-7 and so on.
+//! Another process then cannot get the exclusive lock that it needs to hold block 4-7.
+//!
+//! This detects every overlap, because two blocks overlap only if one contains the other. It needs
+//! only one lock for each node bit, instead of one for each node id in the block.
+//!
+//! If a lock file is removed while its holder runs, another process can create a new file of that
+//! name and lock it. Both processes then believe that they hold the block. Two rules keep them from
+//! overwriting each other's record:
+//!
+//! - A holder writes a record in three steps. It writes a draft (a temporary file), checks that its
+//!   lock files are still in place, and then renames the draft to the record's name.
+//! - A new holder takes its locks, and then moves away all drafts for blocks that overlap its own.
+//!   Only after that does it read the records.
+//!
+//! Suppose that the lock file is removed just after the old holder has checked it. If the old
+//! holder renames its draft first, the new holder reads the updated record. If the new holder moves
+//! the draft away first, the old holder's rename fails.
+//!
+//! A store can keep a copy of each record in a second folder. A holder then takes its locks in both
+//! folders. Suppose that the holder is paused in the middle of a write, and the first folder is
+//! removed with all its lock files. The locks in the second folder still keep other processes from
+//! writing the copy, until the holder notices the removal.
+
+use core::time::Duration;
+
+use idgen_core::clock::Clock;
+
+use super::disk::{Disk, Lock};
+use super::folders::{Folders, OpenFolder, affects_one_file, lock_name};
+use super::owner::Holder;
+use crate::{Block, Realm, StoreError};
+
+/// How long to wait before trying a lock again. The first attempt can fail although the block is
+/// free, because a process that only lists the node ids also takes each lock for a moment.
+pub(super) const LOCK_RETRY_PAUSE: Duration = Duration::from_millis(20);
+
+/// Why a block could not be locked.
+pub(super) enum Blocked {
+    /// Another holder has a conflicting lock on this block.
+    Held(Block),
+    /// This process cannot use the lock file of this block.
+    Unusable(Block, StoreError),
+}
+
+impl Blocked {
+    /// Converts the reason into an error. This is for callers that need exactly the block `wanted`,
+    /// and so cannot try another block.
+    pub(super) fn into_error<D: Disk>(self, folders: &Folders<D>, wanted: Block) -> StoreError {
+        match self {
+            Self::Held(holder) => folders.held(wanted, holder),
+            Self::Unusable(_, error) => error,
+        }
+    }
+}
+
+/// The locks on one block. There is one set of locks for each of the store's folders.
+#[derive(Debug)]
+pub(super) struct Locks(Vec<FolderLocks>);
+
+#[derive(Debug)]
+struct FolderLocks {
+    own: Box<dyn Lock>,
+    around: Vec<Box<dyn Lock>>,
+}
+
+impl Locks {
+    /// Locks a block, or returns the reason why the block cannot be locked.
+    pub(super) fn take<D: Disk>(
+        folders: &Folders<D>,
+        block: Block,
+    ) -> Result<Result<Self, Blocked>, StoreError> {
+        let all = folders.all().iter();
+        let taken = all.map(|folder| FolderLocks::take(folder, folders.realm(), block));
+        Ok(taken.collect::<Result<Result<_, _>, _>>()?.map(Self))
+    }
+
+    /// Locks exactly this block. If the first attempt is blocked, waits briefly and tries again.
+    pub(super) fn take_this<D: Disk>(
+        folders: &Folders<D>,
+        block: Block,
+        clock: &dyn Clock,
+    ) -> Result<Self, StoreError> {
+        let mut tried = Self::take(folders, block)?;
+        if tried.is_err() {
+            clock.wait(LOCK_RETRY_PAUSE);
+            tried = Self::take(folders, block)?;
+        }
+        tried.map_err(|blocked| blocked.into_error(folders, block))
+    }
+
+    /// Checks that the files that we locked in the folder `index` have not been removed or
+    /// replaced. If they have, our locks do not keep other processes out.
+    pub(super) fn are_in_place<D: Disk>(
+        &self,
+        index: usize,
+        folders: &Folders<D>,
+    ) -> Result<bool, StoreError> {
+        let path = folders.all()[index].path();
+        self.0[index].are_in_place().map_err(StoreError::io("inspect", path))
+    }
+
+    /// Repairs the second folder, which holds the copies of the records. If the folder or one of
+    /// our lock files in it was removed, recreates what is missing and takes the locks again.
+    /// Returns `Ok(Err(reason))` if the locks cannot be taken.
+    pub(super) fn restore<D: Disk>(
+        &mut self,
+        folders: &mut Folders<D>,
+        block: Block,
+    ) -> Result<Result<(), Blocked>, StoreError> {
+        for index in 1..self.0.len() {
+            if self.are_in_place(index, folders)? {
+                continue;
+            }
+            folders.reopen(index)?;
+            match FolderLocks::take(&folders.all()[index], folders.realm(), block)? {
+                Ok(taken) => self.0[index] = taken,
+                Err(blocked) => return Ok(Err(blocked)),
+            }
+        }
+        Ok(Ok(()))
+    }
+}
+
+impl FolderLocks {
+    fn take(
+        folder: &OpenFolder,
+        realm: &Realm,
+        block: Block,
+    ) -> Result<Result<Self, Blocked>, StoreError> {
+        let mut own = match Self::lock(folder, block, false)? {
+            Ok(lock) => lock,
+            Err(blocked) => return Ok(Err(blocked)),
+        };
+        let mut around = Vec::new();
+        for larger in block.around(realm.scheme().layout.node_bits()) {
+            match Self::lock(folder, larger, true)? {
+                Ok(lock) => around.push(lock),
+                Err(blocked) => return Ok(Err(blocked)),
+            }
+        }
+        // An earlier holder whose lock file was removed may still be writing its record. Move its
+        // temporary file away, so that its write fails.
+        match folder.void_drafts(|other| block.overlaps(other)) {
+            Err(error) if affects_one_file(&error) => {
+                return Ok(Err(Blocked::Unusable(block, error)));
+            }
+            done => done?,
+        }
+        // Write the process id into the lock file. It is only for display: the lock alone decides
+        // whether the block is held.
+        let path = folder.path().join(lock_name(block));
+        own.note(&Holder::here().to_text()).map_err(StoreError::io("write", path))?;
+        Ok(Ok(Self { own, around }))
+    }
+
+    /// Locks the file of a block.
+    ///
+    /// "Permission denied" has two meanings here. If the file exists, only this block is unusable.
+    /// Otherwise the user cannot create files in the folder, so no block is usable.
+    fn lock(
+        folder: &OpenFolder,
+        block: Block,
+        shared: bool,
+    ) -> Result<Result<Box<dyn Lock>, Blocked>, StoreError> {
+        let name = lock_name(block);
+        match folder.lock(&name, shared) {
+            Ok(lock) => Ok(lock.ok_or(Blocked::Held(block))),
+            Err(error) if affects_one_file(&error) && folder.names()?.contains(&name) => {
+                Ok(Err(Blocked::Unusable(block, error)))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn are_in_place(&self) -> std::io::Result<bool> {
+        for lock in std::iter::once(&self.own).chain(&self.around) {
+            if !lock.is_in_place()? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,251 @@
+//! A state folder as an operator sees it: its notes, and all its namespaces.
+
+use core::ops::RangeInclusive;
+use core::time::Duration;
+use std::io;
+use std::path::PathBuf;
+
+use idgen_core::{Name, UnixTime};
+use serde::{Deserialize, Serialize};
+
+use super::disk::Disk;
+use super::file_store::FileStore;
+use super::folders::{Folders, OpenFolder, is_missing, is_unreadable, lock_name, record_name};
+use super::namespace::{LOCK, RECORD};
+use super::owner::Holder;
+use super::record::{NamespaceRecord, Record, Stored};
+use crate::rules::configuration::{Ballot, Changes, Known};
+use crate::rules::fleet_record::Fleet;
+use crate::rules::records::{Contents, Records};
+use crate::stores::host;
+use crate::stores::notes;
+use crate::stores::remote::{self, Node};
+use crate::{Block, Realm, Store, StoreError};
+
+/// The subfolder for notes. No namespace has this name, because their names contain no dot.
+const NOTES: &str = "fleet.d";
+
+/// The contents of a note's file.
+#[derive(Deserialize, Serialize)]
+struct Note {
+    format: u32,
+    text: String,
+    /// Grows with each write, so that of two copies the later one is known.
+    #[serde(default)]
+    version: u64,
+}
+
+impl Stored for Note {}
+
+impl<D: Disk> FileStore<D> {
+    /// Opens the subfolder `name` in each of the store's folders that has it.
+    fn existing(&self, name: &str) -> Result<Vec<OpenFolder>, StoreError> {
+        let opened = self.roots().map(|root| OpenFolder::open(&*self.disk, root.join(name)));
+        opened.filter(|opened| !opened.as_ref().is_err_and(is_no_folder)).collect()
+    }
+
+    /// The later of a note's copies. If one is damaged, the other suffices.
+    fn latest_note(&self, key: &str) -> Result<Option<Note>, StoreError> {
+        let (mut copies, mut failed) = (Vec::new(), None);
+        for folder in self.existing(NOTES)? {
+            match folder.read::<Note>(&format!("{key}.json")) {
+                Ok(copy) => copies.extend(copy),
+                Err(error) if is_unreadable(&error) => failed = Some(error),
+                Err(error) => return Err(error),
+            }
+        }
+        let latest = copies.into_iter().rev().max_by_key(|copy| copy.version);
+        failed.filter(|_| latest.is_none()).map_or(Ok(latest), Err)
+    }
+
+    /// Gives the namespace in these folders its format. The caller holds the namespace's lock.
+    fn write_format(&self, folders: &[OpenFolder], is_fenced: bool) -> Result<(), StoreError> {
+        for folder in folders {
+            if let Some(record) = folder.read::<NamespaceRecord>(RECORD)? {
+                folder.put_namespace(&record.fenced(is_fenced), &**self.clock())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the records and the holders of one folder to `nodes`. A damaged record is left out: the
+    /// store's reach covers its windows.
+    fn read_nodes(&self, folder: &OpenFolder, nodes: &mut Vec<Node>) -> Result<(), StoreError> {
+        for block in folder.blocks(".json")? {
+            let record = match folder.read::<Record>(&record_name(block)) {
+                Ok(Some(record)) => record,
+                Err(error) if !is_unreadable(&error) => return Err(error),
+                _ => continue,
+            };
+            let holder = holder_of(folder, block);
+            let (stamp, mark, term) = (holder.is_some().into(), record.mark, record.term);
+            nodes.push(Node {
+                first: block.first(),
+                bits: block.bits(),
+                record: remote::Record { stamp, mark, term, written: record.written() },
+                holder: holder.unwrap_or_default(),
+            });
+        }
+        Ok(())
+    }
+}
+
+impl<D: Disk> Records for FileStore<D> {
+    fn place(&self) -> String {
+        self.folder().display().to_string()
+    }
+
+    fn label(&self) -> String {
+        format!("{}:{}", host::Holder::here().host, self.place())
+    }
+
+    fn wall(&self) -> UnixTime {
+        self.clock().wall()
+    }
+
+    fn note(&self, key: &str) -> Result<Option<String>, StoreError> {
+        Ok(self.latest_note(key)?.map(|note| note.text))
+    }
+
+    fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError> {
+        let folders = self.roots().map(|root| OpenFolder::create(&*self.disk, root.join(NOTES)));
+        let folders: Vec<_> = folders.collect::<Result<_, _>>()?;
+        let _lock = folders[0].wait_for_lock("notes.lock", &**self.clock())?;
+        let present = self.latest_note(key)?;
+        if present.as_ref().map(|note| &*note.text) != old {
+            return Ok(false);
+        }
+        let version = present.map_or(0, |note| note.version) + 1;
+        let note = Note { format: 1, text: new.into(), version };
+        for folder in &folders {
+            folder.put(&format!("{key}.new"), &format!("{key}.json"), &note, || Ok(()))?;
+        }
+        Ok(true)
+    }
+
+    fn namespaces(&self) -> Result<Vec<Name>, StoreError> {
+        let mut names = Vec::new();
+        for root in self.roots().map(PathBuf::from) {
+            match OpenFolder::open(&*self.disk, root) {
+                Err(error) if is_missing(&error) => {}
+                root => names.extend(root?.names()?),
+            }
+        }
+        names.sort_unstable();
+        names.dedup();
+        let mut namespaces = Vec::new();
+        for name in names.iter().filter_map(|name| Name::try_new(name).ok()) {
+            for folder in self.existing(name.as_str())? {
+                if folder.names()?.iter().any(|file| file == RECORD) {
+                    namespaces.push(name);
+                    break;
+                }
+            }
+        }
+        Ok(namespaces)
+    }
+
+    fn contents(&self, namespace: Name) -> Result<Option<Contents>, StoreError> {
+        let (mut realm, mut reach, mut nodes) = (None, self.longest_window(), Vec::new());
+        for folder in self.existing(namespace.as_str())? {
+            if let Some(record) = folder.read::<NamespaceRecord>(RECORD)? {
+                realm = Some(record.charter.describe());
+                reach = reach.max(record.longest_window());
+            }
+            self.read_nodes(&folder, &mut nodes)?;
+        }
+        // Of a block's two copies, keep the one with the greater mark.
+        nodes.sort_unstable_by_key(|node| (node.block(), core::cmp::Reverse(node.record.mark)));
+        nodes.dedup_by_key(|node| node.block());
+        let (margins, now, last_loss) = (None, self.clock().wall(), None);
+        Ok(realm.map(|realm| Contents { realm, margins, now, reach, last_loss, nodes }))
+    }
+
+    fn fence(&self, namespace: Name, fleet: &Fleet) -> Result<(), StoreError> {
+        let is_fenced = fleet.restricts() || notes::is_bound(self, namespace)?;
+        let folders = self.existing(namespace.as_str())?;
+        let Some(first) = folders.first() else { return Ok(()) };
+        let _lock = first.wait_for_lock(LOCK, &**self.clock())?;
+        self.write_format(&folders, is_fenced)?;
+        take_locks(&folders, &[])
+    }
+}
+
+impl<D: Disk> Changes for FileStore<D> {
+    fn known(&self) -> &Known {
+        &self.known
+    }
+
+    fn own_window(&self) -> Duration {
+        self.longest_window()
+    }
+
+    fn usual_nodes(&self, realm: &Realm) -> Result<RangeInclusive<u64>, StoreError> {
+        notes::usual_nodes(self, realm)
+    }
+
+    fn cast(&self, namespace: Name, block: Block, ballot: &Ballot) -> Result<(), StoreError> {
+        notes::cast(self, namespace, block, ballot)
+    }
+
+    fn prepare(&self, realm: &Realm) -> Result<(), StoreError> {
+        let folders = Folders::create(&self.disk, realm, &self.paths(realm))?;
+        folders.namespace_record(&**self.clock(), self.first_node, &|_| ()).map(drop)
+    }
+
+    /// A holder that has voted reads the notes after each grant, and then checks its record again.
+    fn interrupt(&self, namespace: Name) -> Result<(), StoreError> {
+        let folders = self.existing(namespace.as_str())?;
+        let Some(first) = folders.first() else { return Ok(()) };
+        let _lock = first.wait_for_lock(LOCK, &**self.clock())?;
+        take_locks(&folders, &notes::voters(self, namespace)?)
+    }
+
+    fn set_fenced(&self, namespace: Name, is_fenced: bool) -> Result<(), StoreError> {
+        let (folders, mut is_done) = (self.existing(namespace.as_str())?, true);
+        for folder in &folders {
+            let record = folder.read::<NamespaceRecord>(RECORD)?;
+            is_done &= record.is_none_or(|record| record.is_fenced() == is_fenced);
+        }
+        let Some(first) = folders.first().filter(|_| !is_done) else { return Ok(()) };
+        let _lock = first.wait_for_lock(LOCK, &**self.clock())?;
+        if !is_fenced {
+            return self.write_format(&folders, false);
+        }
+        // No later call takes locks once the format is written, so they are taken before it too.
+        let voters = notes::voters(self, namespace)?;
+        take_locks(&folders, &voters)?;
+        self.write_format(&folders, true)?;
+        take_locks(&folders, &voters)
+    }
+}
+
+/// Takes away the lock files of all but the `spared` blocks, because a holder checks its lock file
+/// before each write. Also cancels the writes that have passed that check.
+fn take_locks(folders: &[OpenFolder], spared: &[Block]) -> Result<(), StoreError> {
+    // A holder also has shared locks on the larger blocks around its own.
+    let is_taken = |block: Block| !spared.iter().any(|it| it.overlaps(block));
+    for folder in folders {
+        for block in folder.blocks(".lock")?.into_iter().filter(|&it| is_taken(it)) {
+            folder.rename_if_exists(&lock_name(block), "lock.void")?;
+        }
+        folder.void_drafts(is_taken)?;
+    }
+    Ok(())
+}
+
+/// Names the process that holds a block, as a server's record would.
+fn holder_of(folder: &OpenFolder, block: Block) -> Option<String> {
+    folder.is_locked(&lock_name(block)).ok()?.then_some(())?;
+    let text = String::from_utf8(folder.bytes(&lock_name(block)).ok()??).ok()?;
+    let held = Holder::from_text(&text)?;
+    let host = held.host().unwrap_or_else(|| host::Holder::here().host);
+    Some(host::Holder { host, process: held.process() }.to_string())
+}
+
+/// Whether the error says that there is no folder at a path, or a file in its place.
+fn is_no_folder(error: &StoreError) -> bool {
+    is_missing(error)
+        || matches!(error, StoreError::Io { source, .. }
+            if source.kind() == io::ErrorKind::NotADirectory)
+}

@@ -1,0 +1,101 @@
+//! Makes a node id usable again if its record is damaged or was written with a wrong clock.
+
+use super::disk::Disk;
+use super::file_hold::{FileHold, Past};
+use super::file_store::FileStore;
+use super::folders::Folders;
+use super::lock::Locks;
+use super::record::Record;
+use crate::rules::grant::first_after;
+use crate::{Block, Realm, Store, StoreError};
+
+impl<D: Disk> FileStore<D> {
+    /// Writes a new record for a block of node ids that no process holds. The block can issue ids
+    /// again after a delay of [`longest_window`](Self::longest_window).
+    ///
+    /// Use this method if a record is damaged, so that it no longer says which ticks were reserved.
+    /// No process can reserve ticks further ahead of its clock than the longest window. So if the
+    /// clock is correct, the delay skips all ticks that may have been used. If the record's
+    /// high-water mark (the end of the reserved ticks) is still readable, it is never lowered.
+    ///
+    /// # Errors
+    /// - [`StoreError::Ahead`] if the high-water mark of this block, or of an overlapping block,
+    ///   lies beyond the end of the delay. Ids up to that mark may exist, so a reset is not safe.
+    /// - [`StoreError::Damaged`] if the record of an overlapping block is damaged.
+    /// - If the block has a holder, or the folder cannot be written.
+    pub fn reset(&self, realm: &Realm, block: Block) -> Result<(), StoreError> {
+        self.renew_record(realm, block, false)
+    }
+
+    /// Like [`reset`](Self::reset), but also discards a high-water mark that is ahead of the clock.
+    ///
+    /// A wrong clock may also have left a future creation time in the folder, which delays the
+    /// first window of every node id. This method sets such a creation time to now.
+    ///
+    /// **Ids up to the old mark may be issued twice.** Use this method only if a wrong clock caused
+    /// the mark, and the ids that were issued with that clock are not used anywhere.
+    ///
+    /// # Errors
+    /// - [`StoreError::Ahead`] if the mark of an overlapping block is ahead of the clock. Forget
+    ///   that block's mark first.
+    /// - If the block has a holder, or the folder cannot be written.
+    pub fn forget(&self, realm: &Realm, block: Block) -> Result<(), StoreError> {
+        self.renew_record(realm, block, true)
+    }
+
+    fn renew_record(&self, realm: &Realm, block: Block, forget: bool) -> Result<(), StoreError> {
+        let clock = &**self.clock();
+        let folders = Folders::create(&self.disk, realm, &self.paths(realm))?;
+        let (namespace, _) = folders.namespace_record(clock, self.first_node, &|_| ())?;
+        let longest = namespace.longest_window().max(self.longest_window());
+        let now = clock.wall();
+        let locks = Locks::take_this(&folders, block, clock)?;
+        let begins = first_after(realm, now, longest);
+        // A mark far in the future suggests a wrong clock, but only if the scheme's ids contain
+        // time. For other schemes, `reset` keeps the mark without an error, and `forget` still
+        // discards it.
+        let is_ahead = |mark: u64| mark > begins && (forget || realm.scheme().timebase.is_some());
+        let recorded = own_record(&folders, block, &self.arguments(), is_ahead)?;
+        let mark = recorded.as_ref().map_or(0, |record| record.mark);
+        let latest = mark.max(first_after(realm, namespace.created(), longest));
+        if !forget && is_ahead(latest) {
+            return Err(ahead(realm, block, latest, &self.arguments()));
+        }
+        if forget && namespace.created() > now {
+            folders.recreate_namespace(clock, longest, namespace.first_node())?;
+        }
+        let mark = if forget { begins } else { begins.max(mark) };
+        let term = recorded.map_or(0, |record| record.term);
+        let past = Past { term, mark, recorded: None, longest, created: None };
+        FileHold::new(self.clock(), self.ahead(), folders, block, locks, past).reset()
+    }
+}
+
+/// The record of a block, or `None` if it is missing or damaged. Fails if an overlapping block has
+/// a high-water mark that is unreadable or ahead of the clock.
+fn own_record<D: Disk>(
+    folders: &Folders<D>,
+    block: Block,
+    arguments: &str,
+    is_ahead: impl Fn(u64) -> bool,
+) -> Result<Option<Record>, StoreError> {
+    let mut own = None;
+    for other in folders.recorded_blocks()?.into_iter().filter(|other| block.overlaps(*other)) {
+        match folders.record(other, &|_| ()) {
+            Ok(record) if other == block => own = record,
+            Err(StoreError::Damaged { .. }) if other == block => {}
+            Ok(Some(record)) if is_ahead(record.mark) => {
+                return Err(ahead(folders.realm(), other, record.mark, arguments));
+            }
+            record => drop(record?),
+        }
+    }
+    Ok(own)
+}
+
+/// The error for a block whose high-water mark is ahead of the clock. `folders` are the
+/// command-line arguments that name the store's folders.
+fn ahead(realm: &Realm, block: Block, mark: u64, folders: &str) -> StoreError {
+    let (what, release) = (block.describe(), realm.release_arguments(block, folders));
+    StoreError::Ahead { what, until: realm.dated(mark), release }
+}

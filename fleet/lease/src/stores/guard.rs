@@ -1,0 +1,267 @@
+//! The fence: keeps the windows of a hold within the time of their configuration.
+
+use core::time::Duration;
+use std::sync::Arc;
+
+use idgen_core::{Name, UnixTime, Window};
+
+use super::notes::{advance, configuration, next};
+use crate::rules::configuration::{Change, Configuration, Stage};
+use crate::rules::grant::first_after;
+use crate::rules::margins::{before, nanos};
+use crate::rules::records::Records;
+use crate::{Ask, Block, Hold, Realm, StoreError};
+
+/// A holder that needs no window reads the notes this often, so that it votes in time.
+const IDLE_LOOK: Duration = Duration::from_secs(15);
+
+/// A holder whose window has reached the fence reads them this often, to notice an abort.
+const FENCED_LOOK: Duration = Duration::from_millis(500);
+
+/// Takes a block with `take`, and puts its windows behind the fences of its configuration.
+///
+/// `namespace` is that of `realm`, or for a reserve the usual namespace.
+///
+/// The store may lose its notes between a grant and the look at them. On a server, a holder has read
+/// them since the last [`interrupt`](crate::change::Changes::interrupt). A folder has no token, so it sets
+/// `rechecks`: the holder then checks after the look that its record is still there.
+pub(crate) fn guarded(
+    store: impl Records + 'static,
+    realm: &Realm,
+    namespace: Name,
+    rechecks: bool,
+    take: impl FnOnce() -> Result<Box<dyn Hold>, StoreError>,
+) -> Result<Box<dyn Hold>, StoreError> {
+    if realm.scheme().timebase.is_none() {
+        return take();
+    }
+    let mut fences = Fences {
+        store: Arc::new(store),
+        realm: *realm,
+        namespace,
+        origins: Vec::new(),
+        begins: 0,
+        end: None,
+        is_shut: false,
+        looked: UnixTime::EPOCH,
+    };
+    // A process that cannot follow asks again and again. It need not bother the store.
+    fences.check_not_over(
+        fences.store.known().next(namespace).filter(|it| it.stage == Stage::Final),
+    )?;
+    fences.look()?;
+    fences.check_not_over(fences.end.clone())?;
+    let hold = take()?;
+    // The namespace may have been created only now, so the next look judges its record again.
+    fences.is_shut = false;
+    fences.origins.retain(|origin| origin.restored == 0);
+    Ok(Box::new(Guard { hold, fences, rechecks, unchecked: None }))
+}
+
+#[derive(Debug)]
+struct Guard {
+    hold: Box<dyn Hold>,
+    fences: Fences,
+    rechecks: bool,
+    /// A granted window after which the notes could not be read. The next call reads them again.
+    unchecked: Option<Window>,
+}
+
+/// The changes around a namespace, as they were last read.
+#[derive(Debug)]
+struct Fences {
+    store: Arc<dyn Records>,
+    realm: Realm,
+    namespace: Name,
+    /// The changes that have led to the namespace, the latest first. All are final.
+    origins: Vec<Change>,
+    /// The first tick that the namespace may grant.
+    begins: u64,
+    /// The binding change that ends the namespace.
+    end: Option<Change>,
+    /// Whether programs that know no changes are kept out, because of `end`.
+    is_shut: bool,
+    looked: UnixTime,
+}
+
+impl Fences {
+    fn look(&mut self) -> Result<(), StoreError> {
+        let store = &*self.store;
+        self.looked = store.wall();
+        let (mut origins, mut namespace) = (Vec::new(), self.namespace);
+        while let Some(origin) = configuration(store, namespace)? {
+            origins.push(make_final(store, &origin)?);
+            namespace = origin.replaces;
+        }
+        if origins != self.origins {
+            self.begins = self.first_tick(&origins)?;
+            self.origins = origins;
+        }
+        let end = next(store, self.namespace)?.filter(Change::is_binding);
+        self.is_shut &= end == self.end;
+        self.end = end;
+        // The operator's command does this too, but it may have been killed.
+        if self.end.is_some() && !self.is_shut {
+            store.set_fenced(self.namespace, true)?;
+            self.is_shut = true;
+        }
+        Ok(())
+    }
+
+    fn is_older_than(&self, age: Duration) -> bool {
+        (self.store.wall().as_nanos() - self.looked.as_nanos()).abs() >= nanos(age)
+    }
+
+    /// The fence, or the end of all windows of earlier namespaces with the same ids if that is later.
+    fn first_tick(&self, origins: &[Change]) -> Result<u64, StoreError> {
+        let mut first = origins.first().map_or(0, |it| it.configuration.fence(&self.realm));
+        for same in origins.iter().take_while(|it| it.configuration.ids.is_none()) {
+            let Configuration { replaces, old_wait, .. } = same.configuration;
+            let reserve = self.store.fleet()?.reserve().map(|it| it.namespace(replaces));
+            for namespace in [replaces].into_iter().chain(reserve) {
+                self.store.interrupt(namespace)?;
+                let nodes = self.store.contents(namespace)?.into_iter().flat_map(|it| it.nodes);
+                first = nodes.map(|node| node.record.mark).fold(first, u64::max);
+            }
+            // The store may have forgotten the change, granted old windows, and forgotten those too.
+            if same.restored != 0 {
+                let loss = self.store.contents(self.namespace)?.and_then(|it| it.last_loss);
+                let loss = loss.unwrap_or(UnixTime::from_nanos(same.restored.into()));
+                first = first.max(first_after(&self.realm, loss, old_wait));
+            }
+        }
+        Ok(first)
+    }
+
+    fn check_not_over(&self, end: Option<Change>) -> Result<(), StoreError> {
+        let over = end.filter(|it| self.store.wall() >= it.configuration.at);
+        over.map_or(Ok(()), |change| Err(change.replaced()))
+    }
+
+    /// How many ticks from `from` on lie before the fence. Fails if there is none.
+    fn ticks_left(&self, from: u64) -> Result<u64, StoreError> {
+        let Some(end) = &self.end else { return Ok(u64::MAX) };
+        let left = end.configuration.fence(&self.realm).saturating_sub(from);
+        if left == 0 { Err(end.replaced()) } else { Ok(left) }
+    }
+
+    /// The part of a window that lies between the fences.
+    fn cut(&self, window: Window, block: Block) -> Result<Window, StoreError> {
+        let nodes = self.origins.first().and_then(|it| it.configuration.nodes.as_ref());
+        if let Some(nodes) =
+            nodes.filter(|it| !it.contains(&block.first()) || !it.contains(&block.last()))
+        {
+            let why = format!("{} has only the node ids {nodes:?}", self.namespace);
+            return Err(StoreError::Lost { what: block.to_string(), why });
+        }
+        let start = window.start().max(self.begins);
+        let end = window.end().min(start.saturating_add(self.ticks_left(start)?));
+        Window::new(start, end).map_err(|_| {
+            let (namespace, begins) = (self.namespace, self.realm.dated(start));
+            let why = format!("grants no ticks of {namespace} before {begins}; wait until then");
+            StoreError::fleet(&self.store.place(), why)
+        })
+    }
+}
+
+/// Makes sure that the change to this configuration cannot be aborted any more.
+fn make_final(store: &dyn Records, wanted: &Configuration) -> Result<Change, StoreError> {
+    let Configuration { number, replaces, at, .. } = *wanted;
+    let refuse = |why: String| {
+        StoreError::fleet(
+            &store.place(),
+            format!("has the configuration {number} of {replaces}, {why}"),
+        )
+    };
+    advance(store, replaces, |change| {
+        match change.filter(|it| it.configuration == *wanted).map(|it| it.stage) {
+            Some(Stage::Final) => return Ok(Stage::Final),
+            Some(Stage::Committed) => {}
+            _ => return Err(refuse("but it is not committed; use the earlier settings".into())),
+        }
+        if store.wall() < before(at, wanted.window) {
+            return Err(refuse(format!(
+                "which begins at {at}; use the earlier settings until then"
+            )));
+        }
+        // An old backup may have undone an abort. The old ids have then passed the gap.
+        if wanted.ids.is_some_and(|ids| store.wall() >= ids.gap_ends) {
+            let why = "but no process began it before its gap ended; run `idgen fleet abort`";
+            return Err(refuse(why.into()));
+        }
+        store.set_fenced(replaces, true).map(|()| Stage::Final)
+    })
+}
+
+impl Guard {
+    /// Reads the notes. A holder in a folder can do without them while it may open no more files,
+    /// unless it knows of a change: it then has not voted, so a commit takes its lock away.
+    fn look(&mut self) -> Result<(), StoreError> {
+        let Err(error) = self.fences.look() else { return Ok(()) };
+        let Fences { store, namespace, origins, .. } = &self.fences;
+        let is_plain = origins.is_empty()
+            && store.known().next(*namespace).is_none_or(|it| it.stage == Stage::Aborted);
+        if self.rechecks && is_plain && error.is_limit_on_files() { Ok(()) } else { Err(error) }
+    }
+}
+
+impl Hold for Guard {
+    fn block(&self) -> Block {
+        self.hold.block()
+    }
+
+    fn term(&self) -> u64 {
+        self.hold.term()
+    }
+
+    fn begins(&self) -> u64 {
+        self.unchecked.map_or_else(|| self.hold.begins(), |it| it.start()).max(self.fences.begins)
+    }
+
+    fn shown(&self, from: u64) -> Result<Option<u64>, StoreError> {
+        self.hold.shown(from)
+    }
+
+    fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
+        let window = match self.unchecked {
+            Some(window) => window,
+            None => {
+                let from = ask.from.max(self.hold.begins());
+                if self.fences.ticks_left(from).is_err() && self.fences.is_older_than(FENCED_LOOK) {
+                    self.fences.look()?;
+                    self.hold.keep()?;
+                }
+                let length = ask.length.min(self.fences.ticks_left(from)?);
+                *self.unchecked.insert(self.hold.grant(Ask { length, ..ask })?)
+            }
+        };
+        self.look()?;
+        if self.rechecks {
+            self.hold.keep_resting()?;
+        }
+        self.unchecked = None;
+        self.fences.cut(window, self.block())
+    }
+
+    fn keep(&mut self) -> Result<(), StoreError> {
+        self.hold.keep()?;
+        if self.fences.is_older_than(IDLE_LOOK) {
+            // No window depends on this look.
+            let _ = self.fences.look();
+        }
+        Ok(())
+    }
+
+    fn rest_period(&self) -> Option<Duration> {
+        self.hold.rest_period()
+    }
+
+    fn keep_resting(&mut self) -> Result<(), StoreError> {
+        self.hold.keep_resting()?;
+        if self.fences.is_older_than(IDLE_LOOK) { self.look() } else { Ok(()) }
+    }
+
+    fn release(self: Box<Self>, reached: u64) -> Result<(), StoreError> {
+        self.hold.release(reached)
+    }
+}

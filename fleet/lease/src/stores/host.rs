@@ -1,0 +1,63 @@
+//! Names the process that holds a block of node ids. The name is stored in the block's record, and
+//! is used only for display.
+
+use core::fmt;
+
+/// A process of a machine, written `web-1:4711`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Holder {
+    pub(crate) host: String,
+    pub(crate) process: Option<u32>,
+}
+
+/// The longest host name that is recorded, in characters.
+const MAX_HOST: usize = 200;
+
+impl Holder {
+    /// This process.
+    pub(crate) fn here() -> Self {
+        let host = host().unwrap_or_else(|| "unknown".into());
+        Self { host: host.chars().take(MAX_HOST).collect(), process: Some(std::process::id()) }
+    }
+
+    pub(crate) fn read(text: &str) -> Self {
+        let parts = text.rsplit_once(':');
+        let known = parts.and_then(|(host, process)| Some((host, process.parse().ok()?)));
+        match known {
+            Some((host, process)) => Self { host: host.into(), process: Some(process) },
+            None => Self { host: text.into(), process: None },
+        }
+    }
+}
+
+impl fmt::Display for Holder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.host)?;
+        self.process.map_or(Ok(()), |process| write!(f, ":{process}"))
+    }
+}
+
+#[cfg(unix)]
+fn host() -> Option<String> {
+    let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    (!name.is_empty()).then_some(name)
+}
+
+#[cfg(not(unix))]
+fn host() -> Option<String> {
+    std::env::var("COMPUTERNAME").ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_holder_is_read_as_it_is_written() {
+        let here = Holder::here();
+        assert_eq!(Holder::read(&here.to_string()), here);
+        let of_ipv6 = Holder { host: "fe80::1".into(), process: Some(7) };
+        assert_eq!(Holder::read("fe80::1:7"), of_ipv6);
+        assert_eq!(Holder::read("by hand"), Holder { host: "by hand".into(), process: None });
+    }
+}

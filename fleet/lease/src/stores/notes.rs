@@ -1,0 +1,274 @@
+//! Reads and writes the notes of a change, and writes back those that the store has forgotten.
+//!
+//! | key | text |
+//! |---|---|
+//! | `next-HASH` | the [`State`] of the change that ends the namespace with this hash |
+//! | `configuration-HASH` | the configuration that has this namespace; written before its state |
+//! | `vote-HASH-NODE` | the latest ballot of a holder of this node id |
+//!
+//! A failover between the two writes of a change can leave its state without its configuration. Such
+//! a state counts as lost too, so a process that knows the change writes it back.
+
+use core::ops::RangeInclusive;
+
+use idgen_core::Name;
+use serde::{Deserialize, Serialize};
+
+use crate::rules::configuration::{Ballot, Change, Configuration, Stage};
+use crate::rules::fleet_record::Fleet;
+use crate::rules::node::Node;
+use crate::rules::nodes::Granted;
+use crate::rules::records::{Records, put_note};
+use crate::{Block, Realm, StoreError};
+
+/// How often a note is read again while other processes change it too.
+const TRIES: u32 = 20;
+
+/// The most characters of a reason that a ballot's note has room for.
+const LONGEST_REASON: usize = 200;
+
+#[derive(Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+struct State {
+    next: String,
+    serial: u64,
+    stage: Stage,
+    restored: u64,
+}
+
+fn key(kind: &str, namespace: Name) -> String {
+    format!("{kind}-{:08x}", crc32fast::hash(namespace.as_str().as_bytes()))
+}
+
+fn state_text(change: &Change) -> String {
+    let Change { stage, serial, restored, .. } = *change;
+    let next = change.configuration.namespace.to_string();
+    // Serializing cannot fail: the record consists of numbers and strings.
+    serde_json::to_string(&State { next, serial, stage, restored }).unwrap_or_default()
+}
+
+fn unreadable(store: &dyn Records, namespace: Name) -> StoreError {
+    let why = format!("has a change of {namespace} whose record cannot be read; update idgen");
+    StoreError::fleet(&store.place(), why)
+}
+
+fn contended(store: &dyn Records) -> StoreError {
+    StoreError::fleet(&store.place(), "is being changed by other processes; try again")
+}
+
+/// The configuration that has this namespace, if the store or this process knows one.
+pub(crate) fn configuration(
+    store: &dyn Records,
+    namespace: Name,
+) -> Result<Option<Configuration>, StoreError> {
+    if let Some(known) = store.known().origin(namespace) {
+        return Ok(Some(known.configuration));
+    }
+    if !Configuration::is_namespace(namespace) {
+        return Ok(None);
+    }
+    stored_configuration(store, namespace)
+}
+
+fn stored_configuration(
+    store: &dyn Records,
+    namespace: Name,
+) -> Result<Option<Configuration>, StoreError> {
+    let Some(text) = store.note(&key("configuration", namespace))? else { return Ok(None) };
+    Configuration::parse(namespace, &text).map(Some).ok_or_else(|| unreadable(store, namespace))
+}
+
+/// The change that ends this namespace, as the store has it. Writes nothing.
+pub(crate) fn stored(store: &dyn Records, namespace: Name) -> Result<Option<Change>, StoreError> {
+    store.note(&key("next", namespace))?.map_or(Ok(None), |text| complete(store, namespace, &text))
+}
+
+/// Adds its configuration to the text of a state. Returns `None` if the store has lost it.
+fn complete(
+    store: &dyn Records,
+    namespace: Name,
+    text: &str,
+) -> Result<Option<Change>, StoreError> {
+    let broken = || unreadable(store, namespace);
+    let State { next, serial, stage, restored } =
+        serde_json::from_str(text).map_err(|_| broken())?;
+    match stored_configuration(store, Name::try_new(&next).map_err(|_| broken())?)? {
+        Some(configuration) if configuration.replaces != namespace => Err(broken()),
+        found => Ok(found.map(|configuration| Change { configuration, stage, serial, restored })),
+    }
+}
+
+/// Replaces the state of a change, if it is still `old`.
+pub(crate) fn replace(
+    store: &dyn Records,
+    old: Option<&Change>,
+    new: &Change,
+) -> Result<bool, StoreError> {
+    let Configuration { namespace, replaces, .. } = new.configuration;
+    let state_key = key("next", replaces);
+    let replace_state = |old: Option<&str>| store.replace_note(&state_key, old, &state_text(new));
+    let put_configuration =
+        || put_note(store, &key("configuration", namespace), &new.configuration.text());
+    let unseen = if old.is_none() { store.note(&state_key)? } else { None };
+    let is_written = match unseen {
+        None => put_configuration().and_then(|()| replace_state(old.map(state_text).as_deref()))?,
+        Some(text) if complete(store, replaces, &text)?.is_some() => false,
+        // The configuration comes last, or it would revive a state that does not tell of the loss.
+        Some(text) => replace_state(Some(&text))? && put_configuration().map(|()| true)?,
+    };
+    if is_written {
+        store.known().remember(new);
+    }
+    Ok(is_written)
+}
+
+/// The change that ends this namespace. If this process knows a later state than the store, the call
+/// writes that state back.
+pub(crate) fn next(store: &dyn Records, namespace: Name) -> Result<Option<Change>, StoreError> {
+    for _ in 0..TRIES {
+        // The memory comes first, so that a later state is a proof of a loss.
+        let known = store.known().next(namespace).filter(|it| it.stage != Stage::Voting);
+        let stored = stored(store, namespace)?;
+        if let (Some(known), Some(stored)) = (&known, &stored)
+            && (known.stage, stored.stage) == (Stage::Final, Stage::Final)
+            && known.configuration != stored.configuration
+        {
+            let why = format!(
+                "has forgotten the change of {namespace} that this process follows, and has made \
+                 another; restart the process, and check the ids with `idgen verify`"
+            );
+            return Err(StoreError::fleet(&store.place(), why));
+        }
+        let Some(known) = known.filter(|it| Some(it.rank()) > stored.as_ref().map(Change::rank))
+        else {
+            stored.iter().for_each(|change| store.known().remember(change));
+            return Ok(stored);
+        };
+        check_open(store)?;
+        if replace(store, stored.as_ref(), &written_back(store, known))? {
+            return Ok(store.known().next(namespace));
+        }
+    }
+    Err(contended(store))
+}
+
+/// Reads the change that has begun this namespace, so that the process knows its configuration.
+pub(crate) fn learn_origin(store: &dyn Records, namespace: Name) -> Result<(), StoreError> {
+    configuration(store, namespace)?.map_or(Ok(()), |origin| next(store, origin.replaces).map(drop))
+}
+
+/// Marks a change as one that the store had forgotten.
+pub(crate) fn written_back(store: &dyn Records, change: Change) -> Change {
+    let nanos = u64::try_from(store.wall().as_nanos()).unwrap_or(0);
+    Change { restored: nanos.max(change.restored + 1), ..change }
+}
+
+/// Fails if the store belongs to another fleet, or takes part in a move.
+pub(crate) fn check_open(store: &dyn Records) -> Result<Fleet, StoreError> {
+    let (fleet, place) = (store.fleet()?, store.place());
+    fleet.check_id(store.pinned(), &place)?;
+    fleet.check_door(&place).map(|()| fleet)
+}
+
+/// Gives the change that ends a namespace the stage that `decide` returns, by compare-and-set.
+pub(crate) fn advance(
+    store: &dyn Records,
+    namespace: Name,
+    decide: impl Fn(Option<&Change>) -> Result<Stage, StoreError>,
+) -> Result<Change, StoreError> {
+    for _ in 0..TRIES {
+        let old = next(store, namespace)?;
+        let stage = decide(old.as_ref())?;
+        let Some(old) = old else { break };
+        let new = Change { stage, ..old.clone() };
+        if new == old || replace(store, Some(&old), &new)? {
+            return Ok(new);
+        }
+    }
+    Err(contended(store))
+}
+
+/// Whether the namespace ends at a fence. Writes nothing.
+pub(crate) fn is_bound(store: &dyn Records, namespace: Name) -> Result<bool, StoreError> {
+    Ok(stored(store, namespace)?.is_some_and(|change| change.is_binding()))
+}
+
+/// Like [`Fleet::check_explains`], but a change also explains the format.
+pub(crate) fn check_explains(
+    store: &dyn Records,
+    fleet: &Fleet,
+    namespace: Name,
+    format: u64,
+) -> Result<(), StoreError> {
+    let Err(lost) = fleet.check_explains(format, &store.place()) else { return Ok(()) };
+    next(store, namespace)?.map(drop).ok_or(lost)
+}
+
+/// Copies the changes that begin and end a namespace, and those before them.
+pub(crate) fn copy(from: &dyn Records, to: &dyn Records, name: Name) -> Result<(), StoreError> {
+    if let Some(change) = stored(from, name)? {
+        let configuration = &change.configuration;
+        put_note(to, &key("configuration", configuration.namespace), &configuration.text())?;
+        put_note(to, &key("next", name), &state_text(&change))?;
+    }
+    configuration(from, name)?.map_or(Ok(()), |origin| copy(from, to, origin.replaces))
+}
+
+/// See [`Changes::usual_nodes`](crate::change::Changes::usual_nodes).
+pub(crate) fn usual_nodes(
+    store: &dyn Records,
+    realm: &Realm,
+) -> Result<RangeInclusive<u64>, StoreError> {
+    let fleet = store.fleet()?;
+    let all = Granted::new(fleet.nodes, &realm.scheme().layout, &store.place())?;
+    Ok(all.split(realm, fleet.reserve()).0.nodes)
+}
+
+fn ballot_key(namespace: Name, node: u64) -> String {
+    format!("{}-{node}", key("vote", namespace))
+}
+
+/// See [`Changes::cast`](crate::change::Changes::cast).
+pub(crate) fn cast(
+    store: &dyn Records,
+    namespace: Name,
+    block: Block,
+    Ballot { is_yes, reason, about: (serial, term) }: &Ballot,
+) -> Result<(), StoreError> {
+    let is_plain = |letter: &char| letter.is_ascii_graphic() || *letter == ' ';
+    let reason: String = reason.chars().filter(is_plain).take(LONGEST_REASON).collect();
+    put_note(
+        store,
+        &ballot_key(namespace, block.first()),
+        &format!("{serial} {term} {is_yes} {reason}"),
+    )
+}
+
+/// What the present holder of a block has said about this change, if anything.
+pub(crate) fn ballot(
+    store: &dyn Records,
+    namespace: Name,
+    node: &Node,
+    change: &Change,
+) -> Result<Option<Ballot>, StoreError> {
+    let about = (change.serial, node.record.term);
+    let parse = |text: String| {
+        let (is_yes, reason) =
+            text.strip_prefix(&format!("{} {} ", about.0, about.1))?.split_once(' ')?;
+        Some(Ballot { is_yes: is_yes.parse().ok()?, reason: reason.into(), about })
+    };
+    Ok(store.note(&ballot_key(namespace, node.first))?.and_then(parse))
+}
+
+/// The blocks whose holders have voted on the change that ends this namespace.
+pub(crate) fn voters(store: &dyn Records, namespace: Name) -> Result<Vec<Block>, StoreError> {
+    let (Some(change), Some(contents)) = (stored(store, namespace)?, store.contents(namespace)?)
+    else {
+        return Ok(Vec::new());
+    };
+    let mut blocks = Vec::new();
+    for node in contents.nodes.iter().filter(|node| node.record.stamp != 0) {
+        blocks.extend(ballot(store, namespace, node, &change)?.map(|_| node.block()));
+    }
+    Ok(blocks)
+}

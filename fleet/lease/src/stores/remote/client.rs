@@ -1,0 +1,398 @@
+//! The client of a server: its settings, and how it opens a namespace and obeys the fleet's record.
+
+use core::time::Duration;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use idgen_core::{Name, UnixTime};
+
+use super::namespaces::{Namespaces, TRIES, Timed};
+use super::server::{Namespace, Reading, Server};
+use super::{Incarnation, Margins, Node, after};
+use crate::rules::charter::is_same_space;
+use crate::rules::configuration::{Configuration, Known};
+use crate::rules::fleet_record::{Door, Fleet, FleetId, PLAIN};
+use crate::rules::nodes::{Granted, Nodes};
+use crate::rules::records::{Records, amend};
+use crate::rules::reserve::Reserve;
+use crate::rules::shell::flag_for;
+use crate::stores::notes::{self, check_explains};
+use crate::{Block, PerProcess, Realm, ReserveStore, StoreError};
+
+/// The settings of a [`Client`].
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Terms {
+    /// The margins of the namespaces that the client creates.
+    pub margins: Margins,
+    /// How long a silent holder keeps its node id: 60 s by default.
+    pub time_to_live: Duration,
+    /// Whether the client takes a requested node id even if it is held, unless that holder has taken
+    /// it from this process.
+    pub takes_over: bool,
+    /// Whether the operator declares that the server keeps every acknowledged write.
+    pub is_durable: bool,
+    /// Whether an idle lease may stop renewing its window: see [`Idle`](crate::Idle).
+    pub may_rest: bool,
+    /// The fleet that the server must belong to.
+    pub fleet: Option<FleetId>,
+    /// The range that the server must have when the process starts. An unused server records it.
+    pub nodes: Option<Nodes>,
+    /// The reserve that the server must have when the process starts. An unused server records it.
+    pub reserve: Option<Reserve>,
+    /// Whether a namespace must have the `longest_window` of [`margins`](Self::margins).
+    pub requires_window: bool,
+}
+
+impl Default for Terms {
+    fn default() -> Self {
+        Self {
+            margins: Margins::default(),
+            time_to_live: Duration::from_secs(60),
+            takes_over: false,
+            is_durable: false,
+            may_rest: true,
+            fleet: None,
+            nodes: None,
+            reserve: None,
+            requires_window: false,
+        }
+    }
+}
+
+/// A [`Store`](crate::Store) on a [`Server`]. Its clones share what they have seen of the server.
+#[derive(Clone, Debug)]
+pub struct Client {
+    /// The settings.
+    pub terms: Terms,
+    pub(crate) namespaces: Namespaces,
+    /// Set in a client that leases the node ids of this reserve instead of the usual ones of this
+    /// namespace.
+    pub(crate) leases: Option<(Reserve, Name)>,
+    pub(crate) shared: Arc<Shared>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Shared {
+    pub(crate) known: Known,
+    /// A forked child starts without a memory, as a new process does.
+    memory: PerProcess<Mutex<Memory>>,
+    /// The smallest `longest_window` of the namespaces opened so far, in nanoseconds, or 0 before
+    /// the first is opened. That margin limits how far ahead a holder may reserve ticks.
+    longest: AtomicU64,
+}
+
+/// What a running process knows that the server may forget.
+#[derive(Debug, Default)]
+pub(crate) struct Memory {
+    /// The fleet's record as it was last accepted, or the seal that ended the process's use of it.
+    pub(crate) fleet: Fleet,
+    /// Whether the recorded range and reserve have matched the [`Terms`]. A running process follows
+    /// later changes.
+    is_range_checked: bool,
+    /// Whether the process has been allowed to take a node id.
+    pub(crate) has_started: bool,
+    /// The namespaces in which a later holder has taken this process's node id. Taking it back would
+    /// let the two processes starve each other.
+    pub(crate) replaced_in: Vec<Name>,
+}
+
+/// A namespace that is ready for writes, with the requested records of its blocks.
+#[derive(Clone, Debug)]
+pub(crate) struct Opened {
+    pub(crate) margins: Margins,
+    pub(crate) incarnation: Incarnation,
+    /// The server's time.
+    pub(crate) now: UnixTime,
+    pub(crate) nodes: Vec<Node>,
+    pub(crate) granted: Granted,
+}
+
+impl Opened {
+    pub(crate) fn node(&self, block: Block) -> Option<&Node> {
+        self.nodes.iter().find(|node| node.block() == block)
+    }
+}
+
+impl Client {
+    /// Creates a client. Sends nothing yet.
+    pub fn new(server: Arc<dyn Server>, terms: Terms) -> Self {
+        Self { terms, namespaces: Namespaces(server), leases: None, shared: Arc::default() }
+    }
+
+    pub(crate) fn server(&self) -> &dyn Server {
+        &*self.namespaces.0
+    }
+
+    /// Checks that this process may use the server, and returns the fleet's record.
+    ///
+    /// If the server has lost an identity or a range that this process has seen there, this call
+    /// records the loss, and restores the record.
+    ///
+    /// # Errors
+    /// If the server cannot be reached, does not belong to [`Terms::fleet`], or takes part in a
+    /// move. A process that has seen a seal fails from then on, even if the server forgets the seal.
+    pub fn admit(&self) -> Result<Fleet, StoreError> {
+        let known = self.memory().fleet.clone();
+        self.admit_knowing(&known)
+    }
+
+    pub(crate) fn admit_knowing(&self, known: &Fleet) -> Result<Fleet, StoreError> {
+        let place = self.server().place();
+        known.check_door(place)?;
+        let mut fleet = self.fleet()?;
+        if fleet.restored(known) != fleet && fleet.door == Door::Open {
+            fleet.check_id(self.terms.fleet, place)?;
+            fleet = self.restore(known)?;
+        }
+        fleet.check_id(self.terms.fleet, place)?;
+        if matches!(fleet.door, Door::Sealed { .. }) {
+            self.memory().fleet = fleet.clone();
+        }
+        fleet.check_door(place)?;
+        if let (None, Some(id)) = (fleet.id, self.terms.fleet) {
+            return Err(StoreError::fleet(
+                place,
+                format!(
+                    "has no record of the fleet {id}; correct the address if it leads to the wrong \
+                     place; if the store has lost its data, run `idgen store init` with this address"
+                ),
+            ));
+        }
+        let mut memory = self.memory();
+        // Another thread may have seen a seal meanwhile.
+        memory.fleet.check_door(place)?;
+        memory.fleet = fleet.restored(&memory.fleet);
+        Ok(fleet)
+    }
+
+    /// Records a loss everywhere, and then writes back the parts of `known` that the server lacks.
+    fn restore(&self, known: &Fleet) -> Result<Fleet, StoreError> {
+        let read = self.namespaces.read_all(None)?;
+        // Many processes notice the same loss. If another has restored the record by now, the
+        // namespaces that were just read may be newer than the loss, and need no second wait.
+        let fleet = self.fleet()?;
+        if fleet.restored(known) == fleet {
+            return Ok(fleet);
+        }
+        self.namespaces.record_loss_in(&read)?;
+        // Without the record, such a namespace may have granted node ids of the reserve.
+        let settled = read.iter().filter_map(|(_, Timed { reading, .. })| {
+            let usual = reading.namespace.as_ref().filter(|it| it.format == PLAIN)?;
+            Some(after(reading.now, usual.margins.wait()))
+        });
+        let settled = settled.max();
+        let fleet = amend(self, |fleet| Ok(fleet.restored(known).with_reserve_after(settled)))?;
+        // Processes that know no range may have opened namespaces while the record was missing.
+        for name in if fleet.restricts() { self.likely_namespaces()? } else { Vec::new() } {
+            self.fence(name, &fleet)?;
+        }
+        Ok(fleet)
+    }
+
+    /// Like `admit`, and at the start of a process also checks the range and the reserve that its
+    /// address names. `reading` is of the namespace that the process is about to use.
+    pub(crate) fn admit_with_range(&self, reading: &Reading) -> Result<Fleet, StoreError> {
+        let mut fleet = self.admit()?;
+        let Terms { nodes, reserve, .. } = self.terms;
+        if (nodes, reserve) == (None, None) || self.memory().is_range_checked {
+            return Ok(fleet);
+        }
+        if fleet.nodes.is_none() {
+            if reading.namespace.is_none() && self.likely_namespaces()?.is_empty() {
+                amend(self, |fleet| Ok(fleet.or_named(nodes, reserve)))?;
+            }
+            fleet = self.admit()?;
+        }
+        fleet.check_reserve(reserve, self.server().place())?;
+        let recorded = fleet.nodes.unwrap_or(Nodes::All);
+        if let Some(wanted) = nodes.filter(|&wanted| wanted != recorded) {
+            let why = format!(
+                "has {}, but the address says {}; correct the address, or change the store's range \
+                 with `idgen store range {wanted} {}`",
+                recorded.option(),
+                wanted.option(),
+                flag_for(self.server().place()),
+            );
+            return Err(StoreError::fleet(self.server().place(), why));
+        }
+        self.memory().is_range_checked = true;
+        Ok(fleet)
+    }
+
+    /// The node ids that this client may take: the usual ones, or those of its reserve.
+    pub(crate) fn granted(&self, realm: &Realm, fleet: &Fleet) -> Result<Granted, StoreError> {
+        let place = self.server().place();
+        let all = Granted::new(fleet.nodes, &realm.scheme().layout, place)?;
+        let (usual, reserved) = all.split(realm, fleet.reserve());
+        let origin = self.origin(realm);
+        let Some((leased, _)) = self.leases else { return usual.within(origin.as_ref()) };
+        let is_open = fleet.open_reserve().is_some_and(|(open, _)| open == leased);
+        reserved
+            .filter(|_| is_open)
+            .ok_or_else(|| StoreError::fleet(place, "has ended its reserve"))?
+            .within(origin.as_ref())
+    }
+
+    /// The namespace of `realm`, or the usual one if this client leases a reserve.
+    pub(crate) fn usual_namespace(&self, realm: &Realm) -> Name {
+        self.leases.map_or(realm.namespace(), |(_, usual)| usual)
+    }
+
+    /// The configuration that has this realm, unless it is the first.
+    fn origin(&self, realm: &Realm) -> Option<Configuration> {
+        self.shared.known.origin(self.usual_namespace(realm)).map(|change| change.configuration)
+    }
+
+    /// The margins with which this client creates a namespace.
+    fn new_margins(&self, realm: &Realm) -> Margins {
+        let (own, origin) =
+            (self.terms.margins, self.origin(realm).filter(|_| self.leases.is_none()));
+        Margins { longest_window: origin.map_or(own.longest_window, |it| it.window), ..own }
+    }
+
+    /// Reads a namespace's record, and the records that overlap `block` (all if `None`). First
+    /// begins a new incarnation if there is no record, or if the server may have lost writes.
+    pub(crate) fn open(&self, realm: &Realm, block: Option<Block>) -> Result<Opened, StoreError> {
+        let name = realm.namespace();
+        let mut unexplained = None;
+        for _ in 0..TRIES {
+            let read = self.read(realm, block)?;
+            let fleet = self.admit_with_range(&read.reading)?;
+            if realm.scheme().timebase.is_some() {
+                notes::next(self, self.usual_namespace(realm))?;
+            }
+            let granted = self.granted(realm, &fleet)?;
+            let known = read.reading.namespace.as_ref();
+            if let Some(known) = known
+                && let Err(lost) = check_explains(self, &fleet, name, known.format)
+            {
+                // A move may have ended between the two reads. Its end changes the token.
+                let token = Some(known.incarnation.token);
+                if core::mem::replace(&mut unexplained, token) == token {
+                    return Err(lost);
+                }
+                continue;
+            }
+            match read.reading.current() {
+                Some(known) if known.format == PLAIN && fleet.restricts() => {
+                    self.namespaces.retoken(name, known, fleet.format())?;
+                }
+                Some(known) => return self.opened(realm, known.clone(), read, granted),
+                None => {
+                    let margins = known.map_or_else(|| self.new_margins(realm), |it| it.margins);
+                    let realm = known.map_or_else(|| realm.describe(), |it| it.realm.clone());
+                    let format = known.map_or(PLAIN, |known| known.format).max(fleet.format());
+                    let record = (format, &*realm, margins);
+                    self.namespaces.record_loss(name, &read, record, UnixTime::EPOCH)?;
+                }
+            }
+        }
+        Err(self.namespaces.contended())
+    }
+
+    /// Reads records without writing. Fails if the namespace belongs to another scheme.
+    pub(crate) fn read(&self, realm: &Realm, block: Option<Block>) -> Result<Timed, StoreError> {
+        let read = self.namespaces.read(realm.namespace(), block)?;
+        if let Some(known) = &read.reading.namespace {
+            self.check_realm(realm.namespace(), &realm.describe(), known)?;
+        }
+        Ok(read)
+    }
+
+    pub(crate) fn check_realm(
+        &self,
+        namespace: Name,
+        ours: &str,
+        known: &Namespace,
+    ) -> Result<(), StoreError> {
+        if is_same_space(&known.realm, ours) {
+            return Ok(());
+        }
+        let (theirs, path) = (known.realm.clone(), self.server().place().into());
+        Err(StoreError::Foreign { namespace, theirs, ours: ours.into(), path })
+    }
+
+    fn opened(
+        &self,
+        realm: &Realm,
+        Namespace { margins, incarnation, .. }: Namespace,
+        Timed { reading, .. }: Timed,
+        granted: Granted,
+    ) -> Result<Opened, StoreError> {
+        let has_time = realm.scheme().timebase.is_some();
+        if incarnation.first_seen.is_some() && !has_time && incarnation.begins(realm, &margins) == 0
+        {
+            let why = "the server may have lost writes, and these ids have no timestamp and too \
+                few tick bits to skip the lost range; use a state folder, or run \
+                `idgen store init` before a namespace's first use";
+            return Err(self.namespaces.failed("read node ids", why));
+        }
+        let (named, recorded) = (self.terms.margins.longest_window, margins.longest_window);
+        // Around a change, an address may name the old window or the new one.
+        let is_first = self.origin(realm).is_none();
+        let is_ending = self.shared.known.next(realm.namespace()).is_some_and(|it| it.is_binding());
+        if self.terms.requires_window && named != recorded && is_first && !is_ending {
+            let why = format!(
+                "has windows of {recorded:?} for {}, but the address says {named:?}; correct the \
+                 address, or change the windows with `idgen fleet propose --window`",
+                realm.namespace()
+            );
+            return Err(StoreError::fleet(self.server().place(), why));
+        }
+        let longest = u64::try_from(margins.longest_window.as_nanos()).unwrap_or(u64::MAX);
+        // If namespaces have different limits, the shortest is safe for all of them.
+        let shortest = |known| Some(if known == 0 { longest } else { longest.min(known) });
+        if self.leases.is_none() && is_first {
+            _ = self.shared.longest.fetch_update(Ordering::Relaxed, Ordering::Relaxed, shortest);
+        }
+        Ok(Opened { margins, incarnation, now: reading.now, nodes: reading.nodes, granted })
+    }
+
+    /// The reserve of `realm`, if the fleet's record had an open one when it was last read.
+    pub(crate) fn known_reserve(&self, realm: &Realm) -> Option<ReserveStore> {
+        let fleet = self.memory().fleet.clone();
+        let (reserve, from) = fleet.open_reserve().filter(|_| self.leases.is_none())?;
+        let client = self.leasing(reserve, realm.namespace());
+        client.granted(realm, &fleet).ok()?;
+        let realm = realm.named(reserve.namespace(realm.namespace()));
+        Some(ReserveStore { store: Arc::new(client), realm, outage: reserve.outage(), from })
+    }
+
+    /// A client that leases the node ids of this reserve.
+    pub(crate) fn leasing(&self, reserve: Reserve, usual: Name) -> Self {
+        let mut client = self.clone();
+        (client.leases, client.terms.takes_over) = (Some((reserve, usual)), false);
+        client.terms.requires_window = false;
+        client.terms.margins = reserve.margins(self.terms.margins);
+        client
+    }
+
+    /// Fails if a starting process would not tell an emptied server of the fleet's reserve. It could
+    /// then take a node id that a running process still uses. A process with
+    /// [`Terms::fleet`](super::Terms::fleet) refuses such a server anyway.
+    pub(crate) fn check_reserve_is_named(&self) -> Result<(), StoreError> {
+        let mut memory = self.memory();
+        let is_safe = self.terms.reserve.is_some() || self.terms.fleet.is_some();
+        if let Some((reserve, _)) = memory.fleet.open_reserve()
+            && !(is_safe || memory.has_started)
+        {
+            let why = format!("has a reserve; add {reserve} to the address of every process");
+            return Err(StoreError::fleet(self.server().place(), why));
+        }
+        memory.has_started = true;
+        Ok(())
+    }
+
+    /// The longest window that all namespaces opened so far allow.
+    pub(crate) fn longest(&self) -> Duration {
+        match self.shared.longest.load(Ordering::Relaxed) {
+            0 => self.terms.margins.longest_window,
+            nanos => Duration::from_nanos(nanos),
+        }
+    }
+
+    pub(crate) fn memory(&self) -> MutexGuard<'_, Memory> {
+        self.shared.memory.here().lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

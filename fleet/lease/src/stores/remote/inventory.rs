@@ -1,0 +1,177 @@
+//! A server as an operator sees it: its notes, and all its namespaces.
+
+use core::ops::RangeInclusive;
+use core::time::Duration;
+
+use idgen_core::{Name, UnixTime};
+
+use super::before;
+use super::client::Client;
+use super::namespaces::TRIES;
+use super::server::Namespace;
+use crate::rules::charter::is_short_counter;
+use crate::rules::configuration::{Ballot, Changes, Known};
+use crate::rules::fleet_record::{FENCED, Fleet, FleetId, PLAIN};
+use crate::rules::records::{Contents, Records};
+use crate::rules::reserve::Reserve;
+use crate::stores::notes;
+use crate::{Block, Realm, StoreError};
+
+/// The result of [`Client::init`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Initialised {
+    /// The fleet's record. It has an identity.
+    pub fleet: Fleet,
+    /// Whether the server had lost the identity that the address names.
+    pub is_restored: bool,
+    /// Whether the call created the identity.
+    pub is_identity_new: bool,
+    /// Whether the server had neither an identity nor a namespace, and the address names no fleet.
+    pub was_empty: bool,
+    /// Whether the call created the namespace.
+    pub is_new: bool,
+    /// When the namespace's first ids can be issued, if that is in the future.
+    pub waits_until: Option<UnixTime>,
+}
+
+impl Client {
+    /// Changes a namespace's record, if it has one, and gives it a new token. `change` also gets
+    /// the server's time.
+    fn retoken(
+        &self,
+        name: Name,
+        change: impl Fn(&mut Namespace, UnixTime),
+    ) -> Result<(), StoreError> {
+        for _ in 0..TRIES {
+            let reading = self.namespaces.read(name, Some(Block::FIRST))?.reading;
+            let Some(mut known) = reading.namespace else { return Ok(()) };
+            change(&mut known, reading.now);
+            if self.namespaces.retoken(name, &known, known.format)? {
+                return Ok(());
+            }
+        }
+        Err(self.namespaces.contended())
+    }
+}
+
+impl Records for Client {
+    fn place(&self) -> String {
+        self.server().place().into()
+    }
+
+    fn label(&self) -> String {
+        self.server().label()
+    }
+
+    fn pinned(&self) -> Option<FleetId> {
+        self.terms.fleet
+    }
+
+    fn named_reserve(&self) -> Option<Reserve> {
+        self.terms.reserve
+    }
+
+    fn wall(&self) -> UnixTime {
+        self.server().clock().wall()
+    }
+
+    fn identity(&self) -> Result<String, StoreError> {
+        for _ in 0..TRIES {
+            // Any namespace will do, and it need not exist.
+            match self.server().read(Name::new("any"), Some(Block::FIRST))?.server {
+                Some(identity) => return Ok(identity),
+                None => self.server().prepare()?,
+            }
+        }
+        Err(self.namespaces.contended())
+    }
+
+    fn note(&self, key: &str) -> Result<Option<String>, StoreError> {
+        self.server().note(key)
+    }
+
+    fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError> {
+        self.server().replace_note(key, old, new)
+    }
+
+    fn namespaces(&self) -> Result<Vec<Name>, StoreError> {
+        self.server().namespaces().map(sorted)
+    }
+
+    fn likely_namespaces(&self) -> Result<Vec<Name>, StoreError> {
+        self.server().likely_namespaces().map(sorted)
+    }
+
+    fn contents(&self, namespace: Name) -> Result<Option<Contents>, StoreError> {
+        let reading = self.namespaces.read(namespace, None)?.reading;
+        let last_loss = reading.last_loss();
+        let (Some(known), now, mut nodes) = (reading.namespace, reading.now, reading.nodes) else {
+            return Ok(None);
+        };
+        for node in nodes.iter_mut().filter(|it| it.record.is_free(now, self.terms.time_to_live)) {
+            node.record.stamp = 0;
+        }
+        let (margins, reach) = (Some(known.margins), known.margins.wait());
+        Ok(Some(Contents { realm: known.realm, margins, now, reach, last_loss, nodes }))
+    }
+
+    fn fence(&self, namespace: Name, fleet: &Fleet) -> Result<(), StoreError> {
+        let format = if notes::is_bound(self, namespace)? { FENCED } else { fleet.format() };
+        self.retoken(namespace, |known, _| known.format = format)
+    }
+
+    fn skip_past(&self, namespace: Name) -> Result<(), StoreError> {
+        self.retoken(namespace, |known, now| {
+            if !is_short_counter(&known.realm, now) {
+                let past = before(now.min(self.wall()), known.margins.wait());
+                known.incarnation.first_seen = known.incarnation.first_seen.max(Some(past));
+            }
+        })
+    }
+}
+
+impl Changes for Client {
+    fn known(&self) -> &Known {
+        &self.shared.known
+    }
+
+    fn own_window(&self) -> Duration {
+        self.terms.margins.longest_window
+    }
+
+    fn usual_nodes(&self, realm: &Realm) -> Result<RangeInclusive<u64>, StoreError> {
+        notes::usual_nodes(self, realm)
+    }
+
+    fn cast(&self, namespace: Name, block: Block, ballot: &Ballot) -> Result<(), StoreError> {
+        notes::cast(self, namespace, block, ballot)
+    }
+
+    fn prepare(&self, realm: &Realm) -> Result<(), StoreError> {
+        self.open(realm, Some(Block::FIRST))?;
+        let Some((reserve, _)) = self.fleet()?.open_reserve() else { return Ok(()) };
+        let reserved = realm.named(reserve.namespace(realm.namespace()));
+        self.leasing(reserve, realm.namespace()).open(&reserved, Some(Block::FIRST)).map(drop)
+    }
+
+    fn interrupt(&self, namespace: Name) -> Result<(), StoreError> {
+        let known = self.namespaces.read(namespace, Some(Block::FIRST))?.reading.namespace;
+        // If the write is refused, another client has just changed the token.
+        known.map_or(Ok(()), |known| self.namespaces.retoken(namespace, &known, FENCED).map(drop))
+    }
+
+    fn set_fenced(&self, namespace: Name, is_fenced: bool) -> Result<(), StoreError> {
+        let format = if is_fenced { FENCED } else { PLAIN };
+        let known = self.namespaces.read(namespace, Some(Block::FIRST))?.reading.namespace;
+        if known.is_none_or(|known| known.format == format) {
+            return Ok(());
+        }
+        self.retoken(namespace, |known, _| known.format = format)
+    }
+}
+
+fn sorted(mut names: Vec<Name>) -> Vec<Name> {
+    names.sort_unstable_by(|one, other| one.as_str().cmp(other.as_str()));
+    names
+}

@@ -1,0 +1,134 @@
+//! Reads a namespace on a server, and changes its record.
+
+use core::time::Duration;
+use std::sync::Arc;
+
+use idgen_core::{Name, UnixTime};
+
+use super::server::{Namespace, Reading, Rewrite, Server};
+use super::{Incarnation, Margins, after, before, nanos};
+use crate::rules::fleet_record::{FENCED, PLAIN};
+use crate::{Block, StoreError};
+
+/// The most attempts at a step that can conflict with other clients.
+pub(crate) const TRIES: u32 = 20;
+
+/// How far a server's clock may be ahead of a client's when the client records a loss. The time of
+/// a loss decides where all later windows begin, so one clock alone is not trusted with it.
+pub const CLOCKS_AGREE_WITHIN: Duration = Duration::from_secs(5);
+
+/// How far the client's clock may be ahead instead. The wait after a loss counts from the later
+/// clock, so no id repeats, but the whole fleet waits that much longer. A client that is farther
+/// ahead would be past the end of every window of the usual length.
+const CLIENT_AHEAD_WITHIN: Duration = Duration::from_secs(11);
+
+/// A [`Reading`], with this machine's wall time before and after the request.
+pub(crate) struct Timed {
+    pub(crate) reading: Reading,
+    asked: UnixTime,
+    answered: UnixTime,
+}
+
+/// The namespaces on a server.
+#[derive(Clone, Debug)]
+pub(crate) struct Namespaces(pub(crate) Arc<dyn Server>);
+
+impl Namespaces {
+    pub(crate) fn read(&self, name: Name, block: Option<Block>) -> Result<Timed, StoreError> {
+        let asked = self.0.clock().wall();
+        let reading = self.0.read(name, block)?;
+        if let Some(format) = reading.namespace.as_ref().map(|it| it.format)
+            && ![PLAIN, FENCED].contains(&format)
+        {
+            let why = format!(
+                "its records have format {format}, and this version of idgen only knows {PLAIN} \
+                 and {FENCED}; update the program"
+            );
+            return Err(self.failed("read node ids", why));
+        }
+        Ok(Timed { reading, asked, answered: self.0.clock().wall() })
+    }
+
+    /// Begins a new incarnation, whose windows begin after all that the server may have forgotten.
+    /// The server may have granted windows until `granted_until`, or until now if that is later.
+    ///
+    /// `record` supplies everything but the incarnation. Returns `false` if the caller must read
+    /// again, because the record has changed or the server had no identity.
+    pub(crate) fn record_loss(
+        &self,
+        name: Name,
+        read: &Timed,
+        (format, realm, margins): (u64, &str, Margins),
+        granted_until: UnixTime,
+    ) -> Result<bool, StoreError> {
+        let Reading { server, now, namespace, .. } = &read.reading;
+        let Some(server) = server.clone() else { return self.0.prepare().map(|()| false) };
+        self.check_clocks(read, &margins)?;
+        let old = namespace.as_ref().map(|it| &it.incarnation);
+        // If the server's clock has fallen behind, this machine's clock shows by how much.
+        let first_seen = before(read.asked, margins.max_skew).max(*now).max(granted_until);
+        let first_seen = Some(first_seen).max(old.and_then(|it| it.first_seen));
+        let incarnation = Incarnation { token: self.0.random()?, server, first_seen };
+        let record = Namespace { format, realm: realm.into(), margins, incarnation };
+        self.0.rewrite(name, Rewrite { replaces: old.map(|it| it.token), record, is_loss: true })
+    }
+
+    /// Reads the record of each namespace, except for `besides`.
+    pub(crate) fn read_all(&self, besides: Option<Name>) -> Result<Vec<(Name, Timed)>, StoreError> {
+        let names = self.0.likely_namespaces()?.into_iter().filter(|&name| Some(name) != besides);
+        names.map(|name| Ok((name, self.read(name, Some(Block::FIRST))?))).collect()
+    }
+
+    /// Records a loss in these namespaces, and in everything else that the server keeps.
+    pub(crate) fn record_loss_in(&self, all: &[(Name, Timed)]) -> Result<(), StoreError> {
+        self.0.record_loss()?;
+        for (name, read) in all {
+            if let Some(Namespace { format, realm, margins, .. }) = &read.reading.namespace {
+                // If the write is refused, another client has just begun a new incarnation.
+                self.record_loss(*name, read, (*format, realm, *margins), UnixTime::EPOCH)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives a namespace this format and a new token, so that the next write of each holder fails.
+    /// Its windows begin where they did. Returns `false` if the record has changed.
+    pub(crate) fn retoken(
+        &self,
+        name: Name,
+        old: &Namespace,
+        format: u64,
+    ) -> Result<bool, StoreError> {
+        let incarnation = Incarnation { token: self.0.random()?, ..old.incarnation.clone() };
+        let record = Namespace { format, incarnation, ..old.clone() };
+        let replaces = Some(old.incarnation.token);
+        self.0.rewrite(name, Rewrite { replaces, record, is_loss: false })
+    }
+
+    /// Fails if the server's clock and this machine's disagree.
+    pub(crate) fn check_clocks(&self, read: &Timed, margins: &Margins) -> Result<(), StoreError> {
+        let now = read.reading.now;
+        let within = CLOCKS_AGREE_WITHIN.max(margins.max_skew + margins.server_skew);
+        let (way, from) = if now > after(read.answered, within) {
+            ("ahead of", read.answered)
+        } else if after(now, within.max(CLIENT_AHEAD_WITHIN)) < read.asked {
+            ("behind", read.asked)
+        } else {
+            return Ok(());
+        };
+        let seconds = (now.as_nanos() - from.as_nanos()).abs() / nanos(Duration::from_secs(1));
+        let why = format!(
+            "the server is new or may have lost writes, and its clock is {seconds} s {way} this \
+             machine's; correct the clock that is wrong (date -u), and ids will begin"
+        );
+        Err(self.failed("begin granting node ids", why))
+    }
+
+    pub(crate) fn failed(&self, doing: &'static str, why: impl Into<String>) -> StoreError {
+        StoreError::Server { doing, place: self.0.place().into(), source: why.into().into() }
+    }
+
+    pub(crate) fn contended(&self) -> StoreError {
+        self.failed("read node ids", "other clients keep changing the namespace's record")
+    }
+}

@@ -1,0 +1,381 @@
+//! Renews and releases a block of node ids that this process has leased from a server.
+
+use core::fmt;
+use core::time::Duration;
+
+use idgen_core::clock::Clock;
+use idgen_core::{UnixTime, Window, restore};
+use idgen_fork::generation;
+
+use super::client::{Client, Opened};
+use super::clock::ServerClock;
+use super::server::Namespace;
+use super::{Holding, Node, Seen, Update, after};
+use crate::rules::grant::Refusal;
+use crate::{Ask, Block, Hold, Realm, StoreError};
+
+/// How many times to try a renewal. Even a healthy server may refuse two attempts, one for each of
+/// these reasons:
+///
+/// - Since the last renewal, the server has had an event that can lose writes, such as a restart.
+/// - An earlier request changed the record, but its answer was lost. So this client's copy of the
+///   record is out of date.
+const TRIES: u32 = 3;
+
+/// The first pause after a failure. It doubles with each failure, up to the longest one.
+const PAUSE: Duration = Duration::from_millis(50);
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+
+/// A counter that has caught up with the server's microseconds waits until this many ticks are
+/// available. It then writes four times a second at most, however many ids it needs.
+const LEAST_COUNT: u64 = 250_000;
+
+/// Exponential backoff: limits how often a holder retries after failed requests.
+#[derive(Default)]
+struct Pause {
+    failures: u32,
+    /// When to ask again, by the monotonic clock.
+    until: Duration,
+    /// The last error. Calls during the pause fail with a copy of it.
+    error: Option<StoreError>,
+}
+
+/// A block of node ids that this process has leased from a server.
+pub(super) struct RemoteHold {
+    client: Client,
+    realm: Realm,
+    block: Block,
+    term: u64,
+    holding: Holding,
+    server_clock: ServerClock,
+    pause: Pause,
+    /// The fork generation of the process that took the block. A child of fork has a different
+    /// generation.
+    fork_generation: u64,
+    /// The era in which the last window was granted.
+    granted_in: u64,
+    /// Whether the block was given back or lost.
+    is_over: bool,
+}
+
+impl RemoteHold {
+    pub(super) fn new(
+        client: Client,
+        realm: Realm,
+        (block, term): (Block, u64),
+        holding: Holding,
+        now: UnixTime,
+    ) -> Self {
+        Self {
+            server_clock: ServerClock::new(now, client.server().clock()),
+            holding: if client.terms.is_durable { holding.unpaced() } else { holding },
+            client,
+            realm,
+            block,
+            term,
+            pause: Pause::default(),
+            fork_generation: generation(),
+            granted_in: restore::era(),
+            is_over: false,
+        }
+    }
+
+    fn clock(&self) -> &dyn Clock {
+        self.client.server().clock()
+    }
+
+    /// The server's time, as far as this process knows.
+    fn now(&self) -> UnixTime {
+        self.server_clock.now(self.clock())
+    }
+
+    /// Runs `attempt`, unless an earlier failure calls for a pause.
+    fn with_backoff<T>(
+        &mut self,
+        attempt: impl FnOnce(&mut Self) -> Result<T, StoreError>,
+    ) -> Result<T, StoreError> {
+        let Pause { failures, until, error } = &self.pause;
+        if let Some(error) = error
+            && (self.is_over || self.clock().monotonic() < *until)
+        {
+            return Err(self.repeated(error));
+        }
+        let (failures, result) = (*failures, attempt(self));
+        self.pause = result.as_ref().err().map_or_else(Pause::default, |error| Pause {
+            failures: failures + 1,
+            until: self.clock().monotonic() + (PAUSE * (1 << failures.min(5))).min(LONGEST_PAUSE),
+            error: Some(self.repeated(error)),
+        });
+        result
+    }
+
+    /// A copy of an error, as far as errors can be copied.
+    fn repeated(&self, error: &StoreError) -> StoreError {
+        match error {
+            StoreError::Lost { what, why } => {
+                StoreError::Lost { what: what.clone(), why: why.clone() }
+            }
+            StoreError::Moved { place, to } => {
+                StoreError::Moved { place: place.clone(), to: to.clone() }
+            }
+            StoreError::Fleet { place, why } => StoreError::fleet(place, why),
+            StoreError::Server { source, .. } => self.failed(source.to_string()),
+            error => self.failed(error.to_string()),
+        }
+    }
+
+    fn failed(&self, why: String) -> StoreError {
+        self.client.namespaces.failed("renew a node id", why)
+    }
+
+    /// Updates the record of this block, and returns whether the server accepted the update.
+    fn write(&mut self, update: Update) -> Result<bool, StoreError> {
+        let written = self.client.server().update(self.realm.namespace(), update)?;
+        if let Some(now) = written {
+            self.server_clock = ServerClock::new(now, self.clock());
+        }
+        Ok(written.is_some())
+    }
+
+    /// Re-reads this block's record, to learn the outcome of an update that was refused or got no
+    /// answer. If the update did take effect and granted a window, returns that window.
+    fn reread_record(&mut self) -> Result<Option<Window>, StoreError> {
+        let opened = self.open_as_witness()?;
+        self.server_clock = ServerClock::new(opened.now, self.clock());
+        let own = opened.node(self.block).map(|node| &node.record);
+        let place = self.client.server().place();
+        let why = match self.holding.look(&opened.incarnation, own) {
+            Seen::Lost => {
+                let is_later = |node: &Node| node.record.term > self.term;
+                if self.client.terms.takes_over && opened.nodes.iter().any(is_later) {
+                    self.client.memory().replaced_in.push(self.realm.namespace());
+                }
+                format!("another process took it on {place}, or its record was removed there")
+            }
+            _ if !opened.granted.contains(self.block) => {
+                let why =
+                    format!("{place} now grants only the node ids {:?}", opened.granted.nodes);
+                // If this fails, the block is free after its time to live.
+                let _ = self.write(self.holding.release(u64::MAX));
+                why
+            }
+            Seen::Granted(window) => return Ok(Some(window)),
+            Seen::Held => return Ok(None),
+        };
+        self.is_over = true;
+        Err(StoreError::Lost { what: self.block.to_string(), why })
+    }
+
+    /// Opens the namespace. If the server shows less than it has granted to this process, it has
+    /// lost writes without noticing. This then records the loss for the whole server.
+    fn open_as_witness(&self) -> Result<Opened, StoreError> {
+        let (client, block) = (&self.client, Some(self.block));
+        for _ in 0..TRIES {
+            let opened = client.open(&self.realm, block)?;
+            let own = opened.node(self.block).map(|node| &node.record);
+            // A restored snapshot is no witness: the original may have given the window back.
+            if self.granted_in != restore::era() {
+                return Ok(opened);
+            }
+            let Some(granted_until) = self.holding.forgotten(&opened.incarnation, own) else {
+                if self.holding.proves_loss(&opened.incarnation, own) {
+                    // Ids are safe without this write, so its failure must not stop them.
+                    let _ = client.server().record_proof();
+                }
+                return Ok(opened);
+            };
+            // Once this namespace shows the loss, no holder in it is a witness. So it comes last.
+            let others = client.namespaces.read_all(Some(self.realm.namespace()))?;
+            client.namespaces.record_loss_in(&others)?;
+            let read = client.read(&self.realm, block)?;
+            let Some(Namespace { format, realm, margins, .. }) = &read.reading.namespace else {
+                continue;
+            };
+            let record = (*format, &**realm, *margins);
+            if client.namespaces.record_loss(
+                self.realm.namespace(),
+                &read,
+                record,
+                granted_until,
+            )? {
+                return client.open(&self.realm, block);
+            }
+        }
+        Err(client.namespaces.contended())
+    }
+
+    /// Fails if it is too early to ask for the next window.
+    ///
+    /// After a server may have lost writes, it skips all ticks that it could have granted before.
+    /// So its next window begins in the future. Asking for that window now would stall the
+    /// generator, which drops its current window as soon as it gets a new one.
+    fn check_next_window_has_begun(&self) -> Result<(), StoreError> {
+        let base = self.realm.scheme().timebase;
+        let (Some(begins), Some(base)) = (self.holding.begins_after_gap(), base) else {
+            return Ok(());
+        };
+        match seconds_until(base.time_of(begins), self.now()) {
+            ..=0.0 => Ok(()),
+            left => Err(self.failed(format!(
+                "it may have lost writes, so its next window begins in {left:.1} s"
+            ))),
+        }
+    }
+
+    /// Waits until the server's clock allows a counter to go on. Fails if that would take longer
+    /// than it does after a loss.
+    fn pace(&self, ask: Ask) -> Result<(), StoreError> {
+        let ask = Ask { length: ask.length.min(LEAST_COUNT), ..ask };
+        let Some(due) = self.holding.counter_due(ask) else { return Ok(()) };
+        let (now, margins) = (self.now(), self.client.terms.margins);
+        let left = seconds_until(due, now);
+        if due > after(now, margins.max_skew + margins.server_skew + Duration::from_secs(3)) {
+            return Err(self.failed(format!(
+                "the counter is ahead of the server's microseconds, so ids would repeat if the \
+                 server lost writes; wait {left:.0} s, or add durable=true to the address if the \
+                 server never loses a write"
+            )));
+        }
+        if left > 0.0 {
+            self.clock().wait(Duration::from_secs_f64(left));
+        }
+        Ok(())
+    }
+
+    /// Gets the next window from the server.
+    fn next(&mut self, ask: Ask) -> Result<Window, StoreError> {
+        let mut refusal = None;
+        for _ in 0..TRIES {
+            self.check_next_window_has_begun()?;
+            self.pace(ask)?;
+            match self.holding.ask(ask, self.now()) {
+                Ok(update) => match self.write(update) {
+                    Ok(true) => {
+                        if let Some(window) = self.holding.granted() {
+                            return Ok(window);
+                        }
+                    }
+                    Ok(false) => {}
+                    // The request failed, so check whether it took effect anyway. Do not retry
+                    // here: the server may be down for a long time, and the lease's keeper thread
+                    // retries later.
+                    Err(error) => match self.reread_record() {
+                        Ok(Some(window)) => return Ok(window),
+                        Err(lost) if lost.is_lost() => return Err(lost),
+                        _ => return Err(error),
+                    },
+                },
+                // No request was sent, because the window would be too far ahead of the server's
+                // time. But that time is only an estimate, and may be out of date. `reread_record`
+                // below refreshes it for the next attempt.
+                Err(refused) => refusal = Some(refused),
+            }
+            if let Some(window) = self.reread_record()? {
+                return Ok(window);
+            }
+        }
+        self.check_next_window_has_begun()?;
+        let refusal = refusal.unwrap_or_else(|| {
+            let now = self.realm.tick_at(self.now()).unwrap_or(0);
+            Refusal::TooFarAhead { start: self.begins().max(now), now }
+        });
+        Err(StoreError::refused(&self.realm, self.block, refusal))
+    }
+
+    /// Sends a heartbeat if the server's last answer is at least this old.
+    fn heartbeat_after(&mut self, age: Duration) -> Result<(), StoreError> {
+        if self.server_clock.age(self.clock()) < age {
+            return Ok(());
+        }
+        self.with_backoff(|hold| match hold.write(hold.holding.stay()) {
+            // After an event that can lose writes, such as a failover, the server refuses updates
+            // until this client has read the record again. Do that, and try once more.
+            Ok(false) => hold.reread_record().and_then(|_| hold.write(hold.holding.stay())),
+            kept => kept,
+        })
+        .map(drop)
+    }
+
+    fn give_back(&mut self, reached: u64) -> Result<(), StoreError> {
+        if self.fork_generation != generation() || core::mem::replace(&mut self.is_over, true) {
+            return Ok(());
+        }
+        if self.write(self.holding.release(reached))? {
+            return Ok(());
+        }
+        // The server refused the release. This client's copy of the record may be out of date, if
+        // an earlier renewal succeeded but its answer was lost. Read the record, and try once more.
+        self.reread_record()?;
+        self.write(self.holding.release(reached)).map(drop)
+    }
+}
+
+impl Hold for RemoteHold {
+    fn block(&self) -> Block {
+        self.block
+    }
+
+    fn term(&self) -> u64 {
+        self.term
+    }
+
+    fn begins(&self) -> u64 {
+        self.holding.begins()
+    }
+
+    fn shown(&self, _from: u64) -> Result<Option<u64>, StoreError> {
+        // The caller compares its clock with this tick, to find out whether the clock was set back.
+        // The server's current tick is good enough for that: the server grants no window far ahead
+        // of its own clock, so no earlier holder can have reached a much later tick.
+        Ok(self.realm.tick_at(self.now()))
+    }
+
+    fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
+        let era = restore::era();
+        self.with_backoff(|hold| hold.next(ask)).inspect(|_| self.granted_in = era)
+    }
+
+    fn keep(&mut self) -> Result<(), StoreError> {
+        // Send a heartbeat after a quarter of the time to live. If it fails, three quarters are
+        // left for retries.
+        self.heartbeat_after(self.client.terms.time_to_live / 4)
+    }
+
+    fn keep_resting(&mut self) -> Result<(), StoreError> {
+        // An idle lease calls this only once per `rest_period`. If the heartbeat is skipped now,
+        // the next one is a whole period away. So skip it only if the server answered very
+        // recently.
+        self.heartbeat_after(self.client.terms.time_to_live / 12)
+    }
+
+    fn rest_period(&self) -> Option<Duration> {
+        // Send a heartbeat after a third of the time to live. If it fails, the lease stops resting,
+        // and its keeper thread has the other two thirds in which to retry.
+        self.client.terms.may_rest.then(|| self.client.terms.time_to_live / 3)
+    }
+
+    fn release(mut self: Box<Self>, reached: u64) -> Result<(), StoreError> {
+        self.give_back(reached)
+    }
+}
+
+impl Drop for RemoteHold {
+    fn drop(&mut self) {
+        // The last tick used is unknown here, so no part of the last window is given back. If the
+        // release fails, the node id still becomes free when its time to live ends.
+        let _ = self.give_back(u64::MAX);
+    }
+}
+
+impl fmt::Debug for RemoteHold {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut shown = f.debug_struct("RemoteHold");
+        shown.field("server", &self.client.server()).field("block", &self.block);
+        shown.finish_non_exhaustive()
+    }
+}
+
+/// The seconds from `now` to `time`; negative if `time` has passed.
+fn seconds_until(time: UnixTime, now: UnixTime) -> f64 {
+    (time.as_nanos() - now.as_nanos()) as f64 / 1e9
+}

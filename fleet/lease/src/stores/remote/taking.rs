@@ -1,0 +1,335 @@
+//! Takes, lists and frees blocks of node ids on a server.
+
+use core::time::Duration;
+
+use idgen_core::UnixTime;
+
+use super::client::{Client, Opened};
+use super::namespaces::{CLOCKS_AGREE_WITHIN, TRIES};
+use super::remote_hold::RemoteHold;
+use super::{Acquisition, Holding, Margins, Node, Record, Update};
+use crate::rules::choice::{Order, take_any};
+use crate::rules::configuration::Changes;
+use crate::rules::fleet_record::Door;
+use crate::rules::records::Records;
+use crate::rules::shell::flag_for;
+use crate::stores::guard::guarded;
+use crate::stores::host::Holder;
+use crate::stores::notes::learn_origin;
+use crate::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, StoreError, Wanted};
+
+/// How long to keep trying to take a node id. The limit is generous, because a thousand clients may
+/// start at once and queue up behind each other.
+const TAKE_WITHIN: Duration = Duration::from_secs(30);
+
+/// The most attempts to take a node id or to free one.
+const ATTEMPTS: u32 = 10_000;
+
+/// The time between two looks at a move that is under way.
+pub(crate) const LOOK_EVERY: Duration = Duration::from_millis(200);
+
+/// How many looks a starting lease spends on such a move: about ten seconds.
+pub(crate) const LOOKS_AT_START: u32 = 50;
+
+/// Holders are spread over at least this many blocks.
+const SMALLEST_STRETCH: u64 = 32;
+
+impl Client {
+    /// Frees a block of node ids, and returns whether a process held it. This is safe even if that
+    /// process is still running: it moves to another block, and no id is issued twice.
+    ///
+    /// # Errors
+    /// As for [`admit`](Self::admit). Also if a process holds node ids of the block as part of
+    /// another block, or if the namespace belongs to another scheme.
+    pub fn release(&self, realm: &Realm, block: Block) -> Result<bool, StoreError> {
+        if self.read(realm, Some(block))?.reading.namespace.is_none() {
+            return Ok(false);
+        }
+        for _ in 0..TRIES {
+            let opened = self.open(realm, Some(block))?;
+            let own = opened.node(block).map(|node| node.record).filter(|it| it.stamp != 0);
+            let Some(Record { stamp, mark, .. }) = own else {
+                return self.holder(&opened, block).map_or(Ok(false), |other| {
+                    let (first, last) = (other.first, other.last());
+                    let why = format!(
+                        "{} holds the node ids {first}..={last} as one block; name exactly that \
+                         block: `idgen node release {} --yes`",
+                        other.holder,
+                        realm.release_arguments(other.block(), &flag_for(self.server().place()))
+                    );
+                    Err(self.namespaces.failed("release a node id", why))
+                });
+            };
+            let update = Update {
+                incarnation: opened.incarnation.token,
+                block,
+                read: (stamp, mark),
+                write: (0, mark),
+                not_before: UnixTime::EPOCH,
+            };
+            // The update is refused if the holder has renewed its window since the record was read.
+            if self.server().update(realm.namespace(), update)?.is_some() {
+                return Ok(true);
+            }
+        }
+        Err(self.namespaces.failed("release a node id", "its holder keeps renewing; try again"))
+    }
+
+    /// Takes the block that this process held on the server from which the fleet has moved. Returns
+    /// `None` if another process has it here, or if it lies outside the range.
+    pub(crate) fn resume(
+        &self,
+        realm: &Realm,
+        block: Block,
+    ) -> Result<Option<Box<dyn Hold>>, StoreError> {
+        // The node ids and the margins depend on the configuration.
+        learn_origin(self, realm.namespace())?;
+        let here = Holder::here().to_string();
+        for _ in 0..TRIES {
+            let opened = self.open(realm, Some(block))?;
+            let is_taken = self.holder(&opened, block).is_some_and(|node| node.holder != here);
+            if is_taken || !opened.granted.contains(block) {
+                return Ok(None);
+            }
+            if let Some(hold) = self.take(realm, &opened, block)? {
+                return guarded(self.clone(), realm, realm.namespace(), false, || {
+                    Ok(Box::new(hold))
+                })
+                .map(Some);
+            }
+        }
+        Err(self.namespaces.contended())
+    }
+
+    fn take_wanted(
+        &self,
+        realm: &Realm,
+        wanted: Wanted,
+        events: &dyn Fn(Event),
+    ) -> Result<Box<dyn Hold>, StoreError> {
+        let clock = self.server().clock();
+        let begun = clock.monotonic();
+        let only = match wanted {
+            Wanted::This(block) => Some(block),
+            Wanted::Any { .. } => None,
+        };
+        let mut opened = self.open_patiently(realm, only)?;
+        self.check_reserve_is_named()?;
+        for lost in 0..ATTEMPTS {
+            let begins = opened.incarnation.begins(realm, &opened.margins);
+            if realm.tick_at(opened.now).is_some_and(|now| now < begins) {
+                let begins = realm.dated(begins).time;
+                if let (Some(_), Some(begins)) = (self.leases, begins) {
+                    let why = format!(
+                        "is new or may have lost writes, so its reserve begins at {begins}"
+                    );
+                    return Err(StoreError::fleet(self.server().place(), why));
+                }
+                events(Event::NewStore { begins });
+            }
+            let block = self.choose(realm, &opened, wanted, lost)?;
+            if let Some(hold) = self.take(realm, &opened, block)? {
+                events(Event::Acquired { block, term: hold.term() });
+                return Ok(Box::new(hold));
+            }
+            if clock.monotonic().saturating_sub(begun) > TAKE_WITHIN {
+                break;
+            }
+            // Read only the records that overlap the block again. Reading them all would overload
+            // the server when many clients start at once. Stale records are harmless: the server
+            // refuses an acquisition if a record has changed since it was read.
+            let known = core::mem::replace(&mut opened, self.open(realm, Some(block))?).nodes;
+            opened.nodes.extend(known.into_iter().filter(|node| !node.block().overlaps(block)));
+        }
+        let why = "other clients took every free node id first; try again later";
+        Err(self.namespaces.failed("take a node id", why))
+    }
+
+    /// Like `open`, but waits for the end of a move to this server.
+    fn open_patiently(&self, realm: &Realm, block: Option<Block>) -> Result<Opened, StoreError> {
+        match self.open(realm, block) {
+            Err(StoreError::Fleet { .. }) => {}
+            opened => return opened,
+        }
+        for _ in 0..LOOKS_AT_START {
+            if !matches!(self.fleet()?.door, Door::Arriving { .. }) {
+                break;
+            }
+            self.server().clock().wait(LOOK_EVERY);
+        }
+        self.open(realm, block)
+    }
+
+    /// The record of a live holder that overlaps `block`.
+    fn holder<'a>(&self, opened: &'a Opened, block: Block) -> Option<&'a Node> {
+        opened.nodes.iter().find(|node| node.block().overlaps(block) && self.is_held(opened, node))
+    }
+
+    fn is_held(&self, opened: &Opened, node: &Node) -> bool {
+        !node.record.is_free(opened.now, self.terms.time_to_live)
+    }
+
+    /// The node id at which the search for a free block begins.
+    ///
+    /// It is random, so that clients that start together rarely choose the same block. But it lies
+    /// in an aligned stretch around the present holders, so that large blocks stay free. The stretch
+    /// grows with the number of holders, and with each attempt that was lost to another client.
+    fn first_to_try(&self, opened: &Opened, bits: u32, lost: u32) -> Result<u64, StoreError> {
+        let (random, nodes) = (self.server().random()?, &opened.granted.nodes);
+        let held = opened.nodes.iter().filter(|node| self.is_held(opened, node));
+        let blocks = (2 * held.clone().count() as u64).max(SMALLEST_STRETCH).next_power_of_two();
+        let stretch = blocks.saturating_mul(1 << (bits + lost).min(63));
+        let last = nodes.end() - nodes.start();
+        if stretch > last {
+            return Ok(random);
+        }
+        // Without a holder, all clients agree on a place by the namespace's random token.
+        let by_token = nodes.start() + opened.incarnation.token % last;
+        let anchor = held.map(|node| node.first).min().unwrap_or(by_token);
+        Ok(anchor - anchor % stretch + random % stretch)
+    }
+
+    /// Chooses the block to take, after `lost` attempts that other clients have won.
+    fn choose(
+        &self,
+        realm: &Realm,
+        opened: &Opened,
+        wanted: Wanted,
+        lost: u32,
+    ) -> Result<Block, StoreError> {
+        let (namespace, place) = (realm.namespace(), self.server().place());
+        match wanted {
+            Wanted::This(block) => {
+                opened.granted.check(block)?;
+                let takes_over =
+                    self.terms.takes_over && !self.memory().replaced_in.contains(&namespace);
+                let Some(node) = self.holder(opened, block).filter(|_| !takes_over) else {
+                    return Ok(block);
+                };
+                let Holder { host, process } = Holder::read(&node.holder);
+                let (what, place) = (block.to_string(), format!("{place} of {host}"));
+                Err(StoreError::Held { what, namespace, process, place })
+            }
+            Wanted::Any { bits } => {
+                let begins = opened.incarnation.begins(realm, &opened.margins);
+                let due = realm.tick_at(opened.now).unwrap_or(u64::MAX).max(begins);
+                let mark = |block: Block| {
+                    let overlapping = opened.nodes.iter().filter(|it| it.block().overlaps(block));
+                    let mark = overlapping.map(|node| node.record.mark).max().unwrap_or(0);
+                    // A window of the reserve is too long to wait for.
+                    Some(mark).filter(|&mark| mark <= due || self.leases.is_none())
+                };
+                let first = self.first_to_try(opened, bits, lost)?;
+                let order = Order::within(realm, bits, first, &opened.granted.nodes);
+                let search = |is_in_the_way: &dyn Fn(&Node) -> bool| {
+                    take_any(order.clone(), due, mark, |block| {
+                        let mut others =
+                            opened.nodes.iter().filter(|it| it.block().overlaps(block));
+                        let holder =
+                            others.find(|it| self.is_held(opened, it) && is_in_the_way(it));
+                        Ok::<_, StoreError>(holder.map_or(Ok(block), |it| Err(it.block())))
+                    })
+                };
+                let free = match search(&|_| true)? {
+                    None => search(&|node| !has_lapsed(realm, node, opened.now))?,
+                    free => free,
+                };
+                free.ok_or_else(|| opened.granted.none_free(realm, bits, 0, place))
+            }
+        }
+    }
+
+    /// Tries to take `block`, which was free when the records in `opened` were read. Returns `None`
+    /// if the records on the server have changed since then.
+    fn take(
+        &self,
+        realm: &Realm,
+        opened: &Opened,
+        block: Block,
+    ) -> Result<Option<RemoteHold>, StoreError> {
+        let stamp = self.server().random()?;
+        let (margins, incarnation) = (opened.margins, opened.incarnation.clone());
+        let records = opened.nodes.iter().map(|node| (node.block(), node.record));
+        let acquisition = Acquisition::new(realm, &margins, &incarnation, block, stamp, records);
+        let holding = Holding::new(*realm, margins, incarnation, &acquisition);
+        let (term, holder) = (acquisition.term, Holder::here().to_string());
+        let now = match self.server().acquire(realm.namespace(), acquisition, holder) {
+            Ok(Some(now)) => now,
+            Ok(None) => return Ok(None),
+            Err(fault) => {
+                // The request may have succeeded although its answer was lost. Check the record.
+                let Ok(again) = self.open(realm, Some(block)) else { return Err(fault) };
+                if again.node(block).is_none_or(|node| node.record.stamp != stamp) {
+                    return Err(fault);
+                }
+                again.now
+            }
+        };
+        // Give the holder the margins from the namespace's record, and not this client's own, which
+        // can differ. If the server loses the record, the holder will recreate it with the same
+        // margins.
+        let mut client = self.clone();
+        client.terms.margins = margins;
+        Ok(Some(RemoteHold::new(client, *realm, (block, term), holding, now)))
+    }
+}
+
+/// Whether a holder has let its window end, and has been silent since before that. It has probably
+/// ended without a release. If it is alive, it takes another node id.
+fn has_lapsed(realm: &Realm, node: &Node, now: UnixTime) -> bool {
+    realm.dated(node.record.mark).time.is_some_and(|end| node.record.written < end && end < now)
+}
+
+impl Store for Client {
+    fn acquire(
+        &self,
+        realm: &Realm,
+        wanted: Wanted,
+        events: &dyn Fn(Event),
+    ) -> Result<Box<dyn Hold>, StoreError> {
+        let take = || self.take_wanted(realm, wanted, events);
+        guarded(self.clone(), realm, self.usual_namespace(realm), false, take)
+    }
+
+    fn nodes(&self, realm: &Realm) -> Result<Vec<NodeState>, StoreError> {
+        let reading = self.read(realm, None)?.reading;
+        let is_held = |node: &&Node| !node.record.is_free(reading.now, self.terms.time_to_live);
+        let state = |node: &Node| {
+            let block = node.block();
+            let held = reading.nodes.iter().filter(is_held).filter(|it| it.block().overlaps(block));
+            let mut state = NodeState::new(block);
+            (state.term, state.mark) = (node.record.term, node.record.mark);
+            state.written = Some(node.record.written);
+            if let Some(held) = held.min_by_key(|it| (it.block() != block, it.block())) {
+                let Holder { host, process } = Holder::read(&held.holder);
+                (state.holder, state.process, state.host) =
+                    (Some(held.block()), process, Some(host));
+            }
+            state
+        };
+        let mut nodes: Vec<_> = reading.nodes.iter().map(state).collect();
+        nodes.sort_unstable_by_key(|node| (node.block.first(), node.block.bits()));
+        Ok(nodes)
+    }
+
+    fn longest_window(&self) -> Duration {
+        self.longest()
+    }
+
+    fn longest_start(&self) -> Duration {
+        let Margins { max_skew, server_skew, .. } = self.terms.margins;
+        // In a new namespace, the first ids are delayed by
+        // `longest_window + max_skew + server_skew`, on the server's clock. Add another `max_skew`,
+        // because this machine waits by its own clock, which can be that much behind the server's.
+        // The client that recorded the loss may have had a clock that is ahead, too.
+        self.longest() + 2 * max_skew + server_skew + CLOCKS_AGREE_WITHIN
+    }
+
+    fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {
+        self.known_reserve(realm)
+    }
+
+    fn changes(&self) -> Option<&dyn Changes> {
+        Some(self)
+    }
+}

@@ -11,6 +11,19 @@ mod on_thread;
 pub(crate) mod rest;
 mod start;
 mod stock;
+mod switch;
+mod tenancy;
 pub(crate) mod timer;
 #[cfg(feature = "tracing")]
 mod trace;
+
+/// What the switch is built on. Its test under loom has a module of this name too.
+mod sync {
+    pub(super) use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering, fence};
+    pub(super) use std::sync::{Mutex, MutexGuard};
+
+    pub(super) use idgen_core::restore::era;
+
+    pub(super) use crate::rules::list::List;
+    pub(super) use crate::rules::process::{PerProcess, lock};
+}

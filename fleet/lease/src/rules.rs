@@ -8,7 +8,7 @@ pub(crate) mod error;
 pub(crate) mod fleet_record;
 pub mod grant;
 pub(crate) mod health;
-pub(crate) mod interned;
+pub(crate) mod list;
 pub(crate) mod margins;
 pub(crate) mod node;
 pub(crate) mod nodes;

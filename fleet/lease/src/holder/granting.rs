@@ -1,82 +1,112 @@
-//! Builds a generator for a leased node id, and gives it windows.
+//! Takes node ids, and finds or builds their generators.
 
 use std::sync::Arc;
-use std::sync::atomic::{Ordering, fence};
 
 use idgen_core::catalog::Settings;
 use idgen_core::generator::{BuildError, ErasedGenerator, Start};
-use idgen_core::{Scheme, Window, WindowError, Windowed, restore};
+use idgen_core::{Name, Scheme, Windowed};
+use idgen_fork::generation;
 
-use crate::{Ask, Block};
+use super::switch::{Switch, Track};
+use crate::{Ask, Block, Event, Hold, Lease, LeaseError, Realm, Store, StoreError, Wanted};
 
-/// Builds a generator from settings.
-pub(crate) type Make<G> = Arc<dyn Fn(&Settings) -> Result<G, BuildError> + Send + Sync>;
+/// A lease with this many generators prefers their node ids, so that its memory stays flat.
+pub(crate) const MANY: usize = 8;
 
-/// Builds a generator of any scheme from settings.
-pub(crate) type MakeAny<G> = Arc<dyn Fn(&Scheme, &Settings) -> Result<G, BuildError> + Send + Sync>;
+/// Builds a generator from a scheme and settings.
+pub(crate) type Make<G> = Arc<dyn Fn(&Scheme, &Settings) -> Result<G, BuildError> + Send + Sync>;
 
-/// Builds the generators of a lease.
-pub(crate) struct Maker<G> {
+/// The generators of a lease.
+pub(crate) struct Lines<G> {
     pub(crate) make: Make<G>,
-    /// `None` if the scheme is compiled in.
-    any: Option<MakeAny<G>>,
+    pub(crate) switch: Switch<Built<G>>,
 }
 
-impl<G: 'static> Maker<G> {
-    pub(crate) const fn fixed(make: Make<G>) -> Self {
-        Self { make, any: None }
-    }
-
-    pub(crate) fn any(any: MakeAny<G>, scheme: Scheme) -> Self {
-        let make = Arc::clone(&any);
-        Self { make: Arc::new(move |settings| make(&scheme, settings)), any: Some(any) }
-    }
-
-    /// The maker for another scheme, if there can be one.
-    pub(crate) fn of(&self, scheme: Scheme) -> Option<Self> {
-        self.any.clone().map(|any| Self::any(any, scheme))
-    }
-}
-
-impl<G> Clone for Maker<G> {
-    fn clone(&self) -> Self {
-        Self { make: Arc::clone(&self.make), any: self.any.clone() }
-    }
-}
-
-/// Builds a generator for this block of node ids. It has no window yet.
-pub(crate) fn build<G>(
-    make: &Make<G>,
-    mut settings: Settings,
+/// A generator for one block of one namespace.
+pub(crate) struct Built<G> {
+    pub(crate) generator: G,
+    pub(crate) namespace: Name,
     block: Block,
-) -> Result<G, BuildError> {
-    (settings.node, settings.start) = (Some(block.first()), Start::Nothing);
-    make(&settings)
+    order: u32,
+    /// The fork generation of the process that built it.
+    pub(crate) born: u64,
 }
 
-/// The part of a leased generator that tracks its position and accepts windows.
-pub(crate) fn line_of(generator: &impl ErasedGenerator) -> &dyn Windowed {
-    match generator.windowed() {
-        Some(line) => line,
-        None => unreachable!("a lease starts only with a generator that has a line"),
+impl<G: ErasedGenerator> Track for Built<G> {
+    fn line(&self) -> &dyn Windowed {
+        self.generator.windowed().unwrap_or_else(|| unreachable!("`build` has checked it"))
+    }
+
+    fn order(&self) -> u32 {
+        self.order
     }
 }
 
-/// Gives the generator a window that was requested in `era`, unless that era is over.
-pub(crate) fn grant_in_era(
-    line: &dyn Windowed,
-    window: Window,
-    era: u64,
-) -> Result<(), WindowError> {
-    if era == restore::era() {
-        line.grant(window)?;
+impl<G: ErasedGenerator> Lines<G> {
+    pub(crate) fn new(make: Make<G>) -> Self {
+        Self { make, switch: Switch::new() }
     }
-    // Another thread may have noticed a restore just before the grant: see `idgen_fork::restored`.
-    fence(Ordering::SeqCst);
-    if era != restore::era() {
-        line.revoke();
+
+    pub(crate) fn current(&self) -> &Built<G> {
+        self.switch.track(self.switch.current())
     }
-    Ok(())
+
+    pub(crate) fn line(&self, index: usize) -> &dyn Windowed {
+        self.switch.track(index).line()
+    }
+
+    /// Builds a generator for this block of node ids. It has no window yet.
+    pub(crate) fn build(&self, lease: &Lease, block: Block) -> Result<Built<G>, LeaseError> {
+        let (mut settings, scheme) = (lease.settings, lease.realm.scheme());
+        (settings.node, settings.start) = (Some(block.first()), Start::Nothing);
+        let generator = (self.make)(scheme, &settings)?;
+        generator.windowed().ok_or(LeaseError::NoLine { scheme: scheme.name })?;
+        let (namespace, order) = (lease.realm.namespace(), lease.order);
+        Ok(Built { generator, namespace, block, order, born: generation() })
+    }
+
+    /// The index of the generator for this block. Builds one if the process has none.
+    pub(crate) fn index_of(&self, lease: &Lease, block: Block) -> Result<usize, LeaseError> {
+        let found = self.own(lease).find(|(_, built)| built.block == block);
+        found.map_or_else(|| Ok(self.switch.add(self.build(lease, block)?)), |(index, _)| Ok(index))
+    }
+
+    /// The generators that this process has built in the lease's configuration.
+    pub(crate) fn own(&self, lease: &Lease) -> impl Iterator<Item = (usize, &Built<G>)> {
+        let key = (lease.realm.namespace(), generation());
+        self.switch.tracks().filter(move |(_, built)| (built.namespace, built.born) == key)
+    }
+
+    /// Takes a block from the lease's store, or from that of its reserve.
+    pub(crate) fn take(
+        &self,
+        lease: &Lease,
+        (store, realm): (&dyn Store, &Realm),
+        events: &dyn Fn(Event),
+    ) -> Result<Box<dyn Hold>, LeaseError> {
+        if lease.settings.node.is_none() && self.own(lease).count() >= MANY {
+            let nodes = store.nodes(realm)?;
+            for (index, built) in self.own(lease) {
+                let now = realm.scheme().timebase.map_or(u64::MAX, |_| built.line().now());
+                let mut records = nodes.iter().filter(|it| it.block.overlaps(built.block));
+                if self.switch.end(index) <= now
+                    && records.all(|it| it.holder.is_none() && it.mark <= now)
+                    && let Ok(hold) = store.acquire(realm, Wanted::This(built.block), events)
+                {
+                    return Ok(hold);
+                }
+            }
+        }
+        Ok(store.acquire(realm, lease.wanted()?, events)?)
+    }
+}
+
+/// The reason that a lease's health gives for a failed attempt to take a node id.
+pub(crate) fn cause(error: LeaseError) -> Arc<StoreError> {
+    match error {
+        LeaseError::Store(error) => error.into(),
+        error => StoreError::NotStarted { why: error.to_string() }.into(),
+    }
 }
 
 /// Shortens a request for a window so that it does not go beyond the layout's last tick. Returns

@@ -3,13 +3,13 @@
 use core::time::Duration;
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_core::catalog::Settings;
 use idgen_core::succession::Succession;
 use idgen_core::{IdScheme, Scheme, UnixTime};
 
-use crate::rules::configuration::Change;
+use crate::rules::configuration::{Change, Configuration};
+use crate::rules::grant::Reach;
 use crate::rules::store::MAX_START_WAIT;
 use crate::{Event, Idle, Interval, LeaseError, Realm, Store, Wanted, Watch};
 
@@ -68,9 +68,12 @@ pub struct Lease {
     pub(crate) since: Option<UnixTime>,
     /// How long before its first tick the lease requests the first window.
     pub(crate) early: Duration,
-    /// Whether events are left out, because the lease of another configuration is in use. The flag
-    /// guards no other memory.
-    pub(crate) is_quiet: Arc<AtomicBool>,
+    /// Whether events are left out, because another configuration is in use.
+    pub(crate) is_quiet: bool,
+    /// How many changes of configuration the lease has followed.
+    pub(crate) order: u32,
+    /// Whether the generator's layout is compiled in, so that it can follow to no other.
+    pub(crate) is_typed: bool,
 }
 
 impl Lease {
@@ -94,7 +97,9 @@ impl Lease {
             succession: None,
             since: None,
             early: Duration::ZERO,
-            is_quiet: Arc::default(),
+            is_quiet: false,
+            order: 0,
+            is_typed: false,
         }
     }
 
@@ -226,12 +231,26 @@ impl Lease {
         }
     }
 
-    pub(crate) fn set_quiet(&self, is_quiet: bool) {
-        self.is_quiet.store(is_quiet, Ordering::Relaxed);
+    /// The lease in a new configuration, or why the process cannot have it.
+    pub(crate) fn following(&self, new: &Configuration) -> Result<Self, String> {
+        let mut lease =
+            Self { realm: new.realm(&self.realm), order: self.order + 1, ..self.clone() };
+        if let Some(both) = new.succession(self.realm.scheme()).map_err(|it| it.to_string())? {
+            if self.is_typed {
+                return Err("its layout is compiled in".into());
+            }
+            (lease.succession, lease.since) = (Some(both.after(self.since)), Some(both.change()));
+        }
+        Ok(lease)
+    }
+
+    /// How far ahead of the clock a usual window may reach.
+    pub(crate) fn reach(&self) -> Reach {
+        Reach::of(self.realm.scheme().timebase, self.longest_window())
     }
 
     pub(crate) fn report(&self, event: &Event) {
-        if self.is_quiet.load(Ordering::Relaxed) {
+        if self.is_quiet {
             return;
         }
         #[cfg(feature = "tracing")]

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use idgen_core::generator::{ErasedGenerator, Generator};
 use idgen_core::succession::Succession;
 use idgen_core::{FillError, GenerateError, Id, Scheme, Stall};
-use idgen_fork::{Cursor, generation};
+use idgen_fork::Cursor;
 
-use super::keeper::Tenancy;
 use super::rest::Phase;
+use super::tenancy::Tenancy;
 use crate::{Block, Health, ReserveHealth};
 
 /// A generator with a leased node id. It issues ids from windows: ranges of ticks that the lease
@@ -61,7 +61,7 @@ struct End<G: ErasedGenerator + 'static>(Arc<Tenancy<G>>);
 impl<G: ErasedGenerator + 'static> Leased<G> {
     pub(crate) fn new(tenancy: Arc<Tenancy<G>>) -> Self {
         let end = Arc::new(End(Arc::clone(&tenancy)));
-        Self { cursor: Cursor::new(tenancy, Tenancy::usual), end }
+        Self { cursor: Cursor::new(tenancy, Tenancy::generator), end }
     }
 
     /// Returns the block of node ids that this process holds, together with the block's *term*. The
@@ -70,9 +70,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// Returns `None` if the process holds no node id at the moment. The call never blocks.
     #[must_use]
     pub fn held(&self) -> Option<(Block, u64)> {
-        let link = self.tenancy().last();
-        // In a forked child, the inherited node id belongs to the parent.
-        if link.born == generation() && !self.is_closed() { link.held() } else { None }
+        self.tenancy().present().link()?.held().filter(|_| !self.is_closed())
     }
 
     /// Whether windows are renewed.
@@ -112,7 +110,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// [rests](Self::is_resting), this tick can be in the past.
     #[must_use]
     pub fn window_end(&self) -> u64 {
-        self.tenancy().last().end()
+        let (link, switch) = (self.tenancy().present().link(), &self.tenancy().lines.switch);
+        link.map_or_else(|| switch.end(switch.current()), |link| link.end())
     }
 
     /// Returns an id if the generator that was used last has one. Unlike `try_generate_word`, this
@@ -128,14 +127,13 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// Normally a background thread, the keeper, does this each time it wakes. Call this method
     /// regularly if the lease was started without a keeper.
     pub fn keep(&self) {
-        let all = std::iter::successors(Some(self.cursor.owner()), |tenancy| tenancy.successor());
-        all.for_each(|tenancy| tenancy.keep());
+        self.tenancy().keep();
     }
 
     /// The old and the new scheme, if the lease has followed a [change](crate::change) of the layout.
     #[must_use]
     pub fn succession(&self) -> Option<&Succession> {
-        self.tenancy().lease.succession.as_ref()
+        self.tenancy().lease().succession.as_ref()
     }
 
     /// The scheme of an id of this generator, if the layout has changed since the start and the id is
@@ -144,7 +142,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     #[inline]
     #[must_use]
     pub fn later_scheme(&self, word: u128) -> Option<&'static Scheme> {
-        self.cursor.owner().later_scheme(word)
+        self.tenancy().later_scheme(word)
     }
 
     /// Simulates a fork, and returns the child's copy of the generator.
@@ -171,15 +169,13 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// A second call does nothing. In a forked child, the call leaves the parent's lease alone. A
     /// lease with a keeper thread can also be closed in an `atexit` handler.
     pub fn close(&self) {
-        self.cursor.owner().close();
+        self.tenancy().close();
     }
 
     /// Whether the lease was [closed](Self::close) or [abandoned](Self::abandon).
     #[must_use]
     pub fn is_closed(&self) -> bool {
-        let tenancy = self.tenancy();
-        // A lease also ends when its successor takes over, which may have happened just now.
-        tenancy.has_ended() && (tenancy.replacement().is_none() || self.is_closed())
+        self.tenancy().has_ended()
     }
 
     /// Ends the lease as a crash would. The node id is free at once, but the unused ticks of its
@@ -189,16 +185,12 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// waits up to one second for it to finish. For a lease without a keeper thread, the wait has no
     /// limit.
     pub fn abandon(self) {
-        self.cursor.owner().abandon();
+        self.tenancy().abandon();
     }
 
-    /// The lease of the configuration that is in use.
+    #[inline]
     fn tenancy(&self) -> &Arc<Tenancy<G>> {
-        let mut tenancy = self.cursor.owner();
-        while let Some(next) = tenancy.replacement() {
-            tenancy = next;
-        }
-        tenancy
+        self.cursor.owner()
     }
 
     /// The generator that a call tries first.
@@ -241,7 +233,7 @@ impl<G: Generator + ErasedGenerator + 'static> Generator for Leased<G> {
 
 impl<G: ErasedGenerator + 'static> ErasedGenerator for Leased<G> {
     fn scheme(&self) -> &Scheme {
-        self.tenancy().usual().scheme()
+        self.tenancy().generator().scheme()
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
@@ -274,7 +266,7 @@ impl<G: ErasedGenerator + 'static> ErasedGenerator for Leased<G> {
 
 impl<G: ErasedGenerator + 'static> Clone for Leased<G> {
     fn clone(&self) -> Self {
-        let cursor = Cursor::new(Arc::clone(self.cursor.owner()), Tenancy::usual);
+        let cursor = Cursor::new(Arc::clone(self.tenancy()), Tenancy::generator);
         Self { cursor, end: Arc::clone(&self.end) }
     }
 }
@@ -287,6 +279,6 @@ impl<G: ErasedGenerator + 'static> Drop for End<G> {
 
 impl<G: ErasedGenerator + 'static> fmt::Debug for Leased<G> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Leased").field("lease", &self.tenancy().lease).finish_non_exhaustive()
+        f.debug_struct("Leased").field("lease", self.tenancy().lease()).finish_non_exhaustive()
     }
 }

@@ -2,34 +2,32 @@
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError, TryLockError};
+use std::sync::{Mutex, TryLockError};
 
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::generator::ErasedGenerator;
 use idgen_core::{UnixTime, Window, WindowError, Windowed, restore};
 use idgen_fork::generation;
-use once_cell::race::OnceBox;
 
 use super::first_window::wait_for_start;
-use super::granting::{Make, build, grant_in_era, line_of, within_layout};
+use super::granting::{Lines, within_layout};
 use super::interval::Progress;
 use super::rest::Activity;
-use super::stock::Reserve;
+use super::switch::{Track, Turn};
 use crate::rules::grant::{Reach, Refusal};
+use crate::rules::process::lock;
 use crate::{Ask, Block, Event, Hold, Interval, Lease, LeaseError, StoreError};
 
 /// The greatest factor by which an [`Interval::Count`] may grow.
 const GROWTH: u64 = 64;
 
-/// A generator together with its leased node id, which never changes.
-///
-/// Links form a chain. The next link takes over when this link can issue no more ids, which happens
-/// in a forked child, in a restored snapshot, or when the node id is lost.
-pub(crate) struct Link<G> {
-    pub(crate) generator: G,
-    /// The value of `idgen_fork::generation` when this link was made. If the current value differs,
-    /// this process is a forked child, and the link belongs to its parent.
-    pub(crate) born: u64,
+/// How often a lease begins its start if the node id is lost before the first window.
+const STARTS: u32 = 3;
+
+/// A usual node id that this process has leased. A forked child never sees its parent's links.
+pub(crate) struct Link {
+    /// The generator's index in the switch.
+    pub(crate) index: usize,
     /// The [era](restore::era) in which the current window was requested. In a later era the
     /// process may be one of several copies with this window, so the window is *dropped*: it is
     /// neither used nor given back. Synchronised like `end`.
@@ -39,11 +37,9 @@ pub(crate) struct Link<G> {
     asked_in: AtomicU64,
     /// The store's handle for the node id, or `None` once the node id is released.
     ///
-    /// This mutex can stay locked for a long time, because it is held during calls to the store: by
-    /// the keeper thread when it renews the window, and by a thread that frees the node id. A
-    /// thread that must not block therefore never locks it. A forked child never locks it either,
-    /// because the fork may have copied it in the locked state.
-    hold: Mutex<Option<Box<dyn Hold>>>,
+    /// This mutex is held during calls to the store, so a thread that must not block never locks it.
+    /// It is locked before the switch.
+    pub(crate) hold: Mutex<Option<Box<dyn Hold>>>,
     /// The leased block of node ids, and its term: a number that grows each time the block is
     /// leased.
     held: (Block, u64),
@@ -59,7 +55,7 @@ pub(crate) struct Link<G> {
     /// the lock only report the value, so relaxed ordering suffices.
     end: AtomicU64,
     /// The first tick of the first window.
-    first: u64,
+    pub(crate) first: u64,
     /// The tick to which the generator last jumped because there was a gap between two windows. For
     /// example, if one window ends at 100 and the next starts at 150, this is 150.
     ///
@@ -73,12 +69,33 @@ pub(crate) struct Link<G> {
     longest: u64,
     /// How far ahead of the clock the window may reach.
     reach: Reach,
-    /// The next link in the chain, which replaces this one. It is set by one atomic pointer swap,
-    /// so a child of fork never sees a half-written link.
-    pub(crate) next: OnceBox<Self>,
 }
 
-impl<G: ErasedGenerator> Link<G> {
+impl Link {
+    /// Takes a node id in the lease's namespace, or in a later one if that has ended. Returns the
+    /// lease of that namespace too.
+    pub(crate) fn begin(
+        mut lease: Lease,
+        lines: &Lines<impl ErasedGenerator>,
+        ended: &AtomicBool,
+    ) -> Result<(Lease, Self), LeaseError> {
+        let mut tries = 1..STARTS;
+        loop {
+            match Self::acquire(&lease, lines, 0, false, ended, &drop) {
+                // The store has lost its records while this process waited for its first window.
+                Err(LeaseError::Store(error)) if error.is_lost() && tries.next().is_some() => {}
+                Err(LeaseError::Store(error)) if error.is_replaced() => {
+                    let next =
+                        lease.change().and_then(|it| lease.following(&it.configuration).ok());
+                    lease = next.ok_or(LeaseError::Store(error))?;
+                }
+                link => {
+                    return Ok((Lease { early: Duration::ZERO, is_quiet: false, ..lease }, link?));
+                }
+            }
+        }
+    }
+
     /// Takes a node id, builds a generator, waits until the first window may begin, and requests
     /// that window. The window begins at the tick `from` or later, and the generator gets it from
     /// [`open`](Self::open). `is_restored` says that the previous link has
@@ -95,7 +112,7 @@ impl<G: ErasedGenerator> Link<G> {
     ///   high-water mark (the end of its reserved ticks).
     pub(crate) fn acquire(
         lease: &Lease,
-        make: &Make<G>,
+        lines: &Lines<impl ErasedGenerator>,
         from: u64,
         is_restored: bool,
         ended: &AtomicBool,
@@ -105,13 +122,11 @@ impl<G: ErasedGenerator> Link<G> {
             || if ended.load(Ordering::Relaxed) { Err(LeaseError::Ended) } else { Ok(()) };
         is_wanted()?;
         let (born, era) = (generation(), restore::era());
-        let report = |event| lease.report(&event);
-        let mut hold = lease.store.acquire(&lease.realm, lease.wanted()?, &report)?;
+        let mut hold = lines.take(lease, (&lease.store, &lease.realm), &|it| lease.report(&it))?;
         is_wanted()?;
-        let generator = build(make, lease.settings, hold.block())?;
-        let scheme = lease.realm.scheme();
-        let line = generator.windowed().ok_or(LeaseError::NoLine { scheme: scheme.name })?;
-        let reach = Reach::of(lease.realm.scheme().timebase, lease.longest_window());
+        let index = lines.index_of(lease, hold.block())?;
+        let (line, from, reach) =
+            (lines.line(index), from.max(lines.switch.end(index)), lease.reach());
         let (interval, longest) = intervals(lease, line, reach)?;
         if is_restored {
             catch_up_with_store(line, &*hold, reach);
@@ -138,8 +153,7 @@ impl<G: ErasedGenerator> Link<G> {
             first,
             moved_to: AtomicU64::new(0),
             rest_period: hold.rest_period(),
-            generator,
-            born,
+            index,
             era: AtomicU64::new(era),
             asked_in: AtomicU64::new(0),
             held: (hold.block(), hold.term()),
@@ -148,80 +162,24 @@ impl<G: ErasedGenerator> Link<G> {
             interval: AtomicU64::new(interval),
             longest,
             reach,
-            next: OnceBox::new(),
         })
     }
 
-    /// Gives the generator its first window, without the ticks before `floor`.
-    pub(crate) fn open(&self, floor: u64) -> Result<(), WindowError> {
-        self.line().watch_for_restore();
-        let window = Window::new(self.first.max(floor), self.end());
-        window.map_or(Ok(()), |window| grant_in_era(self.line(), window, self.era()))
-    }
-
-    /// Simulates a fork, and returns the child's link. Its generator continues where this link's
-    /// generator stands, but has no window and holds no node id. Returns `None` if this link has
-    /// given up its node id.
-    #[cfg(feature = "simulation")]
-    pub(crate) fn forked(&self, lease: &Lease, make: &Make<G>) -> Option<Result<Self, LeaseError>> {
-        let (block, _) = self.held()?;
-        Some(build(make, lease.settings, block).map_err(LeaseError::from).map(|generator| {
-            let copy = Self {
-                end: AtomicU64::new(self.end()),
-                first: self.first,
-                moved_to: AtomicU64::new(0),
-                rest_period: None,
-                generator,
-                born: self.born.wrapping_sub(1), // in another process
-                era: AtomicU64::new(restore::era()),
-                asked_in: AtomicU64::new(0),
-                hold: Mutex::new(None),
-                held: self.held,
-                abandoned: AtomicBool::new(true),
-                interval: AtomicU64::new(self.interval()),
-                longest: self.longest,
-                reach: self.reach,
-                next: OnceBox::new(),
-            };
-            let reached = self.line().reached();
-            if let Ok(window) = Window::new(reached, reached.saturating_add(1))
-                && copy.line().grant(window).is_ok()
-            {
-                copy.line().revoke();
-            }
-            copy
-        }))
-    }
-
-    /// The part of the generator that tracks its position and accepts windows.
-    pub(crate) fn line(&self) -> &dyn Windowed {
-        line_of(&self.generator)
-    }
-
-    /// Renews the window if half of it is used up.
-    pub(crate) fn renew(
-        &self,
-        lease: &Lease,
-        reserve: &Reserve<G>,
-        ended: &AtomicBool,
-    ) -> Result<(), StoreError> {
-        // The event callback may call into the lease, so no lock is held while it runs.
-        if let Some(window) = self.next_window(reserve, ended)? {
-            lease.report(&Event::Granted { start: window.start(), end: window.end() });
-        }
-        Ok(())
+    /// Makes the generator the current one, with its first window.
+    pub(crate) fn open(&self, turn: &Turn<'_, impl Track>) {
+        turn.open(self.index, self.first..self.end(), self.era());
     }
 
     /// Keeps the node id without renewing the window.
-    pub(crate) fn keep_resting(&self) -> Result<(), StoreError> {
-        self.line().watch_for_restore();
-        self.hold().as_mut().map_or(Ok(()), |hold| hold.keep_resting())
+    pub(crate) fn keep_resting(&self, line: &dyn Windowed) -> Result<(), StoreError> {
+        line.watch_for_restore();
+        lock(&self.hold).as_mut().map_or(Ok(()), |hold| hold.keep_resting())
     }
 
     /// Whether the window was dropped because the process may be a restored snapshot, and no later
     /// window has been granted.
     pub(crate) fn is_dropped(&self) -> bool {
-        self.born == generation() && self.era() != restore::era()
+        self.era() != restore::era()
     }
 
     /// The era in which the current window was requested.
@@ -232,8 +190,7 @@ impl<G: ErasedGenerator> Link<G> {
     /// The generator's progress and the current time, from which the keeper decides whether the
     /// lease is idle. The time comes from the generator's clock, or from the system if the scheme
     /// has no clock.
-    pub(crate) fn activity(&self, lease: &Lease) -> Activity {
-        let line = self.line();
+    pub(crate) fn activity(&self, lease: &Lease, line: &dyn Windowed) -> Activity {
         let now = match lease.realm.scheme().timebase {
             Some(base) => Duration::from_nanos(line.now().saturating_mul(base.tick_nanos())),
             None => SystemClock.monotonic(),
@@ -243,12 +200,11 @@ impl<G: ErasedGenerator> Link<G> {
     }
 
     /// Gets the next window if half of the current window is used up.
-    fn next_window(
+    pub(crate) fn renew(
         &self,
-        reserve: &Reserve<G>,
-        ended: &AtomicBool,
+        lines: &Lines<impl ErasedGenerator>,
     ) -> Result<Option<Window>, StoreError> {
-        let (line, mut hold) = (self.line(), self.hold());
+        let (line, mut hold) = (lines.line(self.index), lock(&self.hold));
         let Some(hold) = hold.as_mut() else { return Ok(None) };
         let (era, end, interval) = (restore::era(), self.end(), self.interval());
         let is_dropped = self.era() != era;
@@ -272,28 +228,13 @@ impl<G: ErasedGenerator> Link<G> {
             // window arrived, or the new window has already expired.
             self.interval.store(self.longest.min(interval.saturating_mul(2)), Ordering::Relaxed);
         }
-        let granted = reserve.hand_back(|floor| {
-            let start = window.start().max(floor);
-            // This call should not fail, because the window fits the layout and comes after the
-            // previous window. If the lease has ended meanwhile, the generator must stay stopped.
-            let grant = |rest| grant_in_era(line, rest, era).is_ok();
-            let granted = ended.load(Ordering::Relaxed)
-                || Window::new(start, window.end()).map_or(true, grant);
-            if granted {
-                self.era.store(era, Ordering::Relaxed);
-                if start > end || is_dropped {
-                    self.moved_to.store(start, Ordering::Relaxed);
-                }
-                self.end.store(window.end(), Ordering::Relaxed);
-            }
-            granted
-        });
-        Ok(granted.then_some(window))
-    }
-
-    /// The first tick of the first window.
-    pub(crate) const fn first(&self) -> u64 {
-        self.first
+        let start = lines.switch.turn().open(self.index, window.start()..window.end(), era);
+        if let Some(start) = start.filter(|&start| start > end || is_dropped) {
+            self.moved_to.store(start, Ordering::Relaxed);
+        }
+        self.era.store(era, Ordering::Relaxed);
+        self.end.store(window.end(), Ordering::Relaxed);
+        Ok(Some(window))
     }
 
     /// The first tick after the current window.
@@ -312,12 +253,12 @@ impl<G: ErasedGenerator> Link<G> {
     /// Unlike `release`, this does not give the unused ticks back to the store, because another
     /// process may hold the node id already. If a renewal is in progress, this call blocks until it
     /// has finished.
-    pub(crate) fn abandon(&self) -> u64 {
+    pub(crate) fn abandon(&self, lines: &Lines<impl ErasedGenerator>) -> u64 {
         self.give_up();
-        let mut held = self.hold();
-        self.line().revoke();
+        let mut held = lock(&self.hold);
+        let reached = lines.switch.turn().seal(self.index);
         *held = None;
-        self.line().reached()
+        reached
     }
 
     /// Flags the node id as abandoned, so that none of its ticks are given back.
@@ -332,10 +273,10 @@ impl<G: ErasedGenerator> Link<G> {
 
     /// Gives the unused ticks back to the store, and waits for the disk. Other threads may still be
     /// using the generator.
-    pub(crate) fn release(&self, lease: &Lease) {
+    pub(crate) fn release(&self, lease: &Lease, lines: &Lines<impl ErasedGenerator>) {
         let (reached, hold) = {
-            let mut held = self.hold();
-            let reached = self.line().seal().unwrap_or_else(|| self.end());
+            let mut held = lock(&self.hold);
+            let reached = lines.switch.turn().seal(self.index).max(self.first);
             (reached, held.take().filter(|_| !self.abandoned.swap(true, Ordering::Relaxed)))
         };
         // Another copy of this process may be using a dropped window, so nothing is given back.
@@ -355,11 +296,7 @@ impl<G: ErasedGenerator> Link<G> {
 
     /// Whether the keeper thread is waiting for the store. This call never blocks.
     pub(crate) fn is_renewing(&self) -> bool {
-        self.born == generation() && matches!(self.hold.try_lock(), Err(TryLockError::WouldBlock))
-    }
-
-    pub(crate) fn hold(&self) -> MutexGuard<'_, Option<Box<dyn Hold>>> {
-        self.hold.lock().unwrap_or_else(PoisonError::into_inner)
+        matches!(self.hold.try_lock(), Err(TryLockError::WouldBlock))
     }
 }
 

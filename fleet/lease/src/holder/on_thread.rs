@@ -6,9 +6,11 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 use std::thread::{self, Thread};
+
+use crate::rules::process::lock;
 
 /// Runs a function on a thread of its own. The future is ready when the function has returned.
 ///
@@ -54,10 +56,6 @@ struct State<T> {
     /// What the function returned, or what it panicked with.
     result: Option<Result<T, Box<dyn Any + Send>>>,
     waker: Option<Waker>,
-}
-
-fn lock<T>(state: &Mutex<State<T>>) -> MutexGuard<'_, State<T>> {
-    state.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl<T> Future for OnThread<T> {

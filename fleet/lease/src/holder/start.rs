@@ -7,9 +7,8 @@ use idgen_core::Scheme;
 use idgen_core::catalog::Settings;
 use idgen_core::generator::{BuildError, ErasedGenerator};
 
-use super::granting::Maker;
-use super::keeper::Tenancy;
 use super::on_thread::on_thread;
+use super::tenancy::Tenancy;
 use crate::{Lease, LeaseError, Leased};
 
 impl Lease {
@@ -30,7 +29,7 @@ impl Lease {
         self,
         make: impl Fn(&Settings) -> Result<G, BuildError> + Send + Sync + 'static,
     ) -> Result<Leased<G>, LeaseError> {
-        Tenancy::begin(self, Maker::fixed(Arc::new(make)), &AtomicBool::new(false)).map(Leased::new)
+        Self { is_typed: true, ..self }.start_any(move |_, settings| make(settings))
     }
 
     /// Like [`start`](Self::start), but `make` also gets the scheme. So the lease can follow a
@@ -42,8 +41,7 @@ impl Lease {
         self,
         make: impl Fn(&Scheme, &Settings) -> Result<G, BuildError> + Send + Sync + 'static,
     ) -> Result<Leased<G>, LeaseError> {
-        let maker = Maker::any(Arc::new(make), *self.realm.scheme());
-        Tenancy::begin(self, maker, &AtomicBool::new(false)).map(Leased::new)
+        Tenancy::begin(self, Arc::new(make), &AtomicBool::new(false)).map(Leased::new)
     }
 
     /// [`start`](Self::start) as a future, for asynchronous programs. It runs on its own thread, so
@@ -74,7 +72,7 @@ impl Lease {
         self,
         make: impl Fn(&Settings) -> Result<G, BuildError> + Send + Sync + 'static,
     ) -> Result<Leased<G>, LeaseError> {
-        self.start_on_thread(Maker::fixed(Arc::new(make))).await
+        Self { is_typed: true, ..self }.start_any_async(move |_, settings| make(settings)).await
     }
 
     /// [`start_any`](Self::start_any) as a future, like [`start_async`](Self::start_async).
@@ -85,16 +83,7 @@ impl Lease {
         self,
         make: impl Fn(&Scheme, &Settings) -> Result<G, BuildError> + Send + Sync + 'static,
     ) -> Result<Leased<G>, LeaseError> {
-        let maker = Maker::any(Arc::new(make), *self.realm.scheme());
-        self.start_on_thread(maker).await
-    }
-
-    async fn start_on_thread<G: ErasedGenerator + 'static>(
-        self,
-        maker: Maker<G>,
-    ) -> Result<Leased<G>, LeaseError> {
-        let start =
-            move |is_cancelled: &_| Tenancy::begin(self, maker, is_cancelled).map(Leased::new);
+        let start = move |ended: &_| Tenancy::begin(self, Arc::new(make), ended).map(Leased::new);
         on_thread(start).map_err(LeaseError::Keeper)?.await
     }
 }

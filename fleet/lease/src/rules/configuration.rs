@@ -7,9 +7,9 @@ use core::time::Duration;
 use idgen_core::layout::Layout;
 use idgen_core::succession::{AfterEnd, Predecessor, Succession, SuccessionError};
 use idgen_core::{Name, Scheme, Timebase, UnixTime};
-use once_cell::race::OnceBox;
 use serde::{Deserialize, Serialize};
 
+use super::list::List;
 use crate::{Block, Realm, StoreError};
 
 /// What replaces a namespace at a certain time. It has a namespace of its own, and never changes.
@@ -152,6 +152,12 @@ impl Configuration {
         realm.tick_at(before).map_or(u64::MAX, |tick| tick.saturating_add(1))
     }
 
+    /// How long before the fence a holder may take its new reserve, which makes the change final.
+    /// After an earlier loss, the waits of both namespaces are over by the fence.
+    pub(crate) fn reserve_lead(&self) -> Duration {
+        4 * self.old_wait.max(self.window)
+    }
+
     /// The node ids of `granted` that the configuration keeps. The range may be empty.
     pub(crate) fn share(&self, granted: &RangeInclusive<u64>) -> RangeInclusive<u64> {
         let (first, last) = self.nodes.clone().map_or((0, u64::MAX), RangeInclusive::into_inner);
@@ -218,7 +224,7 @@ impl Change {
 /// A forked child must inherit them: it goes on in its parent's namespace, and only a process that
 /// knows the change can write it back. So this is a list that only grows, and needs no lock.
 #[derive(Debug, Default)]
-pub struct Known(OnceBox<(Change, Self)>);
+pub struct Known(List<Change>);
 
 impl Known {
     /// The change that ends this namespace, in any stage.
@@ -237,18 +243,14 @@ impl Known {
     /// Keeps a change, unless another thread has just read a later state.
     pub(crate) fn remember(&self, change: &Change) {
         let known = self.next(change.configuration.replaces);
-        if known.is_some_and(|known| known == *change || known.rank() > change.rank()) {
-            return;
-        }
-        let (mut end, mut new) = (self, Box::new((change.clone(), Self::default())));
-        while let Err(refused) = end.0.set(new) {
-            (end, new) = (end.0.get().map_or(end, |(_, rest)| rest), refused);
+        if known.is_none_or(|known| known != *change && known.rank() <= change.rank()) {
+            self.0.push(change.clone());
         }
     }
 
     /// Every state that was remembered, the oldest first.
     pub(crate) fn states(&self) -> impl Iterator<Item = &Change> {
-        core::iter::successors(self.0.get(), |(_, rest)| rest.0.get()).map(|(change, _)| change)
+        self.0.iter()
     }
 }
 

@@ -7,9 +7,11 @@
 
 use core::convert::Infallible;
 use core::{fmt, mem};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use idgen_fork::generation;
-use once_cell::race::OnceBox;
+
+use super::list::List;
 
 /// A value that each process creates for itself. A forked child does not see its parent's value.
 ///
@@ -27,25 +29,15 @@ use once_cell::race::OnceBox;
 /// // No thread of the parent can hold the lock here, also in a child that was forked meanwhile.
 /// CONNECTIONS.here().lock().unwrap().push(1);
 /// ```
-pub struct PerProcess<T> {
-    first: OnceBox<Own<T>>,
-}
+pub struct PerProcess<T>(List<Own<T>>);
 
-/// One process's value, as a node in a linked list. A forked child inherits the list, and appends
-/// its own value through `next`.
+/// One process's value. A forked child inherits the list, and appends its own value.
 struct Own<T> {
     /// Identifies the process that made the value, by its fork generation. A forked child has a
     /// greater generation than its parent.
     born: u64,
     /// `None` only while it is dropped.
     value: Option<T>,
-    next: OnceBox<Self>,
-}
-
-impl<T> Own<T> {
-    fn made(value: T) -> Box<Self> {
-        Box::new(Self { born: generation(), value: Some(value), next: OnceBox::new() })
-    }
 }
 
 impl<T> Drop for Own<T> {
@@ -60,13 +52,15 @@ impl<T> PerProcess<T> {
     /// Creates an empty cell.
     #[must_use]
     pub const fn new() -> Self {
-        Self { first: OnceBox::new() }
+        Self(List::new())
     }
 
     /// Creates a cell with a value for the calling process.
     #[must_use]
     pub fn of(value: T) -> Self {
-        Self { first: OnceBox::with_value(Own::made(value)) }
+        let cell = Self::new();
+        cell.0.push(Own { born: generation(), value: Some(value) });
+        cell
     }
 
     /// Returns this process's own value. If there is none yet, `make` creates it.
@@ -74,15 +68,12 @@ impl<T> PerProcess<T> {
     /// # Errors
     /// The error of `make`. The next call tries again.
     pub fn try_here<E>(&self, make: impl Fn() -> Result<T, E>) -> Result<&T, E> {
-        let made = || make().map(Own::made);
-        let mut own = self.first.get_or_try_init(made)?;
-        while own.born != generation() {
-            own = own.next.get_or_try_init(made)?;
-        }
-        match &own.value {
-            Some(value) => Ok(value),
-            None => unreachable!("it is empty only while it is dropped"),
-        }
+        let made = || make().map(|value| Own { born: generation(), value: Some(value) });
+        let own = self.0.find_or_push(|own| own.born == generation(), made)?;
+        Ok(own
+            .value
+            .as_ref()
+            .unwrap_or_else(|| unreachable!("it is empty only while it is dropped")))
     }
 }
 
@@ -105,6 +96,11 @@ impl<T> fmt::Debug for PerProcess<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("PerProcess").finish_non_exhaustive()
     }
+}
+
+/// Locks a mutex whose data stays valid if a thread panics.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(all(test, unix))]

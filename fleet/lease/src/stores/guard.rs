@@ -90,7 +90,9 @@ impl Fences {
         self.looked = store.wall();
         let (mut origins, mut namespace) = (Vec::new(), self.namespace);
         while let Some(origin) = configuration(store, namespace)? {
-            origins.push(make_final(store, &origin)?);
+            let is_reserve = self.realm.namespace() != self.namespace;
+            let lead = if is_reserve { origin.reserve_lead() } else { origin.window };
+            origins.push(make_final(store, &origin, lead)?);
             namespace = origin.replaces;
         }
         if origins != self.origins {
@@ -164,8 +166,13 @@ impl Fences {
     }
 }
 
-/// Makes sure that the change to this configuration cannot be aborted any more.
-fn make_final(store: &dyn Records, wanted: &Configuration) -> Result<Change, StoreError> {
+/// Makes sure that the change to this configuration cannot be aborted any more. Fails if its fence is
+/// more than `lead` away.
+fn make_final(
+    store: &dyn Records,
+    wanted: &Configuration,
+    lead: Duration,
+) -> Result<Change, StoreError> {
     let Configuration { number, replaces, at, .. } = *wanted;
     let refuse = |why: String| {
         StoreError::fleet(
@@ -179,7 +186,7 @@ fn make_final(store: &dyn Records, wanted: &Configuration) -> Result<Change, Sto
             Some(Stage::Committed) => {}
             _ => return Err(refuse("but it is not committed; use the earlier settings".into())),
         }
-        if store.wall() < before(at, wanted.window) {
+        if store.wall() < before(at, lead) {
             return Err(refuse(format!(
                 "which begins at {at}; use the earlier settings until then"
             )));

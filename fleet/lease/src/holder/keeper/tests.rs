@@ -1,4 +1,4 @@
-use std::sync::{Mutex, Weak};
+use std::sync::{Mutex, Weak, mpsc};
 
 use idgen_core::catalog::Settings;
 use idgen_core::clock::{Clock, ScriptedClock};
@@ -8,12 +8,11 @@ use idgen_snowflake::Snowflake;
 use idgen_testkit::{Deadline, in_child};
 
 use super::*;
-use crate::holder::granting::Make;
 use crate::{FileStore, SystemDisk};
 
 fn begun(lease: Lease) -> Arc<Tenancy<Shared<Snowflake>>> {
-    let make = |settings: &_| Builder::<Snowflake>::new().settings(settings).shared();
-    Tenancy::begin(lease, Maker::fixed(Arc::new(make)), &AtomicBool::new(false)).unwrap()
+    let make = |_: &_, settings: &_| Builder::<Snowflake>::new().settings(settings).shared();
+    Tenancy::begin(lease, Arc::new(make), &AtomicBool::new(false)).unwrap()
 }
 
 /// A lease with short windows, so that a test uses many of them. Calls wait long enough for the
@@ -44,7 +43,7 @@ fn the_keeper_that_runs_is_the_one_that_is_woken() {
     }
     let keepers = threads.lock().unwrap()[1..3].to_vec();
     assert_ne!(keepers[0], keepers[1]);
-    let woken = tenancy.process.here().keeper().unwrap();
+    let woken = lock(&tenancy.process.here().keeper).as_ref().unwrap().thread().clone();
     assert_eq!(woken.id(), keepers[1]);
     tenancy.end();
 }
@@ -66,21 +65,9 @@ fn a_child_does_not_wait_for_the_link_that_its_parent_was_setting() {
     let words = thread::scope(|scope| {
         let setting = Arc::clone(&tenancy);
         scope.spawn(move || {
-            setting.first.next.get_or_init(|| {
-                begin.send(()).unwrap();
-                ended.recv().unwrap_err();
-                Box::new(
-                    Link::acquire(
-                        &setting.lease,
-                        &setting.maker.make,
-                        0,
-                        false,
-                        &setting.ended,
-                        &drop,
-                    )
-                    .unwrap(),
-                )
-            });
+            let _turn = setting.lines.switch.turn();
+            begin.send(()).unwrap();
+            ended.recv().unwrap_err();
         });
         begun.recv().unwrap();
         let words = in_child(|| drawn(&tenancy));
@@ -98,7 +85,7 @@ fn a_dropped_generator_gets_no_other_node_id() {
     let folder = tempfile::tempdir().unwrap();
     let (tenancy, events) = dropped_at(&folder, |event| matches!(event, Event::Acquired { .. }));
     tenancy.keep(); // dropped during this call
-    assert!(tenancy.first.next.get().is_none(), "it took another node id");
+    assert!(tenancy.present().link().unwrap().is_abandoned(), "it took another node id");
     tenancy.keep(); // dropped before this call
     let events = events.lock().unwrap();
     assert!(events.len() == 1 && events[0].starts_with("Acquired"), "{events:?}");
@@ -117,10 +104,10 @@ fn a_wait_ends_when_the_generator_is_dropped() {
         observed.fetch_or(matches!(event, Event::Waiting { .. }), Ordering::Relaxed);
     });
     let own_clock = Arc::clone(&clock);
-    let make: Make<Shared<Snowflake, _>> = Arc::new(move |settings| {
+    let make: Make<Shared<Snowflake, _>> = Arc::new(move |_, settings| {
         Builder::<Snowflake>::on(Arc::clone(&own_clock)).settings(settings).shared()
     });
-    let taken = Link::acquire(&lease, &make, 0, false, &ended, &drop);
+    let taken = Link::acquire(&lease, &Lines::new(make), 0, false, &ended, &drop);
     assert!(matches!(taken, Err(LeaseError::Ended)));
     assert!(clock.wall() < UnixTime::from_seconds(1_700_000_060), "it waited on");
 }
@@ -132,10 +119,9 @@ fn a_window_that_comes_after_the_drop_is_given_back() {
     let folder = tempfile::tempdir().unwrap();
     let (tenancy, events) = dropped_at(&folder, |event| matches!(event, Event::Granted { .. }));
     tenancy.keep();
-    assert!(tenancy.first.next.get().is_some());
     let events = events.lock().unwrap();
     assert!(events.last().unwrap().starts_with("Released"), "{events:?}");
-    let nodes = tenancy.lease.store.nodes(&tenancy.lease.realm).unwrap();
+    let nodes = tenancy.lease().store.nodes(&tenancy.lease().realm).unwrap();
     assert!(nodes.iter().all(|node| node.holder.is_none()), "{nodes:?}");
 }
 
@@ -154,10 +140,10 @@ fn the_health_names_the_wait_after_a_lost_node_id() {
             }
         });
     let own_clock = Arc::clone(&clock);
-    let make: Make<Shared<Snowflake, _>> = Arc::new(move |settings| {
+    let make: Make<Shared<Snowflake, _>> = Arc::new(move |_, settings| {
         Builder::<Snowflake>::on(Arc::clone(&own_clock)).settings(settings).shared()
     });
-    let tenancy = Tenancy::begin(lease, Maker::fixed(make), &AtomicBool::new(false)).unwrap();
+    let tenancy = Tenancy::begin(lease, make, &AtomicBool::new(false)).unwrap();
     *kept.lock().unwrap() = Arc::downgrade(&tenancy);
     std::fs::remove_dir_all(folder.path()).unwrap();
     clock.wait(Duration::from_millis(1_500));
@@ -180,11 +166,10 @@ fn a_window_that_comes_after_abandoning_is_not_given_back() {
     let granted = |event: &Event| matches!(event, Event::Granted { .. });
     let (tenancy, events) = ended_at(&folder, granted, Tenancy::abandon);
     tenancy.keep();
-    let next = tenancy.first.next.get().unwrap();
-    assert!(next.is_abandoned() && tenancy.own().all(Link::is_abandoned));
+    assert!(tenancy.present().link().unwrap().is_abandoned());
     let events = events.lock().unwrap();
     assert!(events.last().unwrap().starts_with("Granted"), "{events:?}");
-    let nodes = tenancy.lease.store.nodes(&tenancy.lease.realm).unwrap();
+    let nodes = tenancy.lease().store.nodes(&tenancy.lease().realm).unwrap();
     assert!(nodes.iter().all(|node| node.holder.is_none()), "{nodes:?}");
 }
 
@@ -213,7 +198,7 @@ fn ended_at(
             end(&kept);
         }
     }));
-    tenancy.first.abandon();
+    tenancy.present().link().unwrap().abandon(&tenancy.lines);
     *kept.lock().unwrap() = Some(Arc::downgrade(&tenancy));
     events.lock().unwrap().clear();
     (tenancy, events)
@@ -226,8 +211,8 @@ fn ended_at(
 fn a_child_goes_on_and_tells_its_health_whatever_is_locked() {
     let folder = tempfile::tempdir().unwrap();
     let tenancy = begun(lease(&folder).node(7));
-    let (hold, parent) = (tenancy.first.hold(), tenancy.process.here());
-    let (health, keeper) = (parent.health(), parent.keeper_lock());
+    let (link, parent) = (tenancy.present().link().unwrap(), tenancy.process.here());
+    let (hold, health, keeper) = (lock(&link.hold), lock(&parent.health), lock(&parent.keeper));
     let from_child = in_child(|| {
         tenancy.keep();
         let ids = crate::Leased::new(Arc::clone(&tenancy));

@@ -102,7 +102,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         &self,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<R, GenerateError> {
-        let (mut limit, mut waited) = (self.tenancy().lease.max_wait(), Duration::ZERO);
+        let (mut limit, mut waited) = (self.tenancy().lease().max_wait(), Duration::ZERO);
         let mut extension = Some(self.extension());
         loop {
             let tenancy = self.tenancy();
@@ -134,10 +134,10 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         let tenancy = self.tenancy();
         let (Some(retry), Some(base)) = (stall.retry_tick(), self.scheme().timebase) else {
             // A new window wakes the task. These attempts restart a keeper thread that has ended.
-            return (tenancy.lease.max_wait() / 8).clamp(SLEEPS.0, SLEEPS.1);
+            return (tenancy.lease().max_wait() / 8).clamp(SLEEPS.0, SLEEPS.1);
         };
         // The current tick may be nearly over, so only a part of it counts.
-        let whole = retry.saturating_sub(tenancy.last().line().now()).saturating_sub(1);
+        let whole = retry.saturating_sub(tenancy.line().now()).saturating_sub(1);
         let due =
             Duration::from_nanos(whole.saturating_mul(base.tick_nanos())).max(base.tick() / 4);
         due.max(waited / 4).min(SLEEPS.1)

@@ -6,11 +6,10 @@ use core::time::Duration;
 use idgen_core::clock::Ticks;
 use idgen_core::generator::{ErasedGenerator, Generator, Patience};
 use idgen_core::{FillError, GenerateError, Id, Stall, restore};
-use idgen_fork::generation;
 
 use super::Leased;
 use crate::Idle;
-use crate::holder::keeper::Tenancy;
+use crate::holder::tenancy::Tenancy;
 
 /// How often a stalled generator checks whether a new generator has replaced it, as after a fork.
 const POLL: Duration = Duration::from_millis(1);
@@ -22,9 +21,9 @@ const POLL: Duration = Duration::from_millis(1);
 /// lost time should not make the caller give up.
 const LONGEST_POLL: Duration = Duration::from_millis(10);
 
-/// How often one call turns to the reserve. The turn can pass back to the usual generator, or a slice
-/// can end, before the caller has used it.
-const RESERVE_TRIES: u32 = 3;
+/// How often one call tries the current generator. It can change, or a slice of the reserve can end,
+/// before the caller has used it.
+const TRIES: u32 = 4;
 
 /// The reason given for a stall while a renewal is still waiting for the store.
 const STORE_HANGS: &str =
@@ -38,40 +37,42 @@ const RESTORED: &str = "the process may be a restored snapshot, so it dropped it
 const CLOSED: &str = "the lease was closed; start a new lease for more ids";
 
 impl<G: ErasedGenerator + 'static> Leased<G> {
-    /// Handles a stall by trying the newest generator, which later calls then try first.
-    ///
-    /// A generator is replaced when the process forks, loses its node id, or follows a change of
-    /// configuration. If the usual generator has no window, this method tries the reserve, and wakes
-    /// the keeper thread.
+    /// Handles a stall by trying the switch's current generator, which later calls then try first. If
+    /// that has no window either, turns the switch, and wakes the keeper thread.
     #[cold]
     fn try_successors<R>(
         &self,
         stall: Stall,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<R, Stall> {
-        let first = self.cursor.owner();
-        let has_successor = first.successor().is_some();
+        let has_others = self.tenancy().lines.switch.tracks().nth(1).is_some();
         // A clone that was idle for long may still refer to a layout that has ended since.
-        let is_outdated = has_successor && matches!(stall, Stall::LayoutEnded { .. });
-        if !(is_outdated || matches!(stall, Stall::WindowEnded { .. })) || self.is_closed() {
-            return Err(stall);
+        let may_pass = |stall: &Stall| {
+            matches!(
+                (stall, has_others),
+                (Stall::WindowEnded { .. }, _) | (Stall::LayoutEnded { .. }, true)
+            )
+        };
+        let mut tried = Err(stall);
+        if !may_pass(&stall) || self.is_closed() {
+            return tried;
         }
-        let mut stall = stall;
-        if has_successor || first.first.next.get().is_some() || first.reserve.has_generators() {
-            self.tenancy().hand_over();
-            self.cursor.move_to(Tenancy::usual);
-            match attempt(self.generator()) {
-                Err(ended @ Stall::WindowEnded { .. }) => stall = ended,
-                tried => return tried,
+        for round in 0..if has_others { TRIES } else { 0 } {
+            let has_window = round == 0 || self.tenancy().turn_over(true);
+            self.cursor.move_to(Tenancy::generator);
+            tried = attempt(self.tenancy().generator());
+            match tried.as_ref().is_err_and(may_pass) {
+                false if round == 0 => return tried,
+                true if has_window => {}
+                _ => break,
             }
         }
-        let tried = self.try_reserve(stall, attempt);
         #[cfg(feature = "tracing")]
         if matches!(tried, Err(Stall::WindowEnded { .. })) {
-            self.tenancy().calls.lacks_window(&self.tenancy().lease.realm);
+            self.tenancy().calls.lacks_window(&self.tenancy().lease().realm);
         }
         self.tenancy().rest().interrupt();
-        if self.tenancy().lease.kept {
+        if self.tenancy().lease().kept {
             // If the thread cannot be started, the next call tries again.
             let _ = self.tenancy().start_keeper();
             // Wake the keeper only if renewals are working. If they are failing, making it retry
@@ -81,28 +82,6 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             }
         }
         tried
-    }
-
-    /// Tries the reserve after the usual generator has stalled. Returns that stall if there is none.
-    fn try_reserve<R>(
-        &self,
-        stall: Stall,
-        mut attempt: impl FnMut(&G) -> Result<R, Stall>,
-    ) -> Result<R, Stall> {
-        for _ in 0..RESERVE_TRIES {
-            let mut tried = None;
-            self.cursor.move_to(|tenancy| {
-                let generator = tenancy.stand_in();
-                tried = generator.map(&mut attempt);
-                generator.unwrap_or_else(|| tenancy.usual())
-            });
-            match tried {
-                Some(Err(Stall::WindowEnded { .. })) => {}
-                Some(tried) => return tried,
-                None => break,
-            }
-        }
-        Err(stall)
     }
 
     /// Like `try_successors`, for calls that make only one attempt, such as `try_generate`.
@@ -117,7 +96,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         stall: Stall,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<R, Stall> {
-        let (tried, lease) = (self.try_successors(stall, &mut attempt), &self.tenancy().lease);
+        let (tried, lease) = (self.try_successors(stall, &mut attempt), self.tenancy().lease());
         if matches!(tried, Err(Stall::WindowEnded { .. }))
             && lease.idle == Idle::Auto
             && !self.is_closed()
@@ -125,7 +104,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         {
             self.never_rest();
             self.tenancy().rest().wait_until_awake(lease.max_wait());
-            return attempt(self.tenancy().usual());
+            return attempt(self.tenancy().generator());
         }
         tried
     }
@@ -167,7 +146,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         };
         let mut wait = |most| Patience::new(&ticks, most, name).until(stall, &mut attempt);
         let extension = self.extension();
-        wait(self.tenancy().lease.max_wait())
+        wait(self.tenancy().lease().max_wait())
             .or_else(|error| extension().map_or(Err(error), wait))
             .and_then(|made| made)
             .map_err(|error| self.give_up(error))
@@ -179,10 +158,10 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// A step of the clock can drop the window, and must not make calls fail. So unless the program
     /// has set `max_wait`, the call also waits for the end of a dropped window.
     pub(super) fn extension(&self) -> impl FnOnce() -> Option<Duration> {
-        let (lease, link) = (&self.tenancy().lease, self.tenancy().last());
-        let era = link.era();
+        let period = self.tenancy().present();
+        let (lease, era) = (&period.lease, period.link().map(|link| link.era()));
         move || {
-            let is_dropped = link.born == generation() && era != restore::era();
+            let is_dropped = era.is_some_and(|era| era != restore::era());
             (is_dropped && lease.settings.max_wait.is_none())
                 .then(|| lease.max_wait().saturating_add(lease.longest_window()))
         }
@@ -225,7 +204,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         let error = self.explained(error);
         #[cfg(feature = "tracing")]
         if !self.is_closed() {
-            self.tenancy().calls.failed(&self.tenancy().lease.realm, &error);
+            self.tenancy().calls.failed(&self.tenancy().lease().realm, &error);
         }
         error
     }
@@ -233,11 +212,14 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// If the error is that the window has ended, adds the reason why it was not renewed.
     fn explained(&self, error: GenerateError) -> GenerateError {
         let GenerateError::WindowEnded(ended) = error else { return error };
+        let link = self.tenancy().present().link();
         match self.health().error() {
             _ if self.is_closed() => ended.because(CLOSED).into(),
             Some(why) => ended.because(why.in_short()).into(),
-            None if self.tenancy().last().is_renewing() => ended.because(STORE_HANGS).into(),
-            None if self.held().is_some() && self.tenancy().last().is_dropped() => {
+            None if link.as_ref().is_some_and(|it| it.is_renewing()) => {
+                ended.because(STORE_HANGS).into()
+            }
+            None if link.is_some_and(|it| !it.is_abandoned() && it.is_dropped()) => {
                 ended.because(RESTORED).into()
             }
             None => error,
@@ -254,10 +236,10 @@ struct LastLine<'a, G: ErasedGenerator + 'static>(&'a Leased<G>);
 
 impl<G: ErasedGenerator + 'static> Ticks for LastLine<'_, G> {
     fn now(&self) -> u64 {
-        self.0.tenancy().last().line().now()
+        self.0.tenancy().line().now()
     }
 
     fn wait_for(&self, tick: u64, at_most: Duration) -> Duration {
-        self.0.tenancy().last().line().wait_for(tick, at_most.min(POLL)).min(LONGEST_POLL)
+        self.0.tenancy().line().wait_for(tick, at_most.min(POLL)).min(LONGEST_POLL)
     }
 }

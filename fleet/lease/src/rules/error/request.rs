@@ -7,6 +7,7 @@ use idgen_core::{Name, UnixTime};
 
 use super::Refusal;
 use crate::DatedTick;
+use crate::rules::list::List;
 
 /// Why an operation on a store failed.
 #[derive(Debug, thiserror::Error)]
@@ -262,7 +263,7 @@ impl StoreError {
                 }
                 _ => "windows cannot be recorded; see the health of the lease for the error",
             },
-            Self::Server { place, .. } => crate::rules::interned::interned(&format!(
+            Self::Server { place, .. } => interned(&format!(
                 "{place} grants no window; check the server and the network, and see the health \
                  of the lease; ids will resume when the server recovers"
             )),
@@ -283,9 +284,7 @@ impl StoreError {
                 "the node id was lost to another process, or its folder was removed"
             }
             Self::Held { .. } | Self::NoneFree { .. } => "no node id is free for this process",
-            Self::Moved { .. } | Self::Replaced { .. } => {
-                crate::rules::interned::interned(&self.to_string())
-            }
+            Self::Moved { .. } | Self::Replaced { .. } => interned(&self.to_string()),
             Self::Fleet { .. } => {
                 "the store is in a move, or does not match this fleet; see the health of the lease"
             }
@@ -302,6 +301,12 @@ impl StoreError {
         let path = path.into();
         move |source| Self::Io { doing, path, source }
     }
+}
+
+/// A copy of the text that is never freed. Equal texts share one copy.
+fn interned(text: &str) -> &'static str {
+    static TEXTS: List<String> = List::new();
+    TEXTS.iter().find(|it| *it == text).unwrap_or_else(|| TEXTS.get(TEXTS.push(text.into())))
 }
 
 /// Whether the process or the machine has reached its limit of open files.

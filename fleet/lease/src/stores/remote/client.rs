@@ -2,7 +2,7 @@
 
 use core::time::Duration;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use idgen_core::{Name, UnixTime};
 
@@ -13,6 +13,7 @@ use crate::rules::charter::is_same_space;
 use crate::rules::configuration::{Configuration, Known};
 use crate::rules::fleet_record::{Door, Fleet, FleetId, PLAIN};
 use crate::rules::nodes::{Granted, Nodes};
+use crate::rules::process::lock;
 use crate::rules::records::{Records, amend};
 use crate::rules::reserve::Reserve;
 use crate::rules::shell::flag_for;
@@ -240,7 +241,7 @@ impl Client {
     }
 
     /// The configuration that has this realm, unless it is the first.
-    fn origin(&self, realm: &Realm) -> Option<Configuration> {
+    pub(super) fn origin(&self, realm: &Realm) -> Option<Configuration> {
         self.shared.known.origin(self.usual_namespace(realm)).map(|change| change.configuration)
     }
 
@@ -393,6 +394,6 @@ impl Client {
     }
 
     pub(crate) fn memory(&self) -> MutexGuard<'_, Memory> {
-        self.shared.memory.here().lock().unwrap_or_else(PoisonError::into_inner)
+        lock(self.shared.memory.here())
     }
 }

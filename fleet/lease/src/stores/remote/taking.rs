@@ -118,8 +118,9 @@ impl Client {
         for lost in 0..ATTEMPTS {
             let begins = opened.incarnation.begins(realm, &opened.margins);
             if realm.tick_at(opened.now).is_some_and(|now| now < begins) {
-                let begins = realm.dated(begins).time;
-                if let (Some(_), Some(begins)) = (self.leases, begins) {
+                let (begins, fence) =
+                    (realm.dated(begins).time, self.origin(realm).map(|it| it.at));
+                if let Some(begins) = begins.filter(|_| self.leases.is_some() && begins > fence) {
                     let why = format!(
                         "is new or may have lost writes, so its reserve begins at {begins}"
                     );

@@ -1,0 +1,152 @@
+//! The switch: decides which generator of a lease issues ids.
+//!
+//! A fork, a restored snapshot, a lost node id, the reserve and a vote all end in [`Turn::open`].
+//!
+//! **Invariant:** only the current line has a window. It is sealed before the next one opens, at a
+//! tick that no line of the configuration has used. So ids stay in order.
+//!
+//! `idgen-core/tests/loom/switch.rs` runs this file under loom, on real lines.
+
+use core::ops::Range;
+
+use idgen_core::{Window, Windowed};
+
+use super::sync::Ordering::{Acquire, Relaxed, Release, SeqCst};
+use super::sync::{AtomicBool, AtomicU64, AtomicUsize, List, Mutex, MutexGuard, PerProcess};
+use super::sync::{era, fence, lock};
+
+/// A generator, as the switch sees it.
+pub(crate) trait Track {
+    fn line(&self) -> &dyn Windowed;
+
+    /// Grows with each configuration. Ticks of two configurations cannot be compared.
+    fn order(&self) -> u32;
+}
+
+/// All writes happen under `lock`. The state is in atomics because a forked child must read it,
+/// and may have inherited its parent's lock while that was held.
+pub(crate) struct Switch<T> {
+    /// Callers keep references to the generators, so none is freed. They are used again instead.
+    slots: List<Slot<T>>,
+    /// The index of the current line. Its release store follows the push of the slot, and pairs with
+    /// the acquire load of a caller without the lock.
+    current: AtomicUsize,
+    /// The era in which the current line's window was requested, or 0 if the line is sealed.
+    era: AtomicU64,
+    /// Whether the lease has ended. Without the lock, it only tells threads to stop waiting.
+    pub(crate) is_closed: AtomicBool,
+    lock: PerProcess<Mutex<()>>,
+}
+
+struct Slot<T> {
+    track: T,
+    /// The end of the line's last window.
+    end: AtomicU64,
+    /// The line's first unused tick when it was last sealed.
+    reached: AtomicU64,
+}
+
+/// The right to change the switch. It is never held during a call to the store or to a callback.
+pub(crate) struct Turn<'a, T> {
+    switch: &'a Switch<T>,
+    _lock: MutexGuard<'a, ()>,
+}
+
+impl<T: Track> Switch<T> {
+    /// A switch whose current line will be the first that is added.
+    pub(crate) fn new() -> Self {
+        let (current, era, is_closed) = Default::default();
+        Self { slots: List::new(), current, era, is_closed, lock: PerProcess::new() }
+    }
+
+    /// Adds a line without a window, and returns its index.
+    pub(crate) fn add(&self, track: T) -> usize {
+        self.slots.push(Slot { track, end: AtomicU64::new(0), reached: AtomicU64::new(0) })
+    }
+
+    pub(crate) fn tracks(&self) -> impl Iterator<Item = (usize, &T)> {
+        self.slots.iter().map(|slot| &slot.track).enumerate()
+    }
+
+    pub(crate) fn track(&self, index: usize) -> &T {
+        &self.slots.get(index).track
+    }
+
+    pub(crate) fn current(&self) -> usize {
+        self.current.load(Acquire)
+    }
+
+    /// The tick from which a line can take its next window.
+    pub(crate) fn end(&self, index: usize) -> u64 {
+        self.slots.get(index).end.load(Relaxed)
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.is_closed.load(Relaxed)
+    }
+
+    pub(crate) fn turn(&self) -> Turn<'_, T> {
+        Turn { switch: self, _lock: lock(self.lock.here()) }
+    }
+}
+
+impl<T: Track> Turn<'_, T> {
+    /// Makes a line the current one, and gives it the part of `ticks` that follows all earlier ids.
+    /// The ticks were requested in the era `asked_in`. Returns the first tick, if the line got any.
+    pub(crate) fn open(&self, index: usize, ticks: Range<u64>, asked_in: u64) -> Option<u64> {
+        let (switch, current) = (self.switch, self.switch.current());
+        let Slot { track, end, .. } = switch.slots.get(index);
+        if track.order() < switch.track(current).order() || switch.has_ended() {
+            return None;
+        }
+        if index != current {
+            self.seal(current);
+            switch.current.store(index, Release);
+        }
+        let alike = switch.slots.iter().filter(|slot| slot.track.order() == track.order());
+        let start = alike.map(|slot| slot.reached.load(Relaxed)).fold(ticks.start, u64::max);
+        let window = Window::new(start.max(end.load(Relaxed)), ticks.end).ok()?;
+        track.line().watch_for_restore();
+        if asked_in != era() {
+            return None;
+        }
+        track.line().grant(window).ok()?;
+        end.store(window.end(), Relaxed);
+        switch.era.store(asked_in, Relaxed);
+        // Another thread may have noticed a restore just before the grant: see `idgen_fork::restored`.
+        fence(SeqCst);
+        if asked_in != era() {
+            track.line().revoke();
+        }
+        Some(window.start())
+    }
+
+    /// Stops a line, and returns the first tick that it has not used.
+    pub(crate) fn seal(&self, index: usize) -> u64 {
+        let Slot { track, end, reached } = self.switch.slots.get(index);
+        if self.is_open(index) {
+            reached.store(track.line().seal().unwrap_or_else(|| end.load(Relaxed)), Relaxed);
+            self.switch.era.store(0, Relaxed);
+        }
+        reached.load(Relaxed)
+    }
+
+    /// Stops all ids for good. Returns whether this is the first call.
+    pub(crate) fn close(&self) -> bool {
+        let was_closed = self.switch.is_closed.swap(true, Relaxed);
+        self.seal(self.switch.current());
+        !was_closed
+    }
+
+    /// Whether this line is the current one, and is not sealed.
+    pub(crate) fn is_open(&self, index: usize) -> bool {
+        index == self.switch.current() && self.switch.era.load(Relaxed) != 0
+    }
+
+    /// Whether the current line has ticks left at the tick `now`.
+    pub(crate) fn has_window(&self, now: u64) -> bool {
+        let Slot { track, end, .. } = self.switch.slots.get(self.switch.current());
+        self.switch.era.load(Relaxed) == era()
+            && now.max(track.line().reached()) < end.load(Relaxed)
+    }
+}

@@ -17,6 +17,9 @@ use loom::thread;
 #[path = "../src/clock/ticker/word.rs"]
 mod word;
 
+#[path = "loom/switch.rs"]
+mod switch;
+
 /// Explores all interleavings of the threads with up to three preemptions. More preemptions take
 /// hours, and no known bug needed them.
 fn explore(model: impl Fn() + Sync + Send + 'static) {

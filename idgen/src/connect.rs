@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
-use idgen_core::IdScheme;
 use idgen_core::catalog::Settings;
 use idgen_core::generator::{BuildError, Builder, Shared};
-use idgen_lease::{Lease, LeaseError, Leased};
+use idgen_core::{IdScheme, Scheme};
+use idgen_lease::{Idle, Lease, LeaseError, Leased};
 #[cfg(feature = "store")]
 use idgen_store::RemoteStore;
 
-use crate::Place;
+use crate::{Place, Recipe};
 
 /// Makes a generator whose node id is unique among all processes that use this folder.
 ///
@@ -107,7 +107,7 @@ pub async fn connect_async<S: IdScheme>(address: &str) -> Result<Leased<Shared<S
 }
 
 fn lease<S: IdScheme>(place: Place) -> Result<Lease, LeaseError> {
-    Ok(Lease::of::<S>(place.following()?.node_store()))
+    Ok(place.following()?.lease(Recipe::of(Scheme::of::<S>())).when_idle(Idle::Auto))
 }
 
 fn shared<S: IdScheme>(settings: &Settings) -> Result<Shared<S>, BuildError> {

@@ -20,7 +20,7 @@
 pub use idgen_gossip::{
     Conflict, Gossip, Holding, Member, SECRET_VARIABLE, Settings, Span, Status,
 };
-use idgen_lease::{Idle, Lease, Realm};
+use idgen_lease::Lease;
 
 use crate::{Place, Recipe};
 
@@ -28,13 +28,10 @@ use crate::{Place, Recipe};
 /// [`AnyIds::start`](crate::AnyIds::start). If the place is a folder, the member's log gets the
 /// [`promise`].
 pub fn lease(gossip: &Gossip, recipe: Recipe, place: &Place) -> Lease {
-    let is_folder = place.folder().is_some();
-    if is_folder && recipe.needs_node() {
+    if place.folder().is_some() && recipe.needs_node() {
         gossip.log(&promise(place));
     }
-    Lease::new(Realm::of(recipe.scheme), gossip.store(place.node_store()))
-        .settings(recipe.settings)
-        .when_idle(if is_folder { Idle::Rest } else { Idle::Renew })
+    place.clone().with_gossip(gossip.clone()).lease(recipe)
 }
 
 /// Says among which processes ids are unique, if their node ids come from `place` with gossip.

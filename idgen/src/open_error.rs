@@ -4,7 +4,7 @@ use std::error::Error;
 use std::fmt;
 
 use idgen_core::generator::BuildError;
-use idgen_lease::{LeaseError, StoreError};
+use idgen_lease::{ErrorKind, LeaseError, StoreError};
 
 /// Why [`Ids`](crate::Ids) or [`AnyIds`](crate::AnyIds) could not be opened.
 #[non_exhaustive]
@@ -13,6 +13,17 @@ pub enum OpenError {
     Setting(String),
     /// The generator could not be built, or could not get a node id.
     Lease(LeaseError),
+}
+
+impl OpenError {
+    /// What the caller can do about the error.
+    #[must_use]
+    pub fn kind(&self) -> ErrorKind {
+        match self {
+            Self::Setting(_) => ErrorKind::Invalid,
+            Self::Lease(error) => error.kind(),
+        }
+    }
 }
 
 impl fmt::Display for OpenError {

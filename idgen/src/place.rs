@@ -6,12 +6,12 @@ use std::time::Duration;
 use std::{env, fmt};
 
 use idgen_lease::fleet::Records;
-use idgen_lease::{FileStore, Store, StoreError};
+use idgen_lease::{FileStore, Idle, Lease, Realm, Store, StoreError};
 #[cfg(feature = "store")]
 use idgen_store::{Following, RemoteStore, Source};
 
-use crate::OpenError;
 use crate::state::{STATE_VARIABLE, state_folder};
+use crate::{OpenError, Recipe};
 
 /// The environment variable for the address of the server that all machines share.
 pub const STORE_VARIABLE: &str = "IDGEN_STORE";
@@ -34,6 +34,8 @@ pub struct Place {
     /// `first` with the store of `IDGEN_NEXT_STORE`.
     #[cfg(feature = "store")]
     following: Option<Following>,
+    #[cfg(feature = "gossip")]
+    gossip: Option<idgen_gossip::Gossip>,
 }
 
 /// The store that the process starts with.
@@ -137,7 +139,11 @@ impl Place {
                 "a server takes its window from its address; add window= there".into(),
             )
         })?;
-        Ok(folder.clone().longest_window(window).into())
+        let (first, mut place) = (First::Folder(folder.clone().longest_window(window)), self);
+        place.first = first;
+        #[cfg(feature = "store")]
+        place.following.take();
+        Ok(place)
     }
 
     /// The store in the folder, if the records are in a folder now.
@@ -152,7 +158,26 @@ impl Place {
         }
     }
 
-    /// The store for a [`Lease`](idgen_lease::Lease).
+    /// Puts the place's leases under the watch of a fleet's gossip.
+    #[cfg(feature = "gossip")]
+    #[must_use]
+    pub fn with_gossip(self, gossip: idgen_gossip::Gossip) -> Self {
+        Self { gossip: Some(gossip), ..self }
+    }
+
+    /// The lease for a recipe's generator, with the place's next store and gossip. The library, the
+    /// command and the server all get their leases here.
+    pub fn lease(&self, recipe: Recipe) -> Lease {
+        let store = self.node_store();
+        #[cfg(feature = "gossip")]
+        let store = self.gossip.iter().fold(store, |store, gossip| gossip.store(store));
+        // With either setting, `try_generate` never waits. A folder grants a window in milliseconds, so
+        // an idle process can leave its disk alone. A server may be away when the next id is needed.
+        let idle = if self.folder().is_some() { Idle::Rest } else { Idle::Renew };
+        Lease::new(Realm::of(recipe.scheme), store).settings(recipe.settings).when_idle(idle)
+    }
+
+    /// The store for a [`Lease`].
     #[must_use]
     pub fn node_store(&self) -> Arc<dyn Store> {
         #[cfg(feature = "store")]
@@ -211,6 +236,8 @@ impl Place {
             first,
             #[cfg(feature = "store")]
             following: None,
+            #[cfg(feature = "gossip")]
+            gossip: None,
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use idgen::lease::{LeaseError, StoreError};
+use idgen::lease::ErrorKind;
 use idgen::{GenerateError, OpenError, sequence};
 
 /// What the caller can do about an [`Error`].
@@ -93,26 +93,17 @@ impl std::error::Error for Error {}
 
 impl From<OpenError> for Error {
     fn from(error: OpenError) -> Self {
-        let kind = match &error {
-            OpenError::Lease(LeaseError::Store(error)) => kind_of_store(error),
-            OpenError::Lease(
-                LeaseError::Early { .. } | LeaseError::Keeper(_) | LeaseError::Forked,
-            ) => Kind::Unavailable,
-            _ => Kind::Invalid,
-        };
-        Self::new(kind, error)
+        Self::new(error.kind().into(), error)
     }
 }
 
-fn kind_of_store(error: &StoreError) -> Kind {
-    match error {
-        StoreError::Io { .. }
-        | StoreError::Held { .. }
-        | StoreError::NoneFree { .. }
-        | StoreError::NotStarted { .. }
-        | StoreError::Lost { .. }
-        | StoreError::Server { .. } => Kind::Unavailable,
-        _ => Kind::Refused,
+impl From<ErrorKind> for Kind {
+    fn from(kind: ErrorKind) -> Self {
+        match kind {
+            ErrorKind::Invalid => Self::Invalid,
+            ErrorKind::Unavailable => Self::Unavailable,
+            ErrorKind::Refused => Self::Refused,
+        }
     }
 }
 
@@ -125,12 +116,6 @@ impl From<GenerateError> for Error {
 
 impl From<sequence::Error> for Error {
     fn from(error: sequence::Error) -> Self {
-        use sequence::Error::{BadName, BadValue, NoneFree, Unavailable, Unknown};
-        let kind = match error {
-            BadName { .. } | BadValue { .. } | Unknown { .. } => Kind::Invalid,
-            Unavailable(_) | NoneFree { .. } => Kind::Unavailable,
-            _ => Kind::Refused,
-        };
-        Self::new(kind, error)
+        Self::new(error.kind().into(), error)
     }
 }

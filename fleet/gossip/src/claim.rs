@@ -4,6 +4,7 @@ use core::ops::Range;
 
 use idgen_core::Scheme;
 use idgen_core::layout::Parts;
+use idgen_lease::change::Configuration;
 use idgen_lease::{Block, Realm};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -80,7 +81,8 @@ impl Claim {
 
     /// Whether both claims are about one id space: the same namespace, layout, tick and epoch.
     pub(crate) fn shares_space(&self, other: &Self) -> bool {
-        self.fingerprint == other.fingerprint && self.namespace == other.namespace
+        self.fingerprint == other.fingerprint
+            && first_name(&self.namespace) == first_name(&other.namespace)
     }
 
     /// Whether the claims have a node id of one id space in common.
@@ -92,6 +94,14 @@ impl Claim {
     pub(crate) fn shares_ticks(&self, other: &Self) -> bool {
         self.ticks.start.max(other.ticks.start) < self.ticks.end.min(other.settled)
     }
+}
+
+/// The name of a namespace before its votes, if the name shows it. A vote on the window or the range
+/// changes the namespace, but not the ids.
+pub(crate) fn first_name(namespace: &str) -> &str {
+    Some(Configuration::stem(namespace))
+        .filter(|it| it.len() < Configuration::LONGEST_STEM)
+        .unwrap_or(namespace)
 }
 
 /// Whether two inclusive ranges have a number in common.

@@ -58,6 +58,9 @@ struct Own {
     taken: u64,
     /// The store keeps the block for us at least until this monotonic time.
     confirmed: Duration,
+    /// If the store took the block from a live holder: the end of that holder's ticks, and the
+    /// monotonic time until which it may still announce the block.
+    inherited: Option<(u64, Duration)>,
     /// Whether the lease has let go of the block. A claim that gives way ends before that.
     is_closed: bool,
     /// After the claim has given way: the older member, and the tick at which its claim has ended.
@@ -100,7 +103,15 @@ impl Ledger {
         let (taken, confirmed) = (now.monotonic_micros(), Duration::ZERO);
         self.claims.insert(
             serial,
-            Own { claim, realm, taken, confirmed, is_closed: false, barred_by: None },
+            Own {
+                claim,
+                realm,
+                taken,
+                confirmed,
+                inherited: None,
+                is_closed: false,
+                barred_by: None,
+            },
         );
         self.has_changed = true;
         serial
@@ -109,6 +120,12 @@ impl Ledger {
     /// Records that the store keeps the block until the monotonic time `until`.
     pub(crate) fn confirm(&mut self, serial: u64, until: Duration) {
         self.claims.entry(serial).and_modify(|own| own.confirmed = until);
+    }
+
+    /// Records that the claim replaces a live holder in the same store. Until `until`, the claim is
+    /// announced as unconfirmed, and gives way only to a member with ticks from `begins` on.
+    pub(crate) fn inherit(&mut self, serial: u64, begins: u64, until: Duration) {
+        self.claims.entry(serial).and_modify(|own| own.inherited = Some((begins, until)));
     }
 
     /// Adds a window to a claim, unless the claim has ended.
@@ -167,7 +184,8 @@ impl Ledger {
         let (mut must_ask, mut doubled) = (false, Vec::new());
         for own in self.claims.values_mut().filter(|own| own.claim.shares_nodes(theirs)) {
             let ours = own.announced(now);
-            let both_hold = ours.is_held() && theirs.is_held();
+            let is_rival = own.heir_from(now).is_some_and(|begins| theirs.ticks.end > begins);
+            let both_hold = (ours.is_held() || is_rival && !ours.has_ended()) && theirs.is_held();
             let is_proven = both_hold && asked.is_some_and(|asked| asked > own.taken);
             must_ask |= both_hold && !is_proven;
             if is_proven && seniority(&ours, self.member) > seniority(theirs, member.id) {
@@ -236,13 +254,18 @@ impl Own {
             return Claim { settled: ticks.end, ..self.claim.clone() };
         }
         let has_window = self.realm.tick_at(now.wall).is_some_and(|tick| tick < ticks.end);
-        let is_held = has_window || now.monotonic < self.confirmed;
+        let is_held =
+            (has_window || now.monotonic < self.confirmed) && self.heir_from(now).is_none();
         let passed = self.realm.tick_at(UnixTime::from_nanos(now.wall.as_nanos() - SETTLING));
         Claim {
             settled: passed.unwrap_or(0).clamp(ticks.start, ticks.end),
             state: if is_held { State::Held } else { State::Unconfirmed },
             ..self.claim.clone()
         }
+    }
+
+    fn heir_from(&self, now: Now) -> Option<u64> {
+        self.inherited.filter(|&(_, until)| now.monotonic < until).map(|(begins, _)| begins)
     }
 
     /// The older member, until it has announced the end of its claim and our clock has passed that.

@@ -13,12 +13,12 @@ use std::sync::Arc;
 use idgen_core::Window;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_fork::generation;
-use idgen_lease::change::Changes;
+use idgen_lease::change::{Changes, Configuration};
 use idgen_lease::choice::Order;
 use idgen_lease::{Ask, Block, Event, Hold, NodeState, Realm, ReserveStore};
 use idgen_lease::{Store, StoreError, Wanted};
 
-use crate::claim::{Claim, overlap};
+use crate::claim::{Claim, first_name, overlap};
 use crate::running::Running;
 
 /// The pause between two checks while a lease waits for the fleet.
@@ -76,7 +76,23 @@ impl Witnessed {
 
     /// The claim that this block would be, for comparisons.
     fn draft(&self, realm: &Realm, block: Block) -> Claim {
-        Claim::new(0, self.reserve_of.as_ref().unwrap_or(realm), block, 0)
+        Claim::new(0, &self.owner(realm), block, 0)
+    }
+
+    /// The realm that a claim names. If a vote has cut the namespace's name, that is the whole name.
+    fn owner(&self, realm: &Realm) -> Realm {
+        let realm = self.reserve_of.unwrap_or(*realm);
+        let (name, scheme) = (realm.namespace(), realm.scheme().name);
+        // A successor layout has the name of its namespace, also in a process that knows no vote.
+        let first = match self.store.changes() {
+            _ if Configuration::stem(scheme.as_str()) != scheme.as_str() => scheme,
+            changes => changes.map_or(name, |it| it.known().first_namespace(name)),
+        };
+        if first_name(name.as_str()) == first_name(first.as_str()) {
+            realm
+        } else {
+            realm.named(first)
+        }
     }
 
     /// Takes the store's own choice, or the next free block that no member announces. If there is
@@ -152,12 +168,17 @@ impl Witnessed {
         realm: &Realm,
         hold: Box<dyn Hold>,
     ) -> Result<WitnessedHold, StoreError> {
-        let (block, owner) = (hold.block(), self.reserve_of.unwrap_or(*realm));
+        let (block, owner) = (hold.block(), self.owner(realm));
         let first_window = self.store.longest_start() + SLACK;
         self.check_not_barred(running, realm, block)?;
         let serial = running.with(|protocol, now| {
             let serial = protocol.ledger.begin(owner, block, self.reserve_of.is_some(), now);
             protocol.ledger.confirm(serial, now.monotonic + first_window);
+            if hold.was_taken_over() {
+                let unaware =
+                    first_window.max(hold.rest_period().unwrap_or_default() * 3 / 2 + SLACK);
+                protocol.ledger.inherit(serial, hold.begins(), now.monotonic + unaware);
+            }
             protocol.advance(now);
             serial
         });

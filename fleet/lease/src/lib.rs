@@ -83,6 +83,7 @@ pub use rules::error::{LeaseError, StoreError};
 pub use rules::health::{Event, Health, ReserveHealth, Watch};
 pub use rules::process::PerProcess;
 pub use rules::realm::{Block, Realm};
+pub use rules::remedy::{ErrorKind, Remedy};
 pub use rules::store::{Ask, Hold, NodeState, ReserveStore, Store, Wanted};
 pub use rules::{choice, grant, password, shell};
 #[cfg(feature = "conformance")]

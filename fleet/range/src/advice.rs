@@ -1,44 +1,76 @@
-//! Completes the commands that error messages advise, so that an operator can paste them.
+//! The ways out of an error, as values and as commands that an operator can paste.
 
 use idgen_lease::shell::quoted;
+use idgen_lease::{ErrorKind, Remedy, StoreError};
 
-/// Adds the name and the store to each `idgen` command that `message` has in backticks.
-pub(crate) fn completed(message: &str, name: &str, flag: &str, place: &str) -> String {
-    let (is_like_flag, name, place) = (name.starts_with('-'), quoted(name), quoted(place));
-    let mut parts = message.split("`idgen ");
-    let mut text = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let (command, rest) = part.split_once('`').unwrap_or((part, ""));
-        let words: Vec<_> = command.splitn(3, ' ').collect();
-        let command = match words[..] {
-            ["sequence", verb @ ("set" | "create"), ..] => {
-                let number = if verb == "set" { " N" } else { "" };
-                let flags = words.get(2).map(|flags| format!(" {flags}")).unwrap_or_default();
-                match is_like_flag {
-                    true => format!("sequence {verb}{flags} {flag} {place} -- {name}{number}"),
-                    false => format!("sequence {verb} {name}{number}{flags} {flag} {place}"),
-                }
+use crate::error::{Error, Loss, Site};
+
+impl Error {
+    /// What the caller can do about the error.
+    #[must_use]
+    pub fn kind(&self) -> ErrorKind {
+        match self {
+            Self::BadName { .. } | Self::BadValue { .. } | Self::Unknown { .. } => {
+                ErrorKind::Invalid
             }
-            ["sequence", ..] => format!("{command} {flag} {place}"),
-            _ => command.strip_suffix(" URL").map_or(command.into(), |to| format!("{to} {place}")),
-        };
-        text.extend(["`idgen ", &command, "`", rest]);
+            Self::Unavailable(cause) => {
+                cause.downcast_ref().map_or(ErrorKind::Unavailable, StoreError::kind)
+            }
+            Self::NoneFree { .. } => ErrorKind::Unavailable,
+            _ => ErrorKind::Refused,
+        }
     }
-    text
+
+    /// The steps that the message advises, the one that is always safe first.
+    #[must_use]
+    pub fn ways_out(&self) -> Vec<Remedy> {
+        match self.clone() {
+            Self::Unknown { name } => vec![Remedy::Create(name)],
+            Self::Stopped { name, loss } | Self::TooLow { name, loss } => match loss {
+                Loss::NewIncarnation => vec![Remedy::Set(name), Remedy::Resume],
+                Loss::PossiblyForgotten => vec![Remedy::Set(name), Remedy::Confirm],
+                _ => vec![Remedy::Set(name)],
+            },
+            Self::Exists { name }
+            | Self::WiderStride { name, .. }
+            | Self::InFolder { name, .. } => vec![Remedy::Set(name)],
+            Self::Moved => vec![Remedy::Redeploy, Remedy::FinishMove],
+            Self::Unavailable(cause) => {
+                Vec::from_iter(cause.downcast_ref().map_or(Some(Remedy::Wait), StoreError::way_out))
+            }
+            Self::NoneFree { .. } => vec![Remedy::Wait],
+            _ => Vec::new(),
+        }
+    }
+
+    /// The message, with the sequence's name and the store in each command that it advises. Without
+    /// a store, a command would act on the operator's default folder.
+    ///
+    /// `flag` is `--store` or `--state`, and `place` is the flag's value.
+    ///
+    /// ```
+    /// let unknown = idgen_range::Error::Unknown { name: "orders".into() };
+    /// let message = unknown.message_for("--store", "redis://cache?idgen=shop");
+    /// assert!(message.ends_with("`idgen sequence create orders --store 'redis://cache?idgen=shop'`"));
+    /// ```
+    #[must_use]
+    pub fn message_for(&self, flag: &str, place: &str) -> String {
+        self.advised(Site { flag: &format!("{flag} {}", quoted(place)), place: &quoted(place) })
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::completed;
+    use super::*;
 
     #[test]
     fn a_shell_reads_odd_names_and_addresses_as_they_are() {
-        let message =
-            "use `idgen sequence set`, `idgen sequence resume` or `idgen store move a URL`";
-        assert_eq!(
-            completed(message, "-it's", "--store", "x://h?a&b"),
-            "use `idgen sequence set --store 'x://h?a&b' -- '-it'\\''s' N`, `idgen sequence resume \
-             --store 'x://h?a&b'` or `idgen store move a 'x://h?a&b'`"
+        let error = Error::InFolder { name: "-it's".into(), folder: "a".into(), next: None };
+        let message = error.message_for("--store", "x://h?a&b");
+        assert!(
+            message.contains("`idgen sequence set --store 'x://h?a&b' -- '-it'\\''s' N`"),
+            "{message}"
         );
+        assert!(message.contains("`idgen store move a 'x://h?a&b'`"), "{message}");
     }
 }

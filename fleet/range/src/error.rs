@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use idgen_core::UnixTime;
+use idgen_lease::Remedy;
 
 use crate::stride::Stride;
 
-/// Why a call failed. Only [`Unavailable`](Self::Unavailable) and [`NoneFree`](Self::NoneFree) are
-/// worth retrying.
+/// Why a call failed. Its [`kind`](Self::kind) says whether it is worth retrying.
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -27,13 +27,13 @@ pub enum Error {
         why: String,
     },
     /// The store has no sequence of this name.
-    #[error("there is no sequence '{name}'; create it with `idgen sequence create`")]
+    #[error("{}", self.advised(Site::UNKNOWN))]
     Unknown {
         /// The sequence.
         name: String,
     },
     /// A sequence of this name exists already.
-    #[error("the sequence '{name}' exists already; move it with `idgen sequence set`")]
+    #[error("{}", self.advised(Site::UNKNOWN))]
     Exists {
         /// The sequence.
         name: String,
@@ -50,12 +50,7 @@ pub enum Error {
     },
     /// The caller tried to set a stopped sequence to a number that may have been issued. The
     /// error names no better number, because the store does not know one.
-    #[error(
-        "the sequence '{name}' is stopped, because {loss}, and this number is too low; the store \
-         cannot tell which numbers are safe, so find the greatest issued number in your data, and \
-         add a wide margin for numbers that were reserved but not used; then {}",
-        loss.remedy()
-    )]
+    #[error("{}", self.advised(Site::UNKNOWN))]
     TooLow {
         /// The sequence.
         name: String,
@@ -64,12 +59,7 @@ pub enum Error {
     },
     /// The new stride has numbers that the old stride leaves to other stores. See
     /// [`Sequences::change_stride`](crate::Sequences::change_stride).
-    #[error(
-        "the sequence '{name}' has the stride {old}, and another site may have issued numbers of \
-         {wanted}; to change it, choose one number above the greatest that any site has reserved \
-         or will reserve before its own change, and set every site to that number and its new \
-         stride with `idgen sequence set --stride {wanted} --change-stride` (over HTTP: change_stride=true)"
-    )]
+    #[error("{}", self.advised(Site::UNKNOWN))]
     WiderStride {
         /// The sequence.
         name: String,
@@ -80,15 +70,7 @@ pub enum Error {
     },
     /// The store has no sequence of this name, but the machine's state folder has. See
     /// [`Sequences::after_folder`](crate::Sequences::after_folder).
-    #[error(
-        "the sequence '{name}' is in the folder {}, so a new one in this store would repeat its \
-         numbers; move the folder's records with `idgen store move {} URL`; or stop the folder's \
-         programs, and continue {} with `idgen sequence set`; or, if the two sequences are \
-         unrelated, run `idgen sequence create --unrelated`",
-        folder.display(),
-        idgen_lease::shell::quoted(&folder.to_string_lossy()),
-        next.map_or("above all numbers that they issued".into(), |next| format!("at their next number, {next},"))
-    )]
+    #[error("{}", self.advised(Site::UNKNOWN))]
     InFolder {
         /// The sequence.
         name: String,
@@ -107,7 +89,7 @@ pub enum Error {
     },
     /// The store may have forgotten numbers that were issued. An operator has to set the next
     /// number.
-    #[error("the sequence '{name}' is stopped, because {loss}; {}", loss.remedy())]
+    #[error("{}", self.advised(Site::UNKNOWN))]
     Stopped {
         /// The sequence.
         name: String,
@@ -145,34 +127,69 @@ pub enum Error {
     },
 }
 
+/// How the commands in a message name the store.
+#[derive(Clone, Copy)]
+pub(crate) struct Site<'a> {
+    pub(crate) flag: &'a str,
+    pub(crate) place: &'a str,
+}
+
+impl Site<'_> {
+    const UNKNOWN: Self = Self { flag: "", place: "URL" };
+}
+
 impl Error {
     /// Wraps the error of a store.
     pub fn unavailable(cause: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Self {
         Self::Unavailable(cause.into().into())
     }
 
-    /// The message, with the sequence's name and the store in each command that it advises. Without
-    /// a store, a command would act on the operator's default folder.
-    ///
-    /// `flag` is `--store` or `--state`, and `place` is the flag's value.
-    ///
-    /// ```
-    /// let unknown = idgen_range::Error::Unknown { name: "orders".into() };
-    /// let message = unknown.message_for("--store", "redis://cache?idgen=shop");
-    /// assert!(message.ends_with("`idgen sequence create orders --store 'redis://cache?idgen=shop'`"));
-    /// ```
-    #[must_use]
-    pub fn message_for(&self, flag: &str, place: &str) -> String {
-        let name = match self {
-            Self::Unknown { name }
-            | Self::Exists { name }
-            | Self::TooLow { name, .. }
-            | Self::WiderStride { name, .. }
-            | Self::InFolder { name, .. }
-            | Self::Stopped { name, .. } => name,
-            _ => "NAME",
-        };
-        crate::advice::completed(&self.to_string(), name, flag, place)
+    /// The message, with commands that act on this store.
+    pub(crate) fn advised(&self, Site { flag, place }: Site<'_>) -> String {
+        let set = |name: &str, more: &str| Remedy::Set(name.into()).text(&format!("{more}{flag}"));
+        let create =
+            |name: &str, more: &str| Remedy::Create(name.into()).text(&format!("{more}{flag}"));
+        match self {
+            Self::Unknown { name } => {
+                format!("there is no sequence '{name}'; create it with {}", create(name, ""))
+            }
+            Self::Exists { name } => {
+                format!("the sequence '{name}' exists already; move it with {}", set(name, ""))
+            }
+            Self::Stopped { name, loss } => {
+                format!(
+                    "the sequence '{name}' is stopped, because {loss}; {}",
+                    loss.advice(name, flag)
+                )
+            }
+            Self::TooLow { name, loss } => format!(
+                "the sequence '{name}' is stopped, because {loss}, and this number is too low; the \
+                 store cannot tell which numbers are safe, so find the greatest issued number in your \
+                 data, and add a wide margin for numbers that were reserved but not used; then {}",
+                loss.advice(name, flag)
+            ),
+            Self::WiderStride { name, old, wanted } => format!(
+                "the sequence '{name}' has the stride {old}, and another site may have issued numbers \
+                 of {wanted}; to change it, choose one number above the greatest that any site has \
+                 reserved or will reserve before its own change, and set every site to that number \
+                 and its new stride with {} (over HTTP: change_stride=true)",
+                set(name, &format!("--stride {wanted} --change-stride "))
+            ),
+            Self::InFolder { name, folder, next } => format!(
+                "the sequence '{name}' is in the folder {}, so a new one in this store would repeat \
+                 its numbers; move the folder's records with `idgen store move {} {place}`; or stop \
+                 the folder's programs, and continue {} with {}; or, if the two sequences are \
+                 unrelated, run {}",
+                folder.display(),
+                idgen_lease::shell::quoted(&folder.to_string_lossy()),
+                next.map_or("above all numbers that they issued".into(), |next| format!(
+                    "at their next number, {next},"
+                )),
+                set(name, ""),
+                create(name, "--unrelated "),
+            ),
+            _ => self.to_string(),
+        }
     }
 
     pub(crate) fn stopped(name: &str, loss: Loss) -> Self {
@@ -197,30 +214,37 @@ pub enum Loss {
     /// The store has evidence that it was restored from a backup, or copied, since the record was
     /// written.
     Restored,
+    /// Like `NewIncarnation`, on a Redis that may have been a replica. Even a planned failover of
+    /// Redis loses writes.
+    Failover,
 }
 
 impl Loss {
     /// Whether the store may still have all writes, so that an operator may declare that it has.
     pub(crate) const fn is_unproven(self) -> bool {
-        matches!(self, Self::NewIncarnation | Self::Restored)
+        self.is_suspected() || matches!(self, Self::Restored)
     }
 
-    const fn remedy(self) -> &'static str {
+    /// Whether nothing but a change of the server speaks for the loss.
+    pub(crate) const fn is_suspected(self) -> bool {
+        matches!(self, Self::NewIncarnation | Self::Failover)
+    }
+
+    fn advice(self, name: &str, flag: &str) -> String {
+        let set = Remedy::Set(name.into()).text(flag);
         match self {
-            Self::PossiblyForgotten => {
-                "set its next number with `idgen sequence set`, and give its --stride and --limit \
-                 again if it had any, and the flags of its kind; only if no sequence is missing, \
-                 use `idgen sequence confirm --none-missing`, after which a missing one would \
-                 begin at 1 again"
-            }
-            Self::NewIncarnation => {
-                "use `idgen sequence set` to continue above all numbers that were reserved; only \
-                 after a clean restart or a failover without loss, use `idgen sequence resume \
-                 --nothing-was-lost`, which repeats numbers after a restored backup"
-            }
-            Self::Forgotten | Self::Damaged | Self::Restored => {
-                "use `idgen sequence set` to continue above all numbers that were reserved"
-            }
+            Self::PossiblyForgotten => format!(
+                "set its next number with {set}, and give its --stride and --limit again if it had \
+                 any, and the flags of its kind; only if no sequence is missing, use {}, after which \
+                 a missing one would begin at 1 again",
+                Remedy::Confirm.text(flag)
+            ),
+            Self::NewIncarnation => format!(
+                "only after a clean restart, use {}, which repeats numbers after a failover or a \
+                 restored backup; otherwise use {set} to continue above all numbers that were reserved",
+                Remedy::Resume.text(flag)
+            ),
+            _ => format!("use {set} to continue above all numbers that were reserved"),
         }
     }
 }
@@ -230,6 +254,7 @@ impl fmt::Display for Loss {
         f.write_str(match self {
             Self::NewIncarnation => "the store was restarted or replaced and may have lost writes",
             Self::Forgotten => "the store has forgotten numbers that were reserved",
+            Self::Failover => "the store was replaced, and a failover has probably lost writes",
             Self::Damaged => "its record is damaged",
             Self::PossiblyForgotten => "the store has no record of it and may have lost records",
             Self::Restored => "the store was restored or copied and may lack the latest numbers",

@@ -121,7 +121,7 @@ impl Kind {
         let Self::Dated { period, .. } = self else { return Ok(()) };
         let why = format!(
             "the numbers of the sequence '{name}' repeat each {period}, and only its texts are \
-             unique; take them with `idgen sequence next`, /v1/sequences/NAME/next or take_texts"
+             unique; take them with the subcommand `sequence next`, /v1/sequences/NAME/next or take_texts"
         );
         Err(Error::BadValue { why })
     }

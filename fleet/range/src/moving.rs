@@ -89,7 +89,8 @@ pub fn check(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), Err
 /// # Errors
 /// If a store is unavailable, or `to` has received this move before and has moved on since.
 pub fn prepare(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), Error> {
-    let source = History::of(&from.read(STORE_KEY)?)?.filter(History::is_sealed);
+    let unsealed = History::of(&from.read(STORE_KEY)?)?;
+    let source = unsealed.clone().filter(History::is_sealed);
     update(to, STORE_KEY, TIMEOUT, |entry| {
         let old = History::of(entry)?;
         let stopped = match &old {
@@ -98,6 +99,7 @@ pub fn prepare(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<(), E
             }
             // The sequences return from an earlier move, and the source knows what became of them.
             Some(old) if old.is_sealed() => false,
+            Some(old) if unsealed.as_ref().is_some_and(|it| is_backup(old, it, to, entry)) => false,
             Some(old) => old.loss(to, entry).is_some(),
             None => has_existed(entry),
         };
@@ -293,6 +295,12 @@ fn copy_record(sealed: &Entry, to: &dyn SequenceStore) -> Result<(Status, bool),
                 new.next = source.stride().round_up(source.next.max(old.next));
                 new.merge_waits(&old);
             }
+            // The source knows all that became of the sequence since the backup.
+            Some(old) if is_backup(&old.history, &source.history, to, entry) => {}
+            Some(old)
+                if old.history.loss(to, entry) == Some(Loss::Restored)
+                    && source.history.by_operator
+                    && old.next <= source.first => {}
             Some(old) => {
                 check_alike(&source, &old)?;
                 is_merged = old.history.term != source.history.term;
@@ -340,7 +348,7 @@ fn check_alike(source: &Record, target: &Record) -> Result<(), Error> {
     } else if from != to {
         format!(
             "the sequence '{name}' has the stride {from} in the source and {to} in the target; \
-             give it one stride with `idgen sequence set` before the move"
+             set both to one stride before the move"
         )
     } else {
         return Ok(());
@@ -381,6 +389,12 @@ fn intact(entry: &Entry) -> Result<Option<Record>, Error> {
         Decoded::Intact(record) if key(&record.name) == entry.key => Some(record),
         _ => None,
     })
+}
+
+/// Whether the target's record has come from a backup of the source, and was not written since.
+fn is_backup(target: &History, source: &History, to: &dyn SequenceStore, entry: &Entry) -> bool {
+    (target.term, target.origin) == (source.term, source.origin)
+        && target.loss(to, entry).is_some_and(Loss::is_unproven)
 }
 
 fn is_copy(target: &History, source: &History) -> bool {

@@ -53,8 +53,21 @@ pub(crate) struct Record {
     /// For each slice of a cycle, the store's time of the last grant in seconds since 1970, or 0.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) granted: Vec<u64>,
+    /// The first grant removes this, and so does any write of an earlier program.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) undo: Option<Undo>,
     #[serde(flatten)]
     pub(crate) history: History,
+}
+
+/// What an operator can still take back of the last step, because nothing was issued since.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Undo {
+    /// The record was lost, and is plain only because no kind was named.
+    Kind,
+    /// A cycle waits for a loss that is unproven. These were its `next`, `first` and `granted`.
+    Wait(u64, u64, Vec<u64>),
 }
 
 impl Record {
@@ -86,6 +99,9 @@ impl Record {
     /// `known` is the record as the process saw it earlier. `floor` is the smallest number that is
     /// greater than every number the process has issued or buffered.
     pub(crate) fn has_forgotten(&self, known: &Self, floor: u64) -> bool {
+        if known.undo == Some(Undo::Kind) && self.kind != known.kind && self.history.by_operator {
+            return false;
+        }
         let floor = known.raised(floor);
         self.next < floor.max(known.first)
             || self.kind != known.kind
@@ -99,6 +115,7 @@ impl Record {
     /// Repairs the loss that [`has_forgotten`](Self::has_forgotten) detects: restores the stride
     /// and the limit, and moves `next` above the numbers that this process has issued or buffered.
     pub(crate) fn restore(&mut self, known: &Self, floor: u64) {
+        self.undo = None;
         if self.kind != known.kind {
             if !self.kind.is_plain() {
                 // An operator has given the lost record another kind, whose positions differ.
@@ -122,6 +139,7 @@ impl Record {
 
     /// Adds the waits that another store has recorded for the same cycle.
     pub(crate) fn merge_waits(&mut self, other: &Self) {
+        self.undo = None;
         for (time, &other) in self.granted.iter_mut().zip(&other.granted) {
             *time = other.max(*time);
         }
@@ -254,7 +272,8 @@ impl History {
         } else if entry.restore.is_some() && entry.restore != self.restore {
             Some(Loss::Restored)
         } else {
-            (!store.is_durable()).then_some(Loss::NewIncarnation)
+            let loss = if entry.was_replica { Loss::Failover } else { Loss::NewIncarnation };
+            (!store.is_durable()).then_some(loss)
         }
     }
 
@@ -369,7 +388,19 @@ mod tests {
             History { term, by_operator, stopped, incarnation, restore, stamp, seal, origin };
         let (name, step) = ("n".repeat(MAX_NAME_BYTES), NonZeroU64::MIN);
         let ([next, first, limit], [has_stride, has_limit]) = ([MAX_NUMBER; 3], [false; 2]);
-        Record { name, next, first, step, has_stride, limit, has_limit, kind, granted, history }
+        Record {
+            name,
+            next,
+            first,
+            step,
+            has_stride,
+            limit,
+            has_limit,
+            kind,
+            granted,
+            undo: None,
+            history,
+        }
     }
 
     #[test]

@@ -81,6 +81,8 @@ pub struct Entry {
     /// Identifies the last restore from a backup that the store has recognised, if there was one.
     /// A restore also changes the incarnation.
     pub restore: Option<u64>,
+    /// Whether the server may have been promoted from a replica that lacked the latest writes.
+    pub was_replica: bool,
 }
 
 impl Entry {

@@ -80,3 +80,18 @@ pub(crate) fn for_failure(text: &str) -> &'static str {
     let matches = |(phrases, _): &&(&[&str], _)| phrases.iter().any(|phrase| text.contains(phrase));
     ADVICE.iter().find(matches).map_or(UNREACHED, |(_, advice)| advice)
 }
+
+/// A client library's error, and the advice for it.
+#[derive(Debug)]
+pub(crate) struct Advised(
+    pub(crate) Box<dyn std::error::Error + Send + Sync>,
+    pub(crate) &'static str,
+);
+
+impl core::fmt::Display for Advised {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        write!(f, "{}; {}", self.0, self.1)
+    }
+}
+
+impl std::error::Error for Advised {}

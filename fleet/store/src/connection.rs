@@ -12,6 +12,7 @@ use idgen_lease::{Block, PerProcess, StoreError};
 use idgen_range::{Entry, Error, SequenceStore, moving};
 
 use crate::address::Address;
+use crate::advice::Advised;
 use crate::client::{Answer, Client, Fault, Refusal, Search, Shelf};
 use crate::{advice, runtime};
 
@@ -62,10 +63,11 @@ impl Connection {
         self.answers.fetch_add(answer.is_ok().into(), Ordering::Relaxed);
         answer.map_err(|fault| match Refusal::is_cause_of(&*fault) {
             true => self.failed(doing, fault),
-            false => self.failed(
-                doing,
-                format!("{fault}; {}", advice::for_failure(&fault.to_string())).into(),
-            ),
+            false => {
+                let advice = advice::for_failure(&fault.to_string());
+                let source = Box::new(Advised(self.address.without_password(fault), advice));
+                StoreError::Server { doing, place: self.place.clone(), source }
+            }
         })
     }
 
@@ -195,6 +197,11 @@ impl Server for Connection {
         let entry = self.entry("read the fleet's record", Shelf::Notes, key)?;
         Ok(entry.text.as_deref() == old
             && self.replace("write the fleet's record", Shelf::Notes, &entry, new)?)
+    }
+
+    fn is_copy(&self) -> Result<bool, StoreError> {
+        // Every entry tells of the last restore, even a missing one.
+        Ok(self.entry("read sequences", Shelf::Sequences, "any")?.restore.is_some())
     }
 
     fn record_loss(&self) -> Result<(), StoreError> {

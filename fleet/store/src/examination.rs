@@ -7,10 +7,11 @@ use idgen_core::Name;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_lease::StoreError;
 use idgen_lease::remote::Server;
+use idgen_lease::shell::flag_for;
 use idgen_range::{Entry, Error, SequenceStore};
 
 use crate::RemoteStore;
-use crate::check::{Finding, Level, fleet, sorted};
+use crate::check::{Finding, Level, fleet, report};
 
 impl RemoteStore {
     /// Examines the server, its records and the address. If the server cannot be reached, that is
@@ -18,6 +19,7 @@ impl RemoteStore {
     #[must_use]
     pub fn check(&self) -> Vec<Finding> {
         let (connection, terms) = (&self.connection, &self.client.terms);
+        let flag = flag_for(&self.address_with_options());
         let mut findings = Vec::from_iter(connection.address.options.ignored.iter().map(|name| {
             let fact = format!("the option '{name}' has no effect");
             Finding::warning("address", fact, "correct its spelling, or remove it")
@@ -28,8 +30,15 @@ impl RemoteStore {
             // A connection would create the file.
             if !file.exists() && connection.address.url().contains("mode=rwc") {
                 findings.push(Finding::ok("server", "SQLite; the first process creates the file"));
-                findings.extend(fleet::record(&Default::default(), Some(terms), true));
-                return sorted(findings);
+                findings.extend(fleet::terms(
+                    &Default::default(),
+                    &Default::default(),
+                    &self.records().named_terms(),
+                    true,
+                    &flag,
+                ));
+                findings.push(fleet::door(&Default::default()));
+                return report(findings, &flag);
             }
         }
         let is_durable = terms.is_durable;
@@ -43,10 +52,23 @@ impl RemoteStore {
         if has_answered && !(findings.iter().any(is_barred) && self.records().fleet().is_err()) {
             findings
                 .push(self.check_clock().unwrap_or_else(|error| fleet::failure("clock", &error)));
-            findings.extend(fleet::findings(self.records(), Some(terms)));
+            findings.extend(fleet::findings(self.records(), Some((terms, &flag))));
+            let is_elsewhere = terms.place.is_some_and(|sum| sum != self.records().checksum());
+            if is_elsewhere && connection.is_copy().unwrap_or(false) {
+                let fact = "a copy of the store that the address was printed for";
+                let remedy = "correct the address, or add --new-fleet or --moved-here to";
+                findings.push(Finding::fault("identity", fact, remedy).running("store recover"));
+            }
             findings.extend(fleet::sequences(Arc::new(Unadmitted(self.clone()))));
         }
-        sorted(findings)
+        report(findings, &flag)
+    }
+
+    /// The part of [`check`](Self::check) that is about the fleet's records.
+    #[cfg(feature = "simulation")]
+    #[must_use]
+    pub fn check_records(&self) -> Vec<Finding> {
+        report(fleet::findings(self.records(), Some((&self.client.terms, ""))), "")
     }
 
     /// Says how far the clocks of the server and this machine differ, if that is a fault.
@@ -63,7 +85,7 @@ impl RemoteStore {
         let is_coarse = self.connection.has_one_block_size();
         if is_coarse && reading.server.is_none() {
             let fact = "the server shows its time only to a write";
-            return Ok(Finding::unknown("clock", fact, "check again after `idgen store init`"));
+            return Ok(Finding::unknown("clock", fact, "check again after").running("store init"));
         }
         let step = Duration::from_secs(is_coarse.into());
         Ok(fleet::clock(reading.now, asked, SystemClock.wall(), step))

@@ -77,6 +77,7 @@ pub mod check;
 mod client;
 mod connect;
 mod connection;
+mod deployment;
 #[cfg(feature = "etcd")]
 mod etcd;
 mod examination;

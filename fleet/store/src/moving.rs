@@ -5,8 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_core::UnixTime;
-use idgen_lease::fleet::{Fleet, Records};
-use idgen_lease::{Event, FileStore, Hold, NodeState, Realm, Store, StoreError, Wanted, moving};
+use idgen_lease::fleet::{self, Fleet, Records};
+use idgen_lease::remote::Margins;
+use idgen_lease::{
+    ErrorKind, Event, FileStore, Hold, NodeState, Realm, Store, StoreError, Wanted, moving,
+};
 use idgen_range::moving::{self as sequences, Copied};
 use idgen_range::{Entry, Error, FileSequences, SequenceStore};
 
@@ -47,6 +50,8 @@ pub struct Moved {
     pub node_ids: moving::Moved,
     /// What was copied of the sequences; `None` if an earlier call had completed the move.
     pub sequences: Option<Copied>,
+    /// The address for all processes, without a password.
+    pub address: String,
 }
 
 impl RemoteStore {
@@ -60,11 +65,11 @@ impl RemoteStore {
     /// If a store cannot be reached, or takes part in another move. Also if the two stores have one
     /// name for different schemes, strides or kinds; nothing is sealed in that case.
     pub fn move_from(&self, from: &Source) -> Result<Moved, StoreError> {
-        let source: Box<dyn SequenceStore> = match from {
-            Source::Folder(store) => Box::new(FileSequences::new(store.folder())),
-            Source::Server(store) => Box::new(store.stored_sequences()),
+        let source: Arc<dyn SequenceStore> = match from {
+            Source::Folder(store) => Arc::new(FileSequences::new(store.folder())),
+            Source::Server(store) => store.stored_sequences(),
         };
-        let (source, target) = (&*source, &self.stored_sequences());
+        let (source, target) = (&*source, &*self.stored_sequences());
         let failed = |error: Error| self.failed("move sequences", error.into());
         let records = from.records();
         // A mistyped source would otherwise be reported as moved, while the real one goes on.
@@ -76,6 +81,10 @@ impl RemoteStore {
             return Err(StoreError::Fleet { place: records.place(), why });
         }
         sequences::check(source, target).map_err(failed)?;
+        // The source's windows outlive the move, so a loss of the target must wait for them too.
+        let (mut terms, usual) = (self.client.named_terms(), Margins::default().longest_window);
+        let window = fleet::terms(&*records)?.window.filter(|&window| window > usual);
+        terms.window = terms.window.max(window).max(records.named_terms().window);
         let mut copied = None;
         let node_ids = moving::run(&*records, &self.client, || {
             sequences::prepare(source, target).map_err(failed)?;
@@ -83,14 +92,15 @@ impl RemoteStore {
             copied = Some(sequences::copy(source, target).map_err(failed)?);
             Ok::<_, StoreError>(())
         })?;
-        Ok(Moved { node_ids, sequences: copied })
+        let address = self.clone().naming(terms).address_to_deploy()?;
+        Ok(Moved { node_ids, sequences: copied, address })
     }
 }
 
 /// A store of node ids and sequences that follows its fleet to the next server, without a restart.
 ///
-/// It changes only when [`RemoteStore::move_from`] has completed a move between the two stores, and
-/// never changes back. Its clones change together.
+/// It changes only when [`RemoteStore::move_from`] has completed a move between the two stores, in
+/// either direction. Its clones change together.
 ///
 /// # Example
 /// ```no_run
@@ -121,6 +131,8 @@ impl Following {
     /// Creates the store. Sends nothing yet.
     #[must_use]
     pub fn new(from: &Source, next: RemoteStore) -> Self {
+        // The record of the move shows that the place is the right one.
+        let next = next.anywhere();
         let node_ids = moving::Following::new(from.records(), next.client.clone());
         let from: Arc<dyn SequenceStore> = match from {
             Source::Folder(store) => Arc::new(FileSequences::new(store.folder())),
@@ -186,7 +198,14 @@ impl Following {
                 return found.map(|found| (found, false));
             }
         }
-        read(&self.next).map(|found| (found, true))
+        match read(&self.next) {
+            Err(error)
+                if error.kind() == ErrorKind::Refused && matches!(self.follow(), Ok(false)) =>
+            {
+                read(&*self.from).map(|found| (found, false))
+            }
+            found => found.map(|found| (found, true)),
+        }
     }
 
     fn present(&self) -> &dyn SequenceStore {

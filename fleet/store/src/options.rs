@@ -5,7 +5,7 @@
 
 use core::time::Duration;
 
-use idgen_lease::fleet::{FleetId, Nodes, Reserve};
+use idgen_lease::fleet::{FleetTerms, Reserve};
 
 /// The options that idgen reads itself.
 const OURS: [&str; 10] = [
@@ -75,11 +75,7 @@ pub(crate) struct Options {
     /// The prefix of the names of tables and keys.
     pub(crate) prefix: Option<String>,
     pub(crate) is_durable: bool,
-    pub(crate) fleet: Option<FleetId>,
-    pub(crate) nodes: Option<Nodes>,
-    pub(crate) reserve: Option<Reserve>,
-    /// The longest window.
-    pub(crate) window: Option<Duration>,
+    pub(crate) terms: FleetTerms,
     pub(crate) takes_over: bool,
     /// The path of the file with the password, as it was written.
     pub(crate) password_file: Option<String>,
@@ -117,17 +113,26 @@ impl Options {
                 "password-file" => options.password_file = Some(value.into()),
                 // This is what idgen does anyway.
                 "target_session_attrs" if ["read-write", "primary"].contains(&value) => {}
-                "fleet" => set_once(&mut options.fleet, value.parse()?, "fleet")?,
-                "nodes" | "datacenter" => set_once(&mut options.nodes, option.parse()?, "range")?,
+                "fleet" => set_once(&mut options.terms.id, value.parse()?, "fleet")?,
+                "nodes" | "datacenter" => {
+                    set_once(&mut options.terms.nodes, option.parse()?, "range")?
+                }
                 "outage" => {
-                    set_once(&mut options.reserve, Reserve::new(duration(option)?)?, "outage")?;
+                    set_once(
+                        &mut options.terms.reserve,
+                        Reserve::new(duration(option)?)?,
+                        "outage",
+                    )?;
                 }
                 "reserve" => {
                     let share =
                         value.parse().or(Err("write reserve=PERCENT, such as reserve=25"))?;
                     set_once(&mut percent, share, "reserve")?;
                 }
-                "window" => set_once(&mut options.window, duration(option)?, "window")?,
+                "place" if value.len() == 8 && value.bytes().all(|it| it.is_ascii_hexdigit()) => {
+                    options.terms.place = u32::from_str_radix(value, 16).ok();
+                }
+                "window" => set_once(&mut options.terms.window, duration(option)?, "window")?,
                 _ if is_setting
                     || known.split(' ').any(|known| known == name && !name.is_empty()) =>
                 {
@@ -141,9 +146,11 @@ impl Options {
             }
         }
         if let Some(percent) = percent {
-            let reserve =
-                options.reserve.ok_or("the option reserve needs outage, such as outage=1h")?;
-            options.reserve = Some(reserve.with_percent(percent)?);
+            let reserve = options
+                .terms
+                .reserve
+                .ok_or("the option reserve needs outage, such as outage=1h")?;
+            options.terms.reserve = Some(reserve.with_percent(percent)?);
         }
         Ok(options)
     }
@@ -272,14 +279,14 @@ mod tests {
         let options = Options::read("postgres", query).unwrap();
         assert_eq!(options.theirs, ["sslmode=require", "options[search_path]=ids"]);
         assert_eq!(options.ignored, ["connect_timeout"]);
-        assert_eq!(options.nodes, Some(Nodes::Datacenter(3)));
+        assert_eq!(options.terms.nodes, Some(idgen_lease::fleet::Nodes::Datacenter(3)));
     }
 
     #[test]
     fn a_reserve_has_an_outage_and_a_share() {
         let options = Options::read("redis", "reserve=25&outage=90m&window=30s").unwrap();
-        assert_eq!(options.reserve.unwrap().to_string(), "outage=90m&reserve=25");
-        assert_eq!(options.window, Some(Duration::from_secs(30)));
+        assert_eq!(options.terms.reserve.unwrap().to_string(), "outage=90m&reserve=25");
+        assert_eq!(options.terms.window, Some(Duration::from_secs(30)));
         for query in [
             "outage=",
             "outage=60",

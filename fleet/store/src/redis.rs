@@ -148,8 +148,11 @@ impl RedisClient {
     async fn entries(&self, shelf: Shelf, key: Option<&str>) -> Result<Vec<Entry>, Fault> {
         let key = Vec::from_iter(key.map(Into::into));
         let answer = self.run(&self.scripts.read_sequences, shelf.name(), key).await?;
-        let entry = |[key, text, server]: &[String; 3]| {
-            Entry::new(key, Some(text.clone()).filter(|text| !text.is_empty()), server)
+        let entry = |[key, text, server, past]: &[String; 4]| {
+            let mut entry =
+                Entry::new(key, Some(text.clone()).filter(|text| !text.is_empty()), server);
+            entry.was_replica = !past.is_empty();
+            entry
         };
         Ok(answer.as_chunks().0.iter().map(entry).collect())
     }

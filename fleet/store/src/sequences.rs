@@ -1,9 +1,10 @@
 //! [`RemoteStore`] as a store of named sequences.
 
+use std::sync::Arc;
+
 use idgen_core::UnixTime;
 use idgen_range::{Entry, Error, SequenceStore};
 
-use crate::connection::StoredSequences;
 use crate::store::RemoteStore;
 
 impl RemoteStore {
@@ -23,12 +24,15 @@ impl RemoteStore {
         self
     }
 
-    pub(crate) fn stored_sequences(&self) -> StoredSequences<'_> {
-        self.connection.sequences(self.client.terms.is_durable)
+    pub(crate) fn stored_sequences(&self) -> Arc<dyn SequenceStore + '_> {
+        match &self.simulated {
+            Some(sequences) => Arc::clone(sequences),
+            None => Arc::new(self.connection.sequences(self.client.terms.is_durable)),
+        }
     }
 
     /// The sequences, if the fleet's record allows this process to use the server.
-    fn admitted_sequences(&self) -> Result<StoredSequences<'_>, Error> {
+    fn admitted_sequences(&self) -> Result<Arc<dyn SequenceStore + '_>, Error> {
         self.client.admit().map(|_| self.stored_sequences()).map_err(Error::unavailable)
     }
 }

@@ -5,7 +5,7 @@ use core::time::Duration;
 use std::sync::Arc;
 
 use idgen_core::UnixTime;
-use idgen_lease::fleet::{FleetId, Nodes, Records, Reserve};
+use idgen_lease::fleet::{FleetId, FleetTerms, Nodes, Records, Reserve};
 use idgen_lease::remote::{self, Initialised, Margins, Server, Terms};
 use idgen_lease::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, StoreError, Wanted};
 use idgen_range::{Options, SequenceStore, Sequences, moving};
@@ -37,6 +37,8 @@ pub struct RemoteStore {
     pub(crate) connection: Arc<Connection>,
     /// Makes all decisions about node ids, and sends its requests through `connection`.
     pub(crate) client: remote::Client,
+    /// The sequences of a simulated server.
+    pub(crate) simulated: Option<Arc<dyn SequenceStore>>,
 }
 
 impl RemoteStore {
@@ -45,21 +47,46 @@ impl RemoteStore {
         connect: impl Fn(&Address) -> Result<Arc<dyn Client>, Fault> + Send + Sync + 'static,
     ) -> Self {
         let (mut terms, options) = (Terms::default(), &address.options);
-        (terms.is_durable, terms.fleet, terms.nodes) =
-            (options.is_durable, options.fleet, options.nodes);
-        (terms.reserve, terms.requires_window) = (options.reserve, options.window.is_some());
-        terms.takes_over = options.takes_over;
-        terms.margins.longest_window = options.window.unwrap_or(terms.margins.longest_window);
+        (terms.is_durable, terms.takes_over) = (options.is_durable, options.takes_over);
         // If the store uses the program's own connection pool, keep renewing even while idle.
         // Otherwise, the first call after an idle period would have to wait for a new window. That
         // call could block the async runtime that the pool needs to fetch the window.
         terms.may_rest = !address.url().is_empty();
-        Self::on(Connection::new(address, Arc::new(connect)), terms)
+        let named = options.terms;
+        Self::on(Connection::new(address, Arc::new(connect)), terms).naming(named)
+    }
+
+    /// A store with this address, whose requests go to a simulated server.
+    ///
+    /// # Errors
+    /// If the address is invalid.
+    #[cfg(feature = "simulation")]
+    pub fn simulated(
+        address: &str,
+        server: Arc<impl Server + SequenceStore + 'static>,
+    ) -> Result<Self, String> {
+        let store = Self::new(Address::read(address)?, |_| Err("the server is simulated".into()));
+        let client = remote::Client::new(Arc::clone(&server) as _, store.client.terms);
+        Ok(Self { client, simulated: Some(server), ..store })
+    }
+
+    /// The same store, as if its address had these terms.
+    #[must_use]
+    pub fn naming(mut self, named: FleetTerms) -> Self {
+        let terms = &mut self.client.terms;
+        (terms.fleet, terms.nodes, terms.reserve) = (named.id, named.nodes, named.reserve);
+        (terms.place, terms.requires_window) = (named.place, named.window.is_some());
+        terms.margins.longest_window = named.window.unwrap_or(terms.margins.longest_window);
+        self
     }
 
     fn on(connection: Connection, terms: Terms) -> Self {
         let connection = Arc::new(connection);
-        Self { client: remote::Client::new(Arc::clone(&connection) as _, terms), connection }
+        Self {
+            client: remote::Client::new(Arc::clone(&connection) as _, terms),
+            connection,
+            simulated: None,
+        }
     }
 
     /// Sets the margins: the longest window and the allowed clock skews. They take effect when this
@@ -243,14 +270,9 @@ impl RemoteStore {
     /// added, it selects the same records under the same conditions.
     #[must_use]
     pub fn address_with_options(&self) -> String {
-        let Terms {
-            is_durable, takes_over, fleet, nodes, reserve, requires_window, margins, ..
-        } = self.client.terms;
+        let Terms { is_durable, takes_over, .. } = self.client.terms;
+        let address = self.client.named_terms().address(self.connection.place());
         let options = [
-            fleet.map(|id| format!("fleet={id}")),
-            nodes.filter(|&it| it != Nodes::All || reserve.is_none()).map(Nodes::option),
-            reserve.map(|reserve| reserve.to_string()),
-            requires_window.then(|| format!("window={}s", margins.longest_window.as_secs())),
             is_durable.then(|| "durable=true".into()),
             takes_over.then(|| "take-over=true".into()),
             self.connection
@@ -260,7 +282,7 @@ impl RemoteStore {
                 .as_ref()
                 .map(|it| format!("password-file={it}")),
         ];
-        with_options(self.connection.place(), options.iter().flatten().map(String::as_str))
+        with_options(&address, options.iter().flatten().map(String::as_str))
     }
 
     /// Whether the address has a password, which the other methods leave out.

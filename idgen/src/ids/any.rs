@@ -124,7 +124,7 @@ impl AnyIds {
             return Self::without_lease(recipe);
         }
         lease
-            .since(recipe.since())
+            .succeeding(recipe.succession)
             .start_any(move |scheme, settings| recipe.build_for(scheme, settings))
             .map(Self::leased)
     }
@@ -326,7 +326,7 @@ impl AnyIds {
         }
         recipe.check()?;
         let started = lease(recipe)?
-            .since(recipe.since())
+            .succeeding(recipe.succession)
             .start_any_async(move |scheme, settings| recipe.build_for(scheme, settings));
         Ok(Self::leased(started.await?))
     }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{env, thread};
 
-use idgen_lease::{Idle, Lease, Realm};
+use idgen_lease::{Lease, Realm};
 
 use crate::{OpenError, Place, Recipe, STORE_VARIABLE};
 
@@ -84,16 +84,14 @@ pub(super) fn lease_from_env(mut recipe: Recipe) -> Result<Lease, OpenError> {
 /// A lease from this place, which follows the fleet if it moves.
 pub(super) fn lease(recipe: Recipe, place: Place) -> Result<Lease, OpenError> {
     let place = place.following()?;
-    let lease = Lease::new(Realm::of(recipe.scheme), place.node_store()).settings(recipe.settings);
-    // With either setting, `try_generate` never waits. A folder grants a window in milliseconds, so
-    // an idle process can leave its disk alone. A server may be away when the next id is needed.
+    let lease = place.lease(recipe);
     if place.folder().is_some() {
-        return Ok(lease.when_idle(Idle::Rest));
+        return Ok(lease);
     }
     // Asking the server can take seconds. If no thread starts, the lease reports that.
     let warnings = move || place.warnings().iter().for_each(|warning| warn(warning));
     let _ = thread::Builder::new().name("idgen-check".into()).spawn(warnings);
-    Ok(lease.when_idle(Idle::Renew))
+    Ok(lease)
 }
 
 /// Looks for the marks that Docker, Podman, systemd and Kubernetes leave.

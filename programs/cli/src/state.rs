@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
 use clap::Args;
-use idgen::lease::{Event, FileStore, Lease, LeaseError, Realm, StoreError};
+use idgen::lease::{ErrorKind, Event, FileStore, Idle, LeaseError, Realm, StoreError};
 use idgen::{AnyIds, Name, Place, Recipe, STORE_VARIABLE, Scheme};
 
 use crate::choice;
@@ -140,7 +140,7 @@ impl State {
         let place = window.into_iter().try_fold(self.place_or(STATELESS)?, Place::with_window);
         let place = following(place.map_err(|error| Failure::Usage(error.to_string()))?)?;
         let notes = Notes::new(realm, &place, recipe.settings.node.is_some());
-        let lease = Lease::new(realm, place.node_store()).settings(recipe.settings);
+        let lease = place.lease(recipe).in_realm(realm).when_idle(Idle::Auto);
         let ids = AnyIds::start(recipe, lease.watch(move |event: &Event| notes.print(event)));
         let ids = ids.map_err(|error| failed_start(&recipe.scheme, error))?;
         place.warnings().iter().for_each(|warning| note(warning));
@@ -152,10 +152,8 @@ impl State {
 pub(crate) fn failed_start(scheme: &Scheme, error: LeaseError) -> Failure {
     match error {
         LeaseError::Build(error) => choice::failure(scheme, *error),
-        LeaseError::Node(_) | LeaseError::Block(_) | LeaseError::Drift { .. } => {
-            Failure::Usage(error.to_string())
-        }
         LeaseError::Store(error) => failure_or(&error, STATELESS),
+        error if error.kind() == ErrorKind::Invalid => Failure::Usage(error.to_string()),
         error => Failure::Data(error.to_string()),
     }
 }
@@ -168,12 +166,12 @@ pub(crate) fn failure(error: &StoreError) -> Failure {
 /// Like `failure`. If the folder is unusable, the advice ends with `alternative`.
 fn failure_or(error: &StoreError, alternative: &str) -> Failure {
     Failure::Data(match error {
-        StoreError::SameFolder { .. } => return Failure::Usage(error.to_string()),
+        _ if error.kind() == ErrorKind::Invalid => return Failure::Usage(error.to_string()),
         _ if error.is_limit_on_files() => {
             format!("{error}; {}", error.remedy().unwrap_or_default())
         }
         // The folder could not be created, so it has no records, and it is safe to use another one.
-        StoreError::Io { doing: "make the folder", .. } => {
+        StoreError::Io { doing: StoreError::MAKING_FOLDER, .. } => {
             format!("{error}; give --state DIR with a writable folder{alternative}")
         }
         StoreError::Io { .. } => format!(

@@ -39,6 +39,11 @@ impl Advice {
         Self { shows_store, ..Self::anonymous(place) }
     }
 
+    /// The store as an argument of a command.
+    pub(crate) fn argument(&self) -> String {
+        self.place.as_deref().map_or("URL".into(), idgen::lease::shell::quoted)
+    }
+
     /// An error of the store, or a replacement for it.
     pub(crate) fn cause(&self, error: impl ToString) -> String {
         if self.shows_store { error.to_string() } else { SEE_LOG.into() }
@@ -64,10 +69,12 @@ impl Advice {
             Error::Exhausted { .. } => Reason::Exhausted,
             Error::NoneFree { wait, .. } => Reason::NoneFree(*wait),
             Error::Stopped { .. } => Reason::Stopped,
-            Error::Unavailable(cause) => return store_failed(cause),
+            Error::Unavailable(cause) => return store_failed(cause).of_kind(error.kind()),
             Error::Moved => Reason::Unavailable,
             _ => Reason::Conflict,
         };
-        reason.because(self.message(error))
+        let mut refusal = reason.because(self.message(error)).of_kind(error.kind());
+        refusal.remedies = error.ways_out().into();
+        refusal
     }
 }

@@ -5,9 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use idgen::config::validate_config;
-use idgen::gossip::Gossip;
 use idgen::input::excerpt;
-use idgen::lease::Store;
 use idgen::{Name, Place, Recipe};
 use idgen_metrics::Metrics;
 use tokio::sync::{OnceCell, watch};
@@ -32,8 +30,6 @@ pub(crate) struct Generators {
     /// ready.
     required: usize,
     place: Place,
-    /// The store of `place`, under the watch of gossip if that is on.
-    store: Arc<dyn Store>,
     metrics: Metrics,
     always_renew: bool,
 }
@@ -59,14 +55,12 @@ impl Generators {
         arguments: &Arguments,
         place: Place,
         metrics: Metrics,
-        gossip: Option<Gossip>,
     ) -> Result<Self, Error> {
         let values = arguments.generators();
         let default = values.is_empty().then_some("snowflake");
         let mut generators = Self {
             slots: Vec::new(),
             required: values.len().max(1),
-            store: gossip.map_or_else(|| place.node_store(), |it| it.store(place.node_store())),
             place,
             metrics,
             always_renew: arguments.always_renew,
@@ -225,10 +219,9 @@ impl Generators {
             let always_renew = self.always_renew || (is_required && self.place.folder().is_none());
             let slot = Arc::clone(slot);
             let (place, metrics) = (self.place.clone(), self.metrics.clone());
-            let store = Arc::clone(&self.store);
             tokio::task::spawn_blocking(move || {
                 let (name, recipe) = (slot.recipe.scheme.name, slot.leased());
-                slot.settle(Served::start(name, recipe, &place, store, &metrics, always_renew));
+                slot.settle(Served::start(name, recipe, &place, &metrics, always_renew));
             });
         }
     }

@@ -1,6 +1,7 @@
 //! Reports whether the server can issue ids. A report uses only state in memory, so a hanging store
 //! cannot delay it.
 
+use idgen::clock::{Clock, SystemClock};
 use idgen_range::Status;
 
 use crate::advice::Advice;
@@ -100,7 +101,10 @@ fn minor_problems(service: &Service, sequences: &[Status], advice: &Advice) -> V
         (is_needed || is_low).then(|| format!("{}: {reserve}", served.scheme().name))
     });
     let sequences = sequences.iter().filter_map(|status| {
-        Some(format!("{}: {}", status.name, advice.message(status.error.as_ref()?)))
+        let wait = status.free_at.filter(|&time| status.buffered == 0 && time > SystemClock.wall());
+        let wait = || wait.map(|time| format!("the cycle has no free number before {time}"));
+        let problem = status.error.as_ref().map(|error| advice.message(error)).or_else(wait)?;
+        Some(format!("{}: {problem}", status.name))
     });
     let leftovers = service.leftovers.problems(advice);
     leases.chain(reserves).chain(sequences.take(MAX_SEQUENCES)).chain(leftovers).collect()

@@ -83,12 +83,12 @@ impl Leftovers {
                     && stored.get(&old.name).is_some_and(|&next| next < old.next)
             };
             for Status { name, .. } in self.in_folder.iter().filter(is_behind).take(MAX_NAMED) {
-                let why = format!(
+                warn!(
                     "the sequence '{name}' is further in this machine's state folder than in the \
                      store; unless the two are unrelated, numbers repeat until you run `idgen store \
-                     move FOLDER URL`"
+                     move FOLDER {}`",
+                    advice.argument()
                 );
-                warn!("{}", advice.message(&Error::BadValue { why }));
             }
         }
         self.missing.store(Some(Arc::new(missing)));

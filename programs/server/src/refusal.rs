@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use idgen::lease::{ErrorKind, Remedy};
 use idgen_metrics::Outcome;
 
 pub(crate) const SEE_LOG: &str = "the server's log has the cause";
@@ -19,6 +20,9 @@ pub(crate) struct Refusal {
     pub(crate) message: String,
     /// An error of the store, which may name its address. The protocols never send this field.
     cause: Option<Box<str>>,
+    pub(crate) kind: ErrorKind,
+    /// The steps that the message advises.
+    pub(crate) remedies: Box<[Remedy]>,
 }
 
 /// The kinds of refusals that programs can tell apart.
@@ -56,11 +60,16 @@ impl Refusal {
 
     /// The refusal with the cause in its message, or else with a note where to find the cause.
     pub(crate) fn told(self, shows_cause: bool) -> Self {
-        match &self.cause {
-            Some(cause) if shows_cause => self.reason.because(format!("{}: {cause}", self.message)),
-            Some(_) => self.reason.because(format!("{}; {SEE_LOG}", self.message)),
-            None => self,
-        }
+        let message = match &self.cause {
+            Some(cause) if shows_cause => format!("{}: {cause}", self.message),
+            Some(_) => format!("{}; {SEE_LOG}", self.message),
+            None => return self,
+        };
+        Self { message, cause: None, ..self }
+    }
+
+    pub(crate) fn of_kind(self, kind: ErrorKind) -> Self {
+        Self { kind, ..self }
     }
 
     /// The cause, or the message if that has the cause already.
@@ -76,7 +85,18 @@ impl Refusal {
 
 impl Reason {
     pub(crate) fn because(self, message: impl ToString) -> Refusal {
-        Refusal { reason: self, message: message.to_string(), cause: None }
+        let kind = match self.status_and_code().0 {
+            408 | 429 | 503 => ErrorKind::Unavailable,
+            409 | 410 => ErrorKind::Refused,
+            _ => ErrorKind::Invalid,
+        };
+        Refusal {
+            reason: self,
+            message: message.to_string(),
+            cause: None,
+            kind,
+            remedies: [].into(),
+        }
     }
 
     /// The HTTP status, and the code that programs compare.

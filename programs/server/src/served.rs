@@ -5,9 +5,7 @@ use std::time::Duration;
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::ErasedGenerator;
 use idgen::lease::fleet::overlaps;
-use idgen::lease::{
-    Event, Health, Idle, Lease, LeaseError, Realm, ReserveHealth, StoreError, Watch,
-};
+use idgen::lease::{ErrorKind, Event, Health, Idle, LeaseError, ReserveHealth, StoreError, Watch};
 use idgen::{AnyIds, Name, Place, Recipe, Scheme, Stall};
 use idgen_metrics::{Meter, Metrics};
 use tokio::time::{Instant, sleep};
@@ -50,7 +48,6 @@ impl Served {
         name: Name,
         recipe: Recipe,
         place: &Place,
-        store: impl idgen::lease::Store + 'static,
         metrics: &Metrics,
         always_renew: bool,
     ) -> Result<Self, Refusal> {
@@ -61,8 +58,8 @@ impl Served {
         let meter = metrics.meter(name.as_str(), &renamed(recipe, name).scheme);
         meter.set_leased_in(recipe.scheme.name);
         let watching = meter.clone();
-        let lease = Lease::new(Realm::of(recipe.scheme), store)
-            .settings(recipe.settings)
+        let lease = place
+            .lease(recipe)
             .when_idle(if always_renew { Idle::Renew } else { Idle::Rest })
             .watch(move |event: &Event| {
                 watching.event(event);
@@ -189,14 +186,12 @@ impl Order<'_> {
     }
 }
 
-/// The refusal for a generator that could not start: `Unavailable` if a retry may succeed, and
-/// `Conflict` if an operator has to fix the cause.
+/// The refusal for a generator that could not start. It is `Unavailable` if the start may succeed
+/// later, or on another replica, even if an operator has to act first.
 fn failed_start(name: Name, error: &LeaseError) -> Refusal {
-    let is_temporary = match error {
-        LeaseError::Store(error) => !matches!(**error, StoreError::Foreign { .. }),
-        LeaseError::Early { .. } | LeaseError::Keeper(_) => true,
-        _ => false,
-    };
+    let is_foreign =
+        matches!(error, LeaseError::Store(it) if matches!(**it, StoreError::Foreign { .. }));
+    let is_temporary = error.kind() != ErrorKind::Invalid && !is_foreign;
     let reason = if is_temporary { Reason::Unavailable } else { Reason::Conflict };
-    reason.because(format!("{name} cannot start")).caused_by(error)
+    reason.because(format!("{name} cannot start")).caused_by(error).of_kind(error.kind())
 }

@@ -58,8 +58,9 @@ impl Service {
         };
         metrics.watch_sequences(&sequences);
         let gossip = crate::gossip::join(arguments, &metrics)?;
+        let place = gossip.iter().cloned().fold(place, Place::with_gossip);
         Ok(Self {
-            generators: Generators::new(arguments, place.clone(), metrics.clone(), gossip.clone())?,
+            generators: Generators::new(arguments, place.clone(), metrics.clone())?,
             gossip,
             metrics,
             leftovers: Leftovers::new(&place, &sequences),

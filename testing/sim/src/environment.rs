@@ -206,6 +206,7 @@ impl Environment {
         takes_over: bool,
     ) -> Option<Client> {
         let connection = Connection {
+            sequences: None,
             cluster: self.sites.get(site)?.clone()?,
             place: format!("store {site}"),
             process: disk.clone(),

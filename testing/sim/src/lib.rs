@@ -21,10 +21,13 @@
 //! assert_eq!(World::run(7, None).unwrap(), report); // the same seed, the same world
 //! ```
 //!
+//! A [`Drill`] has milder faults, and an operator who uses all features together.
+//!
 //! A [`Mutation`] is a bug that is put in on purpose. `tests/finds.rs` checks that the simulator
 //! finds every mutation.
 
 mod disk;
+mod drill;
 mod environment;
 mod errand;
 mod fault;
@@ -39,6 +42,7 @@ mod story;
 mod time;
 mod world;
 
+pub use drill::Drill;
 pub use fault::Fault;
 pub use mutation::Mutation;
 pub use place::Place;

@@ -7,7 +7,7 @@ use std::thread;
 
 use clap::Parser;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use idgen_sim::{Failure, Mutation, Place, Report, World};
+use idgen_sim::{Drill, Failure, Mutation, Place, Report, World};
 use indicatif::{ProgressBar, ProgressStyle};
 
 /// Runs many simulations (worlds) with faulty clocks, disks and processes, and checks every id.
@@ -30,6 +30,9 @@ struct Arguments {
     #[arg(long)]
     server: bool,
 
+    /// Run this many drills of an operator, instead of worlds.
+    #[arg(long, value_name = "COUNT", conflicts_with_all = ["seed", "server", "mutation"])]
+    drills: Option<u64>,
     /// Inject this deliberate bug, which the simulator should find.
     #[arg(long, value_parser = mutations())]
     mutation: Option<Mutation>,
@@ -53,6 +56,14 @@ impl Arguments {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
+    if let Some(count) = arguments.drills {
+        let drilled = (arguments.from..arguments.from + count).try_for_each(Drill::run);
+        println!(
+            "{}",
+            drilled.as_ref().map_or_else(String::clone, |()| format!("{count} drills passed"))
+        );
+        return u8::from(drilled.is_err()).into();
+    }
     let ended = match arguments.seed {
         Some(seed) => arguments.run(seed),
         None => many(&arguments),

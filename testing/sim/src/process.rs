@@ -7,7 +7,7 @@ use idgen_core::catalog::Settings;
 use idgen_core::clock::{ClockTicks, Disciplined, OnAlert, Ticks, Timeless};
 use idgen_core::generator::{Builder, ErasedGenerator};
 use idgen_core::{IdScheme, Window};
-use idgen_lease::{Event, Idle, Interval, Lease, LeaseError, Leased, StoreError};
+use idgen_lease::{Event, Idle, Interval, Lease, LeaseError, Leased, Remedy, StoreError};
 
 use crate::Mutation;
 use crate::disk::SimDisk;
@@ -221,10 +221,8 @@ impl LiveProcess {
     /// reserve. Only an operator can help.
     pub(crate) fn is_shut_out(&self, has_fixed_node: bool) -> bool {
         self.ids.health().error().is_some_and(|error| match &**error {
-            StoreError::Fleet { why, .. } => {
-                why.starts_with("grants only")
-                    || why.contains(" reserve")
-                    || why.contains("restart the process")
+            StoreError::Fleet { .. } => {
+                matches!(error.way_out(), Some(Remedy::Redeploy | Remedy::Reserve(_)))
             }
             StoreError::Replaced { .. } => has_fixed_node,
             error => matches!(error, StoreError::Held { .. }),

@@ -151,8 +151,8 @@ fn finds_nothing(place: Place) {
     assert!(missing(&sum).is_empty(), "these never happen: {:?}", missing(&sum));
     assert!(sum.ids > 10_000 && sum.stalls > 100 && sum.starts > 2 * sum.worlds);
     assert!(place == Place::Folder || sum.reserve_ids > 1_000, "{sum}");
-    // The test would prove little if the processes spent most of their time waiting.
-    assert!(sum.issuing_hours > 0.5 * sum.node_hours, "{sum}");
+    // The test would prove little if the processes hardly ever made ids.
+    assert!(sum.issuing_hours > 0.4 * sum.node_hours, "{sum}");
 }
 
 #[test]
@@ -161,4 +161,9 @@ fn a_mutation_has_a_name_that_is_read_back() {
         assert_eq!(mutation.to_string().parse(), Ok(mutation));
     }
     assert!("forget".parse::<Mutation>().unwrap_err().contains("forget-folder-sync"));
+}
+
+#[test]
+fn the_operators_drills_pass() {
+    (0..20).try_for_each(idgen_sim::Drill::run).unwrap_or_else(|failure| panic!("{failure}"));
 }

@@ -48,7 +48,11 @@ pub(crate) fn wait_for_start<'a>(
 ) -> Result<impl Fn() -> LeaseError + use<'a>, LeaseError> {
     let begins = hold.begins().max(from);
     let base = lease.realm.scheme().timebase;
-    let lead = base.map_or(0, |base| base.ticks_in(lease.early)).max(line.max_drift());
+    // After the fence, the reserve may be in use, and an early window would end that too soon.
+    let is_at_fence =
+        lease.origin().is_some_and(|it| it.configuration.fence(&lease.realm) >= begins);
+    let early = base.filter(|_| is_at_fence).map_or(0, |base| base.ticks_in(lease.early));
+    let lead = early.max(line.max_drift());
     let first = begins.saturating_sub(lead);
     let time = move |ticks: u64| {
         Duration::from_nanos(base.map_or(0, |base| ticks.saturating_mul(base.tick_nanos())))

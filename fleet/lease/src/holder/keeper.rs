@@ -141,6 +141,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
             Ok(link) => {
                 self.install(period, link);
                 self.report_healthy();
+                self.has_new_window();
             }
             // The start in the next configuration decides the health.
             Err(LeaseError::Store(error)) if error.is_replaced() && self.expects_ids(lease) => {}

@@ -66,6 +66,8 @@ pub struct Lease {
     pub(crate) succession: Option<Succession>,
     /// When the layout of `realm` replaced an earlier one, if it did.
     pub(crate) since: Option<UnixTime>,
+    /// The change to that layout, if the process's own settings name it.
+    pub(crate) deployed: Option<Box<Succession>>,
     /// How long before its first tick the lease requests the first window.
     pub(crate) early: Duration,
     /// Whether events are left out, because another configuration is in use.
@@ -96,6 +98,7 @@ impl Lease {
             rest_after: REST_AFTER,
             succession: None,
             since: None,
+            deployed: None,
             early: Duration::ZERO,
             is_quiet: false,
             order: 0,
@@ -121,6 +124,17 @@ impl Lease {
     pub fn since(mut self, change: Option<UnixTime>) -> Self {
         self.since = change;
         self
+    }
+
+    /// Like [`since`](Self::since). The lease also [reminds](crate::change::Changes::recall) a store
+    /// that has lost the change.
+    pub fn succeeding(self, both: Option<Succession>) -> Self {
+        Self { since: both.map(|both| both.change()), deployed: both.map(Box::new), ..self }
+    }
+
+    /// Leases node ids in this namespace. The realm must have the generator's scheme.
+    pub fn in_realm(self, realm: Realm) -> Self {
+        Self { realm, ..self }
     }
 
     /// Sets how far ahead the lease reserves ticks. For a scheme with a clock, the default is the

@@ -124,9 +124,15 @@ impl Link {
         let (born, era) = (generation(), restore::era());
         let mut hold = lines.take(lease, (&lease.store, &lease.realm), &|it| lease.report(&it))?;
         is_wanted()?;
+        let voted =
+            lease.deployed.as_ref().filter(|it| it.successor().name == lease.realm.namespace());
+        voted.zip(lease.store.changes()).map_or(Ok(()), |(both, store)| store.recall(both))?;
         let index = lines.index_of(lease, hold.block())?;
-        let (line, from, reach) =
-            (lines.line(index), from.max(lines.switch.end(index)), lease.reach());
+        let (line, reach) = (lines.line(index), lease.reach());
+        // A line takes no tick twice, even if the store has forgotten that it granted it.
+        let from = Some(lines.switch.end(index))
+            .filter(|&end| end > hold.begins())
+            .map_or(from, |end| from.max(end));
         let (interval, longest) = intervals(lease, line, reach)?;
         if is_restored {
             catch_up_with_store(line, &*hold, reach);

@@ -155,7 +155,6 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         }
         let _old = lock(&period.held.here().0).replace(Arc::new(link));
         drop(turn);
-        self.has_new_window();
         if self.has_ended() {
             self.let_go();
         }

@@ -21,10 +21,33 @@
 mod overlap;
 mod range;
 
-pub use overlap::overlaps;
+pub use overlap::{overlaps, overlaps_with_advice};
 pub use range::{Effect, effects, effects_of_reserve, set_range};
 
+use crate::StoreError;
 pub use crate::rules::fleet_record::{Door, Fleet, FleetId};
 pub use crate::rules::nodes::Nodes;
 pub use crate::rules::records::{Contents, Records};
 pub use crate::rules::reserve::Reserve;
+pub use crate::rules::terms::{Difference, FleetTerms, Term};
+use crate::stores::notes::stored;
+
+/// Reads the terms that a store has. Writes nothing.
+///
+/// # Errors
+/// If the store cannot be reached.
+pub fn terms(store: &dyn Records) -> Result<FleetTerms, StoreError> {
+    let mut window = None;
+    for name in store.likely_namespaces()?.into_iter().filter(|&it| !Reserve::is_namespace(it)) {
+        let next = stored(store, name)?.filter(|it| it.is_binding()).map(|it| it.configuration);
+        if let Some(next) = &next
+            && stored(store, next.namespace)?.is_none_or(|it| !it.is_binding())
+        {
+            window = window.max(Some(next.window));
+        }
+        if next.is_none_or(|next| store.wall() < next.at) {
+            window = window.max(store.contents(name)?.map(|it| it.window()));
+        }
+    }
+    Ok(FleetTerms { window, place: Some(store.checksum()), ..(&store.fleet()?).into() })
+}

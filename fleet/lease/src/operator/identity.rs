@@ -5,9 +5,9 @@ use idgen_core::UnixTime;
 use crate::rules::charter::is_short_counter;
 use crate::rules::fleet_record::{Fleet, FleetId};
 use crate::rules::margins::before;
-use crate::rules::records::{Records, amend};
+use crate::rules::records::{Records, advising, amend, check_open};
 use crate::stores::remote::{Client, Incarnation, Initialised, Namespace, Rewrite, TRIES};
-use crate::{Block, Realm, StoreError};
+use crate::{Block, Realm, Remedy, StoreError};
 
 impl Client {
     /// Gives the server an identity if it has none, and creates the namespace of `realm`.
@@ -23,11 +23,7 @@ impl Client {
         let (found, others) = (self.fleet()?, self.namespaces.read_all(None)?);
         let is_known = self.read(realm, Some(Block::FIRST))?.reading.namespace.is_some();
         let pinned = self.terms.fleet;
-        let is_restored = found.id.is_none() && pinned.is_some();
-        if is_restored {
-            let named = Fleet { id: pinned, ..Fleet::default() };
-            self.admit_knowing(&named.or_named(self.terms.nodes, self.terms.reserve))?;
-        }
+        let is_restored = self.restore_identity()?;
         let last_loss = others.iter().filter_map(|(_, it)| it.reading.last_loss()).max();
         let is_unused = pinned.is_none() && self.create(realm, last_loss)?;
         let opened = self.open(realm, Some(Block::FIRST))?;
@@ -48,6 +44,32 @@ impl Client {
             is_new: !is_known,
             waits_until,
         })
+    }
+
+    /// Writes the terms of the address to a server that has lost them. Returns whether it had.
+    ///
+    /// # Errors
+    /// As for [`admit`](Self::admit), and if the address was printed for another place.
+    pub fn restore_identity(&self) -> Result<bool, StoreError> {
+        let is_lost = check_open(self)?.id.is_none() && self.terms.fleet.is_some();
+        if is_lost {
+            let named = Fleet { id: self.terms.fleet, ..Fleet::default() };
+            self.admit_knowing(&named.or_named(self.terms.nodes, self.terms.reserve))?;
+        }
+        Ok(is_lost)
+    }
+
+    /// Gives a copy of a fleet's store an identity of its own. Addresses of that fleet then fail here.
+    ///
+    /// # Errors
+    /// If the server cannot be reached or takes part in a move. Also if the address was printed for
+    /// this very place, which is then no copy.
+    pub fn found_new_fleet(&self) -> Result<(), StoreError> {
+        if check_open(self)?.id.is_none() || self.terms.place == Some(self.checksum()) {
+            return Err(advising(self, "is no copy of another fleet's store;", Remedy::Redeploy));
+        }
+        let id = Some(FleetId(self.server().random()?));
+        self.fence_all(&amend(self, |fleet| Ok(Fleet { id, ..fleet.clone() }))?)
     }
 
     /// Declares that no id was ever made in a namespace, so that its first windows begin at once.

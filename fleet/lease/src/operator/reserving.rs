@@ -7,11 +7,10 @@ use idgen_core::{Name, UnixTime};
 use crate::rules::fleet_record::{FENCED, Fleet};
 use crate::rules::margins::{after, before};
 use crate::rules::nodes::Nodes;
-use crate::rules::records::{Records, amend};
+use crate::rules::records::{Records, advising, amend, check_open, contended};
 use crate::rules::reserve::{Recorded, Reserve, Stage};
-use crate::rules::shell::flag_for;
 use crate::stores::remote::{Client, Incarnation, Namespace, Rewrite, TRIES};
-use crate::{Block, Realm, StoreError};
+use crate::{Block, Realm, Remedy, StoreError};
 
 impl Client {
     /// Creates the reserve of a namespace that was just declared to be unused, if the fleet has one.
@@ -36,12 +35,13 @@ impl Client {
     /// If the server cannot be reached, belongs to another fleet, takes part in a move, or has
     /// another reserve.
     pub fn open_reserve(&self, reserve: Reserve) -> Result<UnixTime, StoreError> {
-        let fleet = self.changeable()?;
+        let fleet = check_open(self)?;
         if fleet.reserve().is_some_and(|other| other != reserve) {
-            let flag = flag_for(self.server().place());
-            let why =
-                format!("has another reserve; end it first with `idgen store reserve off {flag}`");
-            return Err(StoreError::fleet(self.server().place(), why));
+            return Err(advising(
+                self,
+                "has another reserve; end it first with",
+                Remedy::Reserve(None),
+            ));
         }
         if let Some((_, from)) = fleet.open_reserve() {
             return self.fence_all(&fleet).map(|()| from);
@@ -71,13 +71,13 @@ impl Client {
     /// If the server cannot be reached, belongs to another fleet, takes part in a move, or has lost
     /// the fleet's record.
     pub fn end_reserve(&self) -> Result<Option<UnixTime>, StoreError> {
-        let fleet = self.changeable()?;
+        let fleet = check_open(self)?;
         let lacks_id = fleet.id.is_none() && self.terms.fleet.is_some();
         if fleet.nodes.is_none() && (self.terms.reserve.is_some() || lacks_id) {
             let why = "may have lost the record of a reserve that is still in use; restore the \
                 record first: run `idgen store init` if the address has fleet=, and otherwise start \
                 a process with this address";
-            return Err(StoreError::fleet(self.server().place(), why));
+            return Err(Remedy::Init.error(self.server().place(), why));
         }
         let Some(Recorded { reserve, stage }) = fleet.reserve else {
             return self.fence_all(&fleet).map(|()| None);
@@ -86,7 +86,8 @@ impl Client {
             let fleet = self.change(&fleet, Some(Recorded { reserve, stage: Stage::Changing }))?;
             let recorded = self.namespaces.read_all(None)?.into_iter();
             let recorded = recorded.filter_map(|(_, it)| Some(it.reading.namespace?.margins));
-            let margins = recorded.chain([self.terms.margins]).map(|it| reserve.margins(it));
+            let margins =
+                recorded.chain([self.terms.margins]).map(|it| it.with_window(reserve.outage()));
             let wait = margins.map(|it| it.wait()).max().unwrap_or_default();
             let over = seconds_after(self.times()?.1, wait);
             self.record(&fleet, Some(Recorded { reserve, stage: Stage::Ended(over) }))?;
@@ -101,13 +102,6 @@ impl Client {
         self.change(&fleet, None).map(|_| None)
     }
 
-    /// Reads the fleet's record. Fails unless this client may change it.
-    fn changeable(&self) -> Result<Fleet, StoreError> {
-        let (fleet, place) = (self.fleet()?, self.server().place());
-        fleet.check_id(self.terms.fleet, place)?;
-        fleet.check_door(place).map(|()| fleet)
-    }
-
     /// Records a reserve, and makes every holder read it before its next window.
     fn change(&self, read: &Fleet, reserve: Option<Recorded>) -> Result<Fleet, StoreError> {
         let fleet = self.record(read, reserve)?;
@@ -118,8 +112,7 @@ impl Client {
     fn record(&self, read: &Fleet, reserve: Option<Recorded>) -> Result<Fleet, StoreError> {
         amend(self, |fleet| {
             if fleet != read {
-                let why = "was changed by another process meanwhile; run the command again";
-                return Err(StoreError::fleet(self.server().place(), why));
+                return Err(contended(self));
             }
             let (nodes, set_at) = (
                 fleet.nodes.or(self.terms.nodes).or(Some(Nodes::All)),
@@ -129,7 +122,7 @@ impl Client {
         })
     }
 
-    fn fence_all(&self, fleet: &Fleet) -> Result<(), StoreError> {
+    pub(super) fn fence_all(&self, fleet: &Fleet) -> Result<(), StoreError> {
         self.namespaces()?.into_iter().try_for_each(|namespace| self.fence(namespace, fleet))
     }
 
@@ -141,7 +134,7 @@ impl Client {
         usual: &Namespace,
         last_loss: Option<UnixTime>,
     ) -> Result<(), StoreError> {
-        let margins = reserve.margins(usual.margins);
+        let margins = usual.margins.with_window(reserve.outage());
         for _ in 0..TRIES {
             let reading = self.namespaces.read(name, Some(Block::FIRST))?.reading;
             let (None, Some(server)) = (reading.namespace, reading.server) else { return Ok(()) };

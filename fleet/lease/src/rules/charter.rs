@@ -5,7 +5,7 @@ use idgen_core::layout::{Layout, Parts};
 use idgen_core::{Name, Scheme, Timebase, UnixTime};
 use serde::{Deserialize, Serialize};
 
-/// Scheme, layout, epoch and tick length as text. The text is only compared and displayed.
+/// Scheme, layout, epoch and tick length as text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Charter {
     namespace: String,
@@ -33,7 +33,8 @@ impl Charter {
                 && is_same_space(&self.describe(), &other.describe()))
     }
 
-    /// Scheme, layout, epoch and tick length in one phrase.
+    /// Scheme, layout, epoch and tick length in one phrase. Servers store it, and the functions below
+    /// read it, so it is a stored format and its wording must stay.
     pub(crate) fn describe(&self) -> String {
         let Self { scheme, layout, epoch, tick, .. } = self;
         match (epoch, tick) {
@@ -76,6 +77,12 @@ pub(crate) fn is_same_space(one: &str, other: &str) -> bool {
 pub(crate) fn namespace_by_layout(description: &str) -> Option<Name> {
     let stem: String = scheme_in(description).chars().take(14).collect();
     Name::try_new(&format!("{stem}-{:08x}", crc32fast::hash(description.as_bytes()))).ok()
+}
+
+/// The part of a name before `mark` and a fingerprint, if the name ends with those.
+pub(crate) fn stem<'a>(name: &'a str, mark: &str) -> Option<&'a str> {
+    let (stem, end) = name.split_at_checked(name.len().checked_sub(8)?)?;
+    stem.strip_suffix(mark).filter(|_| end.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
 /// Whether such a text describes ids that contain a time.

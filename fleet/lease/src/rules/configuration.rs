@@ -9,6 +9,7 @@ use idgen_core::succession::{AfterEnd, Predecessor, Succession, SuccessionError}
 use idgen_core::{Name, Scheme, Timebase, UnixTime};
 use serde::{Deserialize, Serialize};
 
+use super::charter::stem;
 use super::list::List;
 use crate::{Block, Realm, StoreError};
 
@@ -65,17 +66,45 @@ struct Stored {
 impl Configuration {
     /// Whether this can be the name of a configuration's namespace.
     pub(crate) fn is_namespace(name: Name) -> bool {
-        let end = name.as_str().rsplit_once("-c").map_or("", |(_, end)| end);
-        end.len() == 8 && end.bytes().all(|byte| byte.is_ascii_hexdigit())
+        Self::stem(name.as_str()) != name.as_str()
     }
+
+    /// The name of a namespace without the ending that a vote gives it. A vote also cuts the name, so
+    /// a stem of [`LONGEST_STEM`](Self::LONGEST_STEM) characters may be only a part of the first name.
+    #[must_use]
+    pub fn stem(name: &str) -> &str {
+        stem(name, "-c").unwrap_or(name)
+    }
+
+    /// How many characters of a name the namespace of a configuration keeps.
+    pub const LONGEST_STEM: usize = 13;
 
     /// Gives the configuration the namespace that its other fields call for.
     pub(crate) fn with_own_namespace(self) -> Self {
-        let old = self.replaces.as_str();
-        let stem = old.len() - if Self::is_namespace(self.replaces) { 10 } else { 0 };
-        let fingerprint = crc32fast::hash(self.text().as_bytes());
-        let name = Name::try_new(&format!("{}-c{fingerprint:08x}", &old[..stem.min(13)]));
+        let (stem, fingerprint) =
+            (Self::stem(self.replaces.as_str()), crc32fast::hash(self.text().as_bytes()));
+        let name = Name::try_new(&format!("{stem:.*}-c{fingerprint:08x}", Self::LONGEST_STEM));
         Self { namespace: name.unwrap_or(self.replaces), ..self }
+    }
+
+    /// What the file of a voted layout tells of its configuration, once for each namespace that it
+    /// is known to retire.
+    pub(crate) fn recalled(both: &Succession, window: Duration) -> impl Iterator<Item = Self> {
+        let (old, new, at) = (*both.predecessor(), *both.successor(), both.change());
+        let (namespace, stem) = (new.name, Self::stem(new.name.as_str()));
+        let first = Name::try_new(stem).ok().filter(|_| stem.len() < Self::LONGEST_STEM);
+        let is_own =
+            format!("{:.*}", Self::LONGEST_STEM, Self::stem(old.scheme.name.as_str())) == stem;
+        let ids = both
+            .time(old.last_id.into())
+            .zip(new.timebase)
+            .filter(|_| Self::is_namespace(namespace));
+        let ids = ids.map(|(gap_ends, timebase)| NewIds { layout: new.layout, timebase, gap_ends });
+        let retired = first.into_iter().chain(is_own.then_some(old.scheme.name));
+        retired.filter(move |_| ids.is_some()).map(move |replaces| {
+            let (number, old_wait) = (1, window);
+            Self { number, namespace, replaces, at, window, nodes: None, ids, old_wait }
+        })
     }
 
     pub(crate) fn text(&self) -> String {
@@ -100,6 +129,11 @@ impl Configuration {
     /// Reads the note of this namespace. Returns `None` if the text is not the one that the name was
     /// made from.
     pub(crate) fn parse(namespace: Name, text: &str) -> Option<Self> {
+        Some(Self::read(namespace, text)?.with_own_namespace())
+            .filter(|it| it.namespace == namespace)
+    }
+
+    pub(crate) fn read(namespace: Name, text: &str) -> Option<Self> {
         let Stored { n, of, at, window_ms, old_ms, nodes, ids } =
             serde_json::from_str(text).ok()?;
         let ids = match ids {
@@ -114,7 +148,7 @@ impl Configuration {
                 gap_ends: UnixTime::from_seconds(gap_ends),
             }),
         };
-        let read = Self {
+        Some(Self {
             number: n,
             namespace,
             replaces: Name::try_new(&of).ok()?,
@@ -123,8 +157,7 @@ impl Configuration {
             nodes: nodes.map(|(first, last)| first..=last),
             ids,
             old_wait: Duration::from_millis(old_ms),
-        };
-        Some(read.with_own_namespace()).filter(|it| it.namespace == namespace)
+        })
     }
 
     /// The realm that replaces `old`. A successor layout has the name of its namespace.
@@ -236,8 +269,15 @@ impl Known {
 
     /// The change that begins this namespace, in any stage.
     pub(crate) fn origin(&self, namespace: Name) -> Option<Change> {
-        let state = self.states().find(|it| it.configuration.namespace == namespace)?;
+        let state = self.states().filter(|it| it.configuration.namespace == namespace).last()?;
         self.next(state.configuration.replaces).filter(|it| it.configuration.namespace == namespace)
+    }
+
+    /// The namespace that this one has come from by changes, or else itself.
+    #[must_use]
+    pub fn first_namespace(&self, namespace: Name) -> Name {
+        self.origin(namespace)
+            .map_or(namespace, |it| self.first_namespace(it.configuration.replaces))
     }
 
     /// Keeps a change, unless another thread has just read a later state.
@@ -281,6 +321,12 @@ pub trait Changes: Send + Sync + fmt::Debug {
 
     /// Records the ballot of the holder of this block.
     fn cast(&self, namespace: Name, block: Block, ballot: &Ballot) -> Result<(), StoreError>;
+
+    /// Writes a voted change of the layout back from the successor's file, if a server has lost it.
+    /// Processes with older settings then follow, or stop.
+    fn recall(&self, _: &Succession) -> Result<(), StoreError> {
+        Ok(())
+    }
 
     /// Creates a namespace, or records its loss, so that its wait is over when it is needed.
     fn prepare(&self, realm: &Realm) -> Result<(), StoreError>;

@@ -1,5 +1,6 @@
 //! The errors of leases and stores.
 
+mod kinds;
 mod refusal;
 mod request;
 mod starting;

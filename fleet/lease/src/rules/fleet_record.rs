@@ -8,8 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::nodes::Nodes;
 use super::reserve::{Recorded, Reserve, Stage};
-use super::shell::flag_for;
-use crate::StoreError;
+use crate::{Remedy, StoreError};
 
 /// The format of a namespace that every released program can use.
 pub(crate) const PLAIN: u64 = 1;
@@ -204,62 +203,12 @@ impl Fleet {
             Door::Sealed { to, .. } => {
                 Err(StoreError::Moved { place: place.into(), to: to.clone() })
             }
-            Door::Arriving { .. } => Err(StoreError::fleet(
-                place,
-                "is the target of a move that is not complete; wait for `idgen store move`, or run \
-                 it again if it was interrupted",
-            )),
-        }
-    }
-
-    /// Fails if the store at `place` belongs to a fleet other than `pinned`.
-    pub(crate) fn check_id(&self, pinned: Option<FleetId>, place: &str) -> Result<(), StoreError> {
-        match (self.id, pinned) {
-            (Some(id), Some(pinned)) if id != pinned => Err(StoreError::fleet(
-                place,
-                format!(
-                    "belongs to the fleet {id}, not to {pinned}; correct the host, the database \
-                     and the options in the address"
-                ),
-            )),
-            _ => Ok(()),
-        }
-    }
-
-    /// Fails if the address names a reserve, and the store at `place` has another one or none.
-    pub(crate) fn check_reserve(
-        &self,
-        named: Option<Reserve>,
-        place: &str,
-    ) -> Result<(), StoreError> {
-        let Some(named) = named.filter(|&it| Some(it) != self.reserve()) else { return Ok(()) };
-        let why = match self.reserve() {
-            Some(recorded) => {
-                format!("has {recorded}, but the address says {named}; correct the address")
+            Door::Arriving { .. } => {
+                let why = "is the target of a move that is not complete";
+                Err(Remedy::FinishMove
+                    .error(place, format!("{why}; {}", Remedy::FinishMove.text(""))))
             }
-            None => format!(
-                "has no reserve, but the address says {named}; correct the address, or set the \
-                 reserve aside with `idgen store reserve {} {}`",
-                named.arguments(),
-                flag_for(place),
-            ),
-        };
-        Err(StoreError::fleet(place, why))
-    }
-
-    /// Fails if a namespace has a format that calls for a range or a seal, and this record has
-    /// neither. The store must then have lost the record.
-    pub(crate) fn check_explains(&self, format: u64, place: &str) -> Result<(), StoreError> {
-        if format == PLAIN || self.nodes.is_some() {
-            return Ok(());
         }
-        let why = format!(
-            "had a range of node ids or a seal, and has lost that record; if the fleet has moved, \
-             use its new store; otherwise set the range again with `idgen store range RANGE {}`; \
-             if it never had one, it has failed over during a vote or a move, and RANGE is `all`",
-            flag_for(place)
-        );
-        Err(StoreError::fleet(place, why))
     }
 }
 

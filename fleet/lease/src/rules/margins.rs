@@ -55,6 +55,11 @@ impl Margins {
         UnixTime::from_nanos(micros * 1_000)
     }
 
+    /// These margins with another longest window.
+    pub(crate) const fn with_window(self, longest_window: Duration) -> Self {
+        Self { longest_window, ..self }
+    }
+
     /// How long a store grants nothing after it may have lost writes: the sum of the margins.
     #[must_use]
     pub fn wait(&self) -> Duration {

@@ -7,12 +7,6 @@ use core::str::FromStr;
 use idgen_core::layout::{Kind, Layout};
 use serde::{Deserialize, Serialize};
 
-use super::choice::Order;
-use super::configuration::Configuration;
-use super::reserve::Reserve;
-use super::shell::flag_for;
-use crate::{Block, Realm, StoreError};
-
 /// The node ids that a store grants. Stores with disjoint ranges never grant the same node id.
 ///
 /// # Example
@@ -100,96 +94,6 @@ impl FromStr for Nodes {
                       or all"
                 .into()),
         }
-    }
-}
-
-/// The node ids that a store grants in one namespace.
-#[derive(Clone, Debug)]
-pub(crate) struct Granted {
-    pub(crate) nodes: RangeInclusive<u64>,
-    place: String,
-}
-
-impl Granted {
-    /// Applies the range of the store at `place` to a layout.
-    pub(crate) fn new(
-        nodes: Option<Nodes>,
-        layout: &Layout,
-        place: &str,
-    ) -> Result<Self, StoreError> {
-        let nodes = nodes.unwrap_or(Nodes::All);
-        let range = nodes.of(layout).map_err(|why| {
-            let change = format!("`idgen store range RANGE {}`", flag_for(place));
-            let way = format!("use another scheme or store, or change the range with {change}");
-            StoreError::fleet(place, format!("grants only {}, but {why}; {way}", nodes.option()))
-        })?;
-        Ok(Self { nodes: range, place: place.into() })
-    }
-
-    /// Divides these node ids between usual windows and a reserve. A scheme without time has no
-    /// reserve, because its windows do not expire.
-    pub(crate) fn split(self, realm: &Realm, reserve: Option<Reserve>) -> (Self, Option<Self>) {
-        let reserve = reserve.filter(|_| realm.scheme().timebase.is_some());
-        let part = |nodes| Self { nodes, place: self.place.clone() };
-        match reserve.and_then(|reserve| reserve.split(&self.nodes)) {
-            Some((usual, reserved)) => (part(usual), Some(part(reserved))),
-            None => (self, None),
-        }
-    }
-
-    /// The share of these node ids that a configuration keeps.
-    pub(crate) fn within(self, configuration: Option<&Configuration>) -> Result<Self, StoreError> {
-        let Some(configuration) = configuration else { return Ok(self) };
-        let nodes = configuration.share(&self.nodes);
-        if nodes.is_empty() {
-            let why = format!(
-                "grants only the node ids {:?} here, and {} has none of them; change one of the two \
-                 ranges, with `idgen store range` or `idgen fleet propose --nodes`",
-                self.nodes, configuration.namespace
-            );
-            return Err(StoreError::fleet(&self.place, why));
-        }
-        Ok(Self { nodes, ..self })
-    }
-
-    pub(crate) fn contains(&self, block: Block) -> bool {
-        self.nodes.contains(&block.first()) && self.nodes.contains(&block.last())
-    }
-
-    /// The error for a search that found no free block of 2^`bits` node ids at `place`.
-    pub(crate) fn none_free(
-        &self,
-        realm: &Realm,
-        bits: u32,
-        damaged: usize,
-        place: &str,
-    ) -> StoreError {
-        let (namespace, nodes) = (realm.namespace(), &self.nodes);
-        if Order::within(realm, bits, 0, nodes).next().is_none() {
-            let why = format!(
-                "grants only the node ids {nodes:?}, which contain no block of 2^{bits}; use a \
-                 smaller block"
-            );
-            return StoreError::fleet(&self.place, why);
-        }
-        let place = match *nodes == (0..=realm.last_node()) {
-            true => place.into(),
-            false => format!("{place}, which grants only {nodes:?}"),
-        };
-        StoreError::NoneFree { namespace, damaged, place }
-    }
-
-    /// Fails if a node id of the block lies outside the range.
-    pub(crate) fn check(&self, block: Block) -> Result<(), StoreError> {
-        if self.contains(block) {
-            return Ok(());
-        }
-        let why = format!(
-            "grants only the node ids {:?}, and not {block}; choose one of these, or leave it unset \
-             to get a free one",
-            self.nodes
-        );
-        Err(StoreError::fleet(&self.place, why))
     }
 }
 

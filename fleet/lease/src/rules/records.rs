@@ -11,13 +11,15 @@ use super::fleet_record::{Fleet, FleetId};
 use super::margins::Margins;
 use super::node::Node;
 use super::reserve::Reserve;
-use crate::{Store, StoreError};
+use super::shell::flag_for;
+use super::terms::{FleetTerms, Term};
+use crate::{Block, Hold, Realm, Remedy, Store, StoreError};
 
 /// The key of the note that holds the [`Fleet`] record.
 const FLEET: &str = "fleet";
 
-/// How often a change of the fleet's record is tried while other processes change it too.
-const TRIES: u32 = 20;
+/// The most attempts at a step that can conflict with other processes.
+pub(crate) const TRIES: u32 = 20;
 
 /// The records of a store, for operations on the whole fleet. A folder and a server have them.
 ///
@@ -30,14 +32,35 @@ pub trait Records: Store + Changes {
     /// A name for the store that has no secret, and is the same in all processes that use it.
     fn label(&self) -> String;
 
+    /// The terms that the store's address names.
+    fn named_terms(&self) -> FleetTerms {
+        FleetTerms::default()
+    }
+
+    /// The checksum of the [label](Self::label), for [`FleetTerms::place`].
+    fn checksum(&self) -> u32 {
+        crc32fast::hash(self.label().as_bytes())
+    }
+
+    /// Takes the block that this process held in the store from which the fleet has moved. Returns
+    /// `None` if another process has it here, or if it lies outside the range.
+    #[doc(hidden)]
+    fn resume(&self, _: &Realm, _: Block) -> Result<Option<Box<dyn Hold>>, StoreError> {
+        Ok(None)
+    }
+
+    /// Forgets a seal that this process has seen here, because the fleet has come back.
+    #[doc(hidden)]
+    fn reopen(&self) {}
+
     /// The fleet that the store's address names, if it names one.
     fn pinned(&self) -> Option<FleetId> {
-        None
+        self.named_terms().id
     }
 
     /// The reserve that the store's address names, if it names one.
     fn named_reserve(&self) -> Option<Reserve> {
-        None
+        self.named_terms().reserve
     }
 
     /// The wall time of this machine.
@@ -136,6 +159,12 @@ impl Contents {
         layout_in(&self.realm)
     }
 
+    /// The longest window.
+    #[must_use]
+    pub fn window(&self) -> Duration {
+        self.margins.map_or(self.reach, |it| it.longest_window)
+    }
+
     /// Whether the ids contain a time.
     #[must_use]
     pub fn has_time(&self) -> bool {
@@ -143,10 +172,65 @@ impl Contents {
     }
 }
 
+/// The flag that selects the store in a command, with the terms of its address.
+pub(crate) fn flag(store: &dyn Records) -> String {
+    flag_for(&store.named_terms().address(&store.place()))
+}
+
+/// An error whose message ends with its remedy.
+pub(crate) fn advising(store: &dyn Records, why: &str, remedy: Remedy) -> StoreError {
+    let why = format!("{why} {}", remedy.text(&flag(store)));
+    remedy.error(&store.place(), why)
+}
+
+pub(crate) fn contended(store: &dyn Records) -> StoreError {
+    advising(store, "is being changed by other processes;", Remedy::Wait)
+}
+
+/// Fails if the store's address contradicts `recorded` in one of these terms.
+pub(crate) fn check_terms(
+    store: &dyn Records,
+    recorded: FleetTerms,
+    terms: &[Term],
+) -> Result<(), StoreError> {
+    let mut all = store.named_terms().differences(&recorded, &flag(store)).into_iter();
+    let conflict = all.find(|it| it.is_conflict && terms.contains(&it.term));
+    conflict.map_or(Ok(()), |it| Err(it.remedy.error(&store.place(), it.fact + "; " + &it.advice)))
+}
+
+/// Whether the address was printed for another host, database or prefix.
+pub(crate) fn is_elsewhere(store: &dyn Records) -> bool {
+    store.named_terms().place.is_some_and(|sum| sum != store.checksum())
+}
+
+/// Fails if the store is not that of the fleet in its address. An empty store cannot show whether it
+/// was emptied or is the wrong one, so there the address's checksum decides.
+pub(crate) fn check_id(store: &dyn Records, fleet: &Fleet) -> Result<(), StoreError> {
+    match (fleet.id, store.pinned()) {
+        (None, Some(id)) if is_elsewhere(store) => {
+            let moved = Remedy::MovedHere.text(&flag(store));
+            let why = format!(
+                "has no record of the fleet {id}, whose address was printed for another place; \
+                 correct the host and the database; only if the old store is gone, run {moved}"
+            );
+            Err(Remedy::Redeploy.error(&store.place(), why))
+        }
+        (Some(id), Some(pinned)) if id != pinned => check_terms(store, fleet.into(), &[Term::Id]),
+        _ => Ok(()),
+    }
+}
+
+/// Reads the fleet's record. Fails if the store is another fleet's, or takes part in a move.
+pub(crate) fn check_open(store: &dyn Records) -> Result<Fleet, StoreError> {
+    let fleet = store.fleet()?;
+    check_id(store, &fleet)?;
+    fleet.check_door(&store.place()).map(|()| fleet)
+}
+
 /// Changes the fleet's record by compare-and-set, and returns the new record. Writes nothing if
 /// `change` returns the record as it is.
 pub(crate) fn amend(
-    store: &(impl Records + ?Sized),
+    store: &dyn Records,
     change: impl Fn(&Fleet) -> Result<Fleet, StoreError>,
 ) -> Result<Fleet, StoreError> {
     for _ in 0..TRIES {
@@ -159,7 +243,7 @@ pub(crate) fn amend(
             return Ok(new);
         }
     }
-    Err(StoreError::fleet(&store.place(), "is being changed by other processes; try again"))
+    Err(contended(store))
 }
 
 /// Writes a note, whatever it was before.
@@ -170,7 +254,7 @@ pub(crate) fn put_note(store: &dyn Records, key: &str, text: &str) -> Result<(),
             return Ok(());
         }
     }
-    Err(StoreError::fleet(&store.place(), "is being changed by other processes; try again"))
+    Err(contended(store))
 }
 
 fn parse(store: &(impl Records + ?Sized), text: Option<&str>) -> Result<Fleet, StoreError> {

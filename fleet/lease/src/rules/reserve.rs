@@ -13,8 +13,6 @@ use core::time::Duration;
 use idgen_core::Name;
 use serde::{Deserialize, Serialize};
 
-use super::margins::Margins;
-
 /// The share of the node ids that a reserve has by default, in percent.
 const HALF: u8 = 50;
 
@@ -95,31 +93,30 @@ impl Reserve {
     /// Whether [`namespace`](Self::namespace) may have made this name.
     #[must_use]
     pub fn is_namespace(name: Name) -> bool {
-        let end = name.as_str().rsplit_once("-r").map_or("", |(_, end)| end);
-        end.len() == 8 && end.bytes().all(|byte| byte.is_ascii_hexdigit())
-    }
-
-    /// The margins of the reserve's namespace, beside usual windows with these margins.
-    pub(crate) const fn margins(self, usual: Margins) -> Margins {
-        Margins { longest_window: self.outage(), ..usual }
+        super::charter::stem(name.as_str(), "-r").is_some()
     }
 
     /// The arguments of `idgen store reserve` that set this reserve.
     #[must_use]
     pub fn arguments(self) -> String {
-        self.to_string().replace("outage=", "").replace("&reserve=", " --percent ")
+        self.text("", " --percent ")
+    }
+
+    fn text(self, outage: &str, share: &str) -> String {
+        let share =
+            if self.percent == HALF { String::new() } else { format!("{share}{}", self.percent) };
+        match self.seconds {
+            seconds if seconds % 3_600 == 0 => format!("{outage}{}h{share}", seconds / 3_600),
+            seconds if seconds % 60 == 0 => format!("{outage}{}m{share}", seconds / 60),
+            seconds => format!("{outage}{seconds}s{share}"),
+        }
     }
 }
 
 /// Formats the options that name this reserve in an address.
 impl fmt::Display for Reserve {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.seconds {
-            seconds if seconds % 3_600 == 0 => write!(f, "outage={}h", seconds / 3_600)?,
-            seconds if seconds % 60 == 0 => write!(f, "outage={}m", seconds / 60)?,
-            seconds => write!(f, "outage={seconds}s")?,
-        }
-        if self.percent == HALF { Ok(()) } else { write!(f, "&reserve={}", self.percent) }
+        f.write_str(&self.text("outage=", "&reserve="))
     }
 }
 

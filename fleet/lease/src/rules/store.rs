@@ -114,6 +114,11 @@ pub trait Hold: Send + fmt::Debug {
     /// with a lower term comes from an earlier holder.
     fn term(&self) -> u64;
 
+    /// Whether the block was taken from a holder that may still run, and may not know of it yet.
+    fn was_taken_over(&self) -> bool {
+        false
+    }
+
     /// The tick at which the next window begins at the earliest. No earlier holder was granted this
     /// tick or a later one.
     ///

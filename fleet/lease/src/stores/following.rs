@@ -10,9 +10,11 @@ use super::remote::{Client, LOOK_EVERY, LOOKS_AT_START};
 use crate::rules::configuration::Changes;
 use crate::rules::fleet_record::Door;
 use crate::rules::records::Records;
-use crate::{Ask, Block, Event, Hold, NodeState, Realm, ReserveStore, Store, StoreError, Wanted};
+use crate::{
+    Ask, Block, Event, Hold, NodeState, Realm, Remedy, ReserveStore, Store, StoreError, Wanted,
+};
 
-/// A store that uses one store until the fleet has moved to the next, and the next from then on.
+/// A store that uses one store until the fleet has moved to the next, and follows it back too.
 ///
 /// It changes only if the next store has recorded the end of a move from the first. So a wrong next
 /// store does no harm. A holder keeps its node id through the move if it can, and finishes the
@@ -20,77 +22,73 @@ use crate::{Ask, Block, Event, Hold, NodeState, Realm, ReserveStore, Store, Stor
 #[derive(Clone, Debug)]
 pub struct Following(Arc<Stores>);
 
-/// The two flags only ever go from 0 to another value. No other memory depends on them, so relaxed
-/// ordering is enough.
+/// No other memory depends on the atomics, so relaxed ordering is enough.
 #[derive(Debug)]
 struct Stores {
     from: Arc<dyn Records>,
     to: Client,
-    /// The first store's seal once this process has seen it, and 0 before.
-    seal: AtomicU64,
-    has_moved: AtomicBool,
+    /// The lowest bit says whether the next store is in use. The others are the seal that this
+    /// process has seen on the store in use, or 0.
+    state: AtomicU64,
+    has_ever_moved: AtomicBool,
 }
 
 impl Following {
     /// Creates the store. Sends nothing yet.
     pub fn new(from: Arc<dyn Records>, to: Client) -> Self {
-        Self(Arc::new(Stores {
-            from,
-            to,
-            seal: AtomicU64::new(0),
-            has_moved: AtomicBool::new(false),
-        }))
+        Self(Arc::new(Stores { from, to, state: 0.into(), has_ever_moved: false.into() }))
     }
 
     /// Whether this process has changed to the next store. The call asks no store.
     #[must_use]
     pub fn has_moved(&self) -> bool {
-        self.0.has_moved.load(Ordering::Relaxed)
+        self.0.state.load(Ordering::Relaxed) & 1 == 1
     }
 
-    /// Whether this process has seen a seal on the first store, now or earlier.
+    /// Whether this process has seen a seal on the first store, and the fleet has not come back.
     ///
     /// # Errors
     /// If that store cannot be reached.
     pub fn is_sealed(&self) -> Result<bool, StoreError> {
-        let Stores { from, seal, .. } = &*self.0;
-        if seal.load(Ordering::Relaxed) == 0
-            && let Door::Sealed { seal: seen, .. } = from.fleet()?.door
-        {
-            seal.store(seen, Ordering::Relaxed);
-        }
-        Ok(seal.load(Ordering::Relaxed) != 0)
+        Ok(self.has_moved() || self.look()? != 0)
     }
 
-    /// Asks both stores whether the fleet has moved, and changes to the next store if it has.
+    /// Asks both stores whether the fleet has moved, and changes to the other store if it has.
     /// Returns [`has_moved`](Self::has_moved).
     ///
     /// # Errors
     /// If the first store is sealed, and the next does not show the end of that move.
     pub fn follow(&self) -> Result<bool, StoreError> {
-        let Stores { from, to, seal, has_moved } = &*self.0;
-        if self.has_moved() {
-            return Ok(true);
-        }
-        let is_sealed = self.is_sealed().unwrap_or(false);
+        let Stores { state, has_ever_moved, .. } = &*self.0;
+        let seen = self.look().unwrap_or_else(|_| state.load(Ordering::Relaxed));
+        let (seal, is_next) = (seen >> 1, seen & 1 == 1);
+        let (here, there) = (self.store(is_next), self.store(!is_next));
+        let is_noted = |key: String| there.note(&key).map(|note| note.is_some());
         let has_arrived = || {
+            if seal != 0 && is_noted(key_of_move(seal))? {
+                return Ok(!matches!(there.fleet()?.door, Door::Arriving { .. }));
+            }
             // The target also knows the source by its label, because a source can be cut off, or
-            // forget its seal and get another.
-            let is_noted = is_sealed
-                && to.note(&key_of_move(seal.load(Ordering::Relaxed)))?.is_some()
-                || to.note(&key_of_source(&from.label()))?.is_some();
-            Ok(is_noted && to.fleet()?.door == Door::Open)
+            // forget its seal and get another. That note cannot tell two moves apart.
+            Ok(!has_ever_moved.load(Ordering::Relaxed)
+                && is_noted(key_of_source(&here.label()))?
+                && there.fleet()?.door == Door::Open)
         };
         match has_arrived() {
-            Ok(true) => has_moved.store(true, Ordering::Relaxed),
-            _ if !is_sealed => {}
+            Ok(true) => {
+                has_ever_moved.store(true, Ordering::Relaxed);
+                there.reopen();
+                _ = state.compare_exchange(seen, !seen & 1, Ordering::Relaxed, Ordering::Relaxed);
+            }
+            // The next store's own error says where the fleet has gone from there.
+            _ if seal == 0 || is_next => {}
             Ok(false) => {
                 let why = format!(
                     "is sealed, and the fleet has not arrived at {}; wait for `idgen store move`, \
                      run it again if it was interrupted, or correct IDGEN_NEXT_STORE",
-                    to.place()
+                    there.place()
                 );
-                return Err(StoreError::fleet(&from.place(), why));
+                return Err(Remedy::FinishMove.error(&here.place(), why));
             }
             Err(error) => return Err(error),
         }
@@ -111,8 +109,23 @@ impl Following {
         self.follow()
     }
 
+    /// Looks for a seal on the store in use, and returns the state.
+    fn look(&self) -> Result<u64, StoreError> {
+        let (state, old) = (&self.0.state, self.0.state.load(Ordering::Relaxed));
+        if old <= 1
+            && let Door::Sealed { seal, .. } = self.store(old == 1).fleet()?.door
+        {
+            _ = state.compare_exchange(old, seal << 1 | old, Ordering::Relaxed, Ordering::Relaxed);
+        }
+        Ok(state.load(Ordering::Relaxed))
+    }
+
+    fn store(&self, is_next: bool) -> &dyn Records {
+        if is_next { &self.0.to } else { &*self.0.from }
+    }
+
     fn present(&self) -> &dyn Store {
-        if self.has_moved() { &self.0.to } else { &*self.0.from }
+        self.store(self.has_moved())
     }
 }
 
@@ -123,26 +136,33 @@ impl Store for Following {
         wanted: Wanted,
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, StoreError> {
-        if !self.follow_patiently()? {
-            match self.0.from.acquire(realm, wanted, events) {
-                Ok(hold) => {
-                    let (stores, realm, stage) = (self.clone(), *realm, Stage::Source);
-                    let (looked, is_starting) = (Duration::ZERO, true);
-                    let hold = FollowingHold { stores, realm, hold, stage, looked, is_starting };
-                    return Ok(Box::new(hold));
-                }
-                Err(error) if !self.follow_patiently()? => return Err(error),
-                Err(_) => {}
+        let take = |is_next| {
+            // This process may have taken the block on the source just before the move.
+            if let (Wanted::This(block), true) =
+                (wanted, self.0.has_ever_moved.load(Ordering::Relaxed))
+                && let Some(hold) = self.store(is_next).resume(realm, block)?
+            {
+                events(Event::Acquired { block, term: hold.term() });
+                return Ok(hold);
             }
-        }
-        // This process may have taken the block on the source just before the move.
-        if let Wanted::This(block) = wanted
-            && let Some(hold) = self.0.to.resume(realm, block)?
-        {
-            events(Event::Acquired { block, term: hold.term() });
-            return Ok(hold);
-        }
-        self.0.to.acquire(realm, wanted, events)
+            self.store(is_next).acquire(realm, wanted, events)
+        };
+        let mut is_next = self.has_moved() || self.follow_patiently()?;
+        let hold = take(is_next).or_else(|error| {
+            is_next = !is_next;
+            if self.follow_patiently()? == is_next { take(is_next) } else { Err(error) }
+        })?;
+        let (stores, realm, looked) = (self.clone(), *realm, Duration::ZERO);
+        let (is_starting, is_waiting) = (true, false);
+        Ok(Box::new(FollowingHold {
+            stores,
+            realm,
+            hold,
+            is_next,
+            is_waiting,
+            looked,
+            is_starting,
+        }))
     }
 
     fn nodes(&self, realm: &Realm) -> Result<Vec<NodeState>, StoreError> {
@@ -166,69 +186,61 @@ impl Store for Following {
     }
 }
 
-/// A block that was taken on the first store.
+/// A block that goes along.
 #[derive(Debug)]
 struct FollowingHold {
     stores: Following,
     realm: Realm,
     hold: Box<dyn Hold>,
-    stage: Stage,
-    /// When the next store was last asked, by the monotonic clock.
+    /// Whether `hold` is the next store's.
+    is_next: bool,
+    /// Whether it has had no window since a move.
+    is_waiting: bool,
+    /// When the other store was last asked, by the monotonic clock.
     looked: Duration,
     /// Whether no window has been granted yet. A lease retries a failed renewal, but not a failed
     /// start. So until then, a request waits for a move.
     is_starting: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
-    /// The hold is the first store's.
-    Source,
-    /// The hold is the next store's, whose first window has not been granted.
-    Waiting,
-    Target,
-}
-
 impl FollowingHold {
-    /// Runs a request. If the first store fails it and the fleet has moved, takes the same block on
-    /// the next store, and runs the request there.
+    /// Runs a request. If the store fails it and the fleet has moved, takes the same block on
+    /// the other store, and runs the request there.
     fn request<T>(
         &mut self,
         request: impl Fn(&mut Self) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        if self.stage != Stage::Source {
-            return request(self);
-        }
         let (stores, block) = (self.stores.clone(), self.hold.block());
-        let Stores { from, to, seal, .. } = &*stores.0;
-        let error = if stores.has_moved() || seal.load(Ordering::Relaxed) != 0 {
+        let (from, to) = (stores.store(self.is_next), stores.store(!self.is_next));
+        let is_sealed = !self.is_next && stores.0.state.load(Ordering::Relaxed) != 0;
+        let error = if is_sealed || stores.has_moved() != self.is_next {
             StoreError::Moved { place: from.place(), to: to.place() }
         } else {
             match request(self) {
-                Err(error) => error,
+                Err(error) if !self.is_next || matches!(error, StoreError::Moved { .. }) => error,
                 done => return done,
             }
         };
-        let now = to.server().clock().monotonic();
+        let now = stores.0.to.server().clock().monotonic();
         if !self.is_starting && !error.is_lost() && now.saturating_sub(self.looked) < LOOK_EVERY {
             return Err(error);
         }
         self.looked = now;
         let has_moved = if self.is_starting { stores.follow_patiently() } else { stores.follow() };
-        if !has_moved? {
+        if has_moved? == self.is_next {
             return Err(error);
         }
         self.hold = to.resume(&self.realm, block)?.ok_or_else(|| StoreError::Lost {
             what: block.to_string(),
             why: format!("the fleet has moved to {}, which cannot grant it", to.place()),
         })?;
-        self.stage = Stage::Waiting;
+        (self.is_next, self.is_waiting) = (!self.is_next, true);
         request(self)
     }
 
     fn grant_here(&mut self, ask: Ask) -> Result<Window, StoreError> {
         // A generator drops its window when it gets a later one, so do not ask before that begins.
-        if self.stage == Stage::Waiting
+        if self.is_waiting
             && let Some(now) = self.hold.shown(0)?
             && now < self.hold.begins()
         {
@@ -236,26 +248,23 @@ impl FollowingHold {
             self.wait_for_first_window(now)?;
         }
         let window = self.hold.grant(ask)?;
-        self.is_starting = false;
-        if self.stage == Stage::Waiting {
-            self.stage = Stage::Target;
-        }
+        (self.is_starting, self.is_waiting) = (false, false);
         Ok(window)
     }
 
     /// Waits from the tick `now` until the next store's windows begin. Fails at once unless the
     /// lease is starting.
     fn wait_for_first_window(&self, now: u64) -> Result<(), StoreError> {
-        let (to, begins) = (&self.stores.0.to, self.hold.begins());
+        let (to, begins) = (self.stores.store(self.is_next), self.hold.begins());
         let tick_nanos = self.realm.scheme().timebase.map_or(0, |base| base.tick_nanos());
         let left = Duration::from_nanos((begins - now).saturating_mul(tick_nanos));
         if self.is_starting && left <= to.longest_start() {
-            to.server().clock().wait(left);
+            self.stores.0.to.server().clock().wait(left);
             return Ok(());
         }
         let begins = self.realm.dated(begins).time.unwrap_or(UnixTime::EPOCH);
         let why = format!("has taken over the fleet, and its first windows begin at {begins}");
-        Err(StoreError::fleet(&to.place(), why))
+        Err(Remedy::Wait.error(&to.place(), why))
     }
 }
 
@@ -266,6 +275,10 @@ impl Hold for FollowingHold {
 
     fn term(&self) -> u64 {
         self.hold.term()
+    }
+
+    fn was_taken_over(&self) -> bool {
+        self.hold.was_taken_over()
     }
 
     fn begins(&self) -> u64 {
@@ -293,12 +306,12 @@ impl Hold for FollowingHold {
     }
 
     fn release(self: Box<Self>, reached: u64) -> Result<(), StoreError> {
-        let Self { stores, realm, hold, stage, .. } = *self;
+        let Self { stores, realm, hold, is_next, .. } = *self;
         let block = hold.block();
         let released = hold.release(reached);
-        if released.is_err() && stage == Stage::Source && stores.follow()? {
+        if released.is_err() && stores.follow()? != is_next {
             // The move has copied this holder. Taking its block and dropping it frees the block.
-            return stores.0.to.resume(&realm, block).map(drop);
+            return stores.store(!is_next).resume(&realm, block).map(drop);
         }
         released
     }

@@ -10,7 +10,7 @@ use crate::rules::configuration::{Change, Configuration, Stage};
 use crate::rules::grant::first_after;
 use crate::rules::margins::{before, nanos};
 use crate::rules::records::Records;
-use crate::{Ask, Block, Hold, Realm, StoreError};
+use crate::{Ask, Block, Hold, Realm, Remedy, StoreError};
 
 /// A holder that needs no window reads the notes this often, so that it votes in time.
 const IDLE_LOOK: Duration = Duration::from_secs(15);
@@ -161,7 +161,7 @@ impl Fences {
         Window::new(start, end).map_err(|_| {
             let (namespace, begins) = (self.namespace, self.realm.dated(start));
             let why = format!("grants no ticks of {namespace} before {begins}; wait until then");
-            StoreError::fleet(&self.store.place(), why)
+            Remedy::Wait.error(&self.store.place(), why)
         })
     }
 }
@@ -174,27 +174,29 @@ fn make_final(
     lead: Duration,
 ) -> Result<Change, StoreError> {
     let Configuration { number, replaces, at, .. } = *wanted;
-    let refuse = |why: String| {
-        StoreError::fleet(
-            &store.place(),
-            format!("has the configuration {number} of {replaces}, {why}"),
-        )
+    let refuse = |remedy: Remedy, why: &str| {
+        remedy.error(&store.place(), format!("has the configuration {number} of {replaces}, {why}"))
     };
     advance(store, replaces, |change| {
-        match change.filter(|it| it.configuration == *wanted).map(|it| it.stage) {
+        match change.filter(|it| it.configuration.namespace == wanted.namespace).map(|it| it.stage)
+        {
             Some(Stage::Final) => return Ok(Stage::Final),
             Some(Stage::Committed) => {}
-            _ => return Err(refuse("but it is not committed; use the earlier settings".into())),
+            _ => {
+                return Err(refuse(
+                    Remedy::Redeploy,
+                    "but it is not committed; use the earlier settings",
+                ));
+            }
         }
         if store.wall() < before(at, lead) {
-            return Err(refuse(format!(
-                "which begins at {at}; use the earlier settings until then"
-            )));
+            let why = format!("which begins at {at}; use the earlier settings until then");
+            return Err(refuse(Remedy::Wait, &why));
         }
         // An old backup may have undone an abort. The old ids have then passed the gap.
         if wanted.ids.is_some_and(|ids| store.wall() >= ids.gap_ends) {
             let why = "but no process began it before its gap ended; run `idgen fleet abort`";
-            return Err(refuse(why.into()));
+            return Err(refuse(Remedy::Abort, why));
         }
         store.set_fenced(replaces, true).map(|()| Stage::Final)
     })
@@ -219,6 +221,10 @@ impl Hold for Guard {
 
     fn term(&self) -> u64 {
         self.hold.term()
+    }
+
+    fn was_taken_over(&self) -> bool {
+        self.hold.was_taken_over()
     }
 
     fn begins(&self) -> u64 {

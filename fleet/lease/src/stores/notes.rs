@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `next-HASH` | the [`State`] of the change that ends the namespace with this hash |
 //! | `configuration-HASH` | the configuration that has this namespace; written before its state |
+//! | `recalled-HASH` | what a successor's file tells of the change that ends this namespace |
 //! | `vote-HASH-NODE` | the latest ballot of a holder of this node id |
 //!
 //! A failover between the two writes of a change can leave its state without its configuration. Such
@@ -12,20 +13,21 @@
 use core::ops::RangeInclusive;
 
 use idgen_core::Name;
+use idgen_core::succession::Succession;
 use serde::{Deserialize, Serialize};
 
 use crate::rules::configuration::{Ballot, Change, Configuration, Stage};
-use crate::rules::fleet_record::Fleet;
+use crate::rules::fleet_record::{Fleet, PLAIN};
+use crate::rules::granted::Granted;
 use crate::rules::node::Node;
-use crate::rules::nodes::Granted;
-use crate::rules::records::{Records, put_note};
-use crate::{Block, Realm, StoreError};
-
-/// How often a note is read again while other processes change it too.
-const TRIES: u32 = 20;
+use crate::rules::records::{Contents, Records, TRIES, check_open, contended, flag, put_note};
+use crate::{Block, Realm, Remedy, StoreError};
 
 /// The most characters of a reason that a ballot's note has room for.
 const LONGEST_REASON: usize = 200;
+
+/// The serial number of a change that was rebuilt from a file. The real one outranks it.
+const RECALLED: u64 = 0;
 
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
@@ -47,13 +49,17 @@ fn state_text(change: &Change) -> String {
     serde_json::to_string(&State { next, serial, stage, restored }).unwrap_or_default()
 }
 
+fn put_configuration(store: &dyn Records, change: &Change) -> Result<(), StoreError> {
+    let new = &change.configuration;
+    match change.serial {
+        RECALLED => put_note(store, &key("recalled", new.replaces), &new.text()),
+        _ => put_note(store, &key("configuration", new.namespace), &new.text()),
+    }
+}
+
 fn unreadable(store: &dyn Records, namespace: Name) -> StoreError {
     let why = format!("has a change of {namespace} whose record cannot be read; update idgen");
     StoreError::fleet(&store.place(), why)
-}
-
-fn contended(store: &dyn Records) -> StoreError {
-    StoreError::fleet(&store.place(), "is being changed by other processes; try again")
 }
 
 /// The configuration that has this namespace, if the store or this process knows one.
@@ -92,7 +98,14 @@ fn complete(
     let broken = || unreadable(store, namespace);
     let State { next, serial, stage, restored } =
         serde_json::from_str(text).map_err(|_| broken())?;
-    match stored_configuration(store, Name::try_new(&next).map_err(|_| broken())?)? {
+    let next = Name::try_new(&next).map_err(|_| broken())?;
+    let found = match serial {
+        RECALLED => {
+            store.note(&key("recalled", namespace))?.and_then(|it| Configuration::read(next, &it))
+        }
+        _ => stored_configuration(store, next)?,
+    };
+    match found {
         Some(configuration) if configuration.replaces != namespace => Err(broken()),
         found => Ok(found.map(|configuration| Change { configuration, stage, serial, restored })),
     }
@@ -104,11 +117,10 @@ pub(crate) fn replace(
     old: Option<&Change>,
     new: &Change,
 ) -> Result<bool, StoreError> {
-    let Configuration { namespace, replaces, .. } = new.configuration;
+    let replaces = new.configuration.replaces;
     let state_key = key("next", replaces);
     let replace_state = |old: Option<&str>| store.replace_note(&state_key, old, &state_text(new));
-    let put_configuration =
-        || put_note(store, &key("configuration", namespace), &new.configuration.text());
+    let put_configuration = || put_configuration(store, new);
     let unseen = if old.is_none() { store.note(&state_key)? } else { None };
     let is_written = match unseen {
         None => put_configuration().and_then(|()| replace_state(old.map(state_text).as_deref()))?,
@@ -132,12 +144,13 @@ pub(crate) fn next(store: &dyn Records, namespace: Name) -> Result<Option<Change
         if let (Some(known), Some(stored)) = (&known, &stored)
             && (known.stage, stored.stage) == (Stage::Final, Stage::Final)
             && known.configuration != stored.configuration
+            && known.serial.min(stored.serial) != RECALLED
         {
             let why = format!(
                 "has forgotten the change of {namespace} that this process follows, and has made \
                  another; restart the process, and check the ids with `idgen verify`"
             );
-            return Err(StoreError::fleet(&store.place(), why));
+            return Err(Remedy::Redeploy.error(&store.place(), why));
         }
         let Some(known) = known.filter(|it| Some(it.rank()) > stored.as_ref().map(Change::rank))
         else {
@@ -157,17 +170,30 @@ pub(crate) fn learn_origin(store: &dyn Records, namespace: Name) -> Result<(), S
     configuration(store, namespace)?.map_or(Ok(()), |origin| next(store, origin.replaces).map(drop))
 }
 
+/// See [`Changes::recall`](crate::change::Changes::recall).
+pub(crate) fn recall(store: &dyn Records, both: &Succession) -> Result<(), StoreError> {
+    for configuration in Configuration::recalled(both, store.own_window()) {
+        let Configuration { replaces, namespace, at, .. } = configuration;
+        // A store that has been intact since before the change has not voted for it.
+        let is_intact = |it: Contents| it.last_loss < Some(at) && !it.nodes.is_empty();
+        if store.wall() >= at
+            && self::configuration(store, namespace)?.is_none()
+            && store.note(&key("next", replaces))?.is_none()
+            && !store.contents(replaces)?.is_some_and(is_intact)
+        {
+            let change =
+                Change { configuration, stage: Stage::Final, serial: RECALLED, restored: 0 };
+            put_configuration(store, &change)?;
+            store.replace_note(&key("next", replaces), None, &state_text(&change))?;
+        }
+    }
+    Ok(())
+}
+
 /// Marks a change as one that the store had forgotten.
 pub(crate) fn written_back(store: &dyn Records, change: Change) -> Change {
     let nanos = u64::try_from(store.wall().as_nanos()).unwrap_or(0);
     Change { restored: nanos.max(change.restored + 1), ..change }
-}
-
-/// Fails if the store belongs to another fleet, or takes part in a move.
-pub(crate) fn check_open(store: &dyn Records) -> Result<Fleet, StoreError> {
-    let (fleet, place) = (store.fleet()?, store.place());
-    fleet.check_id(store.pinned(), &place)?;
-    fleet.check_door(&place).map(|()| fleet)
 }
 
 /// Gives the change that ends a namespace the stage that `decide` returns, by compare-and-set.
@@ -193,22 +219,30 @@ pub(crate) fn is_bound(store: &dyn Records, namespace: Name) -> Result<bool, Sto
     Ok(stored(store, namespace)?.is_some_and(|change| change.is_binding()))
 }
 
-/// Like [`Fleet::check_explains`], but a change also explains the format.
+/// Fails if a namespace has a format that calls for a range, a seal or a change, and the store has
+/// none. It must then have lost that record.
 pub(crate) fn check_explains(
     store: &dyn Records,
     fleet: &Fleet,
     namespace: Name,
     format: u64,
 ) -> Result<(), StoreError> {
-    let Err(lost) = fleet.check_explains(format, &store.place()) else { return Ok(()) };
-    next(store, namespace)?.map(drop).ok_or(lost)
+    if format == PLAIN || fleet.nodes.is_some() || next(store, namespace)?.is_some() {
+        return Ok(());
+    }
+    let why = format!(
+        "had a range of node ids or a seal, and has lost that record; if the fleet has moved, \
+         use its new store; otherwise set the range again with {}; if it never had one, it has \
+         failed over during a vote or a move, and RANGE is `all`",
+        Remedy::Range(None).text(&flag(store))
+    );
+    Err(Remedy::Range(None).error(&store.place(), why))
 }
 
 /// Copies the changes that begin and end a namespace, and those before them.
 pub(crate) fn copy(from: &dyn Records, to: &dyn Records, name: Name) -> Result<(), StoreError> {
     if let Some(change) = stored(from, name)? {
-        let configuration = &change.configuration;
-        put_note(to, &key("configuration", configuration.namespace), &configuration.text())?;
+        put_configuration(to, &change)?;
         put_note(to, &key("next", name), &state_text(&change))?;
     }
     configuration(from, name)?.map_or(Ok(()), |origin| copy(from, to, origin.replaces))

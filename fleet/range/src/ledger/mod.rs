@@ -9,6 +9,7 @@
 mod folder;
 mod kinds;
 mod own;
+mod setting;
 
 use core::num::NonZeroU64;
 use std::path::PathBuf;
@@ -25,7 +26,7 @@ use crate::kind::Kind;
 use crate::moving::{stop_all, stop_outdated};
 use crate::name::key;
 use crate::options::Options;
-use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode, encode};
+use crate::record::{Decoded, History, Record, STORE_KEY, Seal, Undo, decode, encode};
 use crate::run::{MAX_NUMBER, Run};
 use crate::store::{Entry, SequenceStore};
 use crate::stride::Stride;
@@ -161,74 +162,6 @@ impl Ledger {
         self.check_unsealed().map(|()| record)
     }
 
-    /// Sets the next number. `known` is the record as this process last saw it. If the store has
-    /// lost the record, the stride, the limit and the kind come from `known`.
-    pub(crate) fn set(
-        &self,
-        name: &str,
-        next: u64,
-        known: Option<&Record>,
-        kind: Option<&Kind>,
-        may_widen: bool,
-    ) -> Result<Record, Error> {
-        let record = self.update(&key(name), |entry| {
-            let old = match self.examine(name, entry) {
-                Ok((_, Some(error @ Error::Moved))) => return Err(error),
-                Ok((record, refusal)) => Some((record, refusal)),
-                Err(Error::Unknown { .. }) => match self.check_folder(name, Some(next)) {
-                    Err(Error::WiderStride { .. }) if may_widen => None,
-                    checked => checked.map(|()| None)?,
-                },
-                Err(Error::Stopped { .. }) => None,
-                Err(error) => return Err(error),
-            };
-            self.is_complete()?;
-            let before = old.as_ref().map(|(record, _)| record).or(known);
-            let kind = kept_kind(before, kind)?;
-            // A cycle has its own range of numbers, and neither a stride nor a limit to keep.
-            let shape = before.filter(|_| kind.as_cycle().is_none());
-            let new = self.begin(name, next, shape, History::begun_by_operator(entry)?)?;
-            // An operator also sets a sequence after a loss that nothing in the store shows.
-            let new = self.begin_kind(new, kind, before, true)?;
-            if let Some(before) = before.filter(|_| !may_widen) {
-                before.check_stride(new.stride())?;
-            }
-            match old {
-                // To continue at the stored number is to declare that nothing was lost. As for
-                // `resume`, that is refused if more than a restart speaks against it.
-                Some((old, Some(Error::Stopped { loss, .. })))
-                    if new.next < old.next
-                        || new.next == old.next && loss != Loss::NewIncarnation =>
-                {
-                    Err(Error::TooLow { name: name.into(), loss })
-                }
-                Some((old, _)) if new.next < old.next => {
-                    Err(Error::Backwards { name: name.into(), least: old.next_number() })
-                }
-                _ => write(new),
-            }
-        })?;
-        self.check_unsealed().map(|()| record)
-    }
-
-    /// Accepts the store's incarnation for a sequence, unless `accepts` refuses its loss. The term
-    /// stays, so that a process that remembers a lost write still detects the loss.
-    ///
-    /// A cycle waits as after a loss, unless the operator has declared that even a restore lost
-    /// nothing.
-    pub(crate) fn resume(&self, name: &str, accepts: fn(Loss) -> bool) -> Result<Record, Error> {
-        self.update(&key(name), |entry| match self.examine(name, entry)? {
-            (mut record, Some(Error::Stopped { loss, .. })) if accepts(loss) => {
-                if !accepts(Loss::Restored) {
-                    self.restart_waits(&mut record)?;
-                }
-                write(Record { history: record.history.continued(entry)?, ..record })
-            }
-            (_, Some(error @ (Error::Stopped { .. } | Error::Moved))) => Err(error),
-            (record, _) => Ok((None, record)),
-        })
-    }
-
     /// Reserves a range. Returns the latest record, together with the range or the reason for
     /// refusing it.
     ///
@@ -273,12 +206,15 @@ impl Ledger {
             let is_first = record.next == record.first;
             let range = refusal.map_or_else(|| self.grant(&mut record, request, blank), Err);
             let Ok(range @ Grant { run: Run { count: 1.., .. }, .. }) = range else {
-                return Ok((None, (record, range, false)));
+                // A process that was granted more than the old record shows has proven the loss.
+                let is_disproven = |undo: &mut Undo| matches!(undo, Undo::Wait(was, ..) if (*was + 1..record.first).contains(&known.next));
+                let text = record.undo.take_if(is_disproven).map(|_| encode(&record)).transpose()?;
+                return Ok((text, (record, range, false)));
             };
             if is_first {
                 self.check_unsealed()?;
             }
-            record.history = record.history.continued(entry)?;
+            (record.history, record.undo) = (record.history.continued(entry)?, None);
             Ok((Some(encode(&record)?), (record, Ok(range), false)))
         })?;
         if is_rollback {
@@ -354,6 +290,7 @@ impl Ledger {
                 has_limit: self.options.limit.is_some() || old.is_some_and(|old| old.has_limit),
                 kind: Kind::Plain,
                 granted: Vec::new(),
+                undo: None,
                 history,
             });
         };
@@ -368,7 +305,7 @@ impl Ledger {
         }
         let why = format!(
             "the sequence '{name}' has the stride {stored} in this store, not {wanted}; use a \
-             separate store for each stride, or change the stride with `idgen sequence set`"
+             separate store for each stride, or change the stride by setting the sequence"
         );
         Some(Error::BadValue { why })
     }
@@ -380,18 +317,4 @@ impl Ledger {
 
 fn write(record: Record) -> Decision<Record> {
     Ok((Some(encode(&record)?), record))
-}
-
-/// The kind of a record that replaces `old`. Fails if the caller wants another kind than `old` has.
-fn kept_kind<'a>(old: Option<&'a Record>, wanted: Option<&'a Kind>) -> Result<&'a Kind, Error> {
-    match (old, wanted) {
-        (Some(Record { name, kind, .. }), Some(wanted)) if kind != wanted => Err(Error::BadValue {
-            why: format!(
-                "the sequence '{name}' is {kind}, and cannot become {wanted}; keep its kind, or \
-                 create a sequence with another name"
-            ),
-        }),
-        (Some(old), _) => Ok(&old.kind),
-        (None, wanted) => Ok(wanted.unwrap_or(&Kind::Plain)),
-    }
 }

@@ -174,7 +174,7 @@ impl Sequences {
     /// If a sequence is stopped for a reason other than [`Loss::NewIncarnation`], such as a restore.
     /// No sequence then continues: use [`set_next`](Self::set_next).
     pub fn resume(&self) -> Result<Vec<Status>, Error> {
-        self.resume_after(|loss| loss == Loss::NewIncarnation)
+        self.resume_after(Loss::is_suspected)
     }
 
     /// Like [`resume`](Self::resume), and also declares that a [restored](Loss::Restored) backup
@@ -184,7 +184,12 @@ impl Sequences {
     /// # Errors
     /// If a record is damaged, or a process has seen that the store did lose writes.
     pub fn declare_nothing_lost(&self) -> Result<Vec<Status>, Error> {
-        self.resume_after(Loss::is_unproven)
+        let mut resumed = self.resume_after(Loss::is_unproven)?;
+        for waiting in self.list()?.iter().filter(|status| status.kind.as_cycle().is_some()) {
+            resumed
+                .extend(self.ledger.undo_wait(&waiting.name)?.map(|it| Status::new(&it, 0, None)));
+        }
+        Ok(resumed)
     }
 
     /// Checks that a name that the store does not have can count as a new sequence.

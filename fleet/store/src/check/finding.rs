@@ -47,11 +47,13 @@ pub struct Finding {
     pub fact: String,
     /// What to change. Every warning and every fault has a remedy.
     pub remedy: Option<String>,
+    /// The subcommand with which the remedy ends, until the report adds it with the store.
+    pub(crate) command: Option<String>,
 }
 
 impl Finding {
     pub(crate) fn ok(topic: &'static str, fact: impl Into<String>) -> Self {
-        Self { topic, level: Level::Ok, fact: fact.into(), remedy: None }
+        Self { topic, level: Level::Ok, fact: fact.into(), remedy: None, command: None }
     }
 
     pub(crate) fn unknown(
@@ -78,6 +80,10 @@ impl Finding {
         remedy: impl Into<String>,
     ) -> Self {
         Self { level: Level::Fault, ..Self::ok(topic, fact).with_remedy(remedy) }
+    }
+
+    pub(crate) fn running(self, command: impl Into<String>) -> Self {
+        Self { command: Some(command.into()), ..self }
     }
 
     pub(crate) fn with_remedy(self, remedy: impl Into<String>) -> Self {

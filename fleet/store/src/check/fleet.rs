@@ -5,155 +5,124 @@ use std::sync::Arc;
 
 use idgen_core::{Name, UnixTime};
 use idgen_lease::StoreError;
-use idgen_lease::fleet::{Door, Fleet, Nodes, Records, Reserve};
-use idgen_lease::remote::{CLOCKS_AGREE_WITHIN, Terms};
+use idgen_lease::fleet::{
+    self, Difference, Door, Fleet, FleetTerms, Nodes, Records, Reserve, Term,
+};
+use idgen_lease::remote::{CLOCKS_AGREE_WITHIN, Margins, Terms};
 use idgen_range::moving::survey;
 use idgen_range::{Options, SequenceStore, Sequences, State};
 
 use super::Finding;
+use crate::advice::Advised;
 
 /// The most names of sequences in one finding.
 const MOST_NAMES: usize = 5;
 
-/// `terms` are the settings from a server's address, or `None` for a folder.
-pub(crate) fn findings(store: &dyn Records, terms: Option<&Terms>) -> Vec<Finding> {
+/// `address` has the settings of a server, and the flag that selects it. It is `None` for a folder.
+pub(crate) fn findings(store: &dyn Records, address: Option<(&Terms, &str)>) -> Vec<Finding> {
     let fleet = match store.fleet() {
         Ok(fleet) => fleet,
         Err(error) => return vec![failure("identity", &error)],
     };
     let names = store.namespaces().or_else(|_| store.likely_namespaces());
-    let mut findings = record(&fleet, terms, names.as_ref().is_ok_and(Vec::is_empty));
-    match names.and_then(|names| namespaces(store, &names, &fleet, terms)) {
+    let mut findings = vec![door(&fleet.door)];
+    if let Some((_, flag)) = address {
+        let recorded = fleet::terms(store).unwrap_or_else(|_| (&fleet).into());
+        let is_unused = names.as_ref().is_ok_and(Vec::is_empty);
+        findings.extend(terms(&fleet, &recorded, &store.named_terms(), is_unused, flag));
+    } else {
+        findings.push(range(fleet.nodes));
+    }
+    match names.and_then(|names| namespaces(store, &names, &fleet, address.map(|it| it.0))) {
         Ok(found) => findings.extend(found),
         Err(error) => findings.push(failure("namespaces", &error)),
     }
     findings
 }
 
-/// The findings about the fleet's record. `is_unused` tells whether the store has no namespace.
-pub(crate) fn record(fleet: &Fleet, terms: Option<&Terms>, is_unused: bool) -> Vec<Finding> {
-    let range = range(fleet, terms.and_then(|terms| terms.nodes), is_unused);
-    terms
-        .map(|terms| identity(fleet, terms, is_unused))
-        .into_iter()
-        .chain([range, door(&fleet.door)])
-        .chain(terms.map(|terms| reserve(fleet, terms, is_unused)))
-        .collect()
+/// One finding for each term. `is_unused` tells whether the store has no namespace.
+pub(crate) fn terms(
+    fleet: &Fleet,
+    recorded: &FleetTerms,
+    named: &FleetTerms,
+    is_unused: bool,
+    flag: &str,
+) -> Vec<Finding> {
+    let mut findings = vec![identity(fleet, is_unused), range(fleet.nodes), reserve(fleet)];
+    for Difference { term, is_conflict, fact, advice, .. } in named.differences(recorded, flag) {
+        let (topic, fact) = match term {
+            Term::Id => ("identity", format!("the store {fact}")),
+            Term::Nodes => ("range", format!("the store {fact}")),
+            Term::Reserve if !is_conflict && fleet.open_reserve().is_none() => continue,
+            Term::Reserve => ("reserve", format!("the store {fact}")),
+            _ => ("namespaces", format!("the store {fact}, so a loss could repeat ids")),
+        };
+        findings.retain(|finding| finding.topic != topic);
+        findings.push(match term {
+            Term::Nodes | Term::Reserve if is_unused && fleet.nodes.is_none() => {
+                Finding::ok(topic, "none yet; the first process records the one of the address")
+            }
+            // A process accepts the window of a vote, whatever its address says.
+            Term::Window => Finding::warning(topic, fact, advice),
+            Term::Reserve if named.id.is_none() => Finding::fault(topic, fact, advice),
+            _ if is_conflict => Finding::fault(topic, fact, advice),
+            _ => Finding::warning(topic, fact, advice),
+        });
+    }
+    findings
 }
 
-/// The finding for a request that has failed. An error's last clause is its remedy.
+/// The finding for a request that has failed.
 pub(crate) fn failure(topic: &'static str, error: &StoreError) -> Finding {
-    let text = match error {
-        StoreError::Server { source, .. } => source.to_string(),
-        error => error.to_string(),
+    const AGAIN: &str = "correct that, and check again";
+    let StoreError::Server { source, .. } = error else {
+        return Finding::fault(topic, error.to_string(), AGAIN);
     };
-    let (fact, remedy) = text.rsplit_once("; ").unwrap_or((&text, "correct that, and check again"));
-    Finding::fault(topic, fact, remedy)
+    let (fault, advice) =
+        source.downcast_ref().map_or((source, AGAIN), |it: &Advised| (&it.0, it.1));
+    Finding::fault(topic, fault.to_string(), advice)
 }
 
-fn identity(fleet: &Fleet, terms: &Terms, is_unused: bool) -> Finding {
-    const TOPIC: &str = "identity";
-    let risk = "a mistyped address would begin a second fleet";
-    match (fleet.id, terms.fleet) {
-        (Some(id), Some(pinned)) if id == pinned => {
-            Finding::ok(TOPIC, format!("fleet {id}, which the address names"))
-        }
-        (Some(id), Some(pinned)) => Finding::fault(
-            TOPIC,
-            format!("fleet {id}, but the address names {pinned}"),
-            "correct the host, the database and the options in the address",
-        ),
-        (Some(id), None) => Finding::warning(
-            TOPIC,
-            format!("fleet {id}, which the address does not name; {risk}"),
-            format!("add fleet={id} to the address"),
-        ),
-        (None, Some(pinned)) => Finding::fault(
-            TOPIC,
-            format!("none, but the address names the fleet {pinned}"),
-            "correct the address; if the store has lost its data, run `idgen store init` with it",
-        ),
+fn identity(fleet: &Fleet, is_unused: bool) -> Finding {
+    let remedy = match fleet.id {
+        Some(id) => return Finding::ok("identity", format!("fleet {id}, which the address names")),
         // An emptied server looks new, and `store init` would declare that it is.
-        (None, None) if is_unused => Finding::warning(
-            TOPIC,
-            format!("none; {risk}"),
-            "only if no fleet has ever used this store, run `idgen store init`, and deploy the \
-             address that it prints; if it has lost its data, that would repeat ids and numbers",
-        ),
-        (None, None) => Finding::warning(
-            TOPIC,
-            format!("none; {risk}"),
-            "run `idgen store init` once, and deploy the address that it prints",
-        ),
-    }
-}
-
-fn range(fleet: &Fleet, wanted: Option<Nodes>, is_unused: bool) -> Finding {
-    let recorded = fleet.nodes.unwrap_or(Nodes::All);
-    match wanted.filter(|&wanted| wanted != recorded) {
-        None if recorded == Nodes::All => Finding::ok("range", "all node ids"),
-        None => Finding::ok("range", recorded.option()),
-        Some(wanted) if is_unused && fleet.nodes.is_none() => {
-            Finding::ok("range", format!("none yet; the first process records {}", wanted.option()))
+        None if is_unused => {
+            "if the store has lost its data, a new identity would repeat ids and numbers; only if \
+             no fleet has ever used it, deploy the address from"
         }
-        Some(wanted) => Finding::fault(
-            "range",
-            format!(
-                "the store has {}, but the address says {}",
-                recorded.option(),
-                wanted.option()
-            ),
-            format!(
-                "if the address is right, as after a restore, run `idgen store range {wanted}`; \
-                 otherwise correct it"
-            ),
-        ),
-    }
+        None => "deploy the address from one run of",
+    };
+    let fact = "none; a mistyped address would begin a second fleet";
+    Finding::warning("identity", fact, remedy).running("store init")
 }
 
-fn reserve(fleet: &Fleet, terms: &Terms, is_unused: bool) -> Finding {
+fn range(nodes: Option<Nodes>) -> Finding {
+    let nodes = nodes.filter(|&nodes| nodes != Nodes::All);
+    Finding::ok("range", nodes.map_or("all node ids".into(), Nodes::option))
+}
+
+fn reserve(fleet: &Fleet) -> Finding {
     const TOPIC: &str = "reserve";
-    if let Some(over) = fleet.end_of_reserve() {
-        let remedy = "only after that time, remove outage= and reserve= from every address, and run \
-            `idgen store reserve off` again";
-        return Finding::warning(TOPIC, format!("ended; its windows last until {over}"), remedy);
-    }
-    match (fleet.reserve(), terms.reserve) {
-        (None, None) => {
-            Finding::ok(TOPIC, "none, so ids stop within a window if the server is away")
+    match (fleet.reserve(), fleet.end_of_reserve()) {
+        (None, _) => Finding::ok(TOPIC, "none, so ids stop within a window if the server is away"),
+        (_, Some(over)) => {
+            let remedy =
+                "only after that time, remove outage= and reserve= from every address, and run";
+            Finding::warning(TOPIC, format!("ended; its windows last until {over}"), remedy)
+                .running("store reserve off")
         }
-        (None, Some(named)) if is_unused && fleet.nodes.is_none() => {
-            Finding::ok(TOPIC, format!("none yet; the first process records {named}"))
-        }
-        (None, Some(named)) => Finding::fault(
+        (Some(reserve), _) if fleet.open_reserve().is_none() => Finding::warning(
             TOPIC,
-            format!("none, but the address says {named}"),
-            format!("run `idgen store reserve {}`, or correct the address", named.arguments()),
-        ),
-        (Some(recorded), Some(named)) if recorded != named => Finding::fault(
-            TOPIC,
-            format!("the store has {recorded}, but the address says {named}"),
-            "correct the address",
-        ),
-        (Some(recorded), _) if fleet.open_reserve().is_none() => Finding::warning(
-            TOPIC,
-            format!("{recorded} is not open, and its node ids are still set aside"),
-            format!(
-                "run `idgen store reserve off` to finish ending it, or `idgen store reserve {}` to \
-                 open it",
-                recorded.arguments()
-            ),
-        ),
-        (Some(recorded), None) => {
-            let finding = if terms.fleet.is_some() { Finding::warning } else { Finding::fault };
-            let fact = format!("{recorded}, which the address does not name");
-            finding(TOPIC, fact, format!("add {recorded} to the address"))
-        }
-        (Some(recorded), Some(_)) => Finding::ok(TOPIC, recorded.to_string()),
+            format!("{reserve} is not open, and its node ids are still set aside"),
+            "run the interrupted command again, or end the reserve with",
+        )
+        .running("store reserve off"),
+        (Some(reserve), _) => Finding::ok(TOPIC, reserve.to_string()),
     }
 }
 
-fn door(door: &Door) -> Finding {
+pub(crate) fn door(door: &Door) -> Finding {
     let again = "wait for `idgen store move`, or run it again if it was interrupted";
     match door {
         Door::Open => Finding::ok("move", "not sealed, and no move under way"),
@@ -190,22 +159,26 @@ fn namespaces(
                 let all = u128::from(range.end() - range.start()) + 1;
                 listed.push(format!("{name} ({held} of {all} node ids held)"));
                 if u128::from(held) >= all {
-                    let remedy = "see `idgen node list`; stop a process, or widen the range";
-                    findings.push(Finding::warning(
-                        TOPIC,
-                        format!("{name} has no free node id"),
-                        remedy,
-                    ));
+                    let remedy = "stop a process, or widen the range; see";
+                    findings.push(
+                        Finding::warning(TOPIC, format!("{name} has no free node id"), remedy)
+                            .running("node list"),
+                    );
                 }
             }
-            Some(Err(why)) => findings.push(Finding::fault(
-                TOPIC,
-                format!("{name} has no node id in the store's range: {why}"),
-                "change the range with `idgen store range`",
-            )),
+            Some(Err(why)) => findings.push(
+                Finding::fault(
+                    TOPIC,
+                    format!("{name} has no node id in the store's range: {why}"),
+                    "change the range with",
+                )
+                .running("store range RANGE"),
+            ),
             None => listed.push(name.to_string()),
         }
-        if contents.margins.zip(terms).is_some_and(|(recorded, terms)| recorded != terms.margins) {
+        let skews = |margins: Margins| (margins.max_skew, margins.server_skew);
+        if contents.margins.zip(terms).is_some_and(|(it, terms)| skews(it) != skews(terms.margins))
+        {
             findings.push(Finding::warning(
                 TOPIC,
                 format!("{name} has other margins than this client; after a loss, the wait could be too short"),
@@ -228,23 +201,29 @@ pub(crate) fn sequences(store: Arc<dyn SequenceStore>) -> Vec<Finding> {
             return vec![Finding::fault(TOPIC, error.to_string(), "correct that, and check again")];
         }
     };
-    let in_state = |state: State, remedy: &str| {
+    let in_state = |state: State, remedy: &str, command: &str| {
         let found: Vec<_> = all.iter().filter(|it| it.state == state).map(|it| &*it.name).collect();
         let names = found.get(..MOST_NAMES).unwrap_or(&found).join(", ");
         let more = if found.len() > MOST_NAMES { ", …" } else { "" };
         let fact = format!("{} of {} {state}: {names}{more}", found.len(), all.len());
-        (!found.is_empty()).then(|| Finding::fault(TOPIC, fact, remedy))
+        (!found.is_empty()).then(|| Finding::fault(TOPIC, fact, remedy).running(command))
     };
     let faults = [
-        in_state(State::Stopped, "`idgen sequence show NAME` tells why, and how to go on"),
-        in_state(State::Exhausted, "raise the limit with `idgen sequence set`"),
+        in_state(State::Stopped, "for the cause and the way on, see", "sequence show NAME"),
+        in_state(State::Exhausted, "raise the limit with", "sequence set NAME N --limit LIMIT"),
     ];
     match faults {
-        [None, None] if survey.loss.is_some() && !survey.is_sealed => vec![Finding::warning(
-            TOPIC,
-            format!("{} ready; new names are refused, because sequences may be missing", all.len()),
-            "set each missing sequence, with its --stride if it had one, and then run `idgen sequence confirm --none-missing`",
-        )],
+        [None, None] if survey.loss.is_some() && !survey.is_sealed => vec![
+            Finding::warning(
+                TOPIC,
+                format!(
+                    "{} ready; new names are refused, because sequences may be missing",
+                    all.len()
+                ),
+                "set each missing sequence, with its --stride if it had one, and then run",
+            )
+            .running("sequence confirm --none-missing"),
+        ],
         [None, None] if all.is_empty() => vec![Finding::ok(TOPIC, "none yet")],
         [None, None] => vec![Finding::ok(TOPIC, format!("{} ready", all.len()))],
         faults => faults.into_iter().flatten().collect(),

@@ -20,6 +20,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use idgen_lease::FileStore;
+use idgen_lease::shell::quoted;
 use idgen_range::{FileSequences, SequenceStore};
 
 pub use finding::{Finding, Level};
@@ -59,7 +60,7 @@ pub fn folder(store: &FileStore) -> Vec<Finding> {
     findings.extend(fleet::findings(store, None));
     let sequences: Arc<dyn SequenceStore> = Arc::new(FileSequences::new(path));
     findings.extend(fleet::sequences(sequences));
-    sorted(findings)
+    report(findings, &format!("--state {}", quoted(&path.to_string_lossy())))
 }
 
 /// Whether this process may write to a folder or a file, or may create it.
@@ -89,7 +90,14 @@ pub(crate) fn without_sign_of_restore(copy: &str) -> Finding {
     Finding::ok("losses", fact)
 }
 
-pub(crate) fn sorted(mut findings: Vec<Finding>) -> Vec<Finding> {
+/// Sorts the findings, and completes their commands with `flag`. Without it, a pasted command would
+/// act on the operator's own folder.
+pub(crate) fn report(mut findings: Vec<Finding>, flag: &str) -> Vec<Finding> {
+    for Finding { remedy, command, .. } in &mut findings {
+        if let Some((remedy, command)) = remedy.as_mut().zip(command.take()) {
+            *remedy += &format!(" `idgen {command} {flag}`");
+        }
+    }
     findings.sort_by_key(|finding| TOPICS.iter().position(|&topic| topic == finding.topic));
     findings
 }

@@ -1,10 +1,11 @@
--- Returns three values for each sequence: its key, its record ('' if missing), and the server's
--- identity since that record.
+-- Returns four values for each sequence: its key, its record ('' if missing), the server's identity
+-- since that record, and 'replica' if the server continues the replication of an earlier primary.
 --
 -- Arguments:
 -- - 1 (optional): the key of the only sequence to read
 local records = ARGV[1] and { ARGV[1], redis.call('HGET', KEYS[1], ARGV[1]) or '' }
     or redis.call('HGETALL', KEYS[1])
+local past = string.find(replication, 'master_replid2:0*[1-9a-f]') and 'replica' or ''
 local answer, identities = {}, {}
 for i = 1, #records, 2 do
     local recorded = string.match(records[i + 1], '"incarnation":"([%w-]+)"') or server
@@ -12,5 +13,6 @@ for i = 1, #records, 2 do
     answer[#answer + 1] = records[i]
     answer[#answer + 1] = records[i + 1]
     answer[#answer + 1] = identities[recorded]
+    answer[#answer + 1] = past
 end
 return answer

@@ -54,8 +54,8 @@ impl<DB: Engine> Database<'_, DB> {
         });
         if let Some(Verdict::Lost(Mishap::Restart(event) | Mishap::Restore(event))) = verdict {
             let fact = format!("{event}; the next write records a possible loss");
-            let remedy = "ids resume 12 s later; see `idgen sequence list` for stopped sequences";
-            findings.push(Finding::warning("losses", fact, remedy));
+            let remedy = "ids resume 12 s later; for stopped sequences, see";
+            findings.push(Finding::warning("losses", fact, remedy).running("sequence list"));
         }
         Ok(findings)
     }
@@ -120,14 +120,15 @@ impl<DB: Engine> Database<'_, DB> {
             _ => None,
         };
         let fact = format!("missing tables: {}", missing.join(", "));
-        let remedy = "let an administrator run the output of `idgen store sql`";
+        let remedy = "let an administrator run the output of";
         Ok(match may_create.as_deref() {
             Some("true") => Finding::ok("rights", format!("{fact}; the user may create them")),
             Some(_) => {
                 Finding::fault("rights", format!("{fact}; the user may not create them"), remedy)
             }
             None => Finding::unknown("rights", fact, format!("if the user lacks CREATE, {remedy}")),
-        })
+        }
+        .running("store sql"))
     }
 
     async fn postgres(&mut self, durability: &mut Durability) -> [Finding; 2] {

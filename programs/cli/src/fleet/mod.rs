@@ -88,9 +88,7 @@ fn write_file(ids: &NodeIds, status: &Status, path: &Path) -> Result<(), Failure
         Failure::Data("no change of the layout is committed, so there is no file to write".into())
     })?;
     let recipe = ids.recipe()?;
-    // The first change that the command has followed replaces the layout of the given file.
-    let begun = recipe.succession.map(|earlier| earlier.change());
-    let both = both.after(both.predecessor().since.or(begun));
+    let both = change::for_file(both, &recipe.scheme, recipe.succession);
     let text = successor_configuration(&both, &recipe.settings);
     if !crate::file::has_content(path) {
         crate::file::write(path, &text)?;

@@ -93,8 +93,18 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         if new.ids.is_some() {
             note("from then on, deploy the file that `idgen fleet status --write FILE` writes");
         }
-        if proposal.window.is_some() {
-            note("if the window grows, give every process window= in its address, or --window");
+        match place
+            .remote()
+            .filter(|_| proposal.window.is_some())
+            .map(|it| (it, it.address_to_deploy()))
+        {
+            Some((store, Ok(address))) => {
+                note(crate::store::deployment(store, &address).trim_end())
+            }
+            _ if proposal.window.is_none() => {}
+            _ => {
+                note("if the window grows, give every process --window, or window= in its address")
+            }
         }
         return Ok(());
     }

@@ -8,6 +8,7 @@ mod takeover;
 use std::io::{BufWriter, Write};
 
 use clap::{Args, Subcommand};
+use idgen::lease::Remedy;
 use idgen::sequence::{Error, Kind, Loss, Options, Sequences, State, Status, moving};
 
 use crate::exit::{Failure, note};
@@ -175,10 +176,13 @@ fn list(site: &Site, all: &[Status], json: bool) -> Result<(), Failure> {
         all.iter().for_each(|status| explain(site, status));
     }
     if may_lack_sequences(site)? {
-        site.advise(&may_lack(site));
+        note(&may_lack(site));
     } else if all.is_empty() {
         let place = &site.place;
-        site.advise(&format!("{place} has no sequences; create one with `idgen sequence create`"));
+        note(&format!(
+            "{place} has no sequences; create one with {}",
+            site.command(&Remedy::Create("NAME".into()))
+        ));
     }
     Ok(())
 }
@@ -215,9 +219,11 @@ fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
 fn may_lack(site: &Site) -> String {
     format!(
         "{} may have lost whole sequences; continue each missing one above its issued numbers with \
-         `idgen sequence set`, repeating any --stride and --limit that it had, and the flags of \
-         its kind, and only then run `idgen sequence confirm --none-missing`",
-        site.place
+         {}, repeating any --stride and --limit that it had, and the flags of \
+         its kind, and only then run {}",
+        site.place,
+        site.command(&Remedy::Set("NAME".into())),
+        site.command(&Remedy::Confirm)
     )
 }
 
@@ -238,7 +244,7 @@ fn create(
     let status = site.checked(sequences.create_with(name, kind, first))?.status();
     site.note_write();
     if may_lack_sequences(site)? {
-        site.advise(&may_lack(site));
+        note(&may_lack(site));
     }
     note_wait(&status);
     print(&format!("{} begins at {}", idgen::input::escaped(name), status.next))
@@ -277,9 +283,16 @@ fn set(
     let status = site.checked(sequences.status(name))?;
     let Status { next, stride, limit, .. } = status;
     if before.is_err() && kind.is_none() {
-        note(&format!("'{name}' is a plain sequence, because no flag named another kind"));
+        note(&format!(
+            "'{name}' is a plain sequence, because no flag named another kind; until it \
+             issues a number, you can set it again with the flags of its kind"
+        ));
     }
     note_wait(&status);
+    let stop = before.as_ref().ok().and_then(|before| before.error.as_ref());
+    if status.free_at.is_some() && stop.is_some_and(|it| it.ways_out().contains(&Remedy::Resume)) {
+        note(&format!("after a clean restart, {} ends this wait", site.command(&Remedy::Resume)));
+    }
     if before.as_ref().is_ok_and(|before| before.is_stale() && before.next == next) {
         note(NOTHING_LOST);
     }
@@ -301,7 +314,7 @@ fn set(
         )),
     }
     if may_lack_sequences(site)? {
-        site.advise(&may_lack(site));
+        note(&may_lack(site));
     }
     print(&show::continues(name, next))
 }
@@ -324,10 +337,10 @@ fn confirm(site: &Site, sequences: &Sequences, none_missing: bool) -> Result<(),
         _ => false,
     };
     if is_likely_loss && !none_missing {
-        return Err(Failure::Data(site.completed(&may_lack(site))));
+        return Err(Failure::Data(may_lack(site)));
     }
     site.checked(sequences.confirm())?;
-    if survey.loss == Some(Loss::NewIncarnation) && !none_missing {
+    if matches!(survey.loss, Some(Loss::NewIncarnation | Loss::Failover)) && !none_missing {
         note(
             "this declared that no sequence is missing; if the store came back from a snapshot, a \
              replica or a backup, a missing one now begins at 1 again, so set it at once",
@@ -352,7 +365,7 @@ fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<
     }
     let (may_lack_any, place) = (may_lack_sequences(site)?, &site.place);
     match (resumed.is_empty(), may_lack_any) {
-        (true, true) => return Err(Failure::Data(site.completed(&may_lack(site)))),
+        (true, true) => return Err(Failure::Data(may_lack(site))),
         (true, false) => note(&format!("no sequence in {place} was stopped")),
         (false, _) => site.note_write(),
     }
@@ -360,7 +373,7 @@ fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<
         note(NOTHING_LOST);
     }
     if may_lack_any {
-        site.advise(&may_lack(site));
+        note(&may_lack(site));
     }
     Ok(())
 }

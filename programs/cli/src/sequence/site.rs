@@ -4,6 +4,8 @@ use std::path::{self, PathBuf};
 use std::sync::Arc;
 
 use idgen::Place;
+use idgen::lease::shell::quoted;
+use idgen::lease::{ErrorKind, Remedy};
 use idgen::sequence::{Error, FileSequences, Options, SequenceStore, Sequences};
 use idgen::store::Source;
 
@@ -48,13 +50,9 @@ impl Site {
         error.message_for(self.flag, &self.place)
     }
 
-    /// Adds the store to the commands that `text` advises.
-    pub(super) fn completed(&self, text: &str) -> String {
-        self.message(&Error::BadValue { why: text.into() })
-    }
-
-    pub(super) fn advise(&self, text: &str) {
-        note(&self.completed(text));
+    /// A command that acts on this store.
+    pub(super) fn command(&self, remedy: &Remedy) -> String {
+        remedy.text(&format!("{} {}", self.flag, quoted(&self.place)))
     }
 
     pub(super) fn note_write(&self) {
@@ -64,7 +62,9 @@ impl Site {
     /// Converts an error of this store into the command's failure.
     pub(super) fn checked<T>(&self, result: Result<T, Error>) -> Result<T, Failure> {
         result.map_err(|error| match error {
-            Error::BadName { .. } | Error::BadValue { .. } => Failure::Usage(self.message(&error)),
+            // Scripts rely on the exit code 1 for an unknown name.
+            Error::Unknown { .. } => Failure::Data(self.message(&error)),
+            _ if error.kind() == ErrorKind::Invalid => Failure::Usage(self.message(&error)),
             _ => Failure::Data(self.message(&error)),
         })
     }

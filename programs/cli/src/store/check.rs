@@ -5,8 +5,7 @@ use std::io::Write as _;
 use anstyle::{AnsiColor, Style};
 use clap::Args;
 use idgen::input::escaped;
-use idgen::lease::fleet::overlaps;
-use idgen::lease::shell::flag_for;
+use idgen::lease::fleet::overlaps_with_advice;
 use idgen::store::Source;
 use idgen::store::check::{self, Finding, Level};
 use serde_json::json;
@@ -40,17 +39,10 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     };
     // If the namespaces could not be listed, the findings say so already.
     if let Some(at) = findings.iter().rposition(|finding| finding.topic == "namespaces") {
-        let found = overlaps(store.records(), None, &is_built_in).unwrap_or_default();
-        let warnings = found.iter().map(|text| {
-            let (fact, remedy) = text.split_once("; ").unwrap_or((text, "use one of them"));
-            Finding::warning("namespaces", fact, remedy)
-        });
+        let found = overlaps_with_advice(store.records(), None, &is_built_in).unwrap_or_default();
+        let warnings =
+            found.iter().map(|[fact, advice]| Finding::warning("namespaces", fact, advice));
         findings.splice(at + 1..at + 1, warnings);
-    }
-    let flag =
-        flag_for(&store.remote().map_or(place.clone(), |store| store.address_with_options()));
-    for remedy in findings.iter_mut().filter_map(|finding| finding.remedy.as_mut()) {
-        *remedy = with_store(remedy, &flag);
     }
     let level = findings.iter().map(|finding| finding.level).max().unwrap_or(Level::Ok);
     let has_passed = level < if arguments.strict { Level::Warning } else { Level::Fault };
@@ -68,19 +60,6 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let printed = anstream::stdout().lock().write_all(report.as_bytes());
     // A closed pipe must not turn a failed check into a success.
     if has_passed { Ok(printed?) } else { Err(Failure::Reported) }
-}
-
-/// Adds `flag` to each command in a remedy that acts on a store. Without it, the pasted command would
-/// act on the operator's own folder.
-fn with_store(remedy: &str, flag: &str) -> String {
-    let complete = |part: &str| {
-        let acts = ["idgen store ", "idgen sequence ", "idgen node "]
-            .iter()
-            .any(|it| part.starts_with(it));
-        let has_store = ["store move", "--store", "--state"].iter().any(|it| part.contains(it));
-        if acts && !has_store { format!("{part} {flag}") } else { part.into() }
-    };
-    remedy.split('`').map(complete).collect::<Vec<_>>().join("`")
 }
 
 fn text(place: &str, findings: &[Finding]) -> String {

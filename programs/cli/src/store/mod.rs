@@ -3,6 +3,7 @@
 mod check;
 mod moving;
 mod node_range;
+mod recover;
 mod reserve;
 
 use std::io::Write as _;
@@ -11,7 +12,6 @@ use std::sync::Arc;
 use clap::{Args, Subcommand};
 use idgen::STORE_VARIABLE;
 use idgen::clock::{Clock, SystemClock};
-use idgen::lease::fleet::Fleet;
 use idgen::lease::shell::{flag_for, quoted};
 use idgen::sequence::moving::survey;
 use idgen::sequence::{FileSequences, Options, Sequences};
@@ -74,6 +74,8 @@ enum Action {
     /// Processes may keep running. Those with IDGEN_NEXT_STORE follow, and the others stop. Without a
     /// reserve, ids pause for about 12 s at most. If the command is interrupted, run it again.
     Move(moving::Arguments),
+    /// Say what a copied or empty server is, and print the address to deploy
+    Recover(recover::Arguments),
     /// Print the SQL that creates the tables, for an administrator to run
     ///
     /// Programs create the tables themselves if they have the privilege to do so.
@@ -96,6 +98,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Action::Range(arguments) => node_range::run(arguments),
         Action::Reserve(arguments) => reserve::run(arguments),
         Action::Move(arguments) => moving::run(arguments),
+        Action::Recover(arguments) => recover::run(arguments),
         Action::Sql(ids) => sql(ids),
     }
 }
@@ -111,6 +114,10 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
     let (realm, store) = (ids.realm()?, server(ids)?);
     let done = store.init(&realm).map_err(|error| state::failure(&error))?;
     let (namespace, place) = (realm.namespace(), store.records().place());
+    let address = deployed(&store)?;
+    if done.is_restored && store.records().named_terms().place.is_none() {
+        note("the address has no place=, so check that it is not mistyped; two stores repeat ids");
+    }
     store.warnings().iter().for_each(|warning| note(warning));
     if let Some(begins) = done.waits_until {
         let left = (begins.as_millis() - SystemClock.wall().as_millis()).max(0) / 1_000 + 1;
@@ -134,7 +141,7 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
         note(&format!(
             "ids stop within 10 s if the server is away; to go on for an hour, run `idgen store \
              reserve 1h {}`",
-            flag_for(&deployed(&store, &done.fleet))
+            flag_for(&address)
         ));
     }
     if done.is_identity_new {
@@ -143,7 +150,7 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
     if *json {
         let object = serde_json::json!({
             "fleet": done.fleet.id,
-            "address": deployed(&store, &done.fleet),
+            "address": address,
             "namespace": namespace.as_str(),
             "new": done.is_new,
             "restored": done.is_restored,
@@ -156,7 +163,7 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
         (.., true) => format!("{place} has node ids of {namespace} already, and now an identity\n"),
         _ => format!("{place} has node ids of {namespace} already; nothing has changed\n"),
     })?;
-    print(&deployment(&store, &done.fleet))
+    print(&deployment(&store, &address))
 }
 
 /// Warns if this machine's state folder has sequences. They may belong to the fleet, and a replica
@@ -176,17 +183,14 @@ fn note_folder(store: &RemoteStore) {
     }
 }
 
-/// The address with which a process accepts only this fleet, without its password.
-fn deployed(store: &RemoteStore, fleet: &Fleet) -> String {
-    let pinned = fleet.id.into_iter().fold(store.clone(), RemoteStore::in_fleet);
-    let granting = fleet.nodes.into_iter().fold(pinned, RemoteStore::granting);
-    fleet.reserve().into_iter().fold(granting, RemoteStore::reserving).address_with_options()
+fn deployed(store: &RemoteStore) -> Result<String, Failure> {
+    store.address_to_deploy().map_err(|error| state::failure(&error))
 }
 
 /// Tells the operator which address to deploy.
-fn deployment(store: &RemoteStore, fleet: &Fleet) -> String {
+pub(crate) fn deployment(store: &RemoteStore, address: &str) -> String {
     let password = if store.has_password() { ", with the password added" } else { "" };
-    let address = quoted(&deployed(store, fleet));
+    let address = quoted(address);
     format!("give every process this address{password}:\n  {STORE_VARIABLE}={address}\n")
 }
 

@@ -6,7 +6,7 @@ use clap::Args;
 use idgen::clock::{Clock, SystemClock};
 use idgen::input::escaped;
 use idgen::lease::FileStore;
-use idgen::lease::fleet::Reserve;
+use idgen::lease::fleet::{Fleet, Nodes, Reserve};
 use idgen::lease::shell::flag_for;
 use idgen::sequence::moving::Copied;
 use idgen::store::{Moved, RemoteStore, Source};
@@ -37,12 +37,19 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let moved = to.move_from(&from).map_err(|error| state::failure(&error))?;
     to.warnings().iter().for_each(|warning| note(warning));
     print(&report(&from, &to, &moved))?;
-    if let Some(copied) = &moved.sequences {
-        explain(copied, &to);
+    let nodes = |fleet: &Fleet| fleet.nodes.unwrap_or(Nodes::All);
+    let (old, new) = (nodes(&moved.node_ids.source), nodes(&moved.node_ids.fleet));
+    if old != Nodes::All && old != new {
+        note(&format!(
+            "the range was {old}, and is {new} now; no other store may grant these node ids"
+        ));
     }
-    print(&deployment(&to, &moved.node_ids.fleet))?;
+    if let Some(copied) = &moved.sequences {
+        explain(copied, &moved.address);
+    }
+    print(&deployment(&to, &moved.address))?;
     if moved.node_ids.fleet.id.is_none() {
-        let init = format!("`idgen store init {}`", flag_for(&to.address_with_options()));
+        let init = format!("`idgen store init {}`", flag_for(&moved.address));
         print(&format!("or better, the address with an identity that {init} prints\n"))?;
     }
     let place = from.place();
@@ -105,19 +112,18 @@ fn report(from: &Source, to: &RemoteStore, moved: &Moved) -> String {
 }
 
 /// Tells what the operator still has to do for the sequences.
-fn explain(copied: &Copied, to: &RemoteStore) {
-    let place = to.address_with_options();
+fn explain(copied: &Copied, place: &str) {
     for name in copied.merged.iter().map(|name| escaped(name)) {
         note(&format!("both stores had the sequence '{name}', so its numbers may have repeated"));
     }
     for error in copied.sequences.iter().filter_map(|status| status.error.as_ref()) {
-        note(&error.message_for("--store", &place));
+        note(&error.message_for("--store", place));
     }
     if copied.needs_confirmation {
         note(&format!(
             "whole sequences may be missing; set them, and then run `idgen sequence confirm \
              --none-missing {}`",
-            flag_for(&place)
+            flag_for(place)
         ));
     }
 }

@@ -6,7 +6,7 @@ use clap::Args;
 use idgen::clock::{Clock, SystemClock};
 use idgen::lease::fleet::{self, Effect, Nodes};
 
-use super::print;
+use super::{deployed, deployment, print};
 use crate::count::counted;
 use crate::exit::{Failure, note};
 use crate::state::{self, State};
@@ -58,8 +58,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         SystemClock.wait(wait);
     }
     print(&format!("{place} grants {} from now on\n", nodes.option()))?;
-    if place.folder().is_none() {
-        note(&format!("put {} into the address of every process", nodes.option()));
+    if let Some(store) = place.remote() {
+        note(deployment(store, &deployed(store)?).trim_end());
     }
     Ok(())
 }

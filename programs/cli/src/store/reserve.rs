@@ -6,7 +6,7 @@ use idgen::lease::fleet::{Reserve, effects_of_reserve};
 use idgen::store::RemoteStore;
 
 use super::node_range::consequences;
-use super::{deployment, print};
+use super::{deployed, deployment, print};
 use crate::exit::{Failure, note};
 use crate::state::{State, failure};
 
@@ -86,7 +86,7 @@ fn open(store: &RemoteStore, reserve: Reserve, is_confirmed: bool) -> Result<(),
         note(&format!("processes can use the reserve from {from} on"));
     }
     print(&format!("{place} has {reserve}\n"))?;
-    print(&deployment(store, &records.fleet().map_err(failed)?))
+    print(&deployment(store, &deployed(store)?))
 }
 
 fn end(store: &RemoteStore) -> Result<(), Failure> {

@@ -4,6 +4,7 @@ use axum::body::{Body, Bytes};
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
+use idgen::lease::{ErrorKind, Remedy};
 use serde_json::{Value, json};
 
 use crate::memory::Buffer;
@@ -52,20 +53,14 @@ pub(super) fn raw(refusal: &Refusal, connection: &str) -> Vec<u8> {
 }
 
 /// Names the routes that do the work of the commands in a message. A caller may have no shell.
-fn routes_for(message: &str) -> String {
-    const ROUTES: [(&str, &str); 3] = [
-        ("`idgen sequence set ", "set is `PUT /v1/sequences/NAME?next=N`"),
-        (
-            "`idgen sequence resume --nothing-was-lost",
-            "resume is `POST /v1/resume?nothing_was_lost=true`",
-        ),
-        (
-            "`idgen sequence confirm --none-missing",
-            "confirm is `POST /v1/confirm?none_missing=true`",
-        ),
-    ];
-    let named = ROUTES.iter().filter(|(command, _)| message.contains(command));
-    let routes: Vec<_> = named.map(|(_, route)| *route).collect();
+fn routes_for(remedies: &[Remedy]) -> String {
+    let routes = remedies.iter().filter_map(|remedy| match remedy {
+        Remedy::Set(_) => Some("set is `PUT /v1/sequences/NAME?next=N`"),
+        Remedy::Resume => Some("resume is `POST /v1/resume?nothing_was_lost=true`"),
+        Remedy::Confirm => Some("confirm is `POST /v1/confirm?none_missing=true`"),
+        _ => None,
+    });
+    let routes: Vec<_> = routes.collect();
     if routes.is_empty() {
         String::new()
     } else {
@@ -73,10 +68,15 @@ fn routes_for(message: &str) -> String {
     }
 }
 
-fn refused(Refusal { reason, message, .. }: &Refusal) -> Response<String> {
+fn refused(Refusal { reason, message, kind, remedies, .. }: &Refusal) -> Response<String> {
     let (status, code) = reason.status_and_code();
-    let message = format!("{message}{}", routes_for(message));
-    let body = json!({ "error": { "code": code, "message": message } });
+    let message = format!("{message}{}", routes_for(remedies));
+    let kind = match kind {
+        ErrorKind::Invalid => "invalid",
+        ErrorKind::Unavailable => "unavailable",
+        ErrorKind::Refused => "refused",
+    };
+    let body = json!({ "error": { "code": code, "kind": kind, "message": message } });
     let mut response = with_type(JSON, ()).map(|_| format!("{body}\n"));
     *response.status_mut() = status.try_into().unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     if let Some(seconds) = reason.retry_after() {

@@ -55,7 +55,7 @@ pub(crate) struct Cluster {
     past: VecDeque<Data>,
     /// Name of the server that answers. The name changes whenever the server may have lost writes,
     /// except in a [`restore`](Self::restore).
-    server: u64,
+    pub(super) server: u64,
     /// Whether the server tells its name. A new server does so only after a client has prepared it.
     is_prepared: bool,
     true_time: Arc<TrueTime>,
@@ -74,6 +74,9 @@ pub(crate) struct Cluster {
     is_kept: bool,
     /// The namespaces whose records were read or updated since the last restore.
     pub(crate) asked: BTreeSet<Name>,
+    /// Whether the server shows that it was made from a dump, or was a replica.
+    pub(super) is_copy: bool,
+    pub(super) was_replica: bool,
     margins: Margins,
     mutation: Option<Mutation>,
 }
@@ -98,6 +101,8 @@ impl Cluster {
             keeps_ranges: false,
             is_kept: false,
             asked: BTreeSet::new(),
+            is_copy: false,
+            was_replica: false,
             margins,
             mutation,
         }
@@ -148,6 +153,28 @@ impl Cluster {
 
     pub(super) fn note(&self, key: &str) -> Option<String> {
         self.data.notes.get(key).cloned()
+    }
+
+    pub(super) fn keys(&self) -> impl Iterator<Item = &str> {
+        self.data.notes.keys().map(String::as_str)
+    }
+
+    /// Loads a dump of another server.
+    pub(crate) fn load(&mut self, other: &Self) {
+        (self.data, self.server, self.is_copy) = (other.data.clone(), self.number(), true);
+        self.past = [self.data.clone()].into();
+    }
+
+    /// Loses all data, whatever it is.
+    pub(crate) fn flush(&mut self) {
+        (self.data, self.past, self.is_copy) = (Data::default(), [Data::default()].into(), false);
+    }
+
+    /// Restarts, or if `lost` is not 0, promotes a replica that lacks so many writes.
+    pub(crate) fn replace(&mut self, lost: usize) {
+        self.past.truncate(self.past.len().saturating_sub(lost).max(1));
+        self.data = self.past[self.past.len() - 1].clone();
+        (self.server, self.was_replica) = (self.server + 1, lost > 0);
     }
 
     /// Carries out a write in one atomic step. Returns `false` if the server refuses it.

@@ -11,6 +11,7 @@ use idgen_core::{Name, UnixTime};
 use idgen_lease::fleet::{Door, Fleet, Nodes};
 use idgen_lease::remote::{Acquisition, Reading, Rewrite, Server, Update};
 use idgen_lease::{Block, StoreError};
+use idgen_range::{SequenceStore, moving};
 
 use super::Cluster;
 use super::cluster::{FLEET, Write};
@@ -28,6 +29,8 @@ pub(crate) struct Connection {
     /// scheduled faults there, and those faults also apply to calls to the server.
     pub(crate) process: SimDisk,
     pub(crate) time: Time,
+    /// The sequences that a recorded loss stops, if the server has any.
+    pub(crate) sequences: Option<Box<dyn SequenceStore>>,
     pub(crate) mutation: Option<Mutation>,
 }
 
@@ -45,7 +48,7 @@ impl Connection {
     }
 
     /// Makes a call that does no harm if it never arrives.
-    fn call<T>(&self, call: impl FnOnce(&mut Cluster) -> T) -> Result<T, StoreError> {
+    pub(super) fn call<T>(&self, call: impl FnOnce(&mut Cluster) -> T) -> Result<T, StoreError> {
         let (mut cluster, fate) = self.connect()?;
         let result = call(&mut cluster);
         self.answer(&fate, result)
@@ -157,6 +160,20 @@ impl Server for Connection {
             }
             _ => text,
         }))
+    }
+
+    fn is_copy(&self) -> Result<bool, StoreError> {
+        self.call(|cluster| cluster.is_copy)
+    }
+
+    fn record_loss(&self) -> Result<(), StoreError> {
+        let stopped = self.sequences.as_deref().map_or(Ok(()), moving::stop_all);
+        stopped.map_err(|error| self.failed(io::Error::other(error)))
+    }
+
+    fn record_proof(&self) -> Result<(), StoreError> {
+        let stopped = self.sequences.as_deref().map_or(Ok(()), moving::stop_outdated);
+        stopped.map_err(|error| self.failed(io::Error::other(error)))
     }
 
     fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError> {

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod connection;
+mod sequences;
 
 pub(crate) use cluster::Cluster;
 pub(crate) use connection::Connection;

@@ -6,7 +6,7 @@ use core::time::Duration;
 use std::sync::Arc;
 
 use idgen_lease::fleet::{Nodes, set_range};
-use idgen_lease::{Realm, StoreError, Wanted, moving};
+use idgen_lease::{Realm, Remedy, StoreError, Wanted, moving};
 
 use super::World;
 use crate::disk::SimDisk;
@@ -163,7 +163,9 @@ impl World {
         let Some(target) = env.client(from + 1, disk, &time, false) else { return Ok(false) };
         self.log(format_args!("an operator moves the fleet from store {from} to the next"));
         match moving::run(&*source, &target, || Ok(())) {
-            Err(StoreError::Fleet { why, .. }) if why.starts_with("has moved to") => Ok(false),
+            Err(error @ StoreError::Fleet { .. }) if error.way_out() == Some(Remedy::Redeploy) => {
+                Ok(false)
+            }
             moved => moved.map(|_| true),
         }
     }
@@ -213,7 +215,7 @@ impl World {
     fn mend_fence(&self, disk: &SimDisk, site: usize, realm: &Realm) -> Result<(), StoreError> {
         let store = self.operator().records(site, disk, &self.right_time(), false);
         let taken = store.acquire(realm, Wanted::Any { bits: 0 }, &|_| ());
-        if taken.is_err_and(|error| error.to_string().contains("set the range again")) {
+        if taken.is_err_and(|error| error.way_out() == Some(Remedy::Range(None))) {
             self.restore_reserve(disk, site)?;
             self.set_range(disk, site, Nodes::All)?;
         }

@@ -177,6 +177,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
             Ok((next, link)) => {
                 self.install(self.period_of(next), link);
                 self.report_healthy();
+                self.has_new_window();
             }
             Err(_) if now < fence => {}
             Err(_) if self.check(lease, store, new).is_ok_and(|verdict| verdict.is_err()) => {

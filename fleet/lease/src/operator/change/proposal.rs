@@ -9,8 +9,9 @@ use idgen_core::{Scheme, Timebase, UnixTime};
 use crate::Realm;
 use crate::rules::configuration::{Configuration, NewIds};
 use crate::rules::fleet_record::{Fleet, LONGEST_NOTE};
+use crate::rules::granted::Granted;
 use crate::rules::margins::after;
-use crate::rules::nodes::{Granted, Nodes};
+use crate::rules::nodes::Nodes;
 use crate::rules::records::Contents;
 
 /// The time between the end of the longest window and the fence, for delays and clocks.
@@ -60,8 +61,7 @@ pub(super) struct Present<'a> {
 
 impl Present<'_> {
     fn window(&self) -> Duration {
-        let recorded = self.contents.margins.map_or(self.contents.reach, |it| it.longest_window);
-        self.origin.map_or(recorded, |origin| origin.window)
+        self.origin.map_or(self.contents.window(), |origin| origin.window)
     }
 
     /// How long before the fence a change to windows of this length must be committed. By then all

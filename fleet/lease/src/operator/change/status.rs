@@ -1,7 +1,7 @@
 //! Reads the configuration of a namespace, the votes, and which holders have applied it.
 
 use idgen_core::succession::Succession;
-use idgen_core::{Name, UnixTime};
+use idgen_core::{Name, Scheme, UnixTime};
 
 use crate::rules::configuration::{Ballot, Change, Configuration, Stage};
 use crate::rules::node::Node;
@@ -87,6 +87,21 @@ pub fn status(store: &dyn Records, realm: &Realm) -> Result<Status, StoreError> 
     let holders = holders(store, namespace, contents.as_ref(), about.or(origin.as_ref()))?;
     let left_behind = origin.map(|it| left_behind(store, &it)).transpose()?.unwrap_or_default();
     Ok(Status { realm, configuration, succession, contents, change, holders, left_behind })
+}
+
+/// A status's [succession](Status::succession) as a configuration file must have it. The status was
+/// read for the scheme `given`, which has come from the change `earlier` if it is a successor.
+#[must_use]
+pub fn for_file(both: Succession, given: &Scheme, earlier: Option<Succession>) -> Succession {
+    let mut old = *both.predecessor();
+    old.since = old.since.or(earlier.map(|it| it.change()));
+    // A server finds the generator's name in the predecessor's, which an earlier vote may have cut.
+    let voted = earlier.filter(|_| Configuration::is_namespace(given.name));
+    let first = voted.map_or(given.name, |it| it.predecessor().scheme.name);
+    if Configuration::stem(first.as_str()).len() >= Configuration::LONGEST_STEM {
+        old.scheme.name = first;
+    }
+    Succession::new(old, *both.successor(), both.change()).unwrap_or(both)
 }
 
 fn left_behind(store: &dyn Records, change: &Change) -> Result<Vec<Voter>, StoreError> {

@@ -9,12 +9,9 @@ use super::status::{Voter, holders, now, present};
 use crate::rules::charter::is_same_space;
 use crate::rules::configuration::{Change, Configuration, Stage};
 use crate::rules::margins::after;
-use crate::rules::records::Records;
-use crate::rules::shell::flag_for;
-use crate::stores::notes::{
-    advance, check_open, configuration, next, replace, stored, written_back,
-};
-use crate::{Realm, StoreError};
+use crate::rules::records::{Records, check_open, flag};
+use crate::stores::notes::{advance, configuration, next, replace, stored, written_back};
+use crate::{Realm, Remedy, StoreError};
 
 /// A vote that is under way. If it is dropped undecided, the fleet goes on as it is.
 #[derive(Clone, Debug)]
@@ -41,7 +38,7 @@ impl Vote {
         realm: &Realm,
         proposal: &Proposal,
     ) -> Result<Self, StoreError> {
-        let (fleet, realm) = (check_open(store)?, present(store, realm)?);
+        let (fleet, named, realm) = (check_open(store)?, realm, present(store, realm)?);
         let namespace = realm.namespace();
         let refuse = |why: &str| cannot(store, "change", namespace, why);
         let contents = store.contents(namespace)?.ok_or_else(|| {
@@ -52,10 +49,11 @@ impl Vote {
         }
         let old = stored(store, namespace)?;
         if old.as_ref().is_some_and(|old| old.stage != Stage::Aborted) {
-            let flag = flag_for(&store.place());
-            return Err(refuse(&format!(
-                "another change is under way; wait for it, or end it with `idgen fleet abort {flag}`"
-            )));
+            let abort = Remedy::Abort.text(&format!("{} {}", named.arguments(), flag(store)));
+            let why = format!("another change is under way; wait for it, or end it with {abort}");
+            return Err(
+                Remedy::Abort.error(&store.place(), format!("cannot change {namespace}: {why}"))
+            );
         }
         let (origin, now) = (configuration(store, namespace)?, now(store, Some(&contents)));
         let present = Present {

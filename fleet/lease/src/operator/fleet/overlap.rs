@@ -11,7 +11,7 @@ use idgen_core::layout::{Layout, Parts};
 
 use super::{Contents, Records};
 use crate::StoreError;
-use crate::rules::charter::{is_same_space, namespace_by_layout, scheme_in, time_in};
+use crate::rules::charter::{is_same_space, namespace_by_layout, scheme_in, stem, time_in};
 use crate::rules::margins::after;
 
 /// A namespace counts as out of use if none of its records was written for this long.
@@ -33,12 +33,24 @@ pub fn overlaps(
     of: Option<Name>,
     is_built_in: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<String>, StoreError> {
+    Ok(overlaps_with_advice(store, of, is_built_in)?.iter().map(|it| it.join("; ")).collect())
+}
+
+/// Like [`overlaps`], with the fact and the advice of each warning apart.
+#[doc(hidden)]
+pub fn overlaps_with_advice(
+    store: &dyn Records,
+    of: Option<Name>,
+    is_built_in: &dyn Fn(&str) -> bool,
+) -> Result<Vec<[String; 2]>, StoreError> {
     let names = if of.is_some() { store.likely_namespaces()? } else { store.namespaces()? };
     // Read only the namespaces that can be in a pair. Each pair has a built-in scheme, or a name
     // that ends in a fingerprint.
-    let stems: Vec<_> = names.iter().filter_map(|name| stem(name.as_str())).collect();
+    let stems: Vec<_> = names.iter().filter_map(|name| stem(name.as_str(), "-")).collect();
     let is_candidate = |name: &str| {
-        is_built_in(name) || stem(name).is_some() || stems.iter().any(|it| name.starts_with(it))
+        is_built_in(name)
+            || stem(name, "-").is_some()
+            || stems.iter().any(|it| name.starts_with(it))
     };
     let names: Vec<_> = names.iter().filter(|name| is_candidate(name.as_str())).collect();
     if names.len() < 2 || of.is_some_and(|of| !names.contains(&&of)) {
@@ -54,12 +66,6 @@ pub fn overlaps(
     let pairs = pairs.map(|(a, b)| if of == Some(a.name) { (b, a) } else { (a, b) });
     let pairs = pairs.filter(|(a, b)| of.is_none_or(|of| of == b.name) && a.overlaps(b));
     Ok(pairs.map(|(a, b)| warning(a, b)).collect())
-}
-
-/// The part of a name before its fingerprint, if it seems to have one.
-fn stem(name: &str) -> Option<&str> {
-    let (stem, end) = name.rsplit_once('-')?;
-    (end.len() == 8 && end.bytes().all(|byte| byte.is_ascii_hexdigit())).then_some(stem)
 }
 
 /// A namespace whose name the user did not choose with `--namespace`.
@@ -123,7 +129,7 @@ fn constant_bits(layout: &Layout) -> u128 {
     !(layout.stamp(0) ^ layout.stamp(u128::MAX))
 }
 
-fn warning(first: &Space, second: &Space) -> String {
+fn warning(first: &Space, second: &Space) -> [String; 2] {
     let (a, b) = (first.name, second.name);
     let (cause, remedy) = match is_same_space(&first.contents.realm, &second.contents.realm) {
         true => ("lease the same node ids", format!("use only one (--namespace {a})")),
@@ -131,8 +137,10 @@ fn warning(first: &Space, second: &Space) -> String {
             ("differ in layout or epoch", "keep to the layout and epoch of the first ids".into())
         }
     };
-    format!(
-        "the namespaces {a} and {b} {cause}, so their ids can be equal; if the ids meet, as in one \
-         table, {remedy}; if they never meet, you can ignore this"
-    )
+    [
+        format!("the namespaces {a} and {b} {cause}, so their ids can be equal"),
+        format!(
+            "if the ids meet, as in one table, {remedy}; if they never meet, you can ignore this"
+        ),
+    ]
 }

@@ -5,13 +5,13 @@ use core::time::Duration;
 
 use idgen_core::Name;
 
-use crate::StoreError;
 use crate::rules::fleet_record::Fleet;
 use crate::rules::node::Node;
 use crate::rules::nodes::Nodes;
-use crate::rules::records::{Contents, Records, amend};
+use crate::rules::records::{Contents, Records, advising, amend, check_id, check_terms};
 use crate::rules::reserve::Reserve;
-use crate::rules::shell::flag_for;
+use crate::rules::terms::Term;
+use crate::{Remedy, StoreError};
 
 /// What a range of node ids means for one namespace.
 #[derive(Clone, Debug)]
@@ -85,15 +85,13 @@ fn effects_of(
 pub fn set_range(store: &dyn Records, nodes: Nodes) -> Result<(), StoreError> {
     let place = store.place();
     let check = |fleet: &Fleet| {
-        fleet.check_id(store.pinned(), &place)?;
+        check_id(store, fleet)?;
         fleet.check_door(&place)?;
         // If the store has lost its reserve, a new range would make processes forget it too.
-        fleet.check_reserve(store.named_reserve(), &place)?;
+        check_terms(store, fleet.into(), &[Term::Reserve])?;
         // The reserve is a share of the range, so its border would move under its windows.
         if fleet.reserve.is_some() && fleet.nodes != Some(nodes) {
-            let flag = flag_for(&place);
-            let why = format!("has a reserve; end it first with `idgen store reserve off {flag}`");
-            return Err(StoreError::fleet(&place, why));
+            return Err(advising(store, "has a reserve; end it first with", Remedy::Reserve(None)));
         }
         Ok(())
     };

@@ -1,12 +1,14 @@
 //! The steps of a move, in their order.
 
 use super::copy::{Arrival, Copied, begin_other};
-use crate::StoreError;
 use crate::rules::fleet_record::{Door, Fleet};
-use crate::rules::records::{Records, amend, put_note};
-use crate::rules::shell::flag_for;
+use crate::rules::nodes::Nodes;
+use crate::rules::records::{Records, advising, amend, check_id, put_note};
+use crate::rules::reserve::Reserve;
+use crate::rules::terms::{FleetTerms, Term};
 use crate::stores::following::{key_of_move, key_of_source};
 use crate::stores::remote::Client;
+use crate::{Remedy, StoreError};
 
 /// The key of a note that shows whether two addresses lead to one store.
 const PROBE: &str = "probe";
@@ -17,6 +19,8 @@ const PROBE: &str = "probe";
 pub struct Moved {
     /// The target's record of the fleet.
     pub fleet: Fleet,
+    /// The source's record, from before this call.
+    pub source: Fleet,
     /// Whether an earlier call had completed the move, so that this call changed nothing.
     pub was_complete: bool,
     /// The namespaces that were copied.
@@ -40,12 +44,14 @@ pub fn run<E: From<StoreError>>(
     copy_more: impl FnOnce() -> Result<(), E>,
 ) -> Result<Moved, E> {
     let (source, target) = (from.fleet()?, to.fleet()?);
-    source.check_id(from.pinned(), &from.place())?;
-    Fleet { id: target.id.or(source.id), ..Fleet::default() }.check_id(to.pinned(), &to.place())?;
+    check_id(from, &source)?;
+    if let id @ Some(_) = target.id.or(source.id) {
+        check_id(to, &Fleet { id, ..Fleet::default() })?;
+    }
     let Some(seal) = seal_to_use(from, &source, to, &target)? else {
-        return Ok(Moved { fleet: target, was_complete: true, namespaces: Vec::new() });
+        return Ok(Moved { source, fleet: target, was_complete: true, namespaces: Vec::new() });
     };
-    check_reserve(from, &source, to, &target)?;
+    merged(from, &source, to, &target)?;
     check(from, to)?;
     let servers = || Ok::<_, StoreError>((from.identity()?, to.identity()?));
     let before = servers()?;
@@ -64,10 +70,10 @@ pub fn run<E: From<StoreError>>(
     // A server that failed over may have kept a later write of the move and lost an earlier one.
     if servers()? != before {
         let why = format!("or {} may have lost writes during the move; run it again", to.place());
-        return Err(StoreError::fleet(&from.place(), why).into());
+        return Err(Remedy::FinishMove.error(&from.place(), why).into());
     }
     let fleet = amend(to, |fleet| opened(to, fleet, arrival))?;
-    Ok(Moved { fleet, was_complete: false, namespaces })
+    Ok(Moved { source, fleet, was_complete: false, namespaces })
 }
 
 /// Returns the seal of an interrupted move, or a new one. Returns `None` if the move is complete.
@@ -92,7 +98,7 @@ fn seal_to_use(
                 "has moved to {first} already, so its records are outdated; use that store, or \
                  move the fleet on from there"
             );
-            return Err(StoreError::fleet(&from.place(), why));
+            return Err(Remedy::Redeploy.error(&from.place(), why));
         }
         (Door::Sealed { seal, .. }, _) => *seal,
         // The source has forgotten the seal of this very move.
@@ -147,34 +153,57 @@ fn check_target(
     }
 }
 
-/// The target's record with the identity, the range and the reserve that it has after the move.
-fn merged(source: &Fleet, to: &Client, target: &Fleet) -> Fleet {
-    let named =
-        target.or_named(to.terms.nodes, to.terms.reserve.filter(|_| source.reserve.is_none()));
-    let nodes = target.nodes.or(to.terms.nodes).or(source.nodes).or(named.nodes);
-    Fleet { id: target.id.or(source.id), nodes, reserve: source.reserve.or(named.reserve), ..named }
-}
-
-/// Fails if the source has a reserve, and the target would grant its node ids in another way.
-/// Windows of the reserve last far longer than the target's wait.
-fn check_reserve(
+/// The target's record with the terms that it has after the move. Fails if they would let ids repeat.
+fn merged(
     from: &dyn Records,
     source: &Fleet,
     to: &Client,
     target: &Fleet,
-) -> Result<(), StoreError> {
-    let Some(reserve) = source.reserve() else { return Ok(()) };
-    let is_same = target.reserve().or(to.terms.reserve).is_none_or(|other| other == reserve);
-    if is_same && merged(source, to, target).nodes == source.nodes {
-        return Ok(());
+) -> Result<Fleet, StoreError> {
+    // If the source has lost its terms, its address still has them.
+    let (ours, theirs) = (from.named_terms(), to.named_terms());
+    let source = Fleet { id: source.id.or(ours.id), ..source.or_named(ours.nodes, ours.reserve) };
+    let mut new = target.or_named(theirs.nodes, theirs.reserve);
+    if matches!(target.door, Door::Sealed { .. }) {
+        // The fleet comes back, so the terms that it has left here are outdated.
+        (new.nodes, new.reserve) = (source.nodes.or(new.nodes), source.reserve);
     }
-    let why = format!(
-        "has a reserve, so {} needs the same range and the same reserve; use a new store, or end the \
-         reserve first with `idgen store reserve off {}`",
-        to.place(),
-        flag_for(&from.place())
-    );
-    Err(StoreError::fleet(&from.place(), why))
+    // A reserve records the range `all` by itself. That is no wish to take other regions' node ids.
+    let is_implied = new.reserve.is_some() && (new.nodes, theirs.nodes) == (Some(Nodes::All), None);
+    if new.nodes.is_none() || is_implied && source.nodes.is_some_and(|it| it != Nodes::All) {
+        new.nodes = source.nodes;
+        // The reserve's border moves with the range.
+        let reserved =
+            to.namespaces()?.into_iter().filter(|&it| is_implied && Reserve::is_namespace(it));
+        for name in reserved {
+            if to.contents(name)?.is_some_and(|it| !it.nodes.is_empty()) {
+                let why = "has used its reserve, so it cannot take the source's range; use a new \
+                    store, or add nodes=all if no other store makes these ids";
+                return Err(Remedy::Redeploy.error(&to.place(), why));
+            }
+        }
+    }
+    // Windows of the source's reserve last far longer than the target's wait.
+    let kept = FleetTerms {
+        reserve: new.reserve().or(theirs.reserve).or(source.reserve()),
+        ..(&new).into()
+    };
+    let differences = kept.differences(&(&source).into(), "");
+    if source.reserve.is_some() && differences.iter().any(|it| it.term != Term::Id) {
+        let why = format!(
+            "has a reserve, so {} needs the same range and the same reserve; use a new store, or end \
+             the reserve first with",
+            to.place()
+        );
+        return Err(advising(from, &why, Remedy::Reserve(None)));
+    }
+    let set_at = new.set_at + u64::from(target.nodes.is_some());
+    Ok(Fleet {
+        id: target.id.or(source.id),
+        reserve: source.reserve.or(new.reserve),
+        set_at,
+        ..new
+    })
 }
 
 /// Finds what would fail later, while the source still grants.
@@ -219,9 +248,8 @@ fn close_target(
         if matches!(from.fleet()?.door, Door::Sealed { arrival: Some(_), .. }) {
             return Err(overtaken(from));
         }
-        check_reserve(from, sealed, to, fleet)?;
         let door = Door::Arriving { seal, arrival, source: source.clone() };
-        Ok(Fleet { door, ..merged(sealed, to, fleet) })
+        Ok(Fleet { door, ..merged(from, sealed, to, fleet)? })
     })?;
     Ok(if let Door::Arriving { arrival, .. } = fleet.door { arrival } else { arrival })
 }
@@ -274,5 +302,5 @@ fn opened(to: &Client, fleet: &Fleet, ours: u64) -> Result<Fleet, StoreError> {
 }
 
 fn overtaken(store: &dyn Records) -> StoreError {
-    StoreError::fleet(&store.place(), "has changed during the move; run it again")
+    Remedy::FinishMove.error(&store.place(), "has changed during the move; run it again")
 }

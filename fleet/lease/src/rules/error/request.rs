@@ -203,6 +203,9 @@ pub enum StoreError {
 }
 
 impl StoreError {
+    /// The `doing` of an [`Io`](Self::Io) error for a folder that could not be created.
+    pub const MAKING_FOLDER: &str = "make the folder";
+
     pub(crate) fn fleet(place: &str, why: impl Into<String>) -> Self {
         Self::Fleet { place: place.into(), why: why.into() }
     }

@@ -18,7 +18,7 @@ use crate::rules::choice::{self, Order};
 use crate::rules::configuration::{Changes, Known};
 use crate::rules::fleet_record::{FENCED, Fleet};
 use crate::rules::grant::{Reach, first_after};
-use crate::rules::nodes::Granted;
+use crate::rules::granted::Granted;
 use crate::rules::records::Records;
 use crate::rules::shell::quoted;
 use crate::stores::guard::guarded;

@@ -244,7 +244,7 @@ impl OpenFolder {
     }
 
     pub(super) fn create<D: Disk>(disk: &D, path: PathBuf) -> Result<Self, StoreError> {
-        disk.create_folder(&path).map_err(StoreError::io("make the folder", &path))?;
+        disk.create_folder(&path).map_err(StoreError::io(StoreError::MAKING_FOLDER, &path))?;
         Self::open(disk, path)
     }
 

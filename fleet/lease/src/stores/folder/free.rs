@@ -12,7 +12,7 @@ use super::folders::{Folders, is_unreadable};
 use super::lock::{Blocked, LOCK_RETRY_PAUSE, Locks};
 use crate::rules::choice::{Order, take_any};
 use crate::rules::grant::Reach;
-use crate::rules::nodes::Granted;
+use crate::rules::granted::Granted;
 use crate::rules::store::MAX_START_WAIT;
 use crate::{Block, Event, Realm, StoreError};
 

@@ -12,13 +12,14 @@ use super::{Incarnation, Margins, Node, after};
 use crate::rules::charter::is_same_space;
 use crate::rules::configuration::{Configuration, Known};
 use crate::rules::fleet_record::{Door, Fleet, FleetId, PLAIN};
-use crate::rules::nodes::{Granted, Nodes};
+use crate::rules::granted::Granted;
+use crate::rules::nodes::Nodes;
 use crate::rules::process::lock;
-use crate::rules::records::{Records, amend};
+use crate::rules::records::{Records, advising, amend, check_id, check_terms, flag, is_elsewhere};
 use crate::rules::reserve::Reserve;
-use crate::rules::shell::flag_for;
+use crate::rules::terms::{FleetTerms, Term};
 use crate::stores::notes::{self, check_explains};
-use crate::{Block, PerProcess, Realm, ReserveStore, StoreError};
+use crate::{Block, PerProcess, Realm, Remedy, ReserveStore, StoreError};
 
 /// The settings of a [`Client`].
 #[derive(Clone, Copy, Debug)]
@@ -41,8 +42,10 @@ pub struct Terms {
     pub nodes: Option<Nodes>,
     /// The reserve that the server must have when the process starts. An unused server records it.
     pub reserve: Option<Reserve>,
-    /// Whether a namespace must have the `longest_window` of [`margins`](Self::margins).
+    /// Whether a namespace is refused if its window is longer than that of `margins`.
     pub requires_window: bool,
+    /// See [`FleetTerms::place`].
+    pub place: Option<u32>,
 }
 
 impl Default for Terms {
@@ -57,6 +60,7 @@ impl Default for Terms {
             nodes: None,
             reserve: None,
             requires_window: false,
+            place: None,
         }
     }
 }
@@ -143,28 +147,36 @@ impl Client {
         known.check_door(place)?;
         let mut fleet = self.fleet()?;
         if fleet.restored(known) != fleet && fleet.door == Door::Open {
-            fleet.check_id(self.terms.fleet, place)?;
+            check_id(self, &fleet.restored(known))?;
             fleet = self.restore(known)?;
         }
-        fleet.check_id(self.terms.fleet, place)?;
+        check_id(self, &fleet)?;
         if matches!(fleet.door, Door::Sealed { .. }) {
             self.memory().fleet = fleet.clone();
         }
         fleet.check_door(place)?;
-        if let (None, Some(id)) = (fleet.id, self.terms.fleet) {
-            return Err(StoreError::fleet(
-                place,
-                format!(
-                    "has no record of the fleet {id}; correct the address if it leads to the wrong \
-                     place; if the store has lost its data, run `idgen store init` with this address"
-                ),
-            ));
+        if known.id.is_none() {
+            check_terms(self, (&fleet).into(), &[Term::Id])?;
+            self.check_is_no_copy()?;
         }
         let mut memory = self.memory();
         // Another thread may have seen a seal meanwhile.
         memory.fleet.check_door(place)?;
         memory.fleet = fleet.restored(&memory.fleet);
         Ok(fleet)
+    }
+
+    /// Fails on a copy of the store for which the address was printed.
+    fn check_is_no_copy(&self) -> Result<(), StoreError> {
+        if !is_elsewhere(self) || !self.server().is_copy()? {
+            return Ok(());
+        }
+        let why = format!(
+            "is a copy of the store that this address was printed for; correct the address; if the \
+             copy replaces that store, run {}; if it is for other ids, as in staging, run",
+            Remedy::MovedHere.text(&flag(self))
+        );
+        Err(advising(self, &why, Remedy::NewFleet))
     }
 
     /// Records a loss everywhere, and then writes back the parts of `known` that the server lacks.
@@ -205,18 +217,8 @@ impl Client {
             }
             fleet = self.admit()?;
         }
-        fleet.check_reserve(reserve, self.server().place())?;
-        let recorded = fleet.nodes.unwrap_or(Nodes::All);
-        if let Some(wanted) = nodes.filter(|&wanted| wanted != recorded) {
-            let why = format!(
-                "has {}, but the address says {}; correct the address, or change the store's range \
-                 with `idgen store range {wanted} {}`",
-                recorded.option(),
-                wanted.option(),
-                flag_for(self.server().place()),
-            );
-            return Err(StoreError::fleet(self.server().place(), why));
-        }
+        check_terms(self, (&fleet).into(), &[Term::Reserve])?;
+        check_terms(self, (&fleet).into(), &[Term::Nodes])?;
         self.memory().is_range_checked = true;
         Ok(fleet)
     }
@@ -329,17 +331,12 @@ impl Client {
                 `idgen store init` before a namespace's first use";
             return Err(self.namespaces.failed("read node ids", why));
         }
-        let (named, recorded) = (self.terms.margins.longest_window, margins.longest_window);
         // Around a change, an address may name the old window or the new one.
         let is_first = self.origin(realm).is_none();
         let is_ending = self.shared.known.next(realm.namespace()).is_some_and(|it| it.is_binding());
-        if self.terms.requires_window && named != recorded && is_first && !is_ending {
-            let why = format!(
-                "has windows of {recorded:?} for {}, but the address says {named:?}; correct the \
-                 address, or change the windows with `idgen fleet propose --window`",
-                realm.namespace()
-            );
-            return Err(StoreError::fleet(self.server().place(), why));
+        if self.terms.requires_window && is_first && !is_ending {
+            let window = Some(margins.longest_window);
+            check_terms(self, FleetTerms { window, ..self.named_terms() }, &[Term::Window])?;
         }
         let longest = u64::try_from(margins.longest_window.as_nanos()).unwrap_or(u64::MAX);
         // If namespaces have different limits, the shortest is safe for all of them.
@@ -365,7 +362,7 @@ impl Client {
         let mut client = self.clone();
         (client.leases, client.terms.takes_over) = (Some((reserve, usual)), false);
         client.terms.requires_window = false;
-        client.terms.margins = reserve.margins(self.terms.margins);
+        client.terms.margins = self.terms.margins.with_window(reserve.outage());
         client
     }
 
@@ -379,7 +376,7 @@ impl Client {
             && !(is_safe || memory.has_started)
         {
             let why = format!("has a reserve; add {reserve} to the address of every process");
-            return Err(StoreError::fleet(self.server().place(), why));
+            return Err(Remedy::Redeploy.error(self.server().place(), why));
         }
         memory.has_started = true;
         Ok(())

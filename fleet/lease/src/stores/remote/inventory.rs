@@ -3,19 +3,20 @@
 use core::ops::RangeInclusive;
 use core::time::Duration;
 
+use idgen_core::succession::Succession;
 use idgen_core::{Name, UnixTime};
 
 use super::before;
-use super::client::Client;
+use super::client::{Client, Terms};
 use super::namespaces::TRIES;
 use super::server::Namespace;
 use crate::rules::charter::is_short_counter;
 use crate::rules::configuration::{Ballot, Changes, Known};
-use crate::rules::fleet_record::{FENCED, Fleet, FleetId, PLAIN};
+use crate::rules::fleet_record::{Door, FENCED, Fleet, PLAIN};
 use crate::rules::records::{Contents, Records};
-use crate::rules::reserve::Reserve;
+use crate::rules::terms::FleetTerms;
 use crate::stores::notes;
-use crate::{Block, Realm, StoreError};
+use crate::{Block, Hold, Realm, StoreError};
 
 /// The result of [`Client::init`].
 #[derive(Clone, Debug)]
@@ -64,12 +65,18 @@ impl Records for Client {
         self.server().label()
     }
 
-    fn pinned(&self) -> Option<FleetId> {
-        self.terms.fleet
+    fn named_terms(&self) -> FleetTerms {
+        let Terms { fleet: id, nodes, reserve, margins, requires_window, place, .. } = self.terms;
+        let window = Some(margins.longest_window).filter(|_| requires_window);
+        FleetTerms { id, nodes, reserve, window, place }
     }
 
-    fn named_reserve(&self) -> Option<Reserve> {
-        self.terms.reserve
+    fn resume(&self, realm: &Realm, block: Block) -> Result<Option<Box<dyn Hold>>, StoreError> {
+        self.take_again(realm, block)
+    }
+
+    fn reopen(&self) {
+        self.memory().fleet.door = Door::Open;
     }
 
     fn wall(&self) -> UnixTime {
@@ -146,6 +153,10 @@ impl Changes for Client {
 
     fn cast(&self, namespace: Name, block: Block, ballot: &Ballot) -> Result<(), StoreError> {
         notes::cast(self, namespace, block, ballot)
+    }
+
+    fn recall(&self, both: &Succession) -> Result<(), StoreError> {
+        self.admit().and_then(|_| notes::recall(self, both))
     }
 
     fn prepare(&self, realm: &Realm) -> Result<(), StoreError> {

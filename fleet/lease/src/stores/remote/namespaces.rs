@@ -10,8 +10,7 @@ use super::{Incarnation, Margins, after, before, nanos};
 use crate::rules::fleet_record::{FENCED, PLAIN};
 use crate::{Block, StoreError};
 
-/// The most attempts at a step that can conflict with other clients.
-pub(crate) const TRIES: u32 = 20;
+pub(crate) use crate::rules::records::TRIES;
 
 /// How far a server's clock may be ahead of a client's when the client records a loss. The time of
 /// a loss decides where all later windows begin, so one clock alone is not trusted with it.

@@ -56,6 +56,7 @@ pub(super) struct RemoteHold {
     granted_in: u64,
     /// Whether the block was given back or lost.
     is_over: bool,
+    pub(super) was_taken_over: bool,
 }
 
 impl RemoteHold {
@@ -77,6 +78,7 @@ impl RemoteHold {
             fork_generation: generation(),
             granted_in: restore::era(),
             is_over: false,
+            was_taken_over: false,
         }
     }
 
@@ -317,6 +319,10 @@ impl Hold for RemoteHold {
 
     fn term(&self) -> u64 {
         self.term
+    }
+
+    fn was_taken_over(&self) -> bool {
+        self.was_taken_over
     }
 
     fn begins(&self) -> u64 {

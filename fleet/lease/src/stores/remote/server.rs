@@ -71,6 +71,11 @@ pub trait Server: Send + Sync + fmt::Debug {
     /// See [`Records::replace_note`](crate::fleet::Records::replace_note).
     fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError>;
 
+    /// Whether the server shows that its records were once restored or copied.
+    fn is_copy(&self) -> Result<bool, StoreError> {
+        Ok(false)
+    }
+
     /// Records a loss in everything that the server keeps beside node ids, such as sequences.
     fn record_loss(&self) -> Result<(), StoreError> {
         Ok(())

@@ -10,13 +10,13 @@ use super::remote_hold::RemoteHold;
 use super::{Acquisition, Holding, Margins, Node, Record, Update};
 use crate::rules::choice::{Order, take_any};
 use crate::rules::configuration::Changes;
-use crate::rules::fleet_record::Door;
-use crate::rules::records::Records;
 use crate::rules::shell::flag_for;
 use crate::stores::guard::guarded;
 use crate::stores::host::Holder;
 use crate::stores::notes::learn_origin;
-use crate::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, StoreError, Wanted};
+use crate::{
+    Block, Event, Hold, NodeState, Realm, Remedy, ReserveStore, Store, StoreError, Wanted,
+};
 
 /// How long to keep trying to take a node id. The limit is generous, because a thousand clients may
 /// start at once and queue up behind each other.
@@ -75,9 +75,8 @@ impl Client {
         Err(self.namespaces.failed("release a node id", "its holder keeps renewing; try again"))
     }
 
-    /// Takes the block that this process held on the server from which the fleet has moved. Returns
-    /// `None` if another process has it here, or if it lies outside the range.
-    pub(crate) fn resume(
+    /// See `Records::resume`.
+    pub(super) fn take_again(
         &self,
         realm: &Realm,
         block: Block,
@@ -124,7 +123,7 @@ impl Client {
                     let why = format!(
                         "is new or may have lost writes, so its reserve begins at {begins}"
                     );
-                    return Err(StoreError::fleet(self.server().place(), why));
+                    return Err(Remedy::Wait.error(self.server().place(), why));
                 }
                 events(Event::NewStore { begins });
             }
@@ -148,15 +147,13 @@ impl Client {
 
     /// Like `open`, but waits for the end of a move to this server.
     fn open_patiently(&self, realm: &Realm, block: Option<Block>) -> Result<Opened, StoreError> {
-        match self.open(realm, block) {
-            Err(StoreError::Fleet { .. }) => {}
-            opened => return opened,
-        }
         for _ in 0..LOOKS_AT_START {
-            if !matches!(self.fleet()?.door, Door::Arriving { .. }) {
-                break;
+            match self.open(realm, block) {
+                Err(error) if error.way_out() == Some(Remedy::FinishMove) => {
+                    self.server().clock().wait(LOOK_EVERY)
+                }
+                opened => return opened,
             }
-            self.server().clock().wait(LOOK_EVERY);
         }
         self.open(realm, block)
     }
@@ -271,7 +268,9 @@ impl Client {
         // margins.
         let mut client = self.clone();
         client.terms.margins = margins;
-        Ok(Some(RemoteHold::new(client, *realm, (block, term), holding, now)))
+        let mut hold = RemoteHold::new(client, *realm, (block, term), holding, now);
+        hold.was_taken_over = self.holder(opened, block).is_some();
+        Ok(Some(hold))
     }
 }
 
@@ -318,12 +317,12 @@ impl Store for Client {
     }
 
     fn longest_start(&self) -> Duration {
-        let Margins { max_skew, server_skew, .. } = self.terms.margins;
+        let Margins { longest_window, max_skew, server_skew } = self.terms.margins;
         // In a new namespace, the first ids are delayed by
         // `longest_window + max_skew + server_skew`, on the server's clock. Add another `max_skew`,
         // because this machine waits by its own clock, which can be that much behind the server's.
         // The client that recorded the loss may have had a clock that is ahead, too.
-        self.longest() + 2 * max_skew + server_skew + CLOCKS_AGREE_WITHIN
+        self.longest().max(longest_window) + 2 * max_skew + server_skew + CLOCKS_AGREE_WITHIN
     }
 
     fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {

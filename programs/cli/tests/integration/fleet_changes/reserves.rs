@@ -18,7 +18,7 @@ fn an_address_must_name_the_reserve_of_its_store() {
     for (line, advice) in [
         (format!("generate --store {bare}"), "add outage=1h to the address"),
         (format!("generate --store {bare}&outage=2h"), "has outage=1h, but the address says"),
-        (format!("generate --store {bare}&outage=1h&window=9s"), "has windows of 3s"),
+        (format!("generate --store {bare}&outage=1h&window=2s"), "has window=3s"),
         (format!("generate --node 512 --store {store}"), "grants only the node ids 0..=511"),
         (format!("store range 0-63 --store {store}"), "`idgen store reserve off --store "),
         (format!("store reserve 2h --store {store}"), "`idgen store reserve off --store "),

@@ -1,0 +1,70 @@
+//! The kind and the remedy of each error.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::sync::Mutex;
+
+use super::{LeaseError, StoreError};
+use crate::rules::process::lock;
+use crate::{ErrorKind, PerProcess, Remedy};
+
+/// The remedies of the latest [`StoreError::Fleet`]s, and of those before them, by a hash of the error.
+/// Programs match on that variant's two fields, so it cannot get a third.
+static REMEDIES: PerProcess<Mutex<[BTreeMap<u64, Remedy>; 2]>> = PerProcess::new();
+
+/// An error keeps its remedy while the process makes at least this many different ones.
+const KEPT: usize = 4_096;
+
+fn key(place: &str, why: &str) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one((place, why))
+}
+
+impl Remedy {
+    /// A [`StoreError::Fleet`] with this remedy.
+    pub(crate) fn error(self, place: &str, why: impl Into<String>) -> StoreError {
+        let (why, [latest, older]) = (why.into(), &mut *lock(REMEDIES.here()));
+        if latest.len() == KEPT {
+            *older = core::mem::take(latest);
+        }
+        latest.insert(key(place, &why), self);
+        StoreError::fleet(place, why)
+    }
+}
+
+impl StoreError {
+    /// The step that the message advises, if it is one that a [`Remedy`] can name.
+    #[must_use]
+    pub fn way_out(&self) -> Option<Remedy> {
+        match self {
+            Self::Io { .. } | Self::Server { .. } | Self::NotStarted { .. } => Some(Remedy::Wait),
+            Self::Held { .. } | Self::NoneFree { .. } | Self::Lost { .. } => Some(Remedy::Wait),
+            Self::Moved { .. } | Self::Replaced { .. } => Some(Remedy::Redeploy),
+            Self::Fleet { place, why } => {
+                lock(REMEDIES.here()).iter().find_map(|it| it.get(&key(place, why)).cloned())
+            }
+            _ => None,
+        }
+    }
+
+    /// What the caller can do about the error.
+    #[must_use]
+    pub fn kind(&self) -> ErrorKind {
+        match (self, self.way_out()) {
+            (Self::SameFolder { .. }, _) => ErrorKind::Invalid,
+            (_, Some(Remedy::Wait | Remedy::FinishMove)) => ErrorKind::Unavailable,
+            _ => ErrorKind::Refused,
+        }
+    }
+}
+
+impl LeaseError {
+    /// What the caller can do about the error.
+    #[must_use]
+    pub fn kind(&self) -> ErrorKind {
+        match self {
+            Self::Store(error) => error.kind(),
+            Self::Early { .. } | Self::Keeper(_) | Self::Forked => ErrorKind::Unavailable,
+            _ => ErrorKind::Invalid,
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! What can be done about an error, as values.
+
+use super::nodes::Nodes;
+use super::reserve::Reserve;
+use super::shell::quoted;
+
+/// Whether an error calls for a retry, for an operator, or for another call. The command, the server
+/// and the packages for other languages all go by it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ErrorKind {
+    /// An argument or a setting is wrong.
+    Invalid,
+    /// A retry may help.
+    Unavailable,
+    /// An operator must act.
+    Refused,
+}
+
+/// A way out of an error.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Remedy {
+    /// Try again later.
+    Wait,
+    /// Wait for the move, or run it again if it was interrupted.
+    FinishMove,
+    /// Start again, with the fleet's present address and settings.
+    Redeploy,
+    /// Restore the fleet's identity from the address.
+    Init,
+    /// Give a copy an identity of its own.
+    NewFleet,
+    /// Declare that the fleet's store is at this address now.
+    MovedHere,
+    /// Set the store's range. With `None`, the operator has to know it.
+    Range(Option<Nodes>),
+    /// Open this reserve, or with `None`, end the reserve.
+    Reserve(Option<Reserve>),
+    /// Abort the change of configuration.
+    Abort,
+    /// Create the sequence with this name.
+    Create(String),
+    /// Set the next number of the sequence with this name.
+    Set(String),
+    /// Declare that the store has lost no write, if that is true.
+    Resume,
+    /// Declare that no sequence is missing, if that is true.
+    Confirm,
+}
+
+impl Remedy {
+    /// The remedy for a message: a command in backticks, if it is one. `flags` select the store.
+    #[must_use]
+    pub fn text(&self, flags: &str) -> String {
+        let named = |verb, name: &str, rest| match name.starts_with('-') {
+            true => format!("sequence {verb} {flags} -- {}{rest}", quoted(name)),
+            false => format!("sequence {verb} {}{rest} {flags}", quoted(name)),
+        };
+        let line = match self {
+            Self::Wait => return "try again".into(),
+            Self::FinishMove => {
+                return "wait for `idgen store move`, or run it again if it was interrupted".into();
+            }
+            Self::Redeploy => return "correct the address".into(),
+            Self::Init => format!("store init {flags}"),
+            Self::NewFleet => format!("store recover --new-fleet {flags}"),
+            Self::MovedHere => format!("store recover --moved-here {flags}"),
+            Self::Range(Some(nodes)) => format!("store range {nodes} {flags}"),
+            Self::Range(None) => format!("store range RANGE {flags}"),
+            Self::Reserve(Some(reserve)) => {
+                format!("store reserve {} {flags}", reserve.arguments())
+            }
+            Self::Reserve(None) => format!("store reserve off {flags}"),
+            Self::Abort => format!("fleet abort {flags}"),
+            Self::Create(name) => named("create", name, ""),
+            Self::Set(name) => named("set", name, " N"),
+            Self::Resume => format!("sequence resume --nothing-was-lost {flags}"),
+            Self::Confirm => format!("sequence confirm --none-missing {flags}"),
+        };
+        format!("`idgen {}`", line.trim_end())
+    }
+}

@@ -72,7 +72,7 @@ pub fn leased_in<S: IdScheme>(folder: impl AsRef<Path>) -> Result<Leased<Shared<
 ///
 /// If the server has no records yet, the call waits 12 s. The server might have lost its data while
 /// other generators are still using their node ids, and idgen cannot tell this from a new server.
-/// If the server really is new, run `idgen store init` to skip the wait.
+/// If the server really is new, run `idgen store setup` to skip the wait.
 ///
 /// If the environment has `IDGEN_NEXT_STORE`, the generator follows its fleet to that server when
 /// an operator runs `idgen store move`.

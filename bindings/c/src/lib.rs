@@ -1,7 +1,7 @@
 //! idgen's library for C. `include/idgen.h` is its documentation, and has the types of this crate.
 //!
 //! **Invariant:** no function is `unsafe` by itself. An argument's type says what the header asks of
-//! the caller: `Option<&T>` for a pointer that is null or valid, and the types of [`boundary`] for
+//! the caller: `Option<&T>` for a pointer that is null or valid, and the types of `boundary` for
 //! texts, results and errors.
 
 mod boundary;

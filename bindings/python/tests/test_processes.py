@@ -13,7 +13,7 @@ from pathlib import Path
 
 import idgen
 import pytest
-from conftest import until
+from conftest import Redis, listens, until
 
 
 class Interrupt(Exception):
@@ -160,6 +160,25 @@ def test_ids_stop_and_resume_with_the_store(redis, caplog):
         finally:
             redis.process.send_signal(signal.SIGCONT)
         assert until(works) > first
+
+
+def test_all_sequences_are_closed_within_one_deadline(python, tmp_path):
+    """One after the other, each would wait for a timeout of its own."""
+    program = """
+        import os, signal, sys, time, idgen
+        kept = [idgen.Sequence(f"s{n}", sys.argv[1], create_at=1) for n in range(10)]
+        assert [numbers.next() for numbers in kept] == [1] * 10
+        os.kill(int(sys.argv[2]), signal.SIGSTOP)
+        print(time.monotonic())
+    """
+    redis = Redis(tmp_path, "--appendonly", "yes")
+    try:
+        until(lambda: listens(redis.port))
+        stopped = float(python(program, redis.address, str(redis.process.pid)))
+        assert time.monotonic() - stopped < 20
+    finally:
+        redis.process.kill()
+        redis.process.wait()
 
 
 def test_a_broken_connection_cannot_raise_sigpipe(redis):

@@ -1,11 +1,16 @@
 //! The open handles of this process, which it closes when it exits.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
+use std::thread;
+use std::time::Duration;
 
 use idgen::lease::PerProcess;
 
 use crate::{Error, guard};
+
+const CLOSE_WITHIN: Duration = Duration::from_secs(5);
+const THREADS: usize = 16;
 
 /// The state behind a handle.
 pub(crate) trait Close: Send + Sync + 'static {
@@ -51,15 +56,30 @@ impl Listed {
     }
 }
 
-/// Closes all handles that this process has opened or used, and waits for their stores.
+/// Closes all handles that this process has opened or used, and waits at most 5 s for their stores.
 ///
 /// `exit` does this by itself. Call it before the process ends in another way, such as `_exit`.
 pub fn close_all() {
     let handles = std::mem::take(&mut *open());
-    for handle in handles.iter().filter_map(Weak::upgrade) {
-        // What is not given back expires, or becomes a gap.
-        let _ = guard(move || handle.close());
+    let (count, handles) = (handles.len(), Arc::new(Mutex::new(handles)));
+    let (running, ended) = mpsc::channel::<()>();
+    let work = move || {
+        let _running = running;
+        let next = || handles.lock().unwrap_or_else(PoisonError::into_inner).pop();
+        for handle in std::iter::from_fn(next).filter_map(|handle| handle.upgrade()) {
+            // What is not given back expires, or becomes a gap.
+            let _ = guard(move || handle.close());
+        }
+    };
+    // Windows starts no thread while it unloads a library.
+    let threads = if cfg!(windows) { 0 } else { count.min(THREADS) };
+    let started = (0..threads).filter(|_| thread::Builder::new().spawn(work.clone()).is_ok());
+    if started.count() == 0 {
+        work()
+    } else {
+        drop(work)
     }
+    let _ = ended.recv_timeout(CLOSE_WITHIN);
 }
 
 extern "C" fn at_exit() {

@@ -1,14 +1,23 @@
 //! `Sequence`: a named sequence that can be closed.
 
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
+use idgen::clock::{Clock, SystemClock};
+use idgen::lease::PerProcess;
 use idgen::sequence::{self, Options, Sequences};
 use idgen::{OpenError, Place};
 
 use crate::exit::{Close, Listed};
 use crate::{Error, Pending, Run, guard};
+
+/// The store that has last failed to close a sequence, the monotonic time, and the error. A runtime
+/// that ends closes its handles one after another, and each would wait for the same store again.
+static LAST_FAILURE: PerProcess<Mutex<Option<(String, Duration, sequence::Error)>>> =
+    PerProcess::new();
+const FAILURE_LASTS: Duration = Duration::from_secs(2);
 
 /// Issues the numbers of one named sequence, of any kind. Numbers are below 2^63.
 ///
@@ -18,6 +27,7 @@ pub struct Sequence(Arc<Shared>);
 
 struct Shared {
     sequence: sequence::Sequence,
+    place: String,
     /// It guards no other memory: a number that is taken during `close` is still unique.
     is_closed: AtomicBool,
     listed: Listed,
@@ -43,8 +53,8 @@ impl Sequence {
                 }
                 (opened, _) => opened?,
             };
-            let listed = Listed::default();
-            let shared = Arc::new(Shared { sequence, is_closed: false.into(), listed });
+            let (listed, place) = (Listed::default(), place.to_string());
+            let shared = Arc::new(Shared { sequence, place, is_closed: false.into(), listed });
             shared.listed.ensure(&shared);
             Ok(Self(shared))
         })
@@ -123,7 +133,16 @@ impl Close for Shared {
         if self.is_closed.swap(true, Ordering::Relaxed) || !self.listed.is_here() {
             return Ok(());
         }
-        Ok(self.sequence.close()?)
+        let last = || LAST_FAILURE.here().lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((place, time, error)) = &*last()
+            && *place == self.place
+            && SystemClock.monotonic() < *time + FAILURE_LASTS
+        {
+            return Err(error.clone().into());
+        }
+        Ok(self.sequence.close().inspect_err(|error| {
+            *last() = Some((self.place.clone(), SystemClock.monotonic(), error.clone()));
+        })?)
     }
 }
 

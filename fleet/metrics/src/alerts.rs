@@ -146,8 +146,7 @@ const RULES: &[Rule] = &[
         severity: Severity::Critical,
         summary: "A sequence cannot reserve numbers",
         advice: "If the store is down, restore it before the buffers run dry. If the sequence is \
-                 stopped, use idgen sequence set and then idgen sequence confirm, or idgen \
-                 sequence resume if nothing was lost. If it is exhausted, set a higher --limit. \
+                 stopped, run idgen store recover. If it is exhausted, set a higher --limit. \
                  Give each command the --store or --state of the program.",
         check: |all| sequences(all, |sequence| sequence.state != State::Ready),
     },

@@ -3,7 +3,7 @@
 use idgen_lease::shell::quoted;
 use idgen_lease::{ErrorKind, Remedy, StoreError};
 
-use crate::error::{Error, Loss, Site};
+use crate::error::{Error, Site};
 
 impl Error {
     /// What the caller can do about the error.
@@ -26,11 +26,7 @@ impl Error {
     pub fn ways_out(&self) -> Vec<Remedy> {
         match self.clone() {
             Self::Unknown { name } => vec![Remedy::Create(name)],
-            Self::Stopped { name, loss } | Self::TooLow { name, loss } => match loss {
-                Loss::NewIncarnation => vec![Remedy::Set(name), Remedy::Resume],
-                Loss::PossiblyForgotten => vec![Remedy::Set(name), Remedy::Confirm],
-                _ => vec![Remedy::Set(name)],
-            },
+            Self::Stopped { .. } | Self::TooLow { .. } => vec![Remedy::Recover],
             Self::Exists { name }
             | Self::WiderStride { name, .. }
             | Self::InFolder { name, .. } => vec![Remedy::Set(name)],

@@ -149,6 +149,7 @@ impl Error {
         let set = |name: &str, more: &str| Remedy::Set(name.into()).text(&format!("{more}{flag}"));
         let create =
             |name: &str, more: &str| Remedy::Create(name.into()).text(&format!("{more}{flag}"));
+        let recover = Remedy::Recover.text(flag);
         match self {
             Self::Unknown { name } => {
                 format!("there is no sequence '{name}'; create it with {}", create(name, ""))
@@ -157,16 +158,11 @@ impl Error {
                 format!("the sequence '{name}' exists already; move it with {}", set(name, ""))
             }
             Self::Stopped { name, loss } => {
-                format!(
-                    "the sequence '{name}' is stopped, because {loss}; {}",
-                    loss.advice(name, flag)
-                )
+                format!("the sequence '{name}' is stopped, because {loss}; run {recover}")
             }
-            Self::TooLow { name, loss } => format!(
-                "the sequence '{name}' is stopped, because {loss}, and this number is too low; the \
-                 store cannot tell which numbers are safe, so find the greatest issued number in your \
-                 data, and add a wide margin for numbers that were reserved but not used; then {}",
-                loss.advice(name, flag)
+            Self::TooLow { name, .. } => format!(
+                "the sequence '{name}' is stopped, and this number is too low; find the greatest \
+                 issued number in your data, and run {recover}"
             ),
             Self::WiderStride { name, old, wanted } => format!(
                 "the sequence '{name}' has the stride {old}, and another site may have issued numbers \
@@ -214,9 +210,6 @@ pub enum Loss {
     /// The store has evidence that it was restored from a backup, or copied, since the record was
     /// written.
     Restored,
-    /// Like `NewIncarnation`, on a Redis that may have been a replica. Even a planned failover of
-    /// Redis loses writes.
-    Failover,
 }
 
 impl Loss {
@@ -227,25 +220,7 @@ impl Loss {
 
     /// Whether nothing but a change of the server speaks for the loss.
     pub(crate) const fn is_suspected(self) -> bool {
-        matches!(self, Self::NewIncarnation | Self::Failover)
-    }
-
-    fn advice(self, name: &str, flag: &str) -> String {
-        let set = Remedy::Set(name.into()).text(flag);
-        match self {
-            Self::PossiblyForgotten => format!(
-                "set its next number with {set}, and give its --stride and --limit again if it had \
-                 any, and the flags of its kind; only if no sequence is missing, use {}, after which \
-                 a missing one would begin at 1 again",
-                Remedy::Confirm.text(flag)
-            ),
-            Self::NewIncarnation => format!(
-                "only after a clean restart, use {}, which repeats numbers after a failover or a \
-                 restored backup; otherwise use {set} to continue above all numbers that were reserved",
-                Remedy::Resume.text(flag)
-            ),
-            _ => format!("use {set} to continue above all numbers that were reserved"),
-        }
+        matches!(self, Self::NewIncarnation)
     }
 }
 
@@ -254,7 +229,6 @@ impl fmt::Display for Loss {
         f.write_str(match self {
             Self::NewIncarnation => "the store was restarted or replaced and may have lost writes",
             Self::Forgotten => "the store has forgotten numbers that were reserved",
-            Self::Failover => "the store was replaced, and a failover has probably lost writes",
             Self::Damaged => "its record is damaged",
             Self::PossiblyForgotten => "the store has no record of it and may have lost records",
             Self::Restored => "the store was restored or copied and may lack the latest numbers",

@@ -96,6 +96,12 @@ impl Kind {
         matches!(self, Self::Cycle { .. } | Self::Dated { .. })
     }
 
+    /// Whether the time zone is the one that each machine happens to be set to.
+    #[must_use]
+    pub fn has_local_zone(&self) -> bool {
+        matches!(self, Self::Dated { zone, .. } if zone.eq_ignore_ascii_case("localtime"))
+    }
+
     pub(crate) const fn is_plain(&self) -> bool {
         matches!(self, Self::Plain)
     }

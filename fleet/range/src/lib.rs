@@ -22,8 +22,8 @@
 //! begin a new count each day, month or year.
 //!
 //! A store that has lost writes could hand out the same numbers again. So if a sequence sees signs
-//! of such a loss, it stops until an operator calls [`Sequences::set_next`]. [`Loss`] lists these
-//! signs.
+//! of such a loss, it stops until an operator runs a [`recovery`], or calls
+//! [`Sequences::set_next`]. [`Loss`] lists these signs.
 //!
 //! Architecture invariant: a range is durable in the store before its first number is issued. A
 //! store only provides compare-and-swap on a text that it does not interpret. All decisions are
@@ -50,6 +50,8 @@ mod name;
 mod options;
 mod pace;
 mod record;
+pub mod recovery;
+mod rehearsal;
 mod run;
 mod sequence;
 mod sequences;

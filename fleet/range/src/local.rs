@@ -124,6 +124,7 @@ impl Local {
         if record.history.term != self.record.history.term {
             self.buffer.clear();
             self.expiring.clear();
+            self.is_active = false;
         }
         self.record = record;
     }

@@ -10,7 +10,7 @@ use crate::options::Options;
 ///
 /// A range is sized to last for a minute by default. Without this limit, a burst of a few
 /// milliseconds would count as a steady rate, and the next range would be far too large.
-const GROWTH: u64 = 8;
+pub(crate) const GROWTH: u64 = 8;
 
 /// The shortest time between two samples for the reported rate.
 const BETWEEN_SAMPLES: Duration = Duration::from_secs(30);

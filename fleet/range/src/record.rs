@@ -272,8 +272,7 @@ impl History {
         } else if entry.restore.is_some() && entry.restore != self.restore {
             Some(Loss::Restored)
         } else {
-            let loss = if entry.was_replica { Loss::Failover } else { Loss::NewIncarnation };
-            (!store.is_durable()).then_some(loss)
+            (!store.is_durable()).then_some(Loss::NewIncarnation)
         }
     }
 

@@ -15,6 +15,8 @@ const LONGEST_PREFIX: usize = 40;
 /// An address, split into idgen's own options and the URL for the client library.
 #[derive(Clone)]
 pub(crate) struct Address {
+    /// The address as it was given.
+    text: String,
     /// The address for the client library: without our options.
     url: String,
     shown: String,
@@ -58,6 +60,7 @@ impl Address {
             _ => with_user.clone(),
         };
         let address = Self {
+            text: text.into(),
             url: with_options(path, theirs.clone()),
             // A second look at the login would take the user of Redis for a password.
             shown: without_password(&with_options("x", theirs)).replacen('x', &with_user, 1),
@@ -75,6 +78,7 @@ impl Address {
     pub(crate) fn named(shown: &str) -> Self {
         let (url, shown, bare) = (String::new(), shown.into(), shown.into());
         Self {
+            text: String::new(),
             url,
             shown,
             bare,
@@ -92,6 +96,20 @@ impl Address {
             return Err(format!("'{prefix}' is not a valid prefix for tables and keys; {rule}"));
         }
         Ok(Self { prefix: prefix.into(), ..self.clone() })
+    }
+
+    /// The same address with the password that its file has now. If the file cannot be read, as
+    /// while it is replaced, the password stays.
+    pub(crate) fn reread(&self) -> Self {
+        let read = |_| Self::read(&self.text).and_then(|it| it.prefixed(&self.prefix)).ok();
+        self.options.password_file.as_ref().and_then(read).unwrap_or_else(|| self.clone())
+    }
+
+    /// The password and the present contents of the certificates' files, to compare them later.
+    pub(crate) fn secrets(&self) -> Vec<Vec<u8>> {
+        let paths = ["ssl-ca", "ssl-cert", "ssl-key"].into_iter().filter_map(|it| self.option(it));
+        let files = paths.map(|path| std::fs::read(path).unwrap_or_default());
+        files.chain([self.url.clone().into()]).collect()
     }
 
     /// The address for the client library, with the password.
@@ -117,7 +135,6 @@ impl Address {
     }
 
     /// The decoded value of an option for the client library.
-    #[cfg(any(feature = "http", feature = "mysql", feature = "postgres", feature = "redis"))]
     pub(crate) fn option(&self, name: &str) -> Option<String> {
         let mut theirs = self.options.theirs.iter();
         theirs.find_map(|option| option.strip_prefix(name)?.strip_prefix('=')).map(decoded)

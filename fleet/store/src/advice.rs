@@ -4,7 +4,15 @@
 //! of a failure is found by phrases.
 
 /// Phrases in lower case, and the advice for a failure that contains one. The first match counts.
-const ADVICE: [(&[&str], &str); 10] = [
+const ADVICE: [(&[&str], &str); 12] = [
+    (
+        &["unable to open database file"],
+        "correct the path; `idgen store setup` creates a new file, and so does ?mode=rwc",
+    ),
+    (
+        &["unsupportedcertversion"],
+        "a certificate of X.509 version 1 cannot be verified; issue one with a subjectAltName",
+    ),
     (
         &["not allowed from script"],
         "idgen's scripts need TIME and INFO, which this service forbids there, so use another store",
@@ -51,7 +59,7 @@ const ADVICE: [(&[&str], &str); 10] = [
     (
         // sqlx 0.8 should accept this with verify-ca, but does not know the error of today's rustls.
         &["not valid for name"],
-        "use one of the certificate's names as the host, also with verify-ca, or on a SQL server \
+        "use one of the certificate's names as the host, also with VERIFY_CA, or on a SQL server \
          encrypt without any check: sslmode=require or ssl-mode=REQUIRED, and no authority",
     ),
     (

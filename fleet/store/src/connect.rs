@@ -49,17 +49,13 @@ impl RemoteStore {
         };
         match feature {
             #[cfg(feature = "postgres")]
-            "postgres" => {
-                let hosts = crate::sql::postgres_hosts(&address)?;
-                Ok(Self::of_database::<sqlx::Postgres>(address, hosts))
-            }
+            "postgres" => Self::of_database::<sqlx::Postgres>(address, crate::sql::postgres_hosts),
             #[cfg(feature = "mysql")]
-            "mysql" => {
-                let host = crate::sql::mysql_host(scheme, &address)?;
-                Ok(Self::of_database::<sqlx::MySql>(address, vec![host]))
-            }
+            "mysql" => Self::of_database::<sqlx::MySql>(address, |address| {
+                Ok(vec![crate::sql::direct::<sqlx::MySql>(crate::sql::mysql_host(address)?)])
+            }),
             #[cfg(feature = "sqlite")]
-            "sqlite" => {
+            "sqlite" => Self::of_database::<sqlx::Sqlite>(address, |address| {
                 let options: sqlx::sqlite::SqliteConnectOptions = address.url().parse()?;
                 let options = options
                     // With a weaker setting, a power failure could lose the record of a granted
@@ -68,8 +64,8 @@ impl RemoteStore {
                     // How long SQLite waits for another process's lock. A long wait does no harm,
                     // because each request also has its own timeout.
                     .busy_timeout(core::time::Duration::from_secs(60));
-                Ok(Self::of_database::<sqlx::Sqlite>(address, vec![options]))
-            }
+                Ok(vec![crate::sql::direct::<sqlx::Sqlite>(options)])
+            }),
             #[cfg(feature = "redis")]
             "redis" => Ok(Self::new(address, crate::redis::RedisClient::connect)),
             #[cfg(feature = "etcd")]
@@ -117,7 +113,7 @@ mod databases {
 
     use crate::RemoteStore;
     use crate::address::Address;
-    use crate::sql::{Connections, Engine, SqlClient};
+    use crate::sql::{Connections, Engine, Host, SqlClient, direct};
 
     impl RemoteStore {
         /// Creates a store that uses the program's existing PostgreSQL connection pool. After a
@@ -174,7 +170,7 @@ mod databases {
             Self::new(address, move |address| {
                 let connections = match pool.try_here(|| Ok::<_, crate::Fault>(None))? {
                     Some(pool) => Connections::ProgramPool(pool.clone()),
-                    None => Connections::new(&[(*options).clone()]), // a child of fork
+                    None => Connections::new(vec![direct::<DB>((*options).clone())]), // a child of fork
                 };
                 Ok(SqlClient::on(connections, address.prefix()))
             })
@@ -182,14 +178,12 @@ mod databases {
 
         pub(super) fn of_database<DB: Engine>(
             address: Address,
-            hosts: Vec<<DB::Connection as Connection>::Options>,
-        ) -> Self
-        where
-            <DB::Connection as Connection>::Options: Clone,
-        {
-            Self::new(address, move |address| {
-                Ok(SqlClient::<DB>::on(Connections::new(&hosts), address.prefix()))
-            })
+            hosts: impl Fn(&Address) -> Result<Vec<Host<DB>>, crate::Fault> + Send + Sync + 'static,
+        ) -> Result<Self, crate::Fault> {
+            hosts(&address)?;
+            Ok(Self::new(address, move |address| {
+                Ok(SqlClient::<DB>::on(Connections::new(hosts(address)?), address.prefix()))
+            }))
         }
     }
 }

@@ -1,9 +1,10 @@
 //! One process's connection to a server: runs the asynchronous client of its kind, and waits.
 
 use core::fmt;
+use core::ops::Deref;
 use core::time::Duration;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{Name, UnixTime};
@@ -39,9 +40,18 @@ pub(crate) struct Connection {
     pub(crate) address: Address,
     pub(crate) connect: Arc<Connect>,
     place: String,
-    clients: PerProcess<Arc<dyn Client>>,
+    clients: PerProcess<Mutex<Option<Connected>>>,
     /// Counts the server's answers. No other memory depends on it, so relaxed ordering is enough.
     answers: AtomicU64,
+}
+
+/// A client, with the secrets from which it was made.
+struct Connected {
+    client: Arc<dyn Client>,
+    address: Address,
+    secrets: Vec<Vec<u8>>,
+    /// A failed request ends its connection, and the next one may need a rotated secret.
+    has_failed: bool,
 }
 
 impl Connection {
@@ -61,14 +71,16 @@ impl Connection {
         let client = self.client().map_err(|fault| self.failed(doing, fault))?;
         let answer = runtime::wait_for(limit, request(client));
         self.answers.fetch_add(answer.is_ok().into(), Ordering::Relaxed);
-        answer.map_err(|fault| match Refusal::is_cause_of(&*fault) {
-            true => self.failed(doing, fault),
-            false => {
-                let advice = advice::for_failure(&fault.to_string());
-                let source = Box::new(Advised(self.address.without_password(fault), advice));
-                StoreError::Server { doing, place: self.place.clone(), source }
-            }
-        })
+        answer
+            .inspect_err(|_| self.connected().iter_mut().for_each(|it| it.has_failed = true))
+            .map_err(|fault| match Refusal::is_cause_of(&*fault) {
+                true => self.failed(doing, fault),
+                false => {
+                    let advice = advice::for_failure(&fault.to_string());
+                    let source = Box::new(Advised(self.without_password(fault), advice));
+                    StoreError::Server { doing, place: self.place.clone(), source }
+                }
+            })
     }
 
     /// Sends a request that only reads, and repeats it if another attempt may fare better:
@@ -101,15 +113,30 @@ impl Connection {
 
     /// The client of this process.
     pub(crate) fn client(&self) -> Result<Arc<dyn Client>, Fault> {
-        let client = self.clients.try_here(|| {
-            let _entered = runtime::enter()?;
-            (self.connect)(&self.address)
-        });
-        client.map(Arc::clone)
+        let mut connected = self.connected();
+        if let Some(old) = connected.as_ref().filter(|old| !old.has_failed) {
+            return Ok(Arc::clone(&old.client));
+        }
+        let address = connected.as_ref().map_or(&self.address, |old| &old.address).reread();
+        let (secrets, _entered) = (address.secrets(), runtime::enter()?);
+        let client = match &*connected {
+            Some(old) if old.secrets == secrets => Arc::clone(&old.client),
+            _ => (self.connect)(&address)?,
+        };
+        let new = connected.insert(Connected { client, address, secrets, has_failed: false });
+        Ok(Arc::clone(&new.client))
+    }
+
+    fn connected(&self) -> MutexGuard<'_, Option<Connected>> {
+        self.clients.here().lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn without_password(&self, fault: Fault) -> Fault {
+        self.connected().as_ref().map_or(&self.address, |it| &it.address).without_password(fault)
     }
 
     pub(crate) fn failed(&self, doing: &'static str, fault: Fault) -> StoreError {
-        let source = self.address.without_password(fault);
+        let source = self.without_password(fault);
         StoreError::Server { doing, place: self.place.clone(), source }
     }
 
@@ -205,19 +232,14 @@ impl Server for Connection {
     }
 
     fn record_loss(&self) -> Result<(), StoreError> {
-        let stopped = moving::stop_all(&self.sequences(false));
+        let stopped = moving::stop_all(&StoredSequences { connection: self, is_durable: false });
         stopped.map_err(|error| self.failed("record a loss", error.into()))
     }
 
     fn record_proof(&self) -> Result<(), StoreError> {
-        let stopped = moving::stop_outdated(&self.sequences(false));
+        let stopped =
+            moving::stop_outdated(&StoredSequences { connection: self, is_durable: false });
         stopped.map_err(|error| self.failed("record a loss", error.into()))
-    }
-}
-
-impl Connection {
-    pub(crate) const fn sequences(&self, is_durable: bool) -> StoredSequences<'_> {
-        StoredSequences { connection: self, is_durable }
     }
 }
 
@@ -229,12 +251,14 @@ impl fmt::Debug for Connection {
 
 /// The sequences on a server, whatever the fleet's record says.
 #[derive(Debug)]
-pub(crate) struct StoredSequences<'a> {
-    connection: &'a Connection,
-    is_durable: bool,
+pub(crate) struct StoredSequences<C> {
+    pub(crate) connection: C,
+    pub(crate) is_durable: bool,
 }
 
-impl SequenceStore for StoredSequences<'_> {
+impl<C: Deref<Target = Connection> + fmt::Debug + Send + Sync> SequenceStore
+    for StoredSequences<C>
+{
     fn read(&self, key: &str) -> Result<Entry, Error> {
         self.connection.entry("read sequences", Shelf::Sequences, key).map_err(Error::unavailable)
     }

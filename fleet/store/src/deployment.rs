@@ -1,10 +1,32 @@
-//! The address that a fleet deploys, and the steps that change it.
+//! The address that a fleet deploys, and the setup that prints it first.
 
-use idgen_lease::StoreError;
-use idgen_lease::fleet::{self, Nodes, Records};
+use std::sync::Arc;
+
+use idgen_lease::change::Changes;
+use idgen_lease::fleet::{self, Fleet, Nodes, Records, Reserve};
 use idgen_lease::remote::Margins;
+use idgen_lease::{Realm, StoreError};
+use idgen_range::moving::survey;
+use idgen_range::{Options, Sequences};
 
 use crate::RemoteStore;
+
+/// What [`RemoteStore::set_up`] has done.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Setup {
+    /// The server was unused, and has a new fleet.
+    Founded,
+    /// The server had records, and got only an identity.
+    Identified,
+    /// The server had lost the fleet that the address names. Its sequences need a recovery.
+    Restored,
+    /// The server has the fleet that the address names.
+    Confirmed,
+    /// The server has a fleet, and the address names none. Nothing has changed. Treat this as a
+    /// failure: on an emptied server, the same call would found a second fleet.
+    Occupied,
+}
 
 impl RemoteStore {
     /// The address for all processes, without a password. It has the terms that the server has now,
@@ -23,29 +45,83 @@ impl RemoteStore {
         Ok(self.clone().naming(terms).address_with_options())
     }
 
-    /// Gives a copy of a fleet's store an identity of its own, and returns the address to deploy.
+    /// Prepares the server, as `idgen store setup` does after its [check](Self::check). Then deploy
+    /// the [address](Self::address_to_deploy).
+    ///
+    /// An unused server gets the namespaces of `realms`, those of `spares` that fit its range, and
+    /// `reserve` unless the address names one. Their ids begin at once. If the address names a
+    /// fleet, the call declares nothing, and every deployment may repeat it.
     ///
     /// # Errors
-    /// If the server cannot be reached or has no identity, or the address was printed for it.
-    pub fn found_new_fleet(&self) -> Result<String, StoreError> {
-        self.client.found_new_fleet().and_then(|()| self.address_to_deploy())
+    /// As for [`init`](Self::init).
+    pub fn set_up(
+        &self,
+        realms: &[Realm],
+        spares: &[Realm],
+        reserve: Option<Reserve>,
+    ) -> Result<Setup, StoreError> {
+        self.create_file()?;
+        let found = self.client.inspect()?;
+        if self.fleet_id().is_some() {
+            let is_restored = self.client.restore_identity()?;
+            realms.iter().try_for_each(|realm| self.client.prepare(realm))?;
+            return Ok(if is_restored { Setup::Restored } else { Setup::Confirmed });
+        }
+        let failed = |error: idgen_range::Error| self.failed("prepare sequences", error.into());
+        let sequences = survey(self).map_err(failed)?;
+        let names = self.client.namespaces().or_else(|_| self.client.likely_namespaces())?;
+        let is_unused = found == Fleet::default()
+            && names.is_empty()
+            && (sequences.is_blank && sequences.loss.is_none());
+        if is_unused {
+            let realms = self.fitting(realms, spares)?;
+            let mut client = self.client.clone();
+            client.terms.reserve = client.terms.reserve.or(reserve);
+            Sequences::new(Arc::new(self.clone()), Options::new()).confirm().map_err(failed)?;
+            realms.iter().try_for_each(|realm| client.declare_unused(realm).map(drop))?;
+        }
+        Ok(match self.client.identify()? {
+            (_, true) if is_unused => Setup::Founded,
+            (_, true) => Setup::Identified,
+            _ => Setup::Occupied,
+        })
     }
 
-    /// Declares that this server has replaced the one for which the address was printed. Restores
-    /// the fleet's terms if they are missing, and returns the address to deploy.
-    ///
-    /// If the old server still grants node ids, ids repeat.
+    /// All `realms`, and the `spares` that have a free name and node ids in the range.
+    fn fitting(&self, realms: &[Realm], spares: &[Realm]) -> Result<Vec<Realm>, StoreError> {
+        let (mut all, nodes) = (Vec::<Realm>::new(), self.range().unwrap_or(Nodes::All));
+        for (index, realm) in realms.iter().chain(spares).enumerate() {
+            let name = realm.namespace();
+            let fits = match all.iter().any(|it| it.namespace() == name && !it.has_same_ids(realm))
+            {
+                true => Err(format!("two schemes have the namespace {name}; rename one")),
+                false => nodes.of(&realm.scheme().layout),
+            };
+            match fits {
+                Ok(_) => all.push(*realm),
+                Err(why) if index < realms.len() || all.is_empty() && index + 1 == spares.len() => {
+                    return Err(self.failed("prepare namespaces", why.into()));
+                }
+                Err(_) => {}
+            }
+        }
+        Ok(all)
+    }
+
+    /// Creates the missing file of a new fleet on SQLite. Does nothing for other addresses.
     ///
     /// # Errors
-    /// If the server cannot be reached, or belongs to another fleet.
-    pub fn declare_moved_here(&self) -> Result<String, StoreError> {
-        let here = self.clone().anywhere();
-        here.client.restore_identity().and_then(|_| here.address_to_deploy())
-    }
-
-    /// The same store, whatever place its address was printed for.
-    pub(crate) fn anywhere(mut self) -> Self {
-        self.client.terms.place = None;
-        self
+    /// If the file cannot be created.
+    pub fn create_file(&self) -> Result<(), StoreError> {
+        #[cfg(feature = "sqlite")]
+        if let url = self.connection.address.url()
+            && let Some(file) = crate::examination::sqlite_file(url)
+            && !(file.exists() || url.contains("mode=") || url.contains(":memory:"))
+            && self.fleet_id().is_none()
+        {
+            let created = std::fs::File::options().append(true).create(true).open(file);
+            created.map_err(|error| self.failed("create the file", error.into()))?;
+        }
+        Ok(())
     }
 }

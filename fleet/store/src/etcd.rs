@@ -19,17 +19,21 @@ use tokio::sync::Mutex;
 
 use crate::address::{Address, Parts, with_port};
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
+use crate::check::Finding;
 use crate::check::consensus::Cluster;
 use crate::client::{Client, Fault, Pending, Shelf, Shelves};
 use crate::http::{Http, Reply, presenting};
 use crate::tls::Certificates;
+
+/// At about 440 bytes each, these fill a fifth of the default quota.
+const MANY_REVISIONS: u64 = 1_000_000;
 
 pub(crate) struct Etcd {
     http: Http,
     prefix: String,
     /// User and password.
     login: Option<(String, String)>,
-    /// The token that the server returned for the login.
+    /// The token that the server returned for the login. It is empty while authentication is off.
     token: Mutex<Option<String>>,
 }
 
@@ -56,16 +60,21 @@ impl Etcd {
                         let login = json!({ "name": name, "password": password });
                         let path = "/v3/auth/authenticate";
                         let reply = self.http.send(Method::POST, path, None, Some(&login)).await?;
-                        *token = Some(success(reply)?.body["token"].as_str().unwrap_or("").into());
+                        let is_off =
+                            reply.body.to_string().contains("authentication is not enabled");
+                        let body = if is_off { Value::Null } else { success(reply)?.body };
+                        *token = Some(body["token"].as_str().unwrap_or("").into());
                         is_new = true;
                     }
                     token.clone()
                 }
                 None => None,
             };
-            let reply = self.http.send(Method::POST, path, token.as_deref(), Some(body)).await?;
+            let shown = token.as_deref().filter(|token| !token.is_empty());
+            let reply = self.http.send(Method::POST, path, shown, Some(body)).await?;
             // Tokens expire after some minutes, and a JWT also with each change of users or roles.
             let is_outdated = reply.status == StatusCode::UNAUTHORIZED
+                || (reply.status.is_client_error() && shown.is_none())
                 || (!reply.status.is_success() && reply.body.to_string().contains(" is old"));
             if is_outdated && token.is_some() && !is_new {
                 *self.token.lock().await = None;
@@ -73,6 +82,27 @@ impl Etcd {
             }
             return success(reply);
         }
+    }
+
+    /// etcd keeps every old value until it compacts, and refuses writes when its quota is full. It
+    /// shows neither setting, but a read of an old revision shows whether that is gone.
+    async fn compaction(&self, key: &str) -> Option<Finding> {
+        let read =
+            async |at: u64| self.call("/v3/kv/range", &json!({ "key": key, "revision": at })).await;
+        let now: u64 = read(0).await.ok()?.body["header"]["revision"].as_str()?.parse().ok()?;
+        let remedy =
+            "start etcd with --auto-compaction-retention=1h, or its quota fills and ids stop";
+        Some(match read(now.saturating_sub(MANY_REVISIONS).max(1)).await {
+            Ok(_) if now > MANY_REVISIONS => {
+                let fact = format!("the server keeps over {MANY_REVISIONS} old revisions");
+                Finding::warning("compaction", fact, remedy)
+            }
+            Ok(_) => Finding::unknown("compaction", "the server has never compacted", remedy),
+            Err(error) if error.to_string().contains("compacted") => {
+                Finding::ok("compaction", "the server has removed old revisions")
+            }
+            Err(_) => return None,
+        })
     }
 
     fn namespace(&self, namespace: Name) -> String {
@@ -160,6 +190,7 @@ impl Records for Etcd {
             product: format!("etcd {}", status["version"].as_str().unwrap_or_default()),
             voters: members["members"].as_array().map(voters),
             denied: Some(denied),
+            compaction: self.compaction(&key).await,
             grant: format!("grant the user's role readwrite on the prefix {}/", self.prefix),
             alarm: status["errors"][0].as_str().map(|alarm| alarm.trim().into()),
         })

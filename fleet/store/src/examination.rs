@@ -1,14 +1,12 @@
 //! Runs the checks of a server, and collects their findings.
 
 use core::time::Duration;
-use std::sync::Arc;
 
 use idgen_core::Name;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_lease::StoreError;
 use idgen_lease::remote::Server;
 use idgen_lease::shell::flag_for;
-use idgen_range::{Entry, Error, SequenceStore};
 
 use crate::RemoteStore;
 use crate::check::{Finding, Level, fleet, report};
@@ -59,7 +57,7 @@ impl RemoteStore {
                 let remedy = "correct the address, or add --new-fleet or --moved-here to";
                 findings.push(Finding::fault("identity", fact, remedy).running("store recover"));
             }
-            findings.extend(fleet::sequences(Arc::new(Unadmitted(self.clone()))));
+            findings.extend(fleet::sequences(self.stored_sequences()));
         }
         report(findings, &flag)
     }
@@ -85,42 +83,16 @@ impl RemoteStore {
         let is_coarse = self.connection.has_one_block_size();
         if is_coarse && reading.server.is_none() {
             let fact = "the server shows its time only to a write";
-            return Ok(Finding::unknown("clock", fact, "check again after").running("store init"));
+            return Ok(Finding::unknown("clock", fact, "check again after").running("store setup"));
         }
         let step = Duration::from_secs(is_coarse.into());
         Ok(fleet::clock(reading.now, asked, SystemClock.wall(), step))
     }
 }
 
-/// A server's sequences, which can be read even if the fleet's record keeps processes out.
-#[derive(Debug)]
-struct Unadmitted(RemoteStore);
-
-impl SequenceStore for Unadmitted {
-    fn read(&self, key: &str) -> Result<Entry, Error> {
-        self.0.stored_sequences().read(key)
-    }
-
-    fn replace(&self, _: &Entry, _: &str) -> Result<bool, Error> {
-        Err(Error::unavailable("a check writes nothing"))
-    }
-
-    fn entries(&self) -> Result<Vec<Entry>, Error> {
-        self.0.stored_sequences().entries()
-    }
-
-    fn is_durable(&self) -> bool {
-        self.0.is_durable()
-    }
-
-    fn may_come_back_empty(&self) -> bool {
-        self.0.may_come_back_empty()
-    }
-}
-
 /// The file that an address of SQLite names.
 #[cfg(feature = "sqlite")]
-fn sqlite_file(url: &str) -> Option<std::path::PathBuf> {
+pub(crate) fn sqlite_file(url: &str) -> Option<std::path::PathBuf> {
     let options: sqlx::sqlite::SqliteConnectOptions = url.parse().ok()?;
     url.starts_with("sqlite:").then(|| options.get_filename().into())
 }

@@ -305,6 +305,7 @@ impl Records for Kubernetes {
                  and update of leases"
             ),
             alarm: None,
+            compaction: None,
         })
     }
 

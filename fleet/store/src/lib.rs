@@ -87,6 +87,7 @@ mod http;
 mod kubernetes;
 mod moving;
 mod options;
+pub mod recovery;
 #[cfg(feature = "redis")]
 mod redis;
 mod runtime;
@@ -103,6 +104,7 @@ mod zookeeper;
 
 use client::Fault;
 
+pub use deployment::Setup;
 pub use moving::{Following, Moved, NEXT_STORE_VARIABLE, Source};
 pub use store::RemoteStore;
 

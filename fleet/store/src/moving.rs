@@ -130,9 +130,9 @@ const OF_NEXT: char = '>';
 impl Following {
     /// Creates the store. Sends nothing yet.
     #[must_use]
-    pub fn new(from: &Source, next: RemoteStore) -> Self {
+    pub fn new(from: &Source, mut next: RemoteStore) -> Self {
         // The record of the move shows that the place is the right one.
-        let next = next.anywhere();
+        next.client.terms.place = None;
         let node_ids = moving::Following::new(from.records(), next.client.clone());
         let from: Arc<dyn SequenceStore> = match from {
             Source::Folder(store) => Arc::new(FileSequences::new(store.folder())),

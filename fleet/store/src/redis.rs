@@ -79,12 +79,40 @@ impl RedisClient {
         let mut call: ScriptInvocation<'_> = script.key(format!("{}:{hash}", self.prefix));
         call.arg(arguments);
         let mut connection = self.connection().await?;
-        self.checked(call.invoke_async(&mut connection).await).await
+        let answer = match call.invoke_async(&mut connection).await {
+            // The slot is migrating, and this key has left. `ASKING` lasts for one command.
+            Err(error) if error.code() == Some("ASK") => {
+                let mut importer = self.endpoint.follow(error).await?;
+                call.load_async(&mut importer).await?;
+                redis::cmd("ASKING").exec_async(&mut importer).await?;
+                call.invoke_async(&mut importer).await
+            }
+            Err(error) if error.code() == Some("MOVED") => {
+                *self.connection.lock().await = None;
+                call.invoke_async(&mut self.connection().await?).await
+            }
+            answer => answer,
+        };
+        self.checked(answer).await
     }
 
     /// Finds the hashes of namespaces. Redis has no index of keys, so this goes through all keys.
     async fn search(&self, search: Search) -> Result<Vec<Name>, Fault> {
-        let (mut connection, mut cursor, mut names) = (self.connection().await?, 0, Vec::new());
+        let (mut owner, mut names) = (self.connection().await?, Vec::new());
+        self.scan(owner.clone(), search, &mut names).await?;
+        if let Some(importer) = self.checked(self.endpoint.importer(&mut owner).await).await? {
+            self.scan(importer, search, &mut names).await?;
+        }
+        Ok(names)
+    }
+
+    async fn scan(
+        &self,
+        mut connection: MultiplexedConnection,
+        search: Search,
+        names: &mut Vec<Name>,
+    ) -> Result<(), Fault> {
+        let mut cursor = 0;
         let start = format!("{}:", self.prefix);
         for _ in 0..if search == Search::Quick { QUICK_SCANS } else { u64::MAX } {
             let mut scan = redis::cmd("SCAN");
@@ -97,19 +125,14 @@ impl RedisClient {
             for key in keys.iter().filter_map(|key| str::from_utf8(key).ok()) {
                 let name = key.strip_prefix(&start).and_then(|name| Name::try_new(name).ok());
                 let Some(name) = name.filter(|name| !names.contains(name)) else { continue };
-                match redis::cmd("HGET").arg(key).arg("realm").query_async(&mut connection).await {
-                    // The key belongs to another program.
-                    Err(error) if error.code() == Some("WRONGTYPE") => {}
-                    realm => {
-                        names.extend(self.checked::<Option<String>>(realm).await?.and(Some(name)))
-                    }
-                }
+                let is_ours = self.endpoint.has_field(connection.clone(), key, "realm").await;
+                names.extend(self.checked(is_ours).await?.then_some(name));
             }
             if cursor == 0 {
                 break;
             }
         }
-        Ok(names)
+        Ok(())
     }
 
     async fn checked<T>(&self, answer: redis::RedisResult<T>) -> Result<T, Fault> {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use idgen_core::UnixTime;
 use idgen_range::{Entry, Error, SequenceStore};
 
+use crate::connection::StoredSequences;
 use crate::store::RemoteStore;
 
 impl RemoteStore {
@@ -24,15 +25,18 @@ impl RemoteStore {
         self
     }
 
-    pub(crate) fn stored_sequences(&self) -> Arc<dyn SequenceStore + '_> {
+    pub(crate) fn stored_sequences(&self) -> Arc<dyn SequenceStore> {
         match &self.simulated {
             Some(sequences) => Arc::clone(sequences),
-            None => Arc::new(self.connection.sequences(self.client.terms.is_durable)),
+            None => Arc::new(StoredSequences {
+                connection: Arc::clone(&self.connection),
+                is_durable: self.client.terms.is_durable,
+            }),
         }
     }
 
     /// The sequences, if the fleet's record allows this process to use the server.
-    fn admitted_sequences(&self) -> Result<Arc<dyn SequenceStore + '_>, Error> {
+    fn admitted_sequences(&self) -> Result<Arc<dyn SequenceStore>, Error> {
         self.client.admit().map(|_| self.stored_sequences()).map_err(Error::unavailable)
     }
 }

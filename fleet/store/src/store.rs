@@ -198,6 +198,7 @@ impl RemoteStore {
     /// in a move. Also if the namespace belongs to another scheme.
     pub fn init(&self, realm: &Realm) -> Result<Initialised, StoreError> {
         let failed = |error: idgen_range::Error| self.failed("prepare sequences", error.into());
+        self.create_file()?;
         let done = self.client.init(realm)?;
         if done.was_empty
             && self.may_come_back_empty()

@@ -251,6 +251,7 @@ impl Records for ZooKeeper {
             denied: Some(denied),
             grant: format!("use the login that created {}, or change its ACL", self.root),
             alarm: None,
+            compaction: None,
         })
     }
 

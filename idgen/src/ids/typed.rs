@@ -49,7 +49,7 @@ enum Engine<S: IdScheme> {
 
 impl<S: IdScheme> Ids<S> {
     /// Takes the node id from where the environment says. The call blocks until the first id can be
-    /// made: 2 s in a new folder, and 12 s on a new server without `idgen store init`.
+    /// made: 2 s in a new folder, and 12 s on a new server without `idgen store setup`.
     ///
     /// | variable | the node id is |
     /// |---|---|

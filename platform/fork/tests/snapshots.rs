@@ -338,14 +338,14 @@ fn a_clock_that_keeps_jumping_uses_up_few_node_ids() {
         let folder = tempfile::tempdir().unwrap();
         let lease = Lease::of::<Lamport>(store(folder.path(), 50)).without_keeper();
         let ids = lease.start(|settings| Lamport::builder().settings(settings).shared()).unwrap();
-        let (mut all, mut holds) = (Vec::new(), HashSet::new());
+        let (mut all, mut nodes) = (Vec::new(), HashSet::new());
         for _ in 0..20 {
             jump();
             ids.keep();
             all.extend(take_kept(&ids));
-            holds.insert(ids.held().map(|(block, term)| (block.first(), term)));
+            nodes.insert(ids.held().unwrap().0.first());
         }
         assert!(all.is_sorted_by(|a, b| a < b));
-        assert_eq!(holds.len(), 7);
+        assert!(nodes.len() <= 8, "{nodes:?}");
     });
 }

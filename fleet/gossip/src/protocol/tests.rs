@@ -217,7 +217,7 @@ fn a_long_report_arrives_in_datagrams_that_fit() {
     assert!(protocol.outbox.iter().all(|(_, datagram)| datagram.len() <= MAX_DATAGRAM));
 }
 
-/// Prints the figures from which docs/gossip.md extrapolates.
+/// Prints the figures from which the crate's README extrapolates.
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "takes minutes: scripts/test --thorough gossip"]

@@ -5,9 +5,9 @@ use idgen_core::UnixTime;
 use crate::rules::charter::is_short_counter;
 use crate::rules::fleet_record::{Fleet, FleetId};
 use crate::rules::margins::before;
-use crate::rules::records::{Records, advising, amend, check_open};
+use crate::rules::records::{Records, amend, check_open};
 use crate::stores::remote::{Client, Incarnation, Initialised, Namespace, Rewrite, TRIES};
-use crate::{Block, Realm, Remedy, StoreError};
+use crate::{Block, Realm, StoreError};
 
 impl Client {
     /// Gives the server an identity if it has none, and creates the namespace of `realm`.
@@ -30,12 +30,10 @@ impl Client {
         if is_unused {
             self.create_unused_reserve(realm, last_loss)?;
         }
-        let id = Some(FleetId(self.server().random()?));
-        let fleet = amend(self, |fleet| Ok(Fleet { id: fleet.id.or(id), ..fleet.clone() }))?;
+        let (fleet, is_identity_new) = self.identify()?;
         let begins = realm.dated(opened.incarnation.begins(realm, &opened.margins)).time;
         let waits_until = begins.filter(|&begins| begins > opened.now);
         let was_empty = found.id.is_none() && pinned.is_none() && !is_known && others.is_empty();
-        let is_identity_new = fleet.id == id;
         Ok(Initialised {
             fleet,
             is_restored,
@@ -44,6 +42,37 @@ impl Client {
             is_new: !is_known,
             waits_until,
         })
+    }
+
+    /// Gives the server an identity unless it has one. Returns its record, and whether it had none.
+    ///
+    /// # Errors
+    /// If the server cannot be reached.
+    pub fn identify(&self) -> Result<(Fleet, bool), StoreError> {
+        let id = Some(FleetId(self.server().random()?));
+        let fleet = amend(self, |fleet| Ok(Fleet { id: fleet.id.or(id), ..fleet.clone() }))?;
+        Ok((fleet.clone(), fleet.id == id))
+    }
+
+    /// Reads the fleet's record for an operator, and writes nothing.
+    ///
+    /// # Errors
+    /// If the server cannot be reached, takes part in a move, or is not the store of the address.
+    pub fn inspect(&self) -> Result<Fleet, StoreError> {
+        check_open(self).and_then(|fleet| self.check_is_no_copy().map(|()| fleet))
+    }
+
+    /// Makes each namespace wait as after a loss, whether or not the server shows one.
+    ///
+    /// # Errors
+    /// If the server cannot be reached.
+    pub fn assume_loss(&self) -> Result<(), StoreError> {
+        self.identity()?;
+        for name in self.namespaces().or_else(|_| self.likely_namespaces())? {
+            self.namespaces
+                .record_loss_of(name, &self.namespaces.read(name, Some(Block::FIRST))?)?;
+        }
+        Ok(())
     }
 
     /// Writes the terms of the address to a server that has lost them. Returns whether it had.
@@ -62,12 +91,8 @@ impl Client {
     /// Gives a copy of a fleet's store an identity of its own. Addresses of that fleet then fail here.
     ///
     /// # Errors
-    /// If the server cannot be reached or takes part in a move. Also if the address was printed for
-    /// this very place, which is then no copy.
+    /// If the server cannot be reached.
     pub fn found_new_fleet(&self) -> Result<(), StoreError> {
-        if check_open(self)?.id.is_none() || self.terms.place == Some(self.checksum()) {
-            return Err(advising(self, "is no copy of another fleet's store;", Remedy::Redeploy));
-        }
         let id = Some(FleetId(self.server().random()?));
         self.fence_all(&amend(self, |fleet| Ok(Fleet { id, ..fleet.clone() }))?)
     }

@@ -74,10 +74,8 @@ impl Client {
         let fleet = check_open(self)?;
         let lacks_id = fleet.id.is_none() && self.terms.fleet.is_some();
         if fleet.nodes.is_none() && (self.terms.reserve.is_some() || lacks_id) {
-            let why = "may have lost the record of a reserve that is still in use; restore the \
-                record first: run `idgen store init` if the address has fleet=, and otherwise start \
-                a process with this address";
-            return Err(Remedy::Init.error(self.server().place(), why));
+            let why = "may have lost the record of a reserve that is still in use; first run";
+            return Err(advising(self, why, Remedy::Recover));
         }
         let Some(Recorded { reserve, stage }) = fleet.reserve else {
             return self.fence_all(&fleet).map(|()| None);

@@ -46,7 +46,7 @@ impl FromStr for FleetId {
     fn from_str(text: &str) -> Result<Self, String> {
         let is_whole = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         let number = u64::from_str_radix(text, 16).ok().filter(|_| is_whole);
-        let rule = "a fleet's id has 16 hexadecimal digits; `idgen store init` prints it";
+        let rule = "a fleet's id has 16 hexadecimal digits; `idgen store setup` prints it";
         number.map(Self).ok_or_else(|| rule.into())
     }
 }
@@ -70,7 +70,7 @@ impl TryFrom<String> for FleetId {
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Fleet {
-    /// The identity, if `idgen store init` has created one.
+    /// The identity, if `idgen store setup` has created one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<FleetId>,
     /// The node ids that the store grants. `None`, if no range was ever set, means all.

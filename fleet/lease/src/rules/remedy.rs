@@ -26,8 +26,8 @@ pub enum Remedy {
     FinishMove,
     /// Start again, with the fleet's present address and settings.
     Redeploy,
-    /// Restore the fleet's identity from the address.
-    Init,
+    /// Restore the fleet's terms from the address, and let its sequences go on.
+    Recover,
     /// Give a copy an identity of its own.
     NewFleet,
     /// Declare that the fleet's store is at this address now.
@@ -62,7 +62,7 @@ impl Remedy {
                 return "wait for `idgen store move`, or run it again if it was interrupted".into();
             }
             Self::Redeploy => return "correct the address".into(),
-            Self::Init => format!("store init {flags}"),
+            Self::Recover => format!("store recover {flags}"),
             Self::NewFleet => format!("store recover --new-fleet {flags}"),
             Self::MovedHere => format!("store recover --moved-here {flags}"),
             Self::Range(Some(nodes)) => format!("store range {nodes} {flags}"),

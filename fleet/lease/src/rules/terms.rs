@@ -58,7 +58,7 @@ impl FleetTerms {
     pub fn address(&self, bare: &str) -> String {
         let [id, nodes, reserve, window] = self.options();
         let nodes = nodes.filter(|_| self.nodes != Some(Nodes::All) || reserve.is_none());
-        let all = [self.place.map(|sum| format!("place={sum:08x}")), id, nodes, reserve, window];
+        let all = [id, nodes, reserve, window, self.place.map(|sum| format!("place={sum:08x}"))];
         all.iter().flatten().fold(bare.into(), |text: String, option| {
             format!("{text}{}{option}", if text.contains('?') { '&' } else { '?' })
         })
@@ -90,7 +90,7 @@ impl FleetTerms {
             let (remedy, or) = match term {
                 _ if named.is_none() => (Remedy::Redeploy, ""),
                 Term::Id if store.id.is_none() => {
-                    (Remedy::Init, "if the store has lost its data, run")
+                    (Remedy::Recover, "if the store has lost its data, run")
                 }
                 Term::Nodes => (Remedy::Range(self.nodes), "change the store's range with"),
                 Term::Reserve if store.reserve.is_none() => {

@@ -63,7 +63,7 @@ impl Ledger {
         blank: Grant,
     ) -> Result<Grant, Error> {
         let Request { needed, size, .. } = *request;
-        if needed == 0 {
+        if needed == 0 || request.is_ahead && record.history.term != request.known.history.term {
             return Ok(blank);
         }
         if let Some(cycle) = record.kind.as_cycle() {

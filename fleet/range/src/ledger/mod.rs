@@ -59,12 +59,15 @@ pub(crate) struct Request {
     pub(crate) needed: u64,
     /// How many numbers to reserve, if the limit allows.
     pub(crate) size: u64,
+    /// Whether no caller waits for the numbers. Such a request reserves nothing after an operator's
+    /// leap, because a recovery looks for buffers only just above the numbers that were issued.
+    pub(crate) is_ahead: bool,
 }
 
 impl Request {
     /// A request that reserves nothing, and only compares the record with the process's memory.
     pub(crate) const fn check(known: Record, floor: u64) -> Self {
-        Self { known, floor, tail: None, needed: 0, size: 0 }
+        Self { known, floor, tail: None, needed: 0, size: 0, is_ahead: false }
     }
 }
 

@@ -90,7 +90,8 @@ impl Ledger {
     }
 
     /// Records that whole sequences may be missing.
-    pub(super) fn record_incomplete(&self) -> Result<(), Error> {
+    pub(crate) fn record_incomplete(&self) -> Result<(), Error> {
+        self.is_complete()?;
         self.rewrite_own(Loss::is_unproven, true)
     }
 

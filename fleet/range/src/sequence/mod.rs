@@ -90,7 +90,7 @@ impl Sequence {
             }
             local = match local.is_turn_taken {
                 true => self.wait(local, *waiting_since.get_or_insert_with(now))?,
-                false => self.refill(local, count)?,
+                false => self.refill(local, count, false)?,
             };
         }
     }
@@ -140,7 +140,7 @@ impl Sequence {
             return Ok(local.status(usable, self.0.ledger.clock.monotonic()));
         }
         drop(local);
-        match self.refill(self.wait_for_turn()?, 0).map(drop) {
+        match self.refill(self.wait_for_turn()?, 0, false).map(drop) {
             Err(error @ Error::Unavailable(_)) => Err(error),
             _ => Ok(self.lock().status(None, self.0.ledger.clock.monotonic())),
         }
@@ -173,7 +173,8 @@ impl Sequence {
         // Check that the store answers before emptying the buffer. During an outage, the buffered
         // numbers are the only numbers that this process can issue. The check also records a loss,
         // while the buffer still shows what the store had granted.
-        if let Err(error @ Error::Unavailable(_)) = self.refill(self.wait_for_turn()?, 0).map(drop)
+        if let Err(error @ Error::Unavailable(_)) =
+            self.refill(self.wait_for_turn()?, 0, false).map(drop)
         {
             return Err(error);
         }
@@ -210,7 +211,7 @@ impl Sequence {
             if let Some(needed) = local.due_request() {
                 // Ignore the result. `refill` saves any error for `status`, and a later call
                 // retries.
-                drop(sequence.refill(local, if is_plain { needed } else { 0 }));
+                drop(sequence.refill(local, if is_plain { needed } else { 0 }, true));
             }
         });
     }
@@ -221,11 +222,12 @@ impl Sequence {
         &self,
         mut local: MutexGuard<'_, Local>,
         needed: u64,
+        is_ahead: bool,
     ) -> Result<MutexGuard<'_, Local>, Error> {
         let era = local.update_era();
         let size = local.pace.next_size(now(), &self.0.ledger.options);
         let (floor, tail) = (local.buffer.end(), local.buffer.tail());
-        let request = Request { known: local.record.clone(), floor, tail, needed, size };
+        let request = Request { known: local.record.clone(), floor, tail, needed, size, is_ahead };
         let turn = Turn::begin(self, local);
         let answer = self.0.ledger.reserve(&request);
         let mut local = turn.end();
@@ -235,7 +237,7 @@ impl Sequence {
         });
         let range = range.inspect_err(|error| local.note_failure(error))?;
         // A snapshot that was taken during the request may contain the answer.
-        if needed > 0 && local.update_era() == era {
+        if range.run.count > 0 && local.update_era() == era {
             local.buffer.push(range.run);
             local.pace.note_refill(now(), size);
         }

@@ -13,17 +13,18 @@ pub(crate) struct Cluster {
     pub(crate) grant: String,
     /// An alarm that stops writes.
     pub(crate) alarm: Option<String>,
+    pub(crate) compaction: Option<Finding>,
 }
 
 impl Cluster {
     pub(crate) fn findings(self) -> Vec<Finding> {
-        let Self { product, voters, denied, grant, alarm } = self;
+        let Self { product, voters, denied, grant, alarm, compaction } = self;
         let product = product.trim_end();
         let losses = match product.starts_with("etcd") {
             true => Finding::ok(
                 "losses",
                 "a crash loses nothing; idgen notices a restored snapshot only if the restore \
-                 sets a new --initial-cluster-token",
+                 sets a new --initial-cluster-token, and never --force-new-cluster",
             ),
             false => super::without_sign_of_restore("the cluster"),
         };
@@ -52,6 +53,7 @@ impl Cluster {
             "the server does not show whether it syncs each write to disk",
             "keep its default, which does",
         );
-        vec![server, rights, Finding::ok("replicas", replicas), durability, losses]
+        let all = [server, rights, Finding::ok("replicas", replicas), durability, losses];
+        all.into_iter().chain(compaction).collect()
     }
 }

@@ -1,6 +1,6 @@
 //! Compares a server's settings with the address's `durable=true`.
 
-use super::Finding;
+use super::{Finding, Restarts};
 
 const TOPIC: &str = "durability";
 
@@ -39,6 +39,18 @@ impl Durability {
 
     /// `is_declared` tells whether the address has `durable=true`.
     pub(crate) fn finding(self, is_declared: bool) -> Finding {
+        let changes = self.unsafe_settings.iter().map(|(_, change)| change.clone());
+        let hidden = self.hidden.iter().map(|name| format!("let the server show {name}"));
+        let changes = Vec::from_iter(changes.chain(self.lag.map(Into::into)).chain(hidden));
+        let restarts = if changes.is_empty() {
+            Restarts::Durable
+        } else {
+            Restarts::Lossy(changes.join(", "))
+        };
+        Finding { restarts: Some(restarts), ..self.verdict(is_declared) }
+    }
+
+    fn verdict(self, is_declared: bool) -> Finding {
         let (facts, changes): (Vec<_>, Vec<_>) = self.unsafe_settings.into_iter().unzip();
         let (facts, changes) = (facts.join(", "), changes.join(", "));
         let (safe, hidden) = (self.safe.join(", "), self.hidden.join(", "));

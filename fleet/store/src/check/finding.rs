@@ -49,11 +49,38 @@ pub struct Finding {
     pub remedy: Option<String>,
     /// The subcommand with which the remedy ends, until the report adds it with the store.
     pub(crate) command: Option<String>,
+    pub(crate) restarts: Option<Restarts>,
+}
+
+/// Whether sequences can go on through a restart or a crash of their server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Restarts {
+    /// They do, without any option.
+    Harmless,
+    /// The server's settings keep every confirmed write, so the address may have `durable=true`.
+    Durable,
+    /// They stop, until the operator makes this change and adds `durable=true`.
+    Lossy(String),
+}
+
+impl Restarts {
+    /// The verdict in the findings of a server that has answered.
+    #[must_use]
+    pub fn of(findings: &[Finding]) -> Self {
+        findings.iter().find_map(|finding| finding.restarts.clone()).unwrap_or(Self::Harmless)
+    }
 }
 
 impl Finding {
     pub(crate) fn ok(topic: &'static str, fact: impl Into<String>) -> Self {
-        Self { topic, level: Level::Ok, fact: fact.into(), remedy: None, command: None }
+        Self {
+            topic,
+            level: Level::Ok,
+            fact: fact.into(),
+            remedy: None,
+            command: None,
+            restarts: None,
+        }
     }
 
     pub(crate) fn unknown(

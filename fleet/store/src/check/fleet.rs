@@ -15,7 +15,7 @@ use idgen_range::{Options, SequenceStore, Sequences, State};
 use super::Finding;
 use crate::advice::Advised;
 
-/// The most names of sequences in one finding.
+/// The most names of sequences, or of unused namespaces, in one finding.
 const MOST_NAMES: usize = 5;
 
 /// `address` has the settings of a server, and the flag that selects it. It is `None` for a folder.
@@ -86,7 +86,7 @@ pub(crate) fn failure(topic: &'static str, error: &StoreError) -> Finding {
 fn identity(fleet: &Fleet, is_unused: bool) -> Finding {
     let remedy = match fleet.id {
         Some(id) => return Finding::ok("identity", format!("fleet {id}, which the address names")),
-        // An emptied server looks new, and `store init` would declare that it is.
+        // An emptied server looks new, and `store setup` would declare that it is.
         None if is_unused => {
             "if the store has lost its data, a new identity would repeat ids and numbers; only if \
              no fleet has ever used it, deploy the address from"
@@ -94,7 +94,7 @@ fn identity(fleet: &Fleet, is_unused: bool) -> Finding {
         None => "deploy the address from one run of",
     };
     let fact = "none; a mistyped address would begin a second fleet";
-    Finding::warning("identity", fact, remedy).running("store init")
+    Finding::warning("identity", fact, remedy).running("store setup")
 }
 
 fn range(nodes: Option<Nodes>) -> Finding {
@@ -145,13 +145,17 @@ fn namespaces(
     terms: Option<&Terms>,
 ) -> Result<Vec<Finding>, StoreError> {
     const TOPIC: &str = "namespaces";
-    let (mut listed, mut findings) = (Vec::new(), Vec::new());
+    let (mut listed, mut findings, mut spares) = (Vec::new(), Vec::new(), 0);
     for &name in names.iter().filter(|&&name| !Reserve::is_namespace(name)) {
         let Some(contents) = store.contents(name)? else { continue };
+        // A setup prepares many namespaces that stay unused.
+        let is_spare = contents.nodes.is_empty() && names.len() > MOST_NAMES;
+        spares += usize::from(is_spare);
         let held = contents.nodes.iter().filter(|node| node.record.stamp != 0);
         let held: u64 = held.map(|node| node.last() - node.first + 1).sum();
         let layout = contents.layout();
         match layout.map(|layout| fleet.nodes.unwrap_or(Nodes::All).of(&layout)) {
+            _ if is_spare => {}
             Some(Ok(range)) => {
                 let reserve = fleet.reserve().filter(|_| contents.has_time());
                 let range =
@@ -186,6 +190,7 @@ fn namespaces(
             ));
         }
     }
+    listed.extend((spares > 0).then(|| format!("{spares} prepared and unused")));
     let listed = if listed.is_empty() { "none yet".into() } else { listed.join(", ") };
     findings.insert(0, Finding::ok(TOPIC, listed));
     Ok(findings)
@@ -209,10 +214,10 @@ pub(crate) fn sequences(store: Arc<dyn SequenceStore>) -> Vec<Finding> {
         (!found.is_empty()).then(|| Finding::fault(TOPIC, fact, remedy).running(command))
     };
     let faults = [
-        in_state(State::Stopped, "for the cause and the way on, see", "sequence show NAME"),
+        in_state(State::Stopped, "run", "store recover"),
         in_state(State::Exhausted, "raise the limit with", "sequence set NAME N --limit LIMIT"),
     ];
-    match faults {
+    let mut findings = match faults {
         [None, None] if survey.loss.is_some() && !survey.is_sealed => vec![
             Finding::warning(
                 TOPIC,
@@ -220,14 +225,19 @@ pub(crate) fn sequences(store: Arc<dyn SequenceStore>) -> Vec<Finding> {
                     "{} ready; new names are refused, because sequences may be missing",
                     all.len()
                 ),
-                "set each missing sequence, with its --stride if it had one, and then run",
+                "run",
             )
-            .running("sequence confirm --none-missing"),
+            .running("store recover"),
         ],
         [None, None] if all.is_empty() => vec![Finding::ok(TOPIC, "none yet")],
         [None, None] => vec![Finding::ok(TOPIC, format!("{} ready", all.len()))],
         faults => faults.into_iter().flatten().collect(),
-    }
+    };
+    findings.extend(all.iter().find(|it| it.kind.has_local_zone()).map(|it| {
+        let fact = format!("{} has the zone localtime, which can differ between machines", it.name);
+        Finding::unknown(TOPIC, fact, "give all machines the same time zone")
+    }));
+    findings
 }
 
 /// Compares the server's time with this machine's time before and after the request.

@@ -23,19 +23,21 @@ use idgen_lease::FileStore;
 use idgen_lease::shell::quoted;
 use idgen_range::{FileSequences, SequenceStore};
 
-pub use finding::{Finding, Level};
+pub use finding::{Finding, Level, Restarts};
 
 /// The topics, in the order of a report.
-const TOPICS: [&str; 14] = [
+const TOPICS: [&str; 16] = [
     "server",
     "address",
     "identity",
     "range",
+    "reserve",
     "move",
     "tables",
     "rights",
     "clock",
     "eviction",
+    "compaction",
     "replicas",
     "durability",
     "losses",

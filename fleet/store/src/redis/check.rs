@@ -57,7 +57,17 @@ pub(crate) async fn findings(
         eviction(policy, limit),
         replication(replicas, least.as_deref()),
         durability.finding(is_durable),
-        Finding::ok("losses", "a restart, a failover and an emptied server are noticed"),
+        match field("master_replid") {
+            Some(_) => {
+                Finding::ok("losses", "a restart, a failover and an emptied server are noticed")
+            }
+            None => Finding::unknown(
+                "losses",
+                "the server hides master_replid, so a failover and its reversal can go unnoticed",
+                "after those, run",
+            )
+            .running("store recover"),
+        },
     ])
 }
 
@@ -116,8 +126,8 @@ fn eviction(policy: Option<&str>, limit: Option<&str>) -> Finding {
 }
 
 fn replication(replicas: &str, least: Option<&str>) -> Finding {
-    let remedy = "set min-replicas-to-write to 1, and min-replicas-max-lag below the time after \
-        which a replica takes over";
+    let remedy = "run two replicas, so that one is left after a failover; then set \
+        min-replicas-to-write to 1, and min-replicas-max-lag below the time until a failover";
     let fact = format!("{replicas} connected");
     match (replicas, least) {
         ("0", Some("0") | None) => Finding::ok("replicas", "none connected"),
@@ -132,6 +142,11 @@ fn replication(replicas: &str, least: Option<&str>) -> Finding {
             remedy,
         ),
         (_, Some("0")) => Finding::warning("replicas", format!("{fact}; {SPLIT}"), remedy),
+        (_, Some(least)) if least.parse::<u32>().ok() >= replicas.parse().ok() => Finding::warning(
+            "replicas",
+            format!("{fact}, and a write needs {least}; after a failover, all writes would fail"),
+            "add a replica",
+        ),
         (_, Some(least)) => Finding::ok("replicas", format!("{fact}; a write needs {least}")),
     }
 }

@@ -133,23 +133,31 @@ impl Endpoint {
         key: &str,
     ) -> Result<MultiplexedConnection, Fault> {
         let mut connection = self.open(host.clone()).await?;
-        let Err(error) = redis::cmd("HGET").arg(key).arg("").exec_async(&mut connection).await
-        else {
-            return Ok(connection);
-        };
-        Ok(self.follow(host, error).await?)
+        match redis::cmd("HGET").arg(key).arg("").exec_async(&mut connection).await {
+            // While a slot migrates, its old owner stays the first to ask.
+            Err(error) if error.code() != Some("ASK") => {
+                Ok(self.open(redirected(host, error)?).await?)
+            }
+            _ => Ok(connection),
+        }
     }
 
     /// Connects to the shard to which this error redirects. Fails with any other error.
-    async fn follow(
+    pub(super) async fn follow(&self, error: RedisError) -> RedisResult<MultiplexedConnection> {
+        let host = &self.hosts[self.first.load(Ordering::Relaxed) % self.hosts.len()];
+        self.open(redirected(host, error)?).await
+    }
+
+    /// The shard that imports idgen's slot, if the slot is migrating.
+    pub(super) async fn importer(
         &self,
-        host: &ConnectionInfo,
-        error: RedisError,
-    ) -> RedisResult<MultiplexedConnection> {
-        let moved = error.redirect_node().filter(|_| error.code() == Some("MOVED"));
-        let owner = moved.and_then(|(owner, _)| owner.rsplit_once(':'));
-        let owner = owner.and_then(|(name, port)| Some((name.to_owned(), port.parse().ok()?)));
-        self.open(beside(host, owner.ok_or(error)?)).await
+        connection: &mut MultiplexedConnection,
+    ) -> RedisResult<Option<MultiplexedConnection>> {
+        let Kind::Cluster(key) = &self.kind else { return Ok(None) };
+        match redis::cmd("HGET").arg(key).arg("").exec_async(connection).await {
+            Err(error) if error.redirect_node().is_some() => self.follow(error).await.map(Some),
+            answer => answer.map(|()| None),
+        }
     }
 
     /// Whether a hash on any shard has this field. A key that the user may not read, or that is no
@@ -162,12 +170,20 @@ impl Endpoint {
     ) -> RedisResult<bool> {
         let mut read = redis::cmd("HGET");
         let read = read.arg(key).arg(field);
-        let answer = match read.query_async(&mut connection).await {
-            Err(error) if error.code() == Some("MOVED") => {
-                read.query_async(&mut self.follow(&self.hosts[0], error).await?).await
-            }
-            answer => answer,
-        };
+        let mut answer = read.query_async(&mut connection).await;
+        // The owner of a slot can redirect once more.
+        for redirect in ["MOVED", "ASK"] {
+            answer = match answer {
+                Err(error) if error.code() == Some(redirect) => {
+                    let mut shard = self.follow(error).await?;
+                    if redirect == "ASK" {
+                        redis::cmd("ASKING").exec_async(&mut shard).await?;
+                    }
+                    read.query_async(&mut shard).await
+                }
+                answer => answer,
+            };
+        }
         match answer {
             Err(error) if matches!(error.code(), Some("NOPERM" | "WRONGTYPE")) => Ok(false),
             answer => answer.map(|value: Value| value != Value::Nil),
@@ -197,6 +213,13 @@ impl Endpoint {
         }
         Client::open(host)
     }
+}
+
+/// The shard that a `MOVED` or an `ASK` names. Returns any other error.
+fn redirected(host: &ConnectionInfo, error: RedisError) -> RedisResult<ConnectionInfo> {
+    let owner = error.redirect_node().and_then(|(owner, _)| owner.rsplit_once(':'));
+    let owner = owner.and_then(|(name, port)| Some((name.to_owned(), port.parse().ok()?)));
+    Ok(beside(host, owner.ok_or(error)?))
 }
 
 fn tagged(prefix: &str) -> String {

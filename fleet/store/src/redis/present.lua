@@ -4,10 +4,10 @@ local clock = redis.call('TIME')
 local now = string.format('%.0f', clock[1] * 1000000 + clock[2])
 
 -- The server's identity, which changes whenever writes may have been lost. A restart changes
--- `run_id`, and the promotion of a replica changes `master_replid`.
+-- `run_id`, and the promotion of a replica changes `master_replid`. Azure hides the second.
 local run = string.match(redis.call('INFO', 'server'), 'run_id:(%w+)') .. '-'
 local replication = redis.call('INFO', 'replication')
-local server = run .. string.match(replication, 'master_replid:(%w+)')
+local server = run .. (string.match(replication, 'master_replid:(%w+)') or '')
 
 -- Returns `recorded`, an identity from a record, if the server has lost no write since it had that
 -- identity. Otherwise returns the present identity.

@@ -5,9 +5,9 @@ use crate::client::Fault;
 
 const OPTIONS: [&str; 4] = ["sslrootcert", "ssl-root-cert", "ssl-ca", "sslca"];
 
-/// Whether the address names an authority. A mode that requires TLS must then verify it, as in libpq.
-pub(super) fn is_named(address: &Address) -> bool {
-    OPTIONS.iter().any(|option| address.option(option).is_some())
+/// The authority that the address names. A mode that requires TLS must verify it, as in libpq.
+pub(super) fn named(address: &Address) -> Option<String> {
+    OPTIONS.iter().find_map(|option| address.option(option))
 }
 
 /// Fails if sqlx would ignore the authority, or would report its missing file as a fault of the

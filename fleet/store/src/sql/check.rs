@@ -3,8 +3,12 @@
 use crate::Fault;
 use crate::check::durability::Durability;
 use crate::check::{Finding, SPLIT, without_sign_of_restore};
+use crate::sql::evidence::CANARY_COLUMN;
 use crate::sql::facts::hides_token;
 use crate::sql::{Engine, Mishap, OtherTables, Verdict, is_missing_table};
+
+/// No primary is left waiting for its replica for a week.
+const ENDLESS_MILLIS: u64 = 7 * 86_400_000;
 
 /// A connection on which the check asks questions.
 pub(crate) struct Database<'a, DB: Engine> {
@@ -54,8 +58,8 @@ impl<DB: Engine> Database<'_, DB> {
         });
         if let Some(Verdict::Lost(Mishap::Restart(event) | Mishap::Restore(event))) = verdict {
             let fact = format!("{event}; the next write records a possible loss");
-            let remedy = "ids resume 12 s later; for stopped sequences, see";
-            findings.push(Finding::warning("losses", fact, remedy).running("sequence list"));
+            let remedy = "ids resume 12 s later; for stopped sequences, run";
+            findings.push(Finding::warning("losses", fact, remedy).running("store recover"));
         }
         Ok(findings)
     }
@@ -214,6 +218,17 @@ impl<DB: Engine> Database<'_, DB> {
             );
             findings.push(Finding::warning("tables", fact, remedy));
         }
+        let lacks_canary = format!(
+            "CONCAT(table_name) FROM information_schema.columns WHERE table_schema = DATABASE() \
+             AND table_name = '{}_server' GROUP BY table_name HAVING SUM(column_name = 'canary') = 0",
+            self.prefix
+        );
+        if let Some(table) = self.value(&lacks_canary).await {
+            let fact = format!("{table} lacks the column that shows every restored dump");
+            // The engine forces a rebuild. Without one, the change would look like a loaded dump.
+            let remedy = format!("run `ALTER TABLE {table} ADD {CANARY_COLUMN}, ENGINE = InnoDB`");
+            findings.push(Finding::unknown("losses", fact, remedy));
+        }
         let engines = format!(
             "CONCAT(GROUP_CONCAT(table_name)) FROM information_schema.tables \
              WHERE table_schema = DATABASE() AND engine <> 'InnoDB' \
@@ -242,10 +257,24 @@ impl<DB: Engine> Database<'_, DB> {
             Some(count) => count.parse().ok(),
             None => DB::rows(self.connection, "SHOW REPLICAS", &[]).await.ok().map(|it| it.len()),
         };
-        let remedy = "use semi-synchronous replication with a timeout that never passes";
+        let remedy = "use semi-synchronous replication, with its timeout at 4294967295 ms and \
+            its wait for a missing replica on";
+        let sql =
+            "SHOW GLOBAL VARIABLES WHERE variable_name REGEXP '^rpl_semi_sync_(master|source)_'";
+        let settings = DB::rows(self.connection, sql, &[]).await.unwrap_or_default();
+        let setting = |part: &str| {
+            settings.iter().find(|row| row.text(0).is_some_and(|it| it.contains(part)))?.text(1)
+        };
+        let timeout = setting("_timeout").and_then(|it| it.parse::<u64>().ok()).unwrap_or(0);
+        let timeout = if setting("_wait_no_") == Some("OFF") { 0 } else { timeout };
         match count {
-            _ if status("status") == Some("ON") => {
+            _ if status("status") == Some("ON") && timeout >= ENDLESS_MILLIS => {
                 Finding::ok("replicas", "a write waits for a semi-synchronous replica")
+            }
+            _ if setting("_enabled") == Some("ON") => {
+                durability.lags(remedy);
+                let fact = format!("replication turns asynchronous after {timeout} ms; {SPLIT}");
+                Finding::warning("replicas", fact, remedy)
             }
             Some(0) => Finding::ok("replicas", "none connected"),
             Some(count) => {

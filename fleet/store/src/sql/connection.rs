@@ -3,8 +3,9 @@
 use core::ops::{Deref, DerefMut};
 use core::time::Duration;
 
-use sqlx::pool::{PoolConnection, PoolOptions};
-use sqlx::{Connection, Pool};
+use futures_util::future::BoxFuture;
+use sqlx::pool::PoolConnection;
+use sqlx::{Connection, Database, Pool};
 use tokio::sync::{Mutex, MutexGuard};
 
 use super::Engine;
@@ -13,13 +14,24 @@ use super::Engine;
 const TRIES: u32 = 40;
 const PAUSE: Duration = Duration::from_millis(40);
 
+/// Opens a connection to one host.
+pub(crate) type Host<DB> =
+    Box<dyn Fn() -> BoxFuture<'static, sqlx::Result<<DB as Database>::Connection>> + Send + Sync>;
+
+/// A host to which sqlx connects by itself.
+pub(crate) fn direct<DB: Engine>(options: <DB::Connection as Connection>::Options) -> Host<DB> {
+    Box::new(move || {
+        let options = options.clone();
+        Box::pin(async move { DB::Connection::connect_with(&options).await })
+    })
+}
+
 /// Either the store's own connection, or a pool that the application has supplied.
 pub(crate) enum Connections<DB: Engine> {
     /// A single connection, kept between requests. Each process uses only one connection, because a
     /// fleet has many processes and servers usually allow only 100 to 151 connections.
     Own {
-        /// One for each host of the address.
-        pools: Vec<Pool<DB>>,
+        hosts: Vec<Host<DB>>,
         idle: Mutex<Idle<DB>>,
     },
     ProgramPool(Pool<DB>),
@@ -34,10 +46,8 @@ pub(crate) struct Idle<DB: Engine> {
 impl<DB: Engine> Connections<DB> {
     /// A connection that is opened when it is first used, to the first of these hosts that accepts
     /// writes.
-    pub(crate) fn new(hosts: &[<DB::Connection as Connection>::Options]) -> Self {
-        let pool = |options| PoolOptions::new().max_connections(1).connect_lazy_with(options);
-        let pools = hosts.iter().cloned().map(pool).collect();
-        Self::Own { pools, idle: Mutex::new(Idle { connection: None, host: 0 }) }
+    pub(crate) fn new(hosts: Vec<Host<DB>>) -> Self {
+        Self::Own { hosts, idle: Mutex::new(Idle { connection: None, host: 0 }) }
     }
 
     /// Whether the next request must open our own connection.
@@ -50,37 +60,34 @@ impl<DB: Engine> Connections<DB> {
     /// closed, because its server may be gone.
     pub(super) async fn lend(&self) -> sqlx::Result<Lent<'_, DB>> {
         match self {
-            Self::Own { pools, idle } => {
+            Self::Own { hosts, idle } => {
                 let mut idle = idle.lock().await;
                 let connection = match idle.connection.take() {
                     Some(connection) => connection,
-                    None => open_own(pools, &mut idle.host).await?,
+                    None => open_own::<DB>(hosts, &mut idle.host).await?,
                 };
                 Ok(Lent::Own(connection, idle))
             }
-            Self::ProgramPool(pool) => open(pool).await.map(Lent::ProgramPool),
+            Self::ProgramPool(pool) => patiently(|| pool.acquire()).await.map(Lent::ProgramPool),
         }
     }
 }
 
 /// Opens and prepares a connection. Of several hosts, it skips those that accept no writes.
 async fn open_own<DB: Engine>(
-    pools: &[Pool<DB>],
+    hosts: &[Host<DB>],
     host: &mut usize,
 ) -> sqlx::Result<DB::Connection> {
     let mut failure = sqlx::Error::Protocol("each host is read-only".into());
-    for _ in pools {
+    for _ in hosts {
         // Move on first, because the caller may give up on a host that hangs.
-        let index = core::mem::replace(host, (*host + 1) % pools.len());
-        let opened = match pools {
-            [only] => open(only).await.map(PoolConnection::detach),
-            // A pool would retry a refused connection for a long time.
-            _ => DB::Connection::connect_with(&pools[index].connect_options()).await,
-        };
+        let index = core::mem::replace(host, (*host + 1) % hosts.len());
+        let opened =
+            if hosts.len() == 1 { patiently(&hosts[0]).await } else { hosts[index]().await };
         match opened {
             Ok(mut connection) => {
                 DB::configure(&mut connection).await?;
-                if pools.len() == 1
+                if hosts.len() == 1
                     || DB::rows(&mut connection, DB::IS_STANDBY, &[]).await?.is_empty()
                 {
                     *host = index;
@@ -93,17 +100,29 @@ async fn open_own<DB: Engine>(
     Err(failure)
 }
 
-/// Opens a connection. Retries if the server is at its limit, as when many processes start at once.
-async fn open<DB: Engine>(pool: &Pool<DB>) -> sqlx::Result<PoolConnection<DB>> {
-    let mut tries = 0..TRIES;
+/// Opens a connection. Retries while the server restarts, until the request's time is over. Also
+/// retries if the server is at its limit, as when many processes start at once.
+async fn patiently<T, F: Future<Output = sqlx::Result<T>>>(
+    open: impl Fn() -> F,
+) -> sqlx::Result<T> {
+    let (mut tries, mut backoff) = (0..TRIES, 1..TRIES);
     loop {
-        match pool.acquire().await {
+        let pauses = match open().await {
+            Err(error) if is_restarting(&error) => backoff.next().ok_or(error)?,
             Err(sqlx::Error::Database(error)) if is_at_limit(&*error) => {
-                tries.next().ok_or(sqlx::Error::Database(error))?;
-                tokio::time::sleep(PAUSE).await;
+                tries.next().map(|_| 1).ok_or(sqlx::Error::Database(error))?
             }
             connection => return connection,
-        }
+        };
+        tokio::time::sleep(PAUSE * pauses).await;
+    }
+}
+
+fn is_restarting(error: &sqlx::Error) -> bool {
+    match error {
+        sqlx::Error::Io(error) => error.kind() == std::io::ErrorKind::ConnectionRefused,
+        sqlx::Error::Database(error) => error.is_transient_in_connect_phase(),
+        _ => false,
     }
 }
 

@@ -6,7 +6,9 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::connection::Lent;
-use super::evidence::{Evidence, Mishap, NOTE, RESTORE_NOTE, TOKEN, other_storage};
+use super::evidence::{
+    CANARY, Evidence, Mishap, NOTE, RESTORE_NOTE, SYNCHRONOUS, TOKEN, other_storage,
+};
 use super::facts::Facts;
 use super::statements::{Statements, numbered};
 use super::{Engine, TRIES, Value, is_conflict};
@@ -161,15 +163,23 @@ impl Identity {
                 continue;
             }
             let token = Value::from(crate::random()?);
+            let old = examined.live.number(TOKEN).map_or(Value::Null, Value::Number);
             let (sql, values) = match examined.verdict {
                 Verdict::Intact => return Ok(examined),
                 Verdict::NoToken => {
                     (format!("INSERT INTO {prefix}_server (one, token) VALUES (1, ?)"), vec![token])
                 }
                 Verdict::Lost(_) => {
-                    let old = examined.live.number(TOKEN).map_or(Value::Null, Value::Number);
                     let sql = format!("UPDATE {prefix}_server SET token = ? WHERE token = ?");
                     (sql, vec![token, old])
+                }
+                Verdict::Unrecorded
+                    if examined.live.number("canary").is_some_and(|it| it != CANARY) =>
+                {
+                    (
+                        format!("UPDATE {prefix}_server SET canary = {CANARY} WHERE token = ?"),
+                        vec![old],
+                    )
                 }
                 Verdict::Unrecorded => {
                     tokio::time::sleep(DB::ambiguous_for(&examined.live)).await;
@@ -190,6 +200,10 @@ impl Identity {
 }
 
 impl Examined {
+    pub(super) fn has_synchronous_standby(&self) -> bool {
+        self.live.get(SYNCHRONOUS) == Some("t")
+    }
+
     /// Notes a restore, unless a fact has changed. This must come before the new token, after which
     /// no evidence shows the restore. Returns `false` if another client got in the way.
     async fn note_restore<DB: Engine>(

@@ -23,7 +23,10 @@ mod schemas;
 mod shelves;
 #[cfg(feature = "sqlite")]
 mod sqlite;
+mod standby;
 mod statements;
+#[cfg(all(feature = "postgres", feature = "tls"))]
+mod tunnel;
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -36,7 +39,7 @@ use sqlx::Connection;
 use crate::check::Finding;
 use crate::client::{Answer, Client, Fault, Refusal, Search, Shelves};
 use check::Database;
-pub(crate) use connection::Connections;
+pub(crate) use connection::{Connections, Host, direct};
 use engine::is_conflict;
 pub(crate) use engine::{Engine, OtherTables, Row, Value, is_missing_table};
 pub(crate) use evidence::Mishap;
@@ -68,13 +71,20 @@ pub(crate) struct SqlClient<DB: Engine> {
     /// Statements that see no identity. Those that see one come from `identity`.
     statements: Statements,
     identity: Identity,
+    doubt: standby::Doubt,
 }
 
 impl<DB: Engine> SqlClient<DB> {
     pub(crate) fn on(connections: Connections<DB>, prefix: &str) -> Arc<dyn Client> {
         let statements = Statements::new::<DB>(prefix, "NULL", None);
         let identity = Identity::new(prefix);
-        Arc::new(Self { connections, prefix: prefix.into(), statements, identity })
+        Arc::new(Self {
+            connections,
+            prefix: prefix.into(),
+            statements,
+            identity,
+            doubt: Default::default(),
+        })
     }
 
     /// The last examination. A new connection may lead to a restarted server, and so has none.
@@ -149,7 +159,8 @@ impl<DB: Engine> SqlClient<DB> {
         let examined = self.settled().await?;
         let mut connection = self.connections.lend().await?;
         connection.before_write().await?;
-        let changed = match DB::updated(&mut connection, sql(&examined.statements), values).await {
+        let write = DB::updated(&mut connection, sql(&examined.statements), values);
+        let changed = match self.doubt.watch(examined.has_synchronous_standby(), write).await {
             Err(sqlx::Error::Database(error)) if error.is_unique_violation() => None,
             Err(error) if is_conflict(&error) => None,
             changed => changed.inspect_err(|_| self.identity.forget())?,
@@ -254,7 +265,7 @@ impl<DB: Engine> SqlClient<DB> {
             };
             DB::rows(&mut transaction, sql, &values).await?;
         }
-        transaction.commit().await?;
+        self.doubt.watch(examined.has_synchronous_standby(), transaction.commit()).await?;
         connection.give_back();
         Ok(Some(found.now))
     }
@@ -310,6 +321,8 @@ impl<DB: Engine> Client for SqlClient<DB> {
                 let rows = self.query(&format!("SELECT NULL, {}", DB::NOW), &[]).await?;
                 return read_found(&rows.unwrap_or_default());
             };
+            // A holder whose renewal has failed would use the window that it finds here.
+            self.doubt.resolve(self.query(&self.statements.touch, &[])).await?;
             let nodes = rows.iter().map(read_node).collect::<Option<_>>();
             let nodes = nodes.ok_or("the tables are not in idgen's format")?;
             Ok(Reading { nodes, ..read_found(&found)? })

@@ -5,6 +5,7 @@ use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
 use sqlx::{MySql, MySqlConnection};
 
 use super::engine::{Engine, Row, Value, rows};
+use super::evidence::CANARY_COLUMN;
 use crate::address::Address;
 use crate::client::{Fault, Refusal};
 
@@ -27,7 +28,7 @@ impl Engine for MySql {
     fn server_table(prefix: &str) -> String {
         format!(
             "CREATE TABLE IF NOT EXISTS {prefix}_server \
-             (one bigint PRIMARY KEY, token bigint NOT NULL) ENGINE = InnoDB"
+             (one bigint PRIMARY KEY, token bigint NOT NULL, {CANARY_COLUMN}) ENGINE = InnoDB"
         )
     }
 
@@ -80,11 +81,12 @@ impl Engine for MySql {
     }
 }
 
-/// The settings for the host of an address that begins with `scheme`.
-pub(crate) fn host(scheme: &str, address: &Address) -> Result<MySqlConnectOptions, Fault> {
+/// The settings for the host of an address.
+pub(crate) fn host(address: &Address) -> Result<MySqlConnectOptions, Fault> {
+    let scheme = address.url().split(':').next().unwrap_or_default();
     let mut options: MySqlConnectOptions = address.url().replacen(scheme, "mysql", 1).parse()?;
     if matches!(options.get_ssl_mode(), MySqlSslMode::Required)
-        && super::authority::is_named(address)
+        && super::authority::named(address).is_some()
     {
         options = options.ssl_mode(MySqlSslMode::VerifyCa);
     }
@@ -93,7 +95,8 @@ pub(crate) fn host(scheme: &str, address: &Address) -> Result<MySqlConnectOption
     super::authority::check(address, verifies, "ssl-mode=VERIFY_IDENTITY")?;
     // sqlx keeps the brackets of an IPv6 address, and then cannot resolve it.
     let host = options.get_host().trim_matches(['[', ']']).to_owned();
-    Ok(options.host(&host))
+    // Vitess rejects both modes, and no statement here needs them.
+    Ok(options.host(&host).pipes_as_concat(false).no_engine_substitution(false))
 }
 
 /// Sets `READ COMMITTED` for the `SESSION`, or without a scope for the next transaction.

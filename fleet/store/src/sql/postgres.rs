@@ -13,9 +13,11 @@ impl Engine for Postgres {
     const NOW: &'static str = "CAST(extract(epoch FROM clock_timestamp()) * 1000000 AS bigint)";
 
     // Sets `synchronous_commit` to `on` for the transaction, unless it is already `on` or the even
-    // stricter `remote_apply`.
+    // stricter `remote_apply`. Also lets the warning of a cancelled wait through.
     const DURABLE: &'static str = "(current_setting('synchronous_commit') IN ('on', 'remote_apply') \
-        OR set_config('synchronous_commit', 'on', true) = 'on')";
+        OR set_config('synchronous_commit', 'on', true) = 'on') \
+        AND (current_setting('client_min_messages') <> 'error' \
+        OR set_config('client_min_messages', 'warning', true) <> '')";
 
     const IS_STANDBY: &'static str =
         "SELECT CAST(1 AS bigint) WHERE current_setting('transaction_read_only') = 'on'";
@@ -77,14 +79,18 @@ fn with_values(sql: &str, values: &[Value]) -> String {
     })
 }
 
-/// The settings for each host of an address. This accepts the forms of libpq that sqlx does not.
-pub(crate) fn hosts(address: &Address) -> Result<Vec<PgConnectOptions>, Fault> {
+/// The hosts of an address. This accepts the forms of libpq that sqlx does not.
+pub(crate) fn hosts(address: &Address) -> Result<Vec<super::Host<Postgres>>, Fault> {
     let (path, query) = address.url().split_once('?').unwrap_or((address.url(), ""));
     let (scheme, rest) = path.split_once("://").ok_or("write :// after postgres")?;
     let (login, rest) = rest.split_at(rest.rfind('@').map_or(0, |at| at + 1));
     let (hosts, database) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    // sqlx always trusts the system's authorities, and would take `system` for a file.
-    let trusts_system = address.option("sslrootcert").as_deref() == Some("system");
+    let named = super::authority::named(address);
+    let authority = named.clone().or_else(|| std::env::var("PGSSLROOTCERT").ok());
+    let has_mode = address.option("sslmode").is_some() || std::env::var("PGSSLMODE").is_ok();
+    let trusts_system = authority.as_deref() == Some("system") && (named.is_some() || !has_mode);
+    // libpq ignores the variable's file if it is missing, unless the mode verifies.
+    let has_file = named.is_some() || authority.iter().any(|it| std::path::Path::new(it).exists());
     let query = match trusts_system {
         true => format!("sslmode=verify-full&{}", query.replace("sslrootcert=system", "")),
         false => query.into(),
@@ -97,9 +103,7 @@ pub(crate) fn hosts(address: &Address) -> Result<Vec<PgConnectOptions>, Fault> {
         if trusts_system && !matches!(options.get_ssl_mode(), PgSslMode::VerifyFull) {
             return Err("sslrootcert=system needs sslmode=verify-full".into());
         }
-        if matches!(options.get_ssl_mode(), PgSslMode::Require)
-            && super::authority::is_named(address)
-        {
+        if matches!(options.get_ssl_mode(), PgSslMode::Require) && has_file {
             options = options.ssl_mode(PgSslMode::VerifyCa);
         }
         let verifies =
@@ -107,7 +111,11 @@ pub(crate) fn hosts(address: &Address) -> Result<Vec<PgConnectOptions>, Fault> {
         super::authority::check(address, verifies, "sslmode=verify-full")?;
         let host = options.get_host().trim_matches(['[', ']']).to_owned();
         // PgBouncer refuses a connection that sets the precision of floats.
-        Ok(options.host(&host).extra_float_digits(None))
+        let options = options.host(&host).extra_float_digits(None);
+        #[cfg(feature = "tls")]
+        return Ok(super::tunnel::host(options, authority.clone().filter(|_| verifies), address));
+        #[cfg(not(feature = "tls"))]
+        Ok(super::direct::<Postgres>(options))
     };
     hosts.split(',').map(options).collect()
 }

@@ -1,7 +1,7 @@
 //! The SQL statements, for one kind of database and one prefix of table names.
 
 use super::engine::{Engine, schema};
-use super::evidence::RESTORE_NOTE;
+use super::evidence::{NOTE, RESTORE_NOTE};
 
 /// The store's SQL statements, with a `?` for each parameter, or `$1` and so on for PostgreSQL.
 pub(crate) struct Statements {
@@ -12,6 +12,8 @@ pub(crate) struct Statements {
     pub(super) find: String,
     /// Reads and locks the same record. Returns no row if there is none.
     pub(super) lock: String,
+    /// Writes to the log, and changes no row.
+    pub(super) touch: String,
     /// Records a namespace.
     pub(super) add_namespace: String,
     /// Replaces the format and the incarnation of a namespace.
@@ -86,6 +88,9 @@ impl Statements {
             lock: format!(
                 "SELECT {server}, {now}, {record} FROM {prefix}_namespaces \
                  WHERE namespace = ? AND {durable}{lock}"
+            ),
+            touch: format!(
+                "SELECT format FROM {prefix}_namespaces WHERE namespace = '{NOTE}' AND {durable} FOR SHARE"
             ),
             add_namespace: format!(
                 "INSERT INTO {prefix}_namespaces (namespace, {record}) \

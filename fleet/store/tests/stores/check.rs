@@ -64,6 +64,9 @@ fn the_settings_of_redis() {
         crate::pause(50);
         topics(&durable, Level::Warning) == ["identity", "replicas", "durability"]
     }));
+    // A failover would leave no replica to write to.
+    redis.ask(&["CONFIG", "SET", "min-replicas-to-write", "1"]);
+    assert!(topics(&durable, Level::Warning).contains(&"replicas"));
 }
 
 #[test]

@@ -10,7 +10,7 @@ use crate::daemon::{Daemon, as_server, folder_of_server, free_port, shell};
 pub(crate) struct MySql {
     // Declared first, so that the server ends before its folder is removed.
     pub(crate) daemon: Daemon,
-    folder: TempDir,
+    pub(crate) folder: TempDir,
     pub(crate) port: u16,
     client: String,
     dump: String,

@@ -82,6 +82,12 @@ fn mariadb_with_unusual_settings_and_as_a_replica() {
     works(&address);
     let error = failure(&address.replace("127.0.0.1", "[::1]"));
     assert!(error.contains("use one of the certificate's names"), "{error}");
+    let durable = format!("{address}&durable=true");
+    server.run("SET GLOBAL sync_binlog = 1, GLOBAL rpl_semi_sync_master_enabled = ON");
+    assert!(facts(&durable, Level::Warning).contains("a replica can lag"));
+    server.run("SET GLOBAL rpl_semi_sync_master_timeout = 4294967295");
+    assert!(facts(&durable, Level::Ok).contains("durable=true fits"));
+    server.run("SET GLOBAL sync_binlog = 0, GLOBAL rpl_semi_sync_master_enabled = OFF");
     works_without_autocommit_and_with_a_log_of_statements(&server);
     reading_a_restarted_replica_logs_nothing(server, "@@gtid_binlog_state");
 }

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::{env, fs, thread};
 
 use idgen_lease::Store;
+use idgen_range::{Options, Sequences};
 use idgen_store::RemoteStore;
+use idgen_testkit::eventually;
 
 use crate::daemon::{Daemon, folder_of_server, free_port, shell};
 use crate::faults::Postgres;
@@ -128,16 +130,107 @@ fn postgres_with_a_private_authority_and_client_certificates() {
     assert!(error.contains("certificate"), "{error}");
     // The certificate is for 127.0.0.1 alone.
     let other_name = trusting.replace("127.0.0.1", "[::1]");
-    let error = failure(&format!("{other_name}&sslmode=verify-ca"));
+    works(&format!("{other_name}&sslmode=verify-ca&idgen=unnamed"));
+    let error = failure(&format!("{other_name}&sslmode=verify-full"));
     assert!(error.contains("use one of the certificate's names"), "{error}");
     works(&format!("{}&sslmode=require&idgen=encrypted", own.replace("127.0.0.1", "[::1]")));
 
     let system = format!("{own}&sslrootcert=system");
     assert!(failure(&system).contains("private authority"), "{}", failure(&system));
-    let again = Command::new(env::current_exe().unwrap())
-        .args(["--ignored", "--exact", thread::current().name().unwrap()])
-        .envs([("IDGEN_TEST_TRUSTED", system), ("SSL_CERT_FILE", format!("{folder}/ca.pem"))])
-        .output();
-    let output = String::from_utf8(again.unwrap().stdout).unwrap();
-    assert!(output.contains("ok. 1 passed"), "{output}");
+    let (ours, theirs) =
+        (format!("{folder}/ca.pem"), format!("{}/ca.pem", stranger.path().display()));
+    for (address, variable, is_accepted) in [
+        (system, "", true),
+        (format!("{own}&sslmode=verify-full&sslrootcert={theirs}&idgen=beside"), "", false),
+        (format!("{own}&sslmode=require&idgen=theirs"), &theirs, false),
+        (format!("{own}&sslmode=require&idgen=ours"), &ours, true),
+    ] {
+        let again = Command::new(env::current_exe().unwrap())
+            .args(["--ignored", "--exact", thread::current().name().unwrap()])
+            .envs([
+                ("IDGEN_TEST_TRUSTED", &*address),
+                ("SSL_CERT_FILE", &ours),
+                ("PGSSLROOTCERT", variable),
+            ])
+            .output();
+        let output = String::from_utf8(again.unwrap().stdout).unwrap();
+        let expected = if is_accepted { "ok. 1 passed" } else { "private authority" };
+        assert!(output.contains(expected), "{address}: {output}");
+    }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn a_certificate_from_the_manual_of_postgres_encrypts() {
+    let (postgres, certificates) = (Postgres::start(None), certificates());
+    let folder = certificates.path().display();
+    shell(&format!(
+        "cd {folder}; openssl req -new -key own.key -subj /CN=db | \
+         openssl x509 -req -CA ca.pem -CAkey ca.key -CAcreateserial -out old.pem"
+    ));
+    postgres.run(&format!("ALTER SYSTEM SET ssl_cert_file = '{folder}/old.pem'"));
+    postgres.run(&format!("ALTER SYSTEM SET ssl_key_file = '{folder}/own.key'"));
+    postgres.run("ALTER SYSTEM SET ssl = on");
+    fs::write(postgres.folder.path().join("data/pg_hba.conf"), "hostssl all all samehost trust")
+        .unwrap();
+    postgres.run("SELECT pg_reload_conf()");
+    let required = format!("{}?sslmode=require", postgres.address());
+    eventually(|| RemoteStore::connect(&required).unwrap().nodes(&realm()).is_ok());
+    works(&postgres.address());
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn a_cancelled_wait_for_the_standby_grants_nothing() {
+    let postgres = Postgres::start(None);
+    postgres.run("ALTER ROLE idgen SET client_min_messages = error");
+    let store = works(&postgres.address());
+    let mut hold = crate::take(&store, idgen_lease::Wanted::This(crate::node(7)));
+    let sequences = Sequences::new(Arc::new(store), Options::new());
+    let wait_for = |standby: &str| {
+        postgres.run(&format!("ALTER SYSTEM SET synchronous_standby_names = '{standby}'"));
+        postgres.run("SELECT pg_reload_conf()");
+        eventually(|| sql(&postgres.address(), "SHOW synchronous_standby_names") == [standby]);
+        // The checkpointer is the process that applies this setting.
+        postgres.run("CHECKPOINT");
+    };
+    wait_for("away");
+    let (number, window) = thread::scope(|scope| {
+        let taken =
+            scope.spawn(|| (sequences.take_unbuffered("orders", 1), hold.grant(crate::ask())));
+        while !taken.is_finished() {
+            postgres.run(
+                "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'",
+            );
+        }
+        taken.join().unwrap()
+    });
+    assert!(number.is_err() && window.is_err(), "{number:?} {window:?}");
+    wait_for("");
+    eventually(|| {
+        sequences.take_unbuffered("orders", 1).is_ok() && hold.grant(crate::ask()).is_ok()
+    });
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn a_new_connection_reads_a_rotated_password() {
+    let postgres = Postgres::start(None);
+    postgres.run("CREATE ROLE app SUPERUSER LOGIN PASSWORD 'first'");
+    let (rules, file) =
+        (postgres.folder.path().join("data/pg_hba.conf"), postgres.folder.path().join("secret"));
+    fs::write(rules, "host all app samehost password\nhost all all samehost trust").unwrap();
+    postgres.run("SELECT pg_reload_conf()");
+    fs::write(&file, "first").unwrap();
+    let store = works(&format!(
+        "{}?password-file={}",
+        postgres.address().replace("idgen@", "app@"),
+        file.display()
+    ));
+    fs::write(&file, "second").unwrap();
+    store.nodes(&realm()).expect("the open connection stays");
+    postgres.run("ALTER ROLE app PASSWORD 'second'");
+    postgres
+        .run("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'app'");
+    store.nodes(&realm()).unwrap();
 }

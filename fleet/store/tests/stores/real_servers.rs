@@ -8,6 +8,7 @@ use std::sync::Arc;
 use idgen_lease::Store;
 use idgen_range::{Options, Sequences};
 use idgen_store::RemoteStore;
+use idgen_store::check::Level;
 use idgen_testkit::eventually;
 use tempfile::TempDir;
 
@@ -40,7 +41,14 @@ fn needs_certificates(address: &str, folder: &Path) {
     failure(&trusting);
     assert!(failure(&format!("{trusting}&ssl-cert={folder}/own.pem")).contains("needs both"));
     assert!(failure(&trusting.replace("s://", "://")).contains("needs TLS"));
-    works(&format!("{trusting}&ssl-cert={folder}/own.pem&ssl-key={folder}/own.key"));
+    let whole = format!("{trusting}&ssl-cert={folder}/own.pem&ssl-key={folder}/own.key");
+    works(&whole);
+    let rotated = format!("{folder}/rotated.pem");
+    fs::copy(certificates().path().join("ca.pem"), &rotated).unwrap();
+    let store = RemoteStore::connect(&whole.replace("ca.pem", "rotated.pem")).unwrap();
+    store.nodes(&realm()).unwrap_err();
+    fs::copy(format!("{folder}/ca.pem"), rotated).unwrap();
+    store.nodes(&realm()).unwrap();
 }
 
 #[test]
@@ -106,8 +114,15 @@ fn a_change_of_users_outdates_a_jwt_of_etcd() {
     let root = r#"{"name":"root","password":"secret"}"#;
     post("user/add", root, "");
     post("user/grant", r#"{"user":"root","role":"root"}"#, "");
-    post("enable", "{}", "");
+    // The login is deployed before authentication is switched on.
     let store = works(&format!("etcd://root:secret@127.0.0.1:{port}"));
+    let compaction =
+        || store.check().into_iter().find(|it| it.topic == "compaction").unwrap().level;
+    assert_eq!(compaction(), Level::Unknown);
+    post("../kv/compaction", r#"{"revision":3}"#, "");
+    assert_eq!(compaction(), Level::Ok);
+    post("enable", "{}", "");
+    store.nodes(&realm()).unwrap();
     let login = post("authenticate", root, "");
     post("user/add", r#"{"name":"other","password":"x"}"#, login["token"].as_str().unwrap());
     assert_eq!(store.nodes(&realm()).unwrap().len(), 1);
@@ -140,6 +155,42 @@ fn a_cluster_of_redis_is_reached_through_any_of_its_servers() {
             .iter()
             .any(|it| it.as_ref().is_err_and(|it| it.to_string().contains("redis+cluster://")))
     );
+    follows_a_migrating_slot(&servers, &store.durable());
+}
+
+fn follows_a_migrating_slot(servers: &[Redis; 2], store: &RemoteStore) {
+    let text = |server: &Redis, line: &str| -> String {
+        redis::from_redis_value(server.ask(&Vec::from_iter(line.split(' ')))).unwrap()
+    };
+    let slot: usize = text(&servers[0], "CLUSTER KEYSLOT idgen").parse().unwrap();
+    let (from, to) = (&servers[slot / 8_192], &servers[1 - slot / 8_192]);
+    let [source, target] = [from, to].map(|it| text(it, "CLUSTER MYID"));
+    let migrate = |key| (from, format!("MIGRATE 127.0.0.1 {} {{idgen}}:{key} 0 60000", to.port));
+    let sequences = Sequences::new(Arc::new(store.clone()), Options::new());
+    let steps = [
+        (to, format!("CLUSTER SETSLOT {slot} IMPORTING {source}")),
+        (from, format!("CLUSTER SETSLOT {slot} MIGRATING {target}")),
+        migrate("sequences.d"),
+        migrate("snowflake"),
+        migrate("fleet.d"),
+        (to, format!("CLUSTER SETSLOT {slot} NODE {target}")),
+    ];
+    for ((server, line), number) in steps.iter().zip(1..) {
+        assert_eq!(text(server, line), "OK");
+        assert_eq!(sequences.take_unbuffered("orders", 1).expect(line).first, number);
+        let new = RemoteStore::connect(store.address()).unwrap();
+        assert_eq!(new.records().namespaces().expect(line), [realm().namespace()]);
+    }
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn the_scripts_need_no_id_of_the_replication() {
+    // Azure answers with an empty section, as Redis does for an unknown one.
+    let script = include_str!("../../src/redis/present.lua").replace("'replication'", "'hidden'");
+    let answer =
+        Redis::start(&[]).ask(&["EVAL", &format!("{script} return #identity_since('a')"), "0"]);
+    assert_eq!(answer, redis::Value::Int(41));
 }
 
 #[test]

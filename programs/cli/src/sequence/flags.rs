@@ -7,11 +7,11 @@ use clap::Args;
 use idgen::Place;
 use idgen::sequence::{Error, Kind, MAX_NUMBER, Options, Period, Sequences, Stride};
 
-use crate::exit::Failure;
+use crate::exit::{Failure, note};
 use crate::state::{self, State};
 
 #[derive(Args, Debug)]
-pub(super) struct Location {
+pub(crate) struct Location {
     /// Server that keeps the sequences, such as postgres://app@db/shop [default: $IDGEN_STORE]
     #[arg(long, global = true, value_name = "URL", conflicts_with = "state")]
     store: Option<String>,
@@ -24,7 +24,7 @@ pub(super) struct Location {
 impl Location {
     /// With a blank `$IDGEN_STORE`, the default folder serves only if `is_in_use` says so of its
     /// sequences. A new sequence there could repeat the numbers of the store that was meant.
-    pub(super) fn place(&self, is_in_use: impl Fn(&Sequences) -> bool) -> Result<Place, Failure> {
+    pub(crate) fn place(&self, is_in_use: impl Fn(&Sequences) -> bool) -> Result<Place, Failure> {
         // clap does not detect the conflict if one flag is before the subcommand and one after it.
         if self.store.is_some() && self.state.is_some() {
             return Err(Failure::Usage("give either --store or --state".into()));
@@ -85,7 +85,7 @@ impl Shape {
 /// The flags that choose a kind. Without any of them, a sequence is plain.
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Kind of sequence")]
-pub(super) struct KindFlags {
+pub(crate) struct KindFlags {
     /// Issue the numbers from LOW to HIGH, and then begin again, such as 1..9999
     #[arg(long, value_name = "LOW..HIGH", requires = "reuse_after")]
     #[arg(conflicts_with_all = ["format", "ordered"])]
@@ -109,14 +109,20 @@ pub(super) struct KindFlags {
 }
 
 impl KindFlags {
-    pub(super) fn kind(&self) -> Result<Option<Kind>, Failure> {
+    pub(crate) fn kind(&self) -> Result<Option<Kind>, Failure> {
         let (cycle, dated) = (self.cycle.as_ref(), self.format.clone().zip(self.zone.clone()));
         let has_dated_flag = self.per.is_some() || self.zone.is_some();
         Ok(match (cycle.zip(self.reuse_after), dated) {
             (Some((numbers, wait)), _) if !has_dated_flag => Some(Kind::cycle(numbers, wait)?),
             (None, Some((format, zone))) if self.reuse_after.is_none() => {
                 let period = self.per.unwrap_or(Period::Day);
-                Some(Kind::Dated { format, period, zone, is_ordered: self.ordered })
+                let kind = Kind::Dated { format, period, zone, is_ordered: self.ordered };
+                if kind.has_local_zone() {
+                    note(
+                        "the zone localtime differs between machines, and so would the day; name one, such as Europe/Berlin",
+                    );
+                }
+                Some(kind)
             }
             (None, None) if !has_dated_flag && self.reuse_after.is_none() => {
                 self.ordered.then_some(Kind::Ordered)

@@ -1,14 +1,15 @@
 //! `idgen sequence`: named sequences of plain numbers.
 
-mod flags;
-mod show;
-mod site;
+pub(crate) mod flags;
+pub(crate) mod show;
+pub(crate) mod site;
 mod takeover;
 
 use std::io::{BufWriter, Write};
 
 use clap::{Args, Subcommand};
 use idgen::lease::Remedy;
+use idgen::sequence::recovery::Recovery;
 use idgen::sequence::{Error, Kind, Loss, Options, Sequences, State, Status, moving};
 
 use crate::exit::{Failure, note};
@@ -84,8 +85,8 @@ enum Action {
     /// Move a sequence forwards, or start a stopped sequence again
     ///
     /// Running processes see the change only when they next reserve numbers. Until then, they keep
-    /// issuing the numbers that they already have. If the store has lost writes, choose a number
-    /// above every number that was issued or is still reserved.
+    /// issuing the numbers that they already have. If the store has lost writes, use `idgen store
+    /// recover`, or choose a number above every number that was issued or is still reserved.
     ///
     /// A cycle then issues nothing until its --reuse-after has passed. If the store has lost the
     /// record, give the flags of its kind again.
@@ -101,6 +102,8 @@ enum Action {
     },
     /// After the store has lost data, confirm that no sequence is missing. Until you do, creating a
     /// sequence needs --first
+    ///
+    /// `idgen store recover` includes this step.
     Confirm {
         /// Declare that you have set every sequence that the store has lost. A missing one would
         /// begin at 1 again. Required after a restore or a loss that idgen or a running process
@@ -110,7 +113,8 @@ enum Action {
     },
     /// After the store has restarted, declare that it lost no data. All sequences then continue
     ///
-    /// The command refuses if a process has seen that the store did lose writes. Then use `set`.
+    /// The command refuses if a process has seen that the store did lose writes. `idgen store recover`
+    /// handles both cases.
     Resume {
         /// Declare that the store has every write, as after a clean restart, or after restoring a
         /// backup that was made with all writers stopped. If it has not, numbers repeat. Required
@@ -218,11 +222,9 @@ fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
 
 fn may_lack(site: &Site) -> String {
     format!(
-        "{} may have lost whole sequences; continue each missing one above its issued numbers with \
-         {}, repeating any --stride and --limit that it had, and the flags of \
-         its kind, and only then run {}",
+        "{} may have lost whole sequences; run {}, or if none is missing, {}",
         site.place,
-        site.command(&Remedy::Set("NAME".into())),
+        site.command(&Remedy::Recover),
         site.command(&Remedy::Confirm)
     )
 }
@@ -271,6 +273,8 @@ fn set(
     kind: Option<&Kind>,
 ) -> Result<(), Failure> {
     let before = sequences.status(name);
+    let may_be_intact = before.as_ref().is_ok_and(|it| it.is_stale() && it.kind.reuses_numbers())
+        && Recovery::examine(site.store.clone(), false).is_ok_and(|it| it.may_be_intact());
     site.checked(match kind {
         Some(_) if shape.change_stride => {
             let why = "--change-stride keeps the kind; leave out the flags of the kind";
@@ -289,8 +293,7 @@ fn set(
         ));
     }
     note_wait(&status);
-    let stop = before.as_ref().ok().and_then(|before| before.error.as_ref());
-    if status.free_at.is_some() && stop.is_some_and(|it| it.ways_out().contains(&Remedy::Resume)) {
+    if status.free_at.is_some() && may_be_intact {
         note(&format!("after a clean restart, {} ends this wait", site.command(&Remedy::Resume)));
     }
     if before.as_ref().is_ok_and(|before| before.is_stale() && before.next == next) {
@@ -340,7 +343,7 @@ fn confirm(site: &Site, sequences: &Sequences, none_missing: bool) -> Result<(),
         return Err(Failure::Data(may_lack(site)));
     }
     site.checked(sequences.confirm())?;
-    if matches!(survey.loss, Some(Loss::NewIncarnation | Loss::Failover)) && !none_missing {
+    if survey.loss == Some(Loss::NewIncarnation) && !none_missing {
         note(
             "this declared that no sequence is missing; if the store came back from a snapshot, a \
              replica or a backup, a missing one now begins at 1 again, so set it at once",

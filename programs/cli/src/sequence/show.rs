@@ -80,6 +80,6 @@ fn if_current(status: &Status, number: String) -> String {
     if status.is_stale() { "unknown".into() } else { number }
 }
 
-fn has_record(status: &Status) -> bool {
+pub(crate) fn has_record(status: &Status) -> bool {
     status.error.is_none() || status.limit > 0
 }

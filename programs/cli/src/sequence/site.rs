@@ -11,17 +11,17 @@ use idgen::store::Source;
 
 use crate::exit::{Failure, note};
 
-pub(super) struct Site {
-    pub(super) store: Arc<dyn SequenceStore>,
+pub(crate) struct Site {
+    pub(crate) store: Arc<dyn SequenceStore>,
     /// The flag that selects this store, and the flag's value without a password.
     flag: &'static str,
-    pub(super) place: String,
+    pub(crate) place: String,
     /// The machine's state folder, if it may have held the sequences before a server did.
     folder: Option<PathBuf>,
 }
 
 impl Site {
-    pub(super) fn new(place: &Place) -> Self {
+    pub(crate) fn new(place: &Place) -> Self {
         match place.present() {
             Source::Folder(store) => {
                 let folder = path::absolute(store.folder()).unwrap_or(store.folder().into());
@@ -38,7 +38,7 @@ impl Site {
     }
 
     /// The store's sequences. `is_unrelated` skips the look into the machine's state folder.
-    pub(super) fn sequences(&self, options: Options, is_unrelated: bool) -> Sequences {
+    pub(crate) fn sequences(&self, options: Options, is_unrelated: bool) -> Sequences {
         let store = Arc::clone(&self.store);
         match self.folder.as_ref().filter(|_| !is_unrelated) {
             Some(folder) => Sequences::after_folder(folder, store, options),
@@ -46,21 +46,21 @@ impl Site {
         }
     }
 
-    pub(super) fn message(&self, error: &Error) -> String {
+    pub(crate) fn message(&self, error: &Error) -> String {
         error.message_for(self.flag, &self.place)
     }
 
     /// A command that acts on this store.
-    pub(super) fn command(&self, remedy: &Remedy) -> String {
+    pub(crate) fn command(&self, remedy: &Remedy) -> String {
         remedy.text(&format!("{} {}", self.flag, quoted(&self.place)))
     }
 
-    pub(super) fn note_write(&self) {
+    pub(crate) fn note_write(&self) {
         note(&format!("written to {}", self.place));
     }
 
     /// Converts an error of this store into the command's failure.
-    pub(super) fn checked<T>(&self, result: Result<T, Error>) -> Result<T, Failure> {
+    pub(crate) fn checked<T>(&self, result: Result<T, Error>) -> Result<T, Failure> {
         result.map_err(|error| match error {
             // Scripts rely on the exit code 1 for an unknown name.
             Error::Unknown { .. } => Failure::Data(self.message(&error)),

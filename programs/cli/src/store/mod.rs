@@ -1,10 +1,12 @@
-//! `idgen store`: prepares, checks and moves the store that several machines share.
+//! `idgen store`: prepares, checks, recovers and moves the store that several machines share.
 
+mod answers;
 mod check;
 mod moving;
 mod node_range;
 mod recover;
 mod reserve;
+mod setup;
 
 use std::io::Write as _;
 use std::sync::Arc;
@@ -23,15 +25,15 @@ use crate::state;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
-  idgen store init --store redis://cache
-  idgen store init twitter --store postgres://app@db/shop
+  idgen store setup postgres://app@db/shop
+  idgen store recover
   idgen store check --store redis://cache
   idgen store range 32-511 --store redis://cache
   idgen store reserve 1h --store redis://cache
   idgen store move redis://cache postgres://app@db/shop
   idgen store sql --store mysql://app@db/shop
 
-Without `idgen store init` the first start on a new server waits for 12 s, in case the server had \
+Without `idgen store setup` the first start on a new server waits for 12 s, in case the server had \
 granted node ids before and lost them.
 
 Exit codes:
@@ -47,13 +49,26 @@ pub(crate) struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Give a server the identity of a fleet, and print the address to deploy
+    /// Examine a server, prepare it for a fleet, and print the line to deploy
+    ///
+    /// Without fleet= in the address, this succeeds once. Never run it in that form on a server that
+    /// has lost its data. With fleet=, a deployment may run it every time.
+    #[command(after_help = setup::EXAMPLES)]
+    Setup(setup::Arguments),
+    /// After a loss or a restore, say what has happened, and go on safely
+    ///
+    /// On a terminal, it asks for what it needs. It changes nothing until you confirm. If it is
+    /// interrupted, run it again.
+    #[command(after_help = recover::EXAMPLES)]
+    Recover(recover::Arguments),
+    /// Prepare one namespace; `idgen store setup` prepares a whole server
     ///
     /// Without fleet= in the address, this declares that the server has never granted node ids of
     /// the scheme, so that ids begin at once. Run it in that form only once.
     ///
     /// With fleet=, it declares nothing. It restores the identity if the server has lost it, and
-    /// keeps the wait. A deployment may run it in that form every time.
+    /// keeps the wait. A deployment may run it in that form every time. After a loss, use
+    /// `idgen store recover`.
     Init(Init),
     /// Report whether a store is fit for a fleet, and what to change
     ///
@@ -74,8 +89,6 @@ enum Action {
     /// Processes may keep running. Those with IDGEN_NEXT_STORE follow, and the others stop. Without a
     /// reserve, ids pause for about 12 s at most. If the command is interrupted, run it again.
     Move(moving::Arguments),
-    /// Say what a copied or empty server is, and print the address to deploy
-    Recover(recover::Arguments),
     /// Print the SQL that creates the tables, for an administrator to run
     ///
     /// Programs create the tables themselves if they have the privilege to do so.
@@ -93,6 +106,7 @@ struct Init {
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.action {
+        Action::Setup(arguments) => setup::run(arguments),
         Action::Init(arguments) => init(arguments),
         Action::Check(arguments) => check::run(arguments),
         Action::Range(arguments) => node_range::run(arguments),
@@ -123,26 +137,16 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
         let left = (begins.as_millis() - SystemClock.wall().as_millis()).max(0) / 1_000 + 1;
         note(&format!("ids begin in {left} s, after all windows that the server may have lost"));
     }
-    if survey(&store)?.loss.is_some() {
-        note(&format!(
-            "the server may have lost sequences; set those that are stopped or missing, each with \
-             its --stride if it had one, and then run `idgen sequence confirm --none-missing {}`",
-            flag_for(&store.address_with_options())
-        ));
-    }
+    note_loss(&store, &address)?;
     if done.was_empty {
         let wait = done.fleet.reserve().map_or(12, |reserve| reserve.outage().as_secs() + 2);
         note(&format!(
             "this declared that no fleet has used the server; if it has lost its data instead, \
-             start no process for {wait} s, and set each sequence first"
+             start no process for {wait} s, and run `idgen store recover` first"
         ));
     }
     if done.is_identity_new && done.fleet.reserve().is_none() {
-        note(&format!(
-            "ids stop within 10 s if the server is away; to go on for an hour, run `idgen store \
-             reserve 1h {}`",
-            flag_for(&address)
-        ));
+        note_no_reserve(&address);
     }
     if done.is_identity_new {
         note_folder(&store);
@@ -164,6 +168,22 @@ fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
         _ => format!("{place} has node ids of {namespace} already; nothing has changed\n"),
     })?;
     print(&deployment(&store, &address))
+}
+
+fn note_loss(store: &RemoteStore, address: &str) -> Result<(), Failure> {
+    if survey(store)?.loss.is_some() {
+        let flag = flag_for(address);
+        note(&format!("the server may have lost sequences; run `idgen store recover {flag}`"));
+    }
+    Ok(())
+}
+
+fn note_no_reserve(address: &str) {
+    note(&format!(
+        "ids stop within 10 s if the server is away; to go on for an hour, run `idgen store \
+         reserve 1h {}`",
+        flag_for(address)
+    ));
 }
 
 /// Warns if this machine's state folder has sequences. They may belong to the fleet, and a replica

@@ -49,7 +49,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
     print(&deployment(&to, &moved.address))?;
     if moved.node_ids.fleet.id.is_none() {
-        let init = format!("`idgen store init {}`", flag_for(&moved.address));
+        let init = format!("`idgen store setup {}`", flag_for(&moved.address));
         print(&format!("or better, the address with an identity that {init} prints\n"))?;
     }
     let place = from.place();
@@ -92,7 +92,7 @@ fn report(from: &Source, to: &RemoteStore, moved: &Moved) -> String {
         return format!("{from} has moved to {to} already; nothing has changed\n");
     }
     let mut text = format!("{from} is sealed, and {to} has its records:\n");
-    for copied in &moved.node_ids.namespaces {
+    for copied in moved.node_ids.namespaces.iter().filter(|copied| copied.records > 0) {
         let left = (copied.begins.as_millis() - SystemClock.wall().as_millis() + 999) / 1_000;
         text += &format!(
             "  {}: {}, {} held; {} {}\n",
@@ -121,8 +121,7 @@ fn explain(copied: &Copied, place: &str) {
     }
     if copied.needs_confirmation {
         note(&format!(
-            "whole sequences may be missing; set them, and then run `idgen sequence confirm \
-             --none-missing {}`",
+            "whole sequences may be missing; run `idgen store recover {}`",
             flag_for(place)
         ));
     }

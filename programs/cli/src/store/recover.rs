@@ -1,40 +1,217 @@
-//! `idgen store recover`: says what a copied or empty server is.
+//! `idgen store recover`: says what a store has lost, asks for the rest, and goes on safely.
 
-use clap::{ArgGroup, Args};
+use clap::Args;
+use idgen::input::escaped;
+use idgen::sequence::{Error, Kind, Loss, MAX_NUMBER, Status, Stride};
+use idgen::store::recovery::{Answers, Issued, Recovery, Role};
 
-use super::{deployment, print};
+use super::answers::{agrees, ask, has_terminal, issued, issued_of};
+use super::{deployed, deployment, print};
 use crate::exit::{Failure, note};
-use crate::state::{State, failure};
+use crate::sequence::flags::Location;
+use crate::sequence::show::has_record;
+use crate::sequence::site::Site;
+
+pub(super) const EXAMPLES: &str = "\
+Examples:
+  idgen store recover
+  idgen store recover --issued orders=48213 --none-missing --yes
+  idgen store recover --issued 'orders=48213 --plain --stride odd' --all-stopped
+  idgen store recover --issued 'bills=17 --format B-{date}-{n} --zone UTC'
+  idgen store recover --nothing-was-lost --yes";
+
+const KIND: &str = "--plain or the flags of its kind, and any --stride and --limit";
 
 #[derive(Args, Debug)]
-#[command(group(ArgGroup::new("what").required(true)))]
 pub(super) struct Arguments {
+    /// The greatest number that a sequence has issued; of a dated one, the count of the present
+    /// period. If the store has lost its record, add --plain or the flags of its kind, and any
+    /// --stride and --limit, within the same value
+    #[arg(long, value_name = "NAME=N")]
+    issued: Vec<String>,
+    /// Declare that no other sequence is missing, so that programs can create new ones
+    #[arg(long)]
+    none_missing: bool,
+    /// Declare that no process or client runs that could hold numbers, so that none are skipped
+    #[arg(long)]
+    all_stopped: bool,
+    /// How many numbers running processes may hold [default: 8 times the issued ones, and 2000000]
+    #[arg(long, value_name = "N", conflicts_with = "all_stopped")]
+    skip: Option<u64>,
+    /// Declare that the store has every write, as after a clean restart. If it has not, numbers repeat
+    #[arg(long, conflicts_with_all = ["issued", "skip"])]
+    nothing_was_lost: bool,
     /// The server is a copy whose ids never meet the fleet's, as in staging. Give it an identity of
     /// its own
-    #[arg(long, group = "what")]
+    #[arg(long, conflicts_with = "moved_here")]
     new_fleet: bool,
     /// The server has replaced the one that the address was printed for. If that one still grants
     /// node ids, ids repeat
-    #[arg(long, group = "what")]
+    #[arg(long)]
     moved_here: bool,
-    /// The server, with the options of the fleet's address [default: $IDGEN_STORE]
-    #[arg(long, value_name = "URL")]
-    store: Option<String>,
+    /// Ask nothing, and go ahead
+    #[arg(long)]
+    yes: bool,
+    #[command(flatten)]
+    location: Location,
 }
 
-pub(super) fn run(Arguments { new_fleet, store, .. }: &Arguments) -> Result<(), Failure> {
-    let state = State { store: store.clone(), state: None, replica: None, namespace: None };
-    let store = state.place()?.remote().cloned().ok_or_else(|| {
-        Failure::Usage("a folder has no identity; name a server with --store URL".into())
-    })?;
-    if !new_fleet && store.fleet_id().is_none() {
-        return Err(Failure::Usage("--moved-here needs the fleet's address, with fleet=".into()));
-    }
-    let (address, what) = match new_fleet {
-        true => (store.found_new_fleet(), "has a fleet of its own"),
-        false => (store.declare_moved_here(), "is the fleet's store"),
+pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let (place, mut answers) = (arguments.location.place(|_| false)?, arguments.answers()?);
+    let (site, server) = (Site::new(&place), place.remote());
+    let role = match (arguments.new_fleet, arguments.moved_here) {
+        (false, false) => Role::Same,
+        (true, _) if server.is_some() => Role::NewFleet,
+        _ if server.is_some_and(|it| it.fleet_id().is_some()) => Role::MovedHere,
+        _ => return Err(Failure::Usage("this needs the fleet's address, with fleet=".into())),
     };
-    let address = address.map_err(|error| failure(&error))?;
-    note("sequences stay stopped until you set them; `idgen sequence list` shows which");
-    print(&format!("{} {what} now\n{}", store.records().place(), deployment(&store, &address)))
+    let recovery = site.checked(Recovery::examine(&place.present(), role))?;
+    print(&format!("{place}:\n{}", findings(&recovery)))?;
+    answers.nothing_was_lost |=
+        role == Role::NewFleet && answers.issued.is_empty() && recovery.found.may_be_intact();
+    let may_ask = has_terminal() && !arguments.yes;
+    if may_ask {
+        interview(&recovery, &mut answers)?;
+    }
+    let planned = rehearse(&site, &recovery, &answers)?;
+    if !arguments.yes {
+        print(&format!("after the recovery:\n{}", outcome(&planned, &answers, server.is_some())))?;
+        if !may_ask {
+            return Err(Failure::Usage("nothing has changed; to go ahead, add --yes".into()));
+        } else if !agrees("Go ahead?")? {
+            return Err(Failure::Data("nothing has changed".into()));
+        }
+    }
+    let done = site.checked(recovery.run(&answers))?;
+    print(&format!("recovered:\n{}", outcome(&done, &answers, server.is_some())))?;
+    match server.filter(|_| role != Role::Same) {
+        Some(server) => print(&deployment(server, &deployed(server)?)),
+        None => Ok(()),
+    }
+}
+
+impl Arguments {
+    fn answers(&self) -> Result<Answers, Failure> {
+        let mut answers = Answers::default();
+        answers.issued = self.issued.iter().map(|text| issued(text)).collect::<Result<_, _>>()?;
+        answers.skip = self.skip.or(self.all_stopped.then_some(0));
+        (answers.nothing_was_lost, answers.none_missing) =
+            (self.nothing_was_lost, self.none_missing);
+        Ok(answers)
+    }
+}
+
+fn findings(Recovery { lost_terms, found, .. }: &Recovery) -> String {
+    let terms =
+        lost_terms.iter().map(|it| format!("  the store {}; the address restores that\n", it.fact));
+    let loss = match found.loss {
+        _ if found.was_replica => {
+            "a replica may have taken over, and even a planned failover loses writes"
+        }
+        None => "nothing shows a loss, but some restores leave no trace",
+        Some(Loss::NewIncarnation) => {
+            "the server was restarted or replaced, and may have lost writes"
+        }
+        Some(Loss::Restored) => "the store was restored or copied, and may lack its latest writes",
+        Some(Loss::Damaged) => "a record is damaged",
+        Some(_) => "the store has lost writes, and whole sequences may be missing",
+    };
+    let sequences = found.sequences.iter().map(|it| match has_record(it) {
+        true => format!("  {} is {} ({})\n", escaped(&it.name), it.state, shape(it)),
+        false => format!("  the record {} cannot be read, so its sequence is missing\n", it.name),
+    });
+    terms.chain([format!("  {loss}\n")]).chain(sequences).collect()
+}
+
+/// Asks for the answers that no flag has given.
+fn interview(recovery: &Recovery, answers: &mut Answers) -> Result<(), Failure> {
+    let found = &recovery.found;
+    if !answers.nothing_was_lost && answers.issued.is_empty() && found.may_be_intact() {
+        answers.nothing_was_lost = agrees("Is it certain that the store has every write?")?;
+    }
+    if answers.nothing_was_lost {
+        return Ok(());
+    }
+    for Status { name, kind, .. } in
+        found.unanswered(answers).into_iter().filter(|it| has_record(it))
+    {
+        let what = if kind.reuses_numbers() { "count of the present period" } else { "number" };
+        let question = format!("Greatest {what} that '{name}' has issued:");
+        answers.issued.push(insist(|| issued_of(name, &ask(&question)?))?);
+    }
+    while !answers.none_missing {
+        let name = ask("Name of a sequence that is missing above, or Enter if none is:")?;
+        answers.none_missing = name.is_empty();
+        if !name.is_empty() {
+            let question = format!("Its greatest issued number, then {KIND}:");
+            answers
+                .issued
+                .push(insist(|| with_kind(recovery, issued_of(&name, &ask(&question)?)?))?);
+        }
+    }
+    if answers.skip.is_none() && !answers.issued.is_empty() {
+        answers.skip = agrees("Are all processes stopped that use these sequences?")?.then_some(0);
+    }
+    Ok(())
+}
+
+/// Asks again after an answer that cannot be read.
+fn insist(ask: impl Fn() -> Result<Issued, Failure>) -> Result<Issued, Failure> {
+    loop {
+        match ask() {
+            Err(Failure::Usage(why)) => note(&why),
+            answer => return answer,
+        }
+    }
+}
+
+fn with_kind(recovery: &Recovery, issued: Issued) -> Result<Issued, Failure> {
+    let Issued { name, kind, .. } = &issued;
+    if kind.is_some() || recovery.found.sequences.binary_search_by(|it| it.name.cmp(name)).is_ok() {
+        return Ok(issued);
+    }
+    Err(Failure::Usage(format!(
+        "the store has no record of '{name}'; after its number, in the same value, add {KIND}"
+    )))
+}
+
+/// Tries the recovery without a write, and names the flags that it lacks.
+fn rehearse(site: &Site, recovery: &Recovery, answers: &Answers) -> Result<Vec<Status>, Failure> {
+    let found = &recovery.found;
+    answers.issued.iter().try_for_each(|it| with_kind(recovery, it.clone()).map(drop))?;
+    let names = Vec::from_iter(found.unanswered(answers).iter().map(|it| it.name.as_str()));
+    if !names.is_empty() {
+        let or = "; or, only if the store has every write, --nothing-was-lost";
+        return Err(Failure::Usage(format!(
+            "nothing has changed; give --issued NAME=N, with the greatest number in your data, for {}{}",
+            names.join(", "),
+            if found.may_be_intact() { or } else { "" }
+        )));
+    }
+    match found.rehearse(answers) {
+        Err(error @ Error::Exhausted { .. }) => Err(Failure::Data(format!(
+            "{error}; stop all processes and add --all-stopped, or add a higher --limit after its number"
+        ))),
+        planned => site.checked(planned),
+    }
+}
+
+fn outcome(sequences: &[Status], answers: &Answers, is_server: bool) -> String {
+    let lines = sequences.iter().map(|it| {
+        let wait = it.free_at.map(|time| format!(" from {time}")).unwrap_or_default();
+        format!("  {} continues at {}{wait} ({})\n", escaped(&it.name), it.next, shape(it))
+    });
+    let more = [
+        (is_server, "  new windows of ids begin after all that the store may have forgotten\n"),
+        (!answers.none_missing, "  new names stay refused, without --none-missing\n"),
+    ];
+    let more = more.into_iter().filter(|it| it.0 && !answers.nothing_was_lost);
+    lines.chain(more.map(|it| it.1.into())).collect()
+}
+
+fn shape(Status { kind, stride, limit, .. }: &Status) -> String {
+    let stride = (*stride != Stride::ALL).then(|| format!(", stride {stride}"));
+    let has_limit = matches!(kind, Kind::Plain | Kind::Ordered) && *limit < MAX_NUMBER;
+    let limit = has_limit.then(|| format!(", limit {limit}"));
+    format!("{}{}", escaped(&kind.to_string()), String::from_iter(stride.into_iter().chain(limit)))
 }

@@ -100,13 +100,12 @@ fn the_remedies_for_a_damaged_folder_work() {
     for file in fs::read_dir(state.path().join("sequences.d")).unwrap() {
         fs::write(file.unwrap().path(), "").unwrap();
     }
-    assert!(sequence(&state, "next orders", 1).contains("`idgen sequence set orders N --state /"));
+    assert!(sequence(&state, "next orders", 1).contains("`idgen store recover --state /"));
     sequence(&state, "resume", 1);
     sequence(&state, "resume --nothing-was-lost", 1);
     sequence(&state, "set orders 50", 0);
     assert_eq!(sequence(&state, "next orders", 0), "50\n");
-    let advice = "`idgen sequence confirm --none-missing --state /";
-    assert!(sequence(&state, "create other", 1).contains(advice));
+    assert!(sequence(&state, "create other", 1).contains("`idgen store recover --state /"));
     sequence(&state, "confirm", 0);
     sequence(&state, "create other", 0);
 }
@@ -145,7 +144,7 @@ fn only_confirm_lets_names_begin_on_an_empty_redis() {
     let url = env::var("IDGEN_TEST_REDIS").unwrap();
     let (state, store) = (tempdir().unwrap(), format!("{url}?idgen=empty_{}", std::process::id()));
     let run = |line, code| on_server(&state, &store, line, code);
-    let advice = format!("`idgen sequence confirm --none-missing --store '{store}'`");
+    let advice = format!("`idgen store recover --store '{store}'`");
     for (line, code) in [
         ("list", 0),
         ("show orders", 1),
@@ -240,7 +239,7 @@ fn after_a_restore_only_the_flags_declare() {
     assert_cmd::Command::new("bash").args(["-ec", &restore]).assert().success();
     for line in ["next orders", "resume"] {
         let error = run(line, 1).1;
-        assert!(error.contains("`idgen sequence set orders N --store "), "{error}");
+        assert!(error.contains("`idgen store recover --store "), "{error}");
         assert!(!error.contains("`idgen sequence resume"), "{error}");
     }
     assert!(run("confirm", 1).1.contains("--none-missing"));

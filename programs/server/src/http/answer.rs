@@ -53,18 +53,11 @@ pub(super) fn raw(refusal: &Refusal, connection: &str) -> Vec<u8> {
 }
 
 /// Names the routes that do the work of the commands in a message. A caller may have no shell.
-fn routes_for(remedies: &[Remedy]) -> String {
-    let routes = remedies.iter().filter_map(|remedy| match remedy {
-        Remedy::Set(_) => Some("set is `PUT /v1/sequences/NAME?next=N`"),
-        Remedy::Resume => Some("resume is `POST /v1/resume?nothing_was_lost=true`"),
-        Remedy::Confirm => Some("confirm is `POST /v1/confirm?none_missing=true`"),
-        _ => None,
-    });
-    let routes: Vec<_> = routes.collect();
-    if routes.is_empty() {
-        String::new()
-    } else {
-        format!("; over HTTP, {}", routes.join(", and "))
+fn routes_for(remedies: &[Remedy]) -> &'static str {
+    match remedies.first() {
+        Some(Remedy::Set(_)) => "; over HTTP, set is `PUT /v1/sequences/NAME?next=N`",
+        Some(Remedy::Recover) => "; or over HTTP, set it with `PUT /v1/sequences/NAME?next=N`",
+        _ => "",
     }
 }
 

@@ -229,7 +229,8 @@ impl Drill {
         self.log(format!("process {number}: {error}"));
         let store = self.store()?;
         match remedy {
-            Remedy::Init => drop(store.init(&realm(space))?),
+            Remedy::Recover if self.chance(2) => drop(store.set_up(&[realm(space)], &[], None)?),
+            Remedy::Recover => self.recover(numbers::Mishap::Loss)?,
             Remedy::Range(None) => set_range(store.records(), self.range)?,
             // Any other command would make the store fit an outdated address.
             _ => {

@@ -1,11 +1,13 @@
 //! The sequences of a drill, one of each kind.
 
 use core::time::Duration;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use idgen_lease::Remedy;
-use idgen_range::{Error, Kind, Options, Period, Sequences};
+use idgen_range::{Error, Kind, Options, Period, Sequence, Sequences};
+use idgen_store::Source;
+use idgen_store::recovery::{Answers, Issued, Recovery, Role};
 
 use super::{Drill, Outcome, ensure};
 
@@ -19,16 +21,16 @@ const MARGIN: Duration = Duration::from_secs(15);
 pub(super) enum Mishap {
     None,
     Restart,
-    /// The operator believes that this loses nothing, and says so if an error offers that.
+    /// The operator believes that this loses nothing, and says so if the command offers that.
     PlannedFailover,
     Loss,
 }
 
 #[derive(Default)]
 pub(super) struct Numbers {
-    issued: BTreeSet<(&'static str, String)>,
-    /// Above every number so far.
-    high: u64,
+    issued: BTreeMap<&'static str, BTreeSet<u64>>,
+    /// Processes that notice no loss, because their buffers never run low.
+    holders: Vec<Sequence>,
     /// Until when the cycle may wait, because of a real loss.
     cycle_waits: Duration,
 }
@@ -56,43 +58,76 @@ impl Drill {
 
     /// Takes a number of each sequence. Only after a mishap may that need a remedy.
     pub(super) fn take_numbers(&mut self, mishap: Mishap) -> Outcome {
-        let now = self.true_time.now();
-        self.numbers.high += 10;
-        if matches!(mishap, Mishap::PlannedFailover | Mishap::Loss) {
-            self.numbers.cycle_waits = now + REUSE_AFTER + MARGIN;
-        }
         for (name, kind) in kinds()? {
             let mut taken = self.sequences()?.take_texts_unbuffered(name, 1);
-            if let Some(error) = taken.as_ref().err().filter(|_| mishap != Mishap::None) {
-                self.follow(&error.ways_out(), &kind, mishap)?;
+            if mishap != Mishap::None
+                && taken.as_ref().is_err_and(|it| it.ways_out() == [Remedy::Recover])
+            {
+                self.set_by_hand(mishap)?;
+                self.recover(mishap)?;
                 taken = self.sequences()?.take_texts_unbuffered(name, 1);
             }
-            if matches!(taken, Err(Error::NoneFree { .. })) && now < self.numbers.cycle_waits {
+            let may_wait = self.true_time.now() < self.numbers.cycle_waits;
+            if matches!(taken, Err(Error::NoneFree { .. })) && may_wait {
                 continue;
             }
-            for text in taken?.iter() {
-                ensure(self.numbers.issued.insert((name, text.clone())), || {
-                    format!("{text} of {name} came twice")
-                })?;
-            }
+            let text: String = taken?.iter().collect();
+            let is_dated = matches!(kind, Kind::Dated { .. });
+            ensure(text.starts_with("INV") == is_dated, || format!("{name} has lost its kind"))?;
+            self.note(name, text.rsplit('-').next().unwrap_or_default().parse()?)?;
         }
-        if mishap != Mishap::None {
-            self.sequences()?.confirm()?;
+        self.numbers.holders.push(self.sequences()?.open("orders")?);
+        self.numbers
+            .holders
+            .clone()
+            .iter()
+            .try_for_each(|it| self.note("orders", it.take(1)?.first))
+    }
+
+    fn note(&mut self, name: &'static str, number: u64) -> Outcome {
+        let is_new = self.numbers.issued.entry(name).or_default().insert(number);
+        ensure(is_new, || format!("{number} of {name} came twice"))
+    }
+
+    /// What the operator finds in the application's data.
+    pub(super) fn answers(&self) -> Outcome<Answers> {
+        let mut answers = Answers::default();
+        answers.none_missing = true;
+        for (name, kind) in kinds()? {
+            let greatest = self.numbers.issued.get(name).and_then(BTreeSet::last);
+            let mut issued = Issued::new(name, greatest.copied().unwrap_or(0));
+            issued.kind = Some(kind);
+            answers.issued.push(issued);
+        }
+        Ok(answers)
+    }
+
+    /// Sometimes the operator first tries `sequence set`, without the flags of the kind.
+    fn set_by_hand(&mut self, mishap: Mishap) -> Outcome {
+        let Issued { name, greatest, .. } =
+            self.answers()?.issued.remove(usize::from(mishap == Mishap::Loss));
+        if self.chance(3) {
+            let result = self.sequences()?.set_next(&name, greatest + 2);
+            self.log(format!("sets {name}: {result:?}"));
         }
         Ok(())
     }
 
-    fn follow(&mut self, ways: &[Remedy], kind: &Kind, mishap: Mishap) -> Outcome {
-        self.log(format!("a sequence advises {ways:?}"));
-        let resumes = ways.contains(&Remedy::Resume) && mishap != Mishap::Loss;
-        if let Some(Remedy::Set(name)) = ways.first().filter(|_| !resumes || self.chance(2)) {
-            // The operator pastes the command, and thinks of the kind's flags only afterwards.
-            self.sequences()?.set_next(name, self.numbers.high)?;
-            self.sequences()?.set_next_with(name, kind, self.numbers.high)?;
+    /// Runs a recovery that may be killed, and then runs it again.
+    pub(super) fn recover(&mut self, mishap: Mishap) -> Outcome {
+        let examine = |store| Recovery::examine(&Source::Server(store), Role::Same);
+        let mut answers = self.answers()?;
+        if mishap != Mishap::Loss && examine(self.store()?)?.found.may_be_intact() {
+            (answers.issued, answers.nothing_was_lost) = (Vec::new(), true);
+        } else {
+            ensure(mishap != Mishap::Restart, || "a restart counts as a loss".into())?;
+            self.numbers.cycle_waits = self.true_time.now() + REUSE_AFTER + MARGIN;
         }
-        if resumes {
-            self.sequences()?.declare_nothing_lost()?;
-        }
-        Ok(())
+        let network = self.network();
+        network.faults().crash_in = Some(self.random.below(100));
+        let first =
+            examine(self.connect_over(&network, &self.address)?).and_then(|it| it.run(&answers));
+        self.log(format!("recovers: {:?}", first.map(drop)));
+        Ok(examine(self.store()?)?.run(&answers).map(drop)?)
     }
 }

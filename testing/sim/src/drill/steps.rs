@@ -8,6 +8,7 @@ use idgen_lease::fleet::{Door, Nodes, Reserve, set_range};
 use idgen_lease::{Remedy, Store, Wanted};
 use idgen_store::Source;
 use idgen_store::check::Level;
+use idgen_store::recovery::{Recovery, Role};
 
 use super::numbers::Mishap;
 use super::{Drill, Outcome, STEP, ensure, host, realm};
@@ -43,14 +44,12 @@ impl Drill {
             self.range = Nodes::Range(0, 11);
             address += &self.range.option();
         }
-        if self.chance(3) {
-            address += &format!("&{}", Reserve::new(OUTAGE)?);
-        }
+        let reserve = Some(Reserve::new(OUTAGE)?).filter(|_| self.chance(3));
         if self.chance(4) {
             (self.window, address) = (LONG, address + "&window=30s");
         }
         let store = self.connect(&address)?;
-        (0..2).try_for_each(|space| store.init(&realm(space)).map(drop))?;
+        store.set_up(&[realm(0)], &[realm(1)], reserve)?;
         self.address = store.address_to_deploy()?;
         self.older.clone_from(&self.address);
         self.create_sequences()?;
@@ -64,6 +63,9 @@ impl Drill {
         let mishap = step(self)?;
         self.settle()?;
         self.take_numbers(mishap)?;
+        if mishap != Mishap::None {
+            self.settle()?;
+        }
         let layout = |number: usize| self.apps[number].ids().map(|ids| ids.scheme().layout);
         ensure((layout(0), layout(1)) == (layout(2), layout(3)), || {
             "a retired layout is in use".into()
@@ -104,11 +106,13 @@ impl Drill {
         Ok(Mishap::None)
     }
 
-    /// A deployment runs `store init` with the fleet's options, on another host.
+    /// A deployment runs `store setup` with the fleet's options, on another host.
     fn mistype(&mut self) -> Outcome<Mishap> {
         let wrong = self.new_store();
         let store = self.connect(&self.address.replace(host(&self.address), &wrong))?;
-        ensure(store.init(&realm(0)).is_err(), || "the fleet has a second store".into())?;
+        ensure(store.set_up(&[], &[], None).is_err() && store.init(&realm(0)).is_err(), || {
+            "the fleet has a second store".into()
+        })?;
         Ok(Mishap::None)
     }
 
@@ -127,7 +131,9 @@ impl Drill {
         };
         let remedy = take(&copy)?.err().and_then(|error| error.way_out());
         ensure(remedy == Some(Remedy::NewFleet), || "a copy grants the fleet's node ids".into())?;
-        take(&self.connect(&copy)?.found_new_fleet()?)??;
+        Recovery::examine(&Source::Server(self.connect(&copy)?), Role::NewFleet)?
+            .run(&self.answers()?)?;
+        take(&self.connect(&copy)?.address_to_deploy()?)??;
         ensure(take(&copy)?.is_err(), || "staging has the fleet's identity".into())?;
         Ok(Mishap::None)
     }

@@ -23,6 +23,7 @@ const OUT_OF_USE: Duration = Duration::from_secs(7 * 86_400);
 /// `is_built_in` says whether a name is that of a built-in scheme. These pairs get no warning:
 ///
 /// - The user named one of the namespaces, or they belong to two schemes of the user's own.
+/// - One has never granted a node id.
 /// - Both are built-in schemes, and their epochs or ticks differ.
 /// - Their ids have the same layout and time, and one has been out of use for a week.
 ///
@@ -83,7 +84,9 @@ impl Space {
     fn new(name: Name, contents: Contents, is_built_in: &dyn Fn(&str) -> bool) -> Option<Self> {
         let scheme = scheme_in(&contents.realm);
         let is_plain = name.as_str() == scheme;
-        if !is_plain && Some(name) != namespace_by_layout(&contents.realm) {
+        if contents.nodes.is_empty()
+            || !is_plain && Some(name) != namespace_by_layout(&contents.realm)
+        {
             return None;
         }
         let is_ours = is_built_in(scheme) || (!is_plain && scheme == "custom");
@@ -113,7 +116,7 @@ impl Space {
     fn is_in_use(&self) -> bool {
         let Contents { nodes, now, .. } = &self.contents;
         let mut records = nodes.iter().map(|node| node.record);
-        nodes.is_empty() || records.any(|it| it.stamp != 0 || after(it.written, OUT_OF_USE) > *now)
+        records.any(|it| it.stamp != 0 || after(it.written, OUT_OF_USE) > *now)
     }
 
     /// Bounds on the ids that the namespace has yet to issue.

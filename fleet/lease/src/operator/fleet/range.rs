@@ -57,21 +57,24 @@ fn effects_of(
     store: &dyn Records,
     granted: impl Fn(&Contents) -> Result<RangeInclusive<u64>, String>,
 ) -> Result<Vec<Effect>, StoreError> {
-    let mut effects = Vec::new();
+    let (mut effects, mut unused) = (Vec::new(), Vec::new());
     for namespace in store.namespaces()?.into_iter().filter(|&it| !Reserve::is_namespace(it)) {
         let Some(contents) = store.contents(namespace)? else { continue };
         let range = granted(&contents);
         let is_inside = |node: &Node| {
             range.as_ref().is_ok_and(|it| it.contains(&node.first) && it.contains(&node.last()))
         };
+        let list =
+            if range.is_err() && contents.nodes.is_empty() { &mut unused } else { &mut effects };
         let mut outside = contents.nodes;
         outside.retain(|node| node.record.stamp != 0);
         let holders = outside.len();
         outside.retain(|node| !is_inside(node));
         let settles_in = contents.reach;
-        effects.push(Effect { namespace, refusal: range.err(), holders, outside, settles_in });
+        list.push(Effect { namespace, refusal: range.err(), holders, outside, settles_in });
     }
-    Ok(effects)
+    // A setup prepares many namespaces that stay unused. They matter only if no other remains.
+    Ok(if effects.is_empty() { unused } else { effects })
 }
 
 /// Makes a store grant only these node ids, in all its namespaces. After a failure, call it again.

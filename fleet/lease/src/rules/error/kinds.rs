@@ -21,7 +21,8 @@ fn key(place: &str, why: &str) -> u64 {
 
 impl Remedy {
     /// A [`StoreError::Fleet`] with this remedy.
-    pub(crate) fn error(self, place: &str, why: impl Into<String>) -> StoreError {
+    #[doc(hidden)]
+    pub fn error(self, place: &str, why: impl Into<String>) -> StoreError {
         let (why, [latest, older]) = (why.into(), &mut *lock(REMEDIES.here()));
         if latest.len() == KEPT {
             *older = core::mem::take(latest);

@@ -167,7 +167,7 @@ impl Client {
     }
 
     /// Fails on a copy of the store for which the address was printed.
-    fn check_is_no_copy(&self) -> Result<(), StoreError> {
+    pub(crate) fn check_is_no_copy(&self) -> Result<(), StoreError> {
         if !is_elsewhere(self) || !self.server().is_copy()? {
             return Ok(());
         }
@@ -188,7 +188,11 @@ impl Client {
         if fleet.restored(known) == fleet {
             return Ok(fleet);
         }
-        self.namespaces.record_loss_in(&read)?;
+        // Terms that came back from an address lack only their times. That loss is recorded, and the
+        // operator may have set the sequences since.
+        if fleet.set_at != 0 || FleetTerms::from(&fleet) != known.into() {
+            self.namespaces.record_loss_in(&read)?;
+        }
         // Without the record, such a namespace may have granted node ids of the reserve.
         let settled = read.iter().filter_map(|(_, Timed { reading, .. })| {
             let usual = reading.namespace.as_ref().filter(|it| it.format == PLAIN)?;

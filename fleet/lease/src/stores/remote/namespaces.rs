@@ -81,13 +81,13 @@ impl Namespaces {
     /// Records a loss in these namespaces, and in everything else that the server keeps.
     pub(crate) fn record_loss_in(&self, all: &[(Name, Timed)]) -> Result<(), StoreError> {
         self.0.record_loss()?;
-        for (name, read) in all {
-            if let Some(Namespace { format, realm, margins, .. }) = &read.reading.namespace {
-                // If the write is refused, another client has just begun a new incarnation.
-                self.record_loss(*name, read, (*format, realm, *margins), UnixTime::EPOCH)?;
-            }
-        }
-        Ok(())
+        all.iter().try_for_each(|(name, read)| self.record_loss_of(*name, read))
+    }
+
+    /// If the write is refused, another client has just begun a new incarnation.
+    pub(crate) fn record_loss_of(&self, name: Name, read: &Timed) -> Result<(), StoreError> {
+        let Some(it) = &read.reading.namespace else { return Ok(()) };
+        self.record_loss(name, read, (it.format, &it.realm, it.margins), UnixTime::EPOCH).map(drop)
     }
 
     /// Gives a namespace this format and a new token, so that the next write of each holder fails.

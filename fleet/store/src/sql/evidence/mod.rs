@@ -26,6 +26,14 @@ pub(super) const RESTORE_NOTE: &str = "server.restore";
 /// The fact that holds the token itself.
 pub(super) const TOKEN: &str = "token";
 
+/// A column of the token's table on MySQL. The server prints a `float` with six digits, so a dump
+/// rounds its value. `OPTIMIZE`, a restart and `chown` keep it.
+pub(super) const CANARY_COLUMN: &str = "canary float NOT NULL DEFAULT 16777215";
+pub(super) const CANARY: i64 = 16_777_215;
+
+/// The fact that is `t` if commits wait for a standby.
+pub(super) const SYNCHRONOUS: &str = "synchronous";
+
 /// An event that may have lost writes, with its description.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mishap {

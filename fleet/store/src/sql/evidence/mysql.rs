@@ -5,14 +5,15 @@
 //! | `uuid` | another server, also one with the same `server_id` (MySQL) |
 //! | `id` | a failover, because a replica needs its own `server_id` |
 //! | `started` | a restart, and so with any restore of the data folder |
-//! | `created` | a restored dump, which creates the token's table again |
+//! | `canary` | a restored dump, which rounds it |
+//! | `created` | any new copy of the token's table, also `OPTIMIZE`, and `chown` on MariaDB |
 //! | `replays` | a replayed binary log, which keeps the time of creation (MySQL) |
 
 use core::time::Duration;
 
 use sqlx::MySql;
 
-use super::{Evidence, Mishap, Probe, Purpose, TOKEN, Testimony};
+use super::{CANARY, Evidence, Mishap, Probe, Purpose, TOKEN, Testimony};
 use crate::sql::MYSQL_NOW;
 
 impl Testimony for MySql {
@@ -41,6 +42,11 @@ impl Testimony for MySql {
             // also grow by 1 after 2^24 calls, so a change proves nothing.
             Probe::new("start", Guard, "UUID_SHORT() >> 24"),
             Probe::new("created", Both, of_table("UNIX_TIMESTAMP(create_time)")),
+            Probe::new(
+                "canary",
+                Record,
+                format!("(SELECT CAST(canary AS SIGNED) FROM {prefix}_server)"),
+            ),
             Probe::new("engine", Record, of_table("engine")),
             Probe::new("written", Context, of_table("UNIX_TIMESTAMP(update_time)")),
             Probe::new("now", Context, MYSQL_NOW),
@@ -67,6 +73,7 @@ impl Testimony for MySql {
         // saving time ends, sessions in different time zones convert it differently.
         let is_new_table =
             both("created").is_some_and(|(a, b)| ![0, 3_600].contains(&(a - b).abs()));
+        let was_dumped = both("canary").filter(|it| it.0 == CANARY).map(|it| it.1 != CANARY);
         let was_loaded = match live.get("engine") {
             // OPTIMIZE and ALTER also create the table again, but InnoDB counts neither as a write.
             Some("InnoDB") => live.number("written") >= live.number("created"),
@@ -76,7 +83,10 @@ impl Testimony for MySql {
         // gets the token in the same ways as a restore does, but has another `server_id`.
         let has_arrived = match [recorded, live].map(|side| side.get("engine")) {
             [Some("MEMORY"), Some("MEMORY")] => live.get(TOKEN).is_some(),
-            [_, Some("InnoDB")] => is_new_table || live.number("written") >= live.number("started"),
+            [_, Some("InnoDB")] => {
+                was_dumped.unwrap_or(is_new_table)
+                    || live.number("written") >= live.number("started")
+            }
             _ => false,
         };
         let is_same_id = both("id").is_some_and(|(recorded, live)| recorded == live);
@@ -86,7 +96,7 @@ impl Testimony for MySql {
             Some(Mishap::Restart("another server has taken over"))
         } else if recorded.differs(live, "started") {
             Some(Mishap::Restart("the server was restarted or replaced"))
-        } else if is_new_table && was_loaded {
+        } else if was_dumped == Some(true) || is_new_table && was_loaded {
             Some(Mishap::Restore("the tables were restored or copied"))
         } else if both("replays").is_some_and(|(recorded, live)| live > recorded) {
             Some(Mishap::Restore("a binary log was replayed"))

@@ -9,7 +9,7 @@
 
 use sqlx::Postgres;
 
-use super::{Evidence, Mishap, NOTE, Probe, Purpose, Testimony};
+use super::{Evidence, Mishap, NOTE, Probe, Purpose, SYNCHRONOUS, Testimony};
 
 /// The time of the last crash recovery, or `none` if it is unknown.
 ///
@@ -35,7 +35,7 @@ impl Testimony for Postgres {
         Some(("row", "txid_current() % 4294967296"));
 
     fn probes(prefix: &str, _product: &str) -> Vec<Probe> {
-        use Purpose::{Both, Record};
+        use Purpose::{Both, Guard, Record};
         let oid = |table| format!("CAST(to_regclass('{prefix}_{table}') AS oid)");
         let logged = format!("relpersistence = 'p' FROM pg_class WHERE oid = {}", oid("server"));
         let row = format!("(SELECT xmin FROM {prefix}_namespaces WHERE namespace = '{NOTE}')");
@@ -51,6 +51,7 @@ impl Testimony for Postgres {
             Probe::new("timeline", Both, TIMELINE),
             Probe::new("recovery", Both, RECOVERY),
             Probe::new("logged", Both, format!("(SELECT {logged})")),
+            Probe::new(SYNCHRONOUS, Guard, "current_setting('synchronous_standby_names') <> ''"),
             Probe::new("major", Record, major),
         ]
     }

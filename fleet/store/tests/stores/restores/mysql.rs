@@ -35,6 +35,28 @@ fn every_loss_is_noticed(mut server: MySql) {
     for engine in ["MEMORY", "InnoDB"] {
         a_restart_is_told_from_a_restore(&mut server, engine);
     }
+    the_canary_tells_a_dump_from_maintenance(&mut server);
+}
+
+fn the_canary_tells_a_dump_from_maintenance(server: &mut MySql) {
+    let old = Shop::open(&server.database("old", "InnoDB"));
+    let advice = old.store().check().into_iter().find(|it| it.fact.contains("lacks the column"));
+    let advice = advice.unwrap().remedy.unwrap();
+    old.continues_after(&advice, || {
+        server.run(&format!("USE old; {}", advice.split('`').nth(1).unwrap()))
+    });
+
+    let shop = Shop::open(&format!("{}?durable=true", server.empty_database("canary")));
+    let optimize = "OPTIMIZE TABLE canary.idgen_server";
+    shop.continues_after(optimize, || server.run(optimize));
+    for what in ["a dump whose time of writing is forgotten", "a second one"] {
+        server.restore("canary");
+        server.run(optimize);
+        shop.has_noticed(what, Loss::Restored);
+    }
+    shell(&format!("cd {}/data; chown -R --reference=. canary", server.folder.path().display()));
+    server.restart(&[]);
+    shop.next().expect("chown is no restore");
 }
 
 /// With `durable=true`, sequences go on after a restart. They must not after a restore.

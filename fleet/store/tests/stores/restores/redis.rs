@@ -73,7 +73,7 @@ fn a_primary_of_redis_that_was_a_replica_meanwhile_has_lost_writes() {
             true => _ = redis.ask(&["CONFIG", "RESETSTAT"]),
             false => wait_for(&redis, "second_repl_offset", "-1"),
         }
-        assert_eq!(shop.loss(), Some(Loss::Failover));
+        assert_eq!(shop.loss(), Some(Loss::NewIncarnation));
         assert!(now() + 10_000 < take(&shop.store(), Wanted::This(node(7))).begins());
     }
 }

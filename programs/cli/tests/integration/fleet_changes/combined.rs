@@ -72,7 +72,7 @@ fn init_with_a_mistyped_place_begins_no_second_fleet() {
     let wrong = machine.init(&machine.sqlite("shop")).replace("/shop", "/shpo");
     machine.refuses(&format!("store init --store {wrong}"), "printed for another place");
     machine.refuses(&format!("store range 0-9 --store {wrong}"), "printed for another place");
-    let moved = deployed(&machine.ok(&format!("store recover --moved-here --store {wrong}")));
+    let moved = deployed(&machine.ok(&format!("store recover --moved-here --yes --store {wrong}")));
     assert_eq!(machine.init(&moved), moved);
 }
 
@@ -211,8 +211,8 @@ fn staging_from_a_dump_gets_an_identity_of_its_own() {
     let machine = Machine::new();
     let (copy, production) = dumped(&machine, "staging");
     machine.refuses(&format!("generate --store {copy}"), "store recover --new-fleet");
-    machine.refuses(&format!("store recover --new-fleet --store {production}"), "is no copy");
-    let staging = deployed(&machine.ok(&format!("store recover --new-fleet --store {copy}")));
+    machine.refuses(&format!("store recover --new-fleet --yes --store {production}"), "is no copy");
+    let staging = deployed(&machine.ok(&format!("store recover --new-fleet --yes --store {copy}")));
     machine.ok(&format!("generate --store {staging}"));
     machine.refuses(&format!("generate --store {copy}"), "belongs to the fleet");
 }
@@ -244,7 +244,11 @@ fn after_a_failover_no_advice_says_that_nothing_was_lost() {
     machine.ok(&format!("{sequence} next orders -n 10"));
     redis.fail_over(replica);
     let error = machine.run(&format!("{sequence} next orders")).unwrap_err();
-    assert!(error.contains("sequence set") && !error.contains("resume"), "{error}");
+    assert!(error.split(' ').count() <= 40 && !error.contains("nothing-was-lost"), "{error}");
+    let recover = sequence.replace("sequence", "store recover --yes");
+    let error = machine.run(&recover).unwrap_err();
+    assert!(error.contains("--issued") && !error.contains("nothing-was-lost"), "{error}");
+    machine.refuses(&format!("{recover} --nothing-was-lost"), "has lost writes");
 }
 
 #[test]
@@ -257,14 +261,15 @@ fn resume_takes_back_the_wait_of_a_cycle_that_was_set() {
     redis.restart();
     machine.ok(&format!("{sequence} set orders 1"));
     let replica = Replica::start(&mut machine.serve(&format!("--store {}", redis.address())));
+    let next = || replica.page("/v1/sequences/orders/next");
     wait_until("health shows the wait", || {
-        replica.numbers().is_none()
+        next().is_none()
             && replica.page("/health").is_none()
             && replica.page("/health/ready").is_some_and(|it| it.contains("no free number"))
     });
     machine.ok(&format!("{sequence} resume --nothing-was-lost"));
     assert_eq!(machine.ok(&format!("{sequence} next orders")), "4\n");
-    wait_until("the replica has numbers", || replica.numbers().is_some());
+    wait_until("the replica has numbers", || next().is_some());
     machine.refuses(&format!("{sequence} next orders -n 999"), "too few free numbers");
 }
 

@@ -78,7 +78,7 @@ fn init_with_a_fleet_restores_the_identity_and_keeps_the_wait() {
     let store = machine.init(&format!("{}?durable=true", redis.address()));
     redis.restart();
     let lost_at = now();
-    machine.refuses(&format!("generate --store {store}"), "run `idgen store init --store");
+    machine.refuses(&format!("generate --store {store}"), "run `idgen store recover --store");
     assert_eq!(redis.send("DBSIZE"), "0", "the refused process has written something");
     assert_eq!(machine.init(&store), store);
     machine.refuses(&format!("sequence create orders --store {store}"), "may have lost");

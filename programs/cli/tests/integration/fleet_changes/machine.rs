@@ -43,9 +43,12 @@ impl Machine {
         format!("sqlite:{}?mode=rwc", self.path(name).display())
     }
 
+    /// A `·` stands for a space within an argument.
     pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = Command::new(&self.program);
-        command.env("IDGEN_STATE", self.folder()).args(line.split(' '));
+        command
+            .env("IDGEN_STATE", self.folder())
+            .args(line.split(' ').map(|it| it.replace('·', " ")));
         for variable in ["IDGEN_STORE", "IDGEN_NEXT_STORE", "IDGEN_TOKEN", "COLUMNS"] {
             command.env_remove(variable);
         }
@@ -91,6 +94,13 @@ impl Machine {
     pub(crate) fn init(&self, store: &str) -> String {
         let done: Value = self.ok(&format!("store init --json --store {store}")).parse().unwrap();
         done["address"].as_str().unwrap().into()
+    }
+
+    /// Runs `idgen store setup`, and returns the address in its one line.
+    #[track_caller]
+    pub(crate) fn setup(&self, arguments: &str) -> String {
+        let line = self.ok(&format!("store setup {arguments}"));
+        line.strip_prefix("IDGEN_STORE='").unwrap().strip_suffix("'\n").unwrap().into()
     }
 
     /// Starts an `idgen generate` that makes ids for as long as the test reads them.

@@ -10,10 +10,12 @@ mod losses;
 mod machine;
 mod moves;
 mod ranges;
+mod recovery;
 mod released;
 mod reserves;
 #[cfg(feature = "migrate")]
 mod scripts;
 mod servers;
+mod setup;
 mod stalls;
 mod votes;

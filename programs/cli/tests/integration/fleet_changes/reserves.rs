@@ -13,7 +13,7 @@ fn an_address_must_name_the_reserve_of_its_store() {
     let machine = Machine::new();
     let bare = machine.sqlite("store");
     let store = machine.init(&format!("{bare}&outage=1h&window=3s"));
-    assert!(store.ends_with("&outage=1h&window=3s"), "{store}");
+    assert!(store.contains("&outage=1h&window=3s"), "{store}");
     assert!(node_of(parsed(&machine.ok(&format!("generate --store {store}")))[0]) < 512);
     for (line, advice) in [
         (format!("generate --store {bare}"), "add outage=1h to the address"),
@@ -36,8 +36,8 @@ fn an_address_must_name_the_reserve_of_its_store() {
 fn an_emptied_store_does_not_report_the_end_of_its_reserve() {
     let machine = Machine::new();
     let store = format!("--store {}&outage=1h&window=1s", machine.sqlite("emptied"));
-    machine.refuses(&format!("store reserve off {store}"), "start a process with this address");
-    machine.ok(&format!("generate {store}"));
+    machine.refuses(&format!("store reserve off {store}"), "idgen store recover");
+    machine.ok(&format!("store recover --yes {store}"));
     assert!(machine.ok(&format!("store reserve off {store}")).contains("only after that time"));
     assert!(machine.ok(&format!("store check {store}")).contains("its windows last until"));
 }

@@ -1,10 +1,11 @@
-//! The servers of the tests: the shared ones of `scripts/test`, and a Redis that a test can restart.
+//! The servers of the tests: the shared ones of `scripts/test`, and some that a test can restart.
 
-use std::env;
 use std::net::{TcpStream, UdpSocket};
+use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::{env, fs};
 
 use tempfile::{TempDir, tempdir};
 
@@ -30,7 +31,8 @@ pub(crate) fn every_shared() -> [String; 5] {
 /// A Redis without persistence.
 pub(crate) struct Redis {
     process: Option<Process>,
-    port: u16,
+    pub(crate) port: u16,
+    is_sentinel: bool,
     folder: TempDir,
     /// A UDP socket on the same port number. It keeps other tests from choosing the port.
     _claim: UdpSocket,
@@ -38,11 +40,15 @@ pub(crate) struct Redis {
 
 impl Redis {
     pub(crate) fn start() -> Self {
-        // These ports lie below those that the kernel gives to clients.
-        let is_free = |port: &u16| TcpStream::connect(("127.0.0.1", *port)).is_err();
-        let claim = |port| Some((port, UdpSocket::bind(("127.0.0.1", port)).ok()?));
-        let (port, claim) = (9_000..10_000).filter(is_free).find_map(claim).unwrap();
-        let mut redis = Self { process: None, port, folder: tempdir().unwrap(), _claim: claim };
+        Self::with("")
+    }
+
+    /// `settings` are the lines of its configuration file.
+    pub(crate) fn with(settings: &str) -> Self {
+        let (port, claim) = claim_port();
+        let (folder, is_sentinel) = (tempdir().unwrap(), settings.starts_with("sentinel"));
+        fs::write(folder.path().join("conf"), settings).unwrap();
+        let mut redis = Self { process: None, port, folder, is_sentinel, _claim: claim };
         redis.restart();
         redis
     }
@@ -80,7 +86,8 @@ impl Redis {
         self.kill();
         // Debian's redis-tools has the server's binary under this name.
         let mut command = Command::new("redis-check-rdb");
-        command.arg0("redis-server").current_dir(&self.folder).stdout(Stdio::null());
+        command.arg0(if self.is_sentinel { "redis-sentinel" } else { "redis-server" });
+        command.arg("./conf").current_dir(&self.folder).stdout(Stdio::null());
         command.args(["--bind", "127.0.0.1", "--save", "", "--port", &self.port.to_string()]);
         self.process = Some(Process(command.spawn().unwrap()));
         wait_until("Redis listens", || TcpStream::connect(("127.0.0.1", self.port)).is_ok());
@@ -91,5 +98,58 @@ impl Redis {
         let mut command = Command::new("redis-cli");
         command.args(["-p", &self.port.to_string()]).args(line.split(' '));
         String::from_utf8(command.output().unwrap().stdout).unwrap().trim().into()
+    }
+}
+
+/// These ports lie below those that the kernel gives to clients.
+fn claim_port() -> (u16, UdpSocket) {
+    let is_free = |port: &u16| TcpStream::connect(("127.0.0.1", *port)).is_err();
+    let claim = |port| Some((port, UdpSocket::bind(("127.0.0.1", port)).ok()?));
+    (9_000..10_000).filter(is_free).find_map(claim).unwrap()
+}
+
+/// A PostgreSQL with its default settings.
+pub(crate) struct Postgres {
+    port: (u16, UdpSocket),
+    folder: TempDir,
+}
+
+impl Postgres {
+    pub(crate) fn start() -> Self {
+        let postgres = Self { port: claim_port(), folder: tempdir().unwrap() };
+        fs::set_permissions(&postgres.folder, PermissionsExt::from_mode(0o777)).unwrap();
+        postgres.run("initdb -U postgres -A trust --no-sync; start");
+        postgres
+    }
+
+    pub(crate) fn address(&self) -> String {
+        format!("postgres://postgres@127.0.0.1:{}/postgres", self.port.0)
+    }
+
+    /// Runs a script as the server's user. It has the commands `start`, `stop` and `crash`.
+    #[track_caller]
+    pub(crate) fn run(&self, script: &str) {
+        let output = self.shell(script).output().unwrap();
+        assert!(output.status.success(), "{script}: {output:?}");
+    }
+
+    fn shell(&self, script: &str) -> Command {
+        let mut shell = Command::new("bash");
+        shell.current_dir(&self.folder).arg("-ec").arg(format!(
+            "export PGDATA=data PGHOST=127.0.0.1 PGPORT={} PGUSER=postgres
+             start() {{ pg_ctl start -l log -o '-h 127.0.0.1 -c unix_socket_directories='; }}
+             stop() {{ pg_ctl stop; }}; crash() {{ pg_ctl stop -m immediate; }}; {script}",
+            self.port.0
+        ));
+        if rustix::process::geteuid().is_root() {
+            shell.uid(65_534).gid(65_534);
+        }
+        shell
+    }
+}
+
+impl Drop for Postgres {
+    fn drop(&mut self) {
+        let _ = self.shell("crash").output();
     }
 }

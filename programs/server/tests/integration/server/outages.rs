@@ -67,9 +67,7 @@ fn an_operator_confirms_over_http_that_no_sequence_is_missing() {
     );
     let post = |path: &str| server.request(&format!("POST {path}"), "", "");
     assert_eq!(server.request("PUT /v1/sequences/a?next=5000000", "", "").status, 200);
-    for route in ["`PUT /v1/sequences/NAME?next=N`", "`POST /v1/confirm?none_missing=true`"] {
-        post("/v1/sequences/b/numbers").assert_refused(409, route);
-    }
+    post("/v1/sequences/b/numbers").assert_refused(409, "`PUT /v1/sequences/NAME?next=N`");
     post("/v1/confirm").assert_refused(400, "none_missing=true");
     for line in ["POST /v1/confirm?none_missing=true", "POST /v1/resume"] {
         let narrow = server.request(line, "authorization: Bearer shop-secret\r\n", "");

@@ -39,13 +39,13 @@ fn a_server_that_ends_after_a_restore_records_the_loss() {
     server.restart(Signal::TERM);
 
     let take = |headers| server.request("GET /v1/sequences/orders/numbers", headers, "");
-    take("").assert_refused(409, "`idgen sequence set orders N --state DIR`");
-    take(OPERATOR).assert_refused(409, "`idgen sequence set orders N --state /");
+    take("").assert_refused(409, "`idgen store recover --state DIR`");
+    take(OPERATOR).assert_refused(409, "`idgen store recover --state /");
     let shown = server.get("/v1/sequences/orders").json();
     assert!(shown["next"] == "0" && shown["stale_next"].is_string(), "{shown}");
     assert!(Peer::connect(&server.redis).command("GET orders").contains("stopped"));
     let set = server.request("PUT /v1/sequences/orders?next=500", OPERATOR, "");
-    set.assert_refused(409, "cannot tell which numbers are safe");
+    set.assert_refused(409, "find the greatest issued number");
 }
 
 #[test]

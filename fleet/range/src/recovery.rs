@@ -1,0 +1,252 @@
+//! Lets all sequences of a store go on after a loss, from what the operator knows.
+//!
+//! ```
+//! use idgen_range::recovery::{Answers, Issued, Recovery};
+//! use idgen_range::{FileSequences, Options, Sequences};
+//!
+//! # let folder = tempfile::tempdir()?;
+//! let store = std::sync::Arc::new(FileSequences::new(&folder));
+//! Sequences::new(store.clone(), Options::new()).create("orders", 1)?;
+//!
+//! let mut answers = Answers::default();
+//! answers.issued.push(Issued::new("orders", 500));
+//! answers.skip = Some(0); // all processes are stopped
+//! assert_eq!(Recovery::examine(store, false)?.run(&answers)?[0].next, 501);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! **Invariant:** each write only moves one sequence forwards, and the store's own record comes
+//! last. So an interrupted recovery can run again with the same answers.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use crate::error::{Error, Loss};
+use crate::kind::Kind;
+use crate::ledger::Ledger;
+use crate::moving::{stop_all, survey};
+use crate::name::{check_name, key};
+use crate::options::Options;
+use crate::pace::GROWTH;
+use crate::record::STORE_KEY;
+use crate::rehearsal::Rehearsal;
+use crate::sequences::Sequences;
+use crate::status::Status;
+use crate::store::SequenceStore;
+use crate::stride::Stride;
+
+/// How many ranges may lie above the greatest issued number: two for each of 1,000 processes.
+const RANGES: u64 = 2_000;
+
+/// A process that notices the loss only now can stop a sequence that was just set.
+const ROUNDS: usize = 3;
+
+/// What a store shows of a loss.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Recovery {
+    /// The sequences that the store has, sorted by name.
+    pub sequences: Vec<Status>,
+    /// The strongest sign of a loss. Without one, every sequence is in doubt: a restore can leave no
+    /// trace.
+    pub loss: Option<Loss>,
+    /// Whether the server took over as a replica of Redis. Even a planned failover loses writes.
+    pub was_replica: bool,
+    store: Arc<dyn SequenceStore>,
+    is_emptied: bool,
+}
+
+/// What the operator knows.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Answers {
+    /// One answer for each sequence that is [in doubt](Recovery::unanswered) or missing.
+    pub issued: Vec<Issued>,
+    /// How many numbers running processes may hold above the issued ones. The default covers 1,000
+    /// processes with the default [sizes](Options::sizes) of ranges.
+    pub skip: Option<u64>,
+    /// The store has every write, so that sequences continue at their stored numbers.
+    pub nothing_was_lost: bool,
+    /// No other sequence is missing. Until that is declared, no sequence is created on first use.
+    pub none_missing: bool,
+}
+
+/// The operator's answer about one sequence.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Issued {
+    /// The sequence.
+    pub name: String,
+    /// The greatest number that was issued, or 0. For a dated sequence, it is the count of the
+    /// present period. A cycle takes any number, and then lets its whole wait pass.
+    pub greatest: u64,
+    /// The kind. It is required if the store has lost the record.
+    pub kind: Option<Kind>,
+    /// The stride, if the store has lost it.
+    pub stride: Option<Stride>,
+    /// The limit, if the store has lost it.
+    pub limit: Option<u64>,
+}
+
+impl Issued {
+    /// An answer about a sequence whose record the store still has.
+    #[must_use]
+    pub fn new(name: &str, greatest: u64) -> Self {
+        Self { name: name.into(), greatest, kind: None, stride: None, limit: None }
+    }
+}
+
+impl Recovery {
+    /// Reads the store, and writes nothing. `is_emptied` says that other records prove a loss, which
+    /// the caller records before it calls [`run`](Self::run).
+    ///
+    /// # Errors
+    /// If the store is unavailable, or its sequences have moved.
+    pub fn examine(store: Arc<dyn SequenceStore>, is_emptied: bool) -> Result<Self, Error> {
+        let view = view(&store, is_emptied)?;
+        let (own, sequences) = (survey(&*view)?, list(&view)?);
+        if own.is_sealed {
+            return Err(Error::Moved);
+        }
+        let blank = (own.is_blank && store.may_come_back_empty()).then_some(Loss::Forgotten);
+        let losses = sequences.iter().filter_map(loss_of).chain(own.loss).chain(blank);
+        let loss = losses.min_by_key(|loss| (loss.is_unproven(), loss.is_suspected()));
+        let was_replica = loss.is_some() && view.read(STORE_KEY)?.was_replica;
+        Ok(Self { sequences, loss, was_replica, store, is_emptied })
+    }
+
+    /// Whether an operator may declare that [nothing was lost](Answers::nothing_was_lost).
+    #[must_use]
+    pub fn may_be_intact(&self) -> bool {
+        !self.was_replica && self.loss.is_none_or(Loss::is_unproven)
+    }
+
+    /// The sequences that need an answer, and have none. A damaged record shows its key as its name.
+    #[must_use]
+    pub fn unanswered(&self, answers: &Answers) -> Vec<&Status> {
+        self.in_doubt(answers).filter(|status| status.kind.as_cycle().is_none()).collect()
+    }
+
+    /// Returns what [`run`](Self::run) would, and writes nothing.
+    ///
+    /// # Errors
+    /// If an answer is missing or cannot be true, or the store is unavailable.
+    pub fn rehearse(&self, answers: &Answers) -> Result<Vec<Status>, Error> {
+        let why = if answers.nothing_was_lost && !self.may_be_intact() {
+            "the store shows that it has lost writes; give the greatest issued numbers".into()
+        } else if let Some(Status { name, .. }) = self.unanswered(answers).first() {
+            format!("the sequence '{name}' needs its greatest issued number")
+        } else {
+            return self.apply(&view(&self.store, self.is_emptied)?, answers);
+        };
+        Err(Error::BadValue { why })
+    }
+
+    /// Lets the sequences go on, and returns them. After a failure, examine the store again.
+    ///
+    /// # Errors
+    /// As for [`rehearse`](Self::rehearse), and if a running process disproves an answer.
+    pub fn run(&self, answers: &Answers) -> Result<Vec<Status>, Error> {
+        self.rehearse(answers)?;
+        self.apply(&self.store, answers)
+    }
+
+    fn in_doubt(&self, answers: &Answers) -> impl Iterator<Item = &Status> {
+        let answered = answers.issued.iter().flat_map(|it| [it.name.clone(), key(&it.name)]);
+        let (answered, is_intact) = (HashSet::<_>::from_iter(answered), answers.nothing_was_lost);
+        let doubted = self.sequences.iter().filter(|it| self.loss.is_none() || it.is_stale());
+        doubted.filter(move |it| !is_intact && !answered.contains(&it.name))
+    }
+
+    fn apply(
+        &self,
+        store: &Arc<dyn SequenceStore>,
+        answers: &Answers,
+    ) -> Result<Vec<Status>, Error> {
+        let ledger = Ledger::new(Arc::clone(store), Options::new(), None);
+        let cycles =
+            self.in_doubt(answers).map(|it| Issued::new(&it.name, it.next.saturating_sub(1)));
+        let issued: Vec<_> = answers.issued.iter().cloned().chain(cycles).collect();
+        let mut rounds = 1..ROUNDS;
+        loop {
+            issued.iter().try_for_each(|issued| continue_above(store, issued, answers.skip))?;
+            if answers.nothing_was_lost {
+                Sequences::new(Arc::clone(store), Options::new()).declare_nothing_lost()?;
+            } else if answers.none_missing {
+                ledger.confirm()?;
+            } else {
+                ledger.record_incomplete()?;
+            }
+            let all = list(store)?;
+            let Some(error) = all.iter().find_map(|it| it.error.clone()) else { return Ok(all) };
+            rounds.next().ok_or(error)?;
+        }
+    }
+}
+
+/// Sets one sequence above its issued numbers, and above those that processes may hold.
+fn continue_above(
+    store: &Arc<dyn SequenceStore>,
+    issued: &Issued,
+    skip: Option<u64>,
+) -> Result<(), Error> {
+    let &Issued { ref name, greatest, stride, limit, .. } = issued;
+    check_name(name)?;
+    let ledger = Ledger::new(Arc::clone(store), Options { stride, limit, ..Options::new() }, None);
+    let old = match ledger.read(name) {
+        Err(Error::Unknown { .. } | Error::Stopped { .. }) => None,
+        read => Some(read.map(|(record, refusal)| Status::new(&record, 0, refusal))?),
+    };
+    let Some(kind) = issued.kind.as_ref().or(old.as_ref().map(|old| &old.kind)) else {
+        let why = format!("the store has no record of the sequence '{name}', so it needs its kind");
+        return Err(Error::BadValue { why });
+    };
+    let step = stride.or(old.as_ref().map(|old| old.stride)).map_or(1, Stride::step);
+    let set = |last: u64| {
+        let held = held(kind, last / step).map_or(0, |usual| skip.unwrap_or(usual));
+        let next = last.saturating_add(held.saturating_mul(step)).saturating_add(1);
+        let next = kind.as_cycle().map_or(next, |it| it.number(next.saturating_sub(it.low)));
+        let limit = limit.or(old.as_ref().map(|old| old.limit));
+        if let Some(limit) = limit.filter(|&limit| next > limit) {
+            return Err(Error::Exhausted { name: name.clone(), limit });
+        }
+        ledger.set(name, next, None, Some(kind), false).map(drop)
+    };
+    // A stopped record may know of more reserved numbers than the operator has found.
+    let stored = old.as_ref().filter(|old| old.is_stale()).map_or(0, |old| old.next);
+    match set(if kind.reuses_numbers() { greatest } else { greatest.max(stored.saturating_sub(1)) })
+    {
+        Err(Error::Backwards { .. }) => Ok(()),
+        Err(Error::TooLow { .. }) => set(ledger.read(name)?.0.next_number()),
+        done => done,
+    }
+}
+
+/// How many numbers the buffers can reach beyond the `count` issued ones. It is `None` if there is
+/// no buffer, or if a wait covers it.
+fn held(kind: &Kind, count: u64) -> Option<u64> {
+    let Options { smallest, largest, .. } = Options::new();
+    match kind {
+        // Each range has the smallest size, or `GROWTH` times what its process has just issued.
+        Kind::Plain => Some(count.saturating_mul(GROWTH).min(RANGES * largest) + RANGES * smallest),
+        // Each grant issues its first number at once, and keeps a fraction of the recent ones.
+        Kind::Dated { is_ordered: false, .. } => Some(count.saturating_add(smallest)),
+        _ => None,
+    }
+}
+
+fn view(store: &Arc<dyn SequenceStore>, is_emptied: bool) -> Result<Arc<dyn SequenceStore>, Error> {
+    let view = Rehearsal::of(store)?;
+    if is_emptied {
+        stop_all(&view)?;
+    }
+    Ok(Arc::new(view))
+}
+
+fn list(store: &Arc<dyn SequenceStore>) -> Result<Vec<Status>, Error> {
+    Sequences::new(Arc::clone(store), Options::new()).list()
+}
+
+fn loss_of(status: &Status) -> Option<Loss> {
+    if let Some(Error::Stopped { loss, .. }) = status.error { Some(loss) } else { None }
+}

@@ -1,0 +1,55 @@
+//! A view of a store that keeps all writes in memory, so that a command can be tried first.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use idgen_core::UnixTime;
+
+use crate::error::Error;
+use crate::store::{Entry, SequenceStore};
+
+/// It serves one thread, so no write conflicts with another.
+#[derive(Debug)]
+pub(crate) struct Rehearsal {
+    real: Arc<dyn SequenceStore>,
+    entries: Mutex<BTreeMap<String, Entry>>,
+}
+
+impl Rehearsal {
+    pub(crate) fn of(real: &Arc<dyn SequenceStore>) -> Result<Self, Error> {
+        let entries = real.entries()?.into_iter().map(|entry| (entry.key.clone(), entry));
+        Ok(Self { real: Arc::clone(real), entries: Mutex::new(entries.collect()) })
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Entry>> {
+        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl SequenceStore for Rehearsal {
+    fn read(&self, key: &str) -> Result<Entry, Error> {
+        self.lock().get(key).cloned().map_or_else(|| self.real.read(key), Ok)
+    }
+
+    fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
+        let written = Entry { text: Some(text.into()), was_removed: false, ..read.clone() };
+        self.lock().insert(read.key.clone(), written);
+        Ok(true)
+    }
+
+    fn entries(&self) -> Result<Vec<Entry>, Error> {
+        Ok(self.lock().values().cloned().collect())
+    }
+
+    fn now(&self) -> Result<UnixTime, Error> {
+        self.real.now()
+    }
+
+    fn is_durable(&self) -> bool {
+        self.real.is_durable()
+    }
+
+    fn may_come_back_empty(&self) -> bool {
+        self.real.may_come_back_empty()
+    }
+}

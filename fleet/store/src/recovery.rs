@@ -1,0 +1,131 @@
+//! Brings a fleet back after a loss or a restore, as `idgen store recover` does.
+//!
+//! ```no_run
+//! use idgen_store::recovery::{Answers, Issued, Recovery, Role};
+//! use idgen_store::{RemoteStore, Source};
+//!
+//! let store = Source::Server(RemoteStore::connect(&std::env::var("IDGEN_STORE")?)?);
+//! let mut answers = Answers::default();
+//! answers.issued.push(Issued::new("orders", 48_213));
+//! Recovery::examine(&store, Role::Same)?.run(&answers)?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+
+use std::sync::Arc;
+
+use idgen_lease::fleet::{Difference, Fleet, Nodes, Records, Term, set_range};
+use idgen_lease::shell::flag_for;
+use idgen_lease::{Remedy, StoreError};
+pub use idgen_range::recovery::{Answers, Issued};
+use idgen_range::{Error, FileSequences, Status, recovery};
+
+use crate::{RemoteStore, Source};
+
+/// What a server is to the fleet that its address names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// The store for which the address was printed.
+    Same,
+    /// It replaces that store. If that one still grants node ids, ids repeat.
+    MovedHere,
+    /// A copy whose ids never meet the fleet's. It gets an identity of its own.
+    NewFleet,
+}
+
+/// What a store has lost, as far as it shows.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Recovery {
+    /// The terms that the address has, and the store gets back.
+    pub lost_terms: Vec<Difference>,
+    /// The sequences, and the signs of a loss.
+    pub found: recovery::Recovery,
+    server: Option<RemoteStore>,
+    role: Role,
+}
+
+impl Recovery {
+    /// Reads the store, and writes nothing. Of a folder, only the sequences are recovered.
+    ///
+    /// # Errors
+    /// If the store cannot be reached, takes part in a move, or cannot have this role. Also if the
+    /// address would widen its range or change its reserve.
+    pub fn examine(store: &Source, role: Role) -> Result<Self, Error> {
+        let (sequences, server, lost_terms) = match store {
+            Source::Folder(it) => {
+                (Arc::new(FileSequences::new(it.folder())) as _, None, Vec::new())
+            }
+            Source::Server(server) => {
+                let mut server = server.clone();
+                let lost = lost_terms(&mut server, role).map_err(Error::unavailable)?;
+                (server.stored_sequences(), Some(server), lost)
+            }
+        };
+        let is_emptied = lost_terms.iter().any(|it| it.term == Term::Id);
+        let mut found = recovery::Recovery::examine(sequences, is_emptied)?;
+        // A new fleet does not care what the old one has issued since.
+        found.was_replica &= role != Role::NewFleet;
+        Ok(Self { lost_terms, found, server, role })
+    }
+
+    /// Restores the terms, makes ids wait for lost windows, and lets the sequences go on. Returns the
+    /// sequences. After a failure or a kill, examine the store and run again.
+    ///
+    /// # Errors
+    /// If an answer is missing or cannot be true; nothing has changed then. Also if the store fails.
+    pub fn run(&self, answers: &Answers) -> Result<Vec<Status>, Error> {
+        let Some(server) = &self.server else { return self.found.run(answers) };
+        self.found.rehearse(answers)?;
+        self.restore_ids(server, answers).map_err(Error::unavailable)?;
+        let sequences = self.found.run(answers)?;
+        if self.role == Role::NewFleet {
+            server.client.found_new_fleet().map_err(Error::unavailable)?;
+        }
+        Ok(sequences)
+    }
+
+    fn restore_ids(&self, server: &RemoteStore, answers: &Answers) -> Result<(), StoreError> {
+        if !server.client.restore_identity()? && !answers.nothing_was_lost {
+            server.client.assume_loss()?;
+        }
+        let (named, fleet) = (server.client.named_terms(), server.client.fleet()?);
+        // A command for one term would refuse an address whose other term is still missing.
+        let mut client = server.client.clone();
+        client.terms.reserve = None;
+        if let Some(nodes) = named.nodes.filter(|&nodes| fleet.nodes != Some(nodes)) {
+            set_range(&client, nodes)?;
+        }
+        let is_settled = fleet.open_reserve().is_some() || fleet.end_of_reserve().is_some();
+        named.reserve.filter(|_| !is_settled).map_or(Ok(()), |it| client.open_reserve(it).map(drop))
+    }
+}
+
+/// Checks the server's role, and compares its terms with those of the address.
+fn lost_terms(server: &mut RemoteStore, role: Role) -> Result<Vec<Difference>, StoreError> {
+    let is_home = server.client.terms.place == Some(server.client.checksum());
+    server.client.terms.place.take_if(|_| role != Role::Same);
+    let (fleet, place) = (server.client.inspect()?, server.client.place());
+    if role == Role::NewFleet && (is_home || fleet.id.is_none()) {
+        let why = "is no copy of another fleet's store; correct the address";
+        return Err(Remedy::Redeploy.error(&place, why));
+    }
+    let (named, flag) = (server.client.named_terms(), flag_for(&server.address_with_options()));
+    let mut lost = named.differences(&(&fleet).into(), &flag);
+    lost.retain(|it| it.is_conflict);
+    // The address may be the outdated one, so it can only take node ids away.
+    let is_safe = |it: &&Difference| match it.term {
+        Term::Id => true,
+        term => fleet.reserve().is_none() && (term != Term::Nodes || narrows(&fleet, named.nodes)),
+    };
+    match lost.iter().find(|it| !is_safe(it)).cloned() {
+        Some(it) => Err(it.remedy.error(&place, format!("{}; {}", it.fact, it.advice))),
+        None => Ok(lost),
+    }
+}
+
+fn narrows(fleet: &Fleet, nodes: Option<Nodes>) -> bool {
+    match (fleet.nodes.unwrap_or(Nodes::All), nodes) {
+        (Nodes::Range(first, last), Some(Nodes::Range(from, to))) => first <= from && to <= last,
+        (old, _) => old == Nodes::All,
+    }
+}

@@ -1,0 +1,104 @@
+//! Notices a commit that PostgreSQL's synchronous standby has not confirmed.
+//!
+//! If the wait for the standby is cancelled, the commit succeeds with a warning. sqlx passes a
+//! warning only to `tracing`, so this module listens there while such a server commits.
+
+use core::cell::Cell;
+use core::fmt;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use idgen_lease::PerProcess;
+use tracing::instrument::WithSubscriber;
+use tracing::level_filters::LevelFilter;
+use tracing::span::{Attributes, Id, Record};
+use tracing::{Dispatch, Event, Level, Metadata, Subscriber, field};
+
+use crate::client::Refusal;
+
+tokio::task_local! {
+    static WAS_CANCELLED: Cell<bool>;
+}
+
+/// With only one subscriber, `tracing` would let another thread turn the warning off for good.
+static LISTENERS: PerProcess<[Dispatch; 2]> = PerProcess::new();
+
+/// Whether the primary may show a write of this process that the standby lacks. The store's one
+/// thread uses it, so relaxed ordering is enough.
+#[derive(Default)]
+pub(super) struct Doubt(AtomicBool);
+
+impl Doubt {
+    /// Runs a write. If `is_synchronous`, fails unless the standby has confirmed it.
+    pub(super) async fn watch<T>(
+        &self,
+        is_synchronous: bool,
+        write: impl Future<Output = sqlx::Result<T>>,
+    ) -> sqlx::Result<T> {
+        if !is_synchronous {
+            return write.await;
+        }
+        let unconfirmed = Unconfirmed(self);
+        let [listener, _] =
+            LISTENERS.try_here(|| Ok::<_, sqlx::Error>([Listener; 2].map(Dispatch::new)))?;
+        let write = write.with_subscriber(listener.clone());
+        let watched = async { (write.await, WAS_CANCELLED.with(Cell::get)) };
+        let (result, false) = WAS_CANCELLED.scope(Cell::new(false), watched).await else {
+            let why = "the wait for the synchronous standby was cancelled; bring the standby back";
+            return Err(sqlx::Error::Configuration(Refusal(why.into()).into()));
+        };
+        result.inspect(|_| core::mem::forget(unconfirmed))
+    }
+
+    /// If there is a doubt, runs `write`. Its confirmation covers all earlier writes.
+    pub(super) async fn resolve<T>(
+        &self,
+        write: impl Future<Output = sqlx::Result<T>>,
+    ) -> sqlx::Result<()> {
+        if self.0.load(Ordering::Relaxed) {
+            self.watch(true, write).await?;
+            self.0.store(false, Ordering::Relaxed);
+        }
+        Ok(())
+    }
+}
+
+/// Raises the doubt when it is dropped, as after an error or a timeout.
+struct Unconfirmed<'a>(&'a Doubt);
+
+impl Drop for Unconfirmed<'_> {
+    fn drop(&mut self) {
+        self.0.0.store(true, Ordering::Relaxed);
+    }
+}
+
+#[derive(Clone, Copy)]
+struct Listener;
+
+impl Subscriber for Listener {
+    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
+        metadata.target() == "sqlx::postgres::notice" && *metadata.level() == Level::WARN
+    }
+
+    fn max_level_hint(&self) -> Option<LevelFilter> {
+        Some(LevelFilter::WARN)
+    }
+
+    /// The server translates its messages. The other warning that a write can get, that of a coming
+    /// wraparound, has a number in every language.
+    fn event(&self, event: &Event<'_>) {
+        event.record(&mut |_: &field::Field, text: &dyn fmt::Debug| {
+            if !format!("{text:?}").contains(|letter: char| letter.is_ascii_digit()) {
+                _ = WAS_CANCELLED.try_with(|it| it.set(true));
+            }
+        });
+    }
+
+    fn new_span(&self, _: &Attributes<'_>) -> Id {
+        Id::from_u64(1)
+    }
+
+    fn record(&self, _: &Id, _: &Record<'_>) {}
+    fn record_follows_from(&self, _: &Id, _: &Id) {}
+    fn enter(&self, _: &Id) {}
+    fn exit(&self, _: &Id) {}
+}

@@ -1,0 +1,73 @@
+//! Reads an operator's answers: from a terminal, or from the value of a flag.
+
+use std::io::{self, IsTerminal, Write};
+
+use clap::{Args, Command};
+use idgen::input::escaped;
+use idgen::sequence::recovery::Issued;
+use idgen::sequence::{Kind, Stride};
+
+use crate::exit::Failure;
+use crate::sequence::flags::KindFlags;
+
+/// What follows the name of a sequence.
+#[derive(Args)]
+struct Known {
+    greatest: u64,
+    #[arg(long, conflicts_with_all = ["cycle", "format", "ordered"])]
+    plain: bool,
+    #[arg(long)]
+    stride: Option<Stride>,
+    #[arg(long)]
+    limit: Option<u64>,
+    #[command(flatten)]
+    kind: KindFlags,
+}
+
+/// Parses `NAME=N`, and the flags after it. The name ends at the first `=` that a number follows.
+pub(super) fn issued(text: &str) -> Result<Issued, Failure> {
+    let mut splits = text.match_indices('=').map(|(at, _)| (&text[..at], &text[at + 1..]));
+    let is_number = |rest: &str| rest.split(' ').next().is_some_and(|it| it.parse::<u64>().is_ok());
+    let (name, rest) = splits.find(|(_, rest)| is_number(rest)).ok_or_else(|| {
+        Failure::Usage(format!("'{text}' is not of the form NAME=NUMBER, such as orders=48213"))
+    })?;
+    issued_of(name, rest)
+}
+
+/// Parses `N`, and the flags after it.
+pub(super) fn issued_of(name: &str, text: &str) -> Result<Issued, Failure> {
+    let Known { greatest, plain, stride, limit, kind } = flags(text)?;
+    let mut issued = Issued::new(name, greatest);
+    (issued.stride, issued.limit) = (stride, limit);
+    issued.kind = kind.kind()?.or(plain.then_some(Kind::Plain));
+    Ok(issued)
+}
+
+/// Parses a text as a shell and clap would parse a command line.
+pub(super) fn flags<T: Args>(text: &str) -> Result<T, Failure> {
+    let refuse = |why: &str| Failure::Usage(format!("in '{text}': {why}"));
+    let words = shlex::split(text).ok_or_else(|| refuse("a quote is not closed"))?;
+    let command = T::augment_args(Command::new("").no_binary_name(true).disable_help_flag(true));
+    command.try_get_matches_from(words).and_then(|it| T::from_arg_matches(&it)).map_err(|error| {
+        let message = error.to_string();
+        refuse(message.trim_start_matches("error: ").split("\n\n").next().unwrap_or_default())
+    })
+}
+
+pub(super) fn has_terminal() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
+
+/// Asks on the terminal. The end of the input ends the command.
+pub(super) fn ask(question: &str) -> Result<String, Failure> {
+    write!(anstream::stderr(), "{} ", escaped(question))?;
+    let mut answer = String::new();
+    match io::stdin().read_line(&mut answer)? {
+        0 => Err(Failure::Data("nothing has changed".into())),
+        _ => Ok(answer.trim().into()),
+    }
+}
+
+pub(super) fn agrees(question: &str) -> Result<bool, Failure> {
+    Ok(["y", "yes"].contains(&&*ask(&format!("{question} [y/N]"))?.to_lowercase()))
+}

@@ -1,0 +1,181 @@
+//! `idgen store setup`: examines a server, prepares it, and prints the line to deploy.
+
+use std::time::Duration;
+
+use clap::Args;
+use idgen::lease::Realm;
+use idgen::lease::fleet::Reserve;
+use idgen::lease::shell::quoted;
+use idgen::store::check::{Finding, Level, Restarts};
+use idgen::store::{RemoteStore, Setup};
+use idgen::{Recipe, STORE_VARIABLE};
+
+use super::answers::{agrees, flags, has_terminal};
+use super::{deployed, note_folder, note_loss, note_no_reserve, print};
+use crate::exit::{Failure, complain, note};
+use crate::nodes::NodeIds;
+use crate::state::{default_server, failure};
+
+pub(super) const EXAMPLES: &str = "\
+Examples:
+  idgen store setup postgres://app@db/shop --durable
+  idgen store setup 'redis://cache?nodes=32-1023' --namespace orders
+  idgen store setup redis://cache --for '--config orders.toml'";
+
+const OUTAGE: Duration = Duration::from_secs(3_600);
+
+/// The topics of a check that the setup, or a recovery after it, takes care of.
+const RECORDS: [&str; 3] = ["identity", "namespaces", "sequences"];
+
+const CAVEAT: &str = "a restore of the server's files then repeats numbers, unless you first run \
+    `idgen store recover`";
+
+#[derive(Args, Debug)]
+pub(super) struct Arguments {
+    /// The server, such as postgres://app@db/shop [default: $IDGEN_STORE]
+    address: Option<String>,
+    /// The same, as other commands take it
+    #[arg(long, value_name = "URL", conflicts_with = "address")]
+    store: Option<String>,
+    /// Let sequences go on through a restart or a crash. The server's settings must keep every
+    /// confirmed write
+    #[arg(long)]
+    durable: bool,
+    /// Keep all node ids for processes, although ids then stop within 10 s if the server is away
+    #[arg(long)]
+    no_reserve: bool,
+    /// Prepare this namespace of snowflakes, beside those of the built-in schemes
+    #[arg(long, value_name = "NAME")]
+    namespace: Vec<String>,
+    /// Prepare the namespace that these arguments of `idgen generate` select, such as
+    /// 'twitter --namespace posts'
+    #[arg(long = "for", value_name = "ARGUMENTS", allow_hyphen_values = true)]
+    others: Vec<String>,
+    /// Print a JSON object with the keys address and fleet
+    #[arg(long)]
+    json: bool,
+}
+
+pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let address = arguments.address.clone().or(arguments.store.clone()).or_else(default_server);
+    let address = address.ok_or_else(|| {
+        Failure::Usage(
+            "name a server, such as postgres://app@db/shop; a folder needs no setup".into(),
+        )
+    })?;
+    let store = RemoteStore::connect(&address).map_err(|it| Failure::Usage(it.to_string()))?;
+    if arguments.no_reserve && store.records().named_reserve().is_some() {
+        return Err(Failure::Usage("give either --no-reserve or outage= in the address".into()));
+    }
+    let failed = |error| failure(&error);
+    store.create_file().map_err(failed)?;
+    let restarts = examine(&store)?;
+    let realms = arguments.realms(&address)?;
+    let store = with_durability(store, &restarts, arguments.durable)?;
+    let built_in = Recipe::built_in().filter(Recipe::needs_node).map(|it| Realm::of(it.scheme));
+    let reserve = Reserve::new(OUTAGE).ok().filter(|_| !arguments.no_reserve);
+    let done = store.set_up(&realms, &Vec::from_iter(built_in), reserve).map_err(failed)?;
+
+    let (address, fleet) = (deployed(&store)?, store.records().fleet().map_err(failed)?);
+    match (done, fleet.reserve()) {
+        (Setup::Founded, Some(reserve)) => note(&format!(
+            "with {reserve}, ids go on while the server is away; that sets aside up to half of the \
+             node ids"
+        )),
+        (Setup::Identified, None) => note_no_reserve(&address),
+        _ => {}
+    }
+    match done {
+        Setup::Founded => note_folder(&store),
+        Setup::Identified => note("the server was in use, so it got only an identity"),
+        Setup::Restored => note("the server had lost the fleet's identity, and has it again"),
+        _ => {}
+    }
+    note_loss(&store, &address)?;
+    if store.has_password() {
+        note("the line lacks the password; add it, or use password-file=FILE in the address");
+    }
+    print(&match arguments.json {
+        true => format!("{}\n", serde_json::json!({ "address": address, "fleet": fleet.id })),
+        false => format!("{STORE_VARIABLE}={}\n", quoted(&address)),
+    })?;
+    let why = "the server has a fleet already, so nothing has changed; use the printed address, \
+        because this one would found a second fleet on an emptied server";
+    if done == Setup::Occupied { Err(Failure::Data(why.into())) } else { Ok(()) }
+}
+
+impl Arguments {
+    fn realms(&self, address: &str) -> Result<Vec<Realm>, Failure> {
+        let named = self.namespace.iter().map(|name| format!("--namespace={}", quoted(name)));
+        let realm = |text: String| {
+            let mut ids: NodeIds = flags(&text)?;
+            ids.state.store = Some(address.into());
+            ids.realm()
+        };
+        named.chain(self.others.clone()).map(realm).collect()
+    }
+}
+
+/// Reports what the server's check has found, and fails on a fault.
+fn examine(store: &RemoteStore) -> Result<Restarts, Failure> {
+    let mut findings = store.check();
+    let restarts = Restarts::of(&findings);
+    // The setup restores the terms together with a lost identity.
+    let is_lost = findings.iter().any(|it| (it.topic, it.level) == ("identity", Level::Fault));
+    findings.retain(|it| match (it.topic, it.level) {
+        ("range" | "reserve", level) => {
+            level == Level::Fault && !is_lost && is_named(store, it.topic)
+        }
+        (topic, Level::Unknown) => ["compaction", "losses"].contains(&topic),
+        (topic, level) => level != Level::Ok && !RECORDS.contains(&topic),
+    });
+    for Finding { topic, level, fact, remedy, .. } in &findings {
+        let report = if *level == Level::Fault { complain } else { note };
+        report(&format!("{topic}: {fact}; {}", remedy.as_deref().unwrap_or_default()));
+    }
+    if findings.iter().any(|it| it.level == Level::Fault) {
+        Err(Failure::Reported)
+    } else {
+        Ok(restarts)
+    }
+}
+
+/// A term that the address leaves out is no fault here, because the printed address has it.
+fn is_named(store: &RemoteStore, topic: &str) -> bool {
+    topic == "range" || store.records().named_reserve().is_some()
+}
+
+/// Adds `durable=true` if the operator wants it. Otherwise says what a restart does to sequences.
+fn with_durability(
+    store: RemoteStore,
+    restarts: &Restarts,
+    is_wanted: bool,
+) -> Result<RemoteStore, Failure> {
+    let is_settled =
+        idgen::sequence::SequenceStore::is_durable(&store) || store.fleet_id().is_some();
+    match restarts {
+        Restarts::Lossy(change) if is_wanted => {
+            let why = format!("the server can lose confirmed writes; for --durable, {change}");
+            return Err(Failure::Data(why));
+        }
+        Restarts::Durable if is_wanted => {
+            note(&format!("sequences go on through a restart or a crash; {CAVEAT}"));
+            return Ok(store.durable());
+        }
+        Restarts::Harmless if is_wanted => note("sequences go on here without durable=true"),
+        Restarts::Lossy(change) if !is_settled => note(&format!(
+            "sequences stop whenever the server may have lost writes, as in a crash; to change that, \
+             {change}, and add --durable"
+        )),
+        Restarts::Durable if !is_settled => {
+            note(&format!(
+                "with --durable, sequences go on through a restart or a crash; {CAVEAT}"
+            ));
+            if has_terminal() && agrees("Add --durable?")? {
+                return Ok(store.durable());
+            }
+        }
+        _ => {}
+    }
+    Ok(store)
+}

@@ -1,0 +1,140 @@
+//! `idgen store recover` after each kind of loss, while a process keeps running.
+
+use std::fs::{self, File};
+use std::io::Write;
+
+use rustix::fs::{Mode, OFlags};
+use rustix::process::Signal;
+use rustix::pty::{self, OpenptFlags};
+
+use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed, wait_until};
+use super::servers::{Postgres, Redis};
+
+const DATED: &str = "--format·B-{date}-{n}·--zone·UTC";
+
+/// `back_up` returns the function that takes the store back to that moment.
+fn recovers<F: FnOnce()>(arguments: &str, back_up: impl FnOnce() -> F) {
+    let machine = Machine::new();
+    let store = format!("--store {}", machine.setup(arguments));
+    machine.ok(&format!("sequence create orders --stride odd {store}"));
+    let lose = back_up();
+    machine.ok(&format!("sequence create bills {} {store}", DATED.replace('·', " ")));
+    let bills = machine.ok(&format!("sequence next bills -n 3 {store}"));
+    let replica = Replica::start(&mut machine.serve(&store));
+    let (mut numbers, mut ids) = (Vec::new(), Vec::new());
+    wait_until("ids come", || replica.ids().map(|new| ids.extend(new)).is_some());
+    wait_until("numbers come", || replica.numbers().map(|new| numbers.extend(new)).is_some());
+    // The process notices the loss only after the recovery, and has a buffer until then.
+    replica.signal(Signal::STOP);
+    lose();
+    let (lost_at, greatest) = (now(), numbers[4]);
+    let recover = format!(
+        "store recover {store} --none-missing --issued orders={greatest}·--plain·--stride·odd"
+    );
+    machine.refuses(&format!("{recover} --issued bills=3 --yes"), "flags of its kind");
+    let recover = format!("{recover} --issued bills=3·{DATED}");
+    machine.refuses(&recover, "add --yes");
+    machine.ok(&format!("{recover} --yes"));
+    numbers.extend(parsed(&machine.ok(&format!("sequence next orders -n 50 {store}"))));
+    machine.ok(&format!("{recover} --yes"));
+    replica.signal(Signal::CONT);
+    let id = parsed(&machine.ok(&format!("generate {store}")))[0];
+    assert!(millis_of(id) >= lost_at + 11_000);
+    for _ in 0..20 {
+        wait_until("numbers come", || replica.numbers().map(|new| numbers.extend(new)).is_some());
+        wait_until("ids come", || replica.ids().map(|new| ids.extend(new)).is_some());
+    }
+    assert_unique(&ids);
+    assert_unique(&numbers);
+    assert!(numbers.iter().all(|number| number % 2 == 1));
+    assert!(!bills.contains(&machine.ok(&format!("sequence next bills {store}"))));
+    machine.ok(&format!("sequence create new {store}"));
+    machine.ok(&format!("store check {store}"));
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn an_emptied_store() {
+    let redis = &mut Redis::start();
+    recovers(&format!("{}?nodes=32-63", redis.address()), || || redis.restart());
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn a_failover_that_lost_writes() {
+    let redis = &mut Redis::start();
+    recovers(&redis.address(), || {
+        let replica = redis.lagging_replica();
+        || redis.fail_over(replica)
+    });
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn a_restored_dump() {
+    let postgres = Postgres::start();
+    recovers(&postgres.address(), || {
+        postgres.run("pg_dump --clean >dump");
+        || postgres.run("crash; start; psql -f dump")
+    });
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn restored_files_that_leave_no_trace() {
+    let postgres = Postgres::start();
+    recovers(&format!("{} --durable", postgres.address()), || {
+        postgres.run("stop; cp -a data copy; start");
+        || postgres.run("crash; rm -r data; mv copy data; start")
+    });
+}
+
+#[test]
+fn a_recovery_guesses_no_number_and_keeps_what_the_store_knows() {
+    let machine = Machine::new();
+    machine.ok("sequence create orders --stride even --limit 5000");
+    machine.ok("sequence create codes --cycle 1..99 --reuse-after 1h");
+    machine.refuses("store recover --yes", "for orders; or");
+    machine.refuses("store recover --yes --issued orders=100", "--all-stopped");
+    assert_eq!(machine.ok("sequence next codes"), "1\n", "a refused recovery has written");
+    let done = machine.ok("store recover --yes --issued orders=100 --all-stopped");
+    assert!(done.contains("orders continues at 102 (plain, stride 2/2, limit 5000)"), "{done}");
+    machine.refuses("sequence next codes", "too few free numbers");
+    machine.refuses("sequence create unnamed", "store recover");
+}
+
+#[test]
+fn a_recovery_restores_newer_terms_but_widens_no_range() {
+    let machine = Machine::new();
+    let store = machine.setup(&format!("{}&nodes=0-511 --no-reserve", machine.sqlite("store")));
+    machine.refuses(
+        &format!("store recover --yes --store {}", store.replace("-511", "-999")),
+        "store range",
+    );
+    let newer = store.replace("-511", "-255&outage=1h");
+    machine.ok(&format!("store recover --yes --none-missing --store {newer}"));
+    machine.ok(&format!("store check --strict --store {newer}"));
+}
+
+#[test]
+fn a_terminal_is_asked_for_everything() {
+    let machine = Machine::new();
+    let store = format!("--store {}", machine.setup(&machine.sqlite("store")));
+    fs::remove_file(machine.path("store")).unwrap();
+    let recover = |typed: &str| {
+        let mut screen = File::from(pty::openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap());
+        pty::grantpt(&screen).and_then(|()| pty::unlockpt(&screen)).unwrap();
+        let name = pty::ptsname(&screen, Vec::new()).unwrap();
+        let open =
+            || rustix::fs::open(&name, OFlags::RDWR | OFlags::NOCTTY, Mode::empty()).unwrap();
+        let mut command = machine.command(&format!("store recover {store}"));
+        command.stdin(open()).stderr(open());
+        // The end of the input keeps an unexpected question from hanging the test.
+        write!(screen, "{typed}\x04").unwrap();
+        command.output().unwrap().status.success()
+    };
+    assert!(!recover("orders\n41 --plain\n\ny\nn\n"));
+    machine.refuses(&format!("generate {store}"), "has no record of the fleet");
+    assert!(recover("orders\nmany\n41\n41 --plain\n\ny\ny\n"));
+    assert_eq!(machine.ok(&format!("sequence next orders {store}")), "42\n");
+}

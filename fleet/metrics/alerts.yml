@@ -80,8 +80,7 @@ groups:
           summary: A sequence cannot reserve numbers
           description: >-
             If the store is down, restore it before the buffers run dry. If the sequence is
-            stopped, use idgen sequence set and then idgen sequence confirm, or idgen
-            sequence resume if nothing was lost. If it is exhausted, set a higher --limit.
+            stopped, run idgen store recover. If it is exhausted, set a higher --limit.
             Give each command the --store or --state of the program.
 
       # All replicas of a job draw from the same sequence, so their rates add up.

@@ -18,6 +18,7 @@ step_mysql() {
     new_mysql mysql IDGEN_TEST_MYSQL --disabled-storage-engines=MEMORY
     # The tests that every store passes. They are named after MariaDB.
     tests fleet/store --ignored --test-threads 6 mariadb:: mariadb_answer mariadb_connection
+    tests programs/cli --ignored a_setup_prepares_oracles_mysql
     migrations_on_mysql 9
     ((thorough)) || return 0
 
@@ -86,7 +87,7 @@ step_kubernetes() {
     tests fleet/store --ignored --test-threads 6 kubernetes --skip faults::
     tests fleet/store --ignored faults::the_kubernetes
     ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 tests fleet/store --ignored kubernetes::many_clients
-    ((!thorough)) || tests programs/cli --ignored kubernetes
+    tests programs/cli --ignored "$(form a_setup_prepares_kubernetes kubernetes)"
     build_with_tests
     in_a_pod "$data" "$port"
     check_manifests "$data" "$port"
@@ -116,7 +117,7 @@ start_kubernetes() {
 }
 
 # in_a_pod FOLDER PORT: runs the command with a pod's files and variables, and with only the rights
-# that docs/fleet.md asks for.
+# that docs/stores.md asks for.
 in_a_pod() {
     local data=$1 port=$2 account=$1/account idgen=$target_dir/debug/idgen
     run "${kubectl[@]}" create namespace shop
@@ -132,7 +133,7 @@ in_a_pod() {
         exec "$@"' "$account")
     [[ $("${pod[@]}" "$idgen" generate 2>&1) == *"give the user the rights"* ]] ||
         fail "a pod without a Role was not told about its rights"
-    sed -n '/^apiVersion: rbac/,/^```$/{/^```/!p}' docs/fleet.md | run "${kubectl[@]}" -n shop apply -f -
+    sed -n '/^apiVersion: rbac/,/^```$/{/^```/!p}' docs/stores.md | run "${kubectl[@]}" -n shop apply -f -
     wait_for kubernetes "${pod[@]}" "$idgen" store init
     "${pod[@]}" "$idgen" generate -n 2
     "${pod[@]}" "$idgen" sequence create orders

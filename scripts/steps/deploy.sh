@@ -11,7 +11,7 @@ step_deploy() {
     check_unit
     check_containerfile
     check_proxies
-    check_store_init
+    check_store_setup
 }
 
 # Puts the command where an unprivileged user can run it.
@@ -147,15 +147,14 @@ through_proxy() {
 }
 
 # Prepares a store for the generator of docs/server.md with that page's commands.
-check_store_init() {
-    local command
+check_store_setup() {
+    local command line
     start_redis
     sed -n '/^# orders.toml/,/^block-bits/p' docs/server.md >"$scratch/orders.toml"
-    grep -q '^idgen store init .*orders.toml' docs/server.md || fail "docs/server.md prepares no store for orders.toml"
-    while read -ra command; do
-        (cd "$scratch" && PATH=$scratch/bin:$PATH run "${command[@]}" "$IDGEN_TEST_REDIS")
-    done < <(sed -nE 's/^(idgen store init .+ --store) .*/\1/p' docs/server.md)
-    start orders "$scratch/bin/idgen" serve --listen 0 --store "$IDGEN_TEST_REDIS" \
+    command=$(grep -o "^idgen store setup .*orders.toml'" docs/server.md) ||
+        fail "docs/server.md prepares no store for orders.toml"
+    line=$(cd "$scratch" && PATH=$scratch/bin:$PATH run sh -c "$command $IDGEN_TEST_REDIS")
+    start orders env "${line//\'/}" "$scratch/bin/idgen" serve --listen 0 \
         --generator "$scratch/orders.toml" --generator leaf
     wait_for orders grep -q 'ready$' "$scratch/orders.log"
     ! grep 'waiting 1[0-9]' "$scratch/orders.log" || fail "a generator waited as on an unprepared store"
@@ -194,7 +193,7 @@ check_manifests() {
 
     start first "${idgen[@]}" IDGEN_STORE="$store" "$scratch/bin/idgen" "${arguments[@]}"
     wait_for first answers 200 --oauth2-bearer $token "127.0.0.1:$port/v1/sequences/orders/numbers"
-    store=$("${idgen[@]}" IDGEN_STORE="$store" "$scratch/bin/idgen" store init | grep -o 'kubernetes:?fleet=[0-9a-f]*')
+    store=$("${idgen[@]}" IDGEN_STORE="$store" "$scratch/bin/idgen" store setup | grep -o 'kubernetes:?fleet=[0-9a-f]*')
     kill -KILL "${started[-1]}"
     wait "${started[-1]}" || :
     start second "${idgen[@]}" IDGEN_STORE="$store" "$scratch/bin/idgen" "${arguments[@]}"

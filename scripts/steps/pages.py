@@ -38,7 +38,7 @@ DEFINED = set(re.findall(r"\b(?:fn|mod|as|macro_rules!) (\w+)", "\n".join(CODE.v
 
 # Names that belong to database servers, and one table name that our code builds at run time.
 OTHER_NAMES = {"auto_increment_increment", "auto_increment_offset", "last_insert_rowid", "pg_stat_statements"}
-OTHER_NAMES |= {"synchronous_standby_names", "idgen_migrate_instance"}
+OTHER_NAMES |= {"synchronous_standby_names", "idgen_migrate_instance", "SSL_CERT_DIR"}
 
 # A block of code between fences: its language and its text.
 BLOCK = re.compile(r"^ *```(\w*).*?\n(.*?)^ *```$", re.DOTALL | re.MULTILINE)
@@ -189,7 +189,7 @@ STEPS = set(re.findall(r"^step_(\w+)", SCRIPTS, re.MULTILINE)) | {"--thorough", 
 def missing_flags(line):
     """Checks the part of a command line that follows `idgen`."""
     taken = dict(IDGEN)
-    for word in re.findall(r"[^\s=]+", line):
+    for word in re.findall(r"'[^']*'|[^\s=]+", line):
         if word.startswith("-") and word not in ("--help", "-h", "--version"):
             if word not in taken and word[:2] not in taken:
                 yield f"idgen {line.strip()}: there is no {word}"

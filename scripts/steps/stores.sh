@@ -22,7 +22,7 @@ step_stores() {
     tests programs/cli --ignored sequence::
     need_debian faketime faketime
     ((!thorough)) || export IDGEN_TEST_EVERY_REQUEST=1
-    tests programs/cli --ignored --test-threads 4 fleet_changes:: --skip released:: --skip scripts:: "${debian[@]}"
+    tests programs/cli --ignored --test-threads 6 fleet_changes:: --skip released:: --skip scripts:: "${debian[@]}"
     three_replicas
     torture_over_servers
 }
@@ -108,7 +108,7 @@ start_zookeeper() {
     export IDGEN_TEST_ZOOKEEPER=zookeeper://127.0.0.1:$port
 }
 
-# three_replicas: runs three replicas of the example service from docs/fleet.md on one store, and
+# three_replicas: runs three replicas of the example service from fleet/store/README.md, and
 # checks that their ids and node ids are distinct.
 three_replicas() {
     local port ports=() ids=$scratch/orders

@@ -35,6 +35,9 @@ pub(crate) struct Held {
     /// loads `end` with acquire ordering therefore sees the start of that window, or of a later
     /// one.
     start: AtomicU64,
+    /// `start`, or the first position of the latest tick in use if that is higher. One comparison in
+    /// the fast path then covers both. Synchronised like `start`.
+    floor: AtomicU64,
     /// The highest end ever granted. A new window must start at or after this end, so that windows
     /// never overlap. `grant` raises the value with a compare-exchange. Nothing lowers it, not even
     /// `revoke`.
@@ -46,7 +49,7 @@ impl Held {
     pub(crate) fn none() -> Self {
         let end = ForkCell::new(0);
         end.reset_on(Restore::Reported);
-        Self { end, start: AtomicU64::new(0), granted: AtomicU64::new(0) }
+        Self { end, start: AtomicU64::new(0), floor: AtomicU64::new(0), granted: AtomicU64::new(0) }
     }
 
     /// Makes a jump of wall time revoke the window, like a reported restore of a snapshot.
@@ -69,6 +72,17 @@ impl Held {
         self.start.load(Ordering::Relaxed)
     }
 
+    /// The least position that the fast path may issue. Call `end` first, as for `start`.
+    #[inline(always)]
+    pub(crate) fn floor(&self) -> u64 {
+        self.floor.load(Ordering::Relaxed)
+    }
+
+    #[inline(always)]
+    pub(crate) fn raise_floor(&self, position: u64) {
+        self.floor.fetch_max(position, Ordering::Relaxed);
+    }
+
     /// Accepts the window `first..past`. The sequencer moves to `first`, unless the new window
     /// extends the current window.
     ///
@@ -81,8 +95,7 @@ impl Held {
         let prolonged =
             self.end.compare_exchange(first, past, Ordering::AcqRel, Ordering::Relaxed).is_ok();
         if !prolonged {
-            sequencer.raise(first);
-            self.start.fetch_max(first, Ordering::Relaxed);
+            self.begin_at(first, sequencer);
             // If two threads grant windows at once, `fetch_max` keeps the later window, whichever
             // thread gets here first.
             self.end.fetch_max(past, Ordering::Release);
@@ -94,6 +107,7 @@ impl Held {
     pub(crate) fn begin_at(&self, first: u64, sequencer: &Sequencer) {
         sequencer.raise(first);
         self.start.fetch_max(first, Ordering::Relaxed);
+        self.raise_floor(first);
     }
 
     /// Revokes the window.

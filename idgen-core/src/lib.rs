@@ -106,6 +106,7 @@ pub mod serde;
 #[cfg(feature = "alloc")]
 #[doc(hidden)]
 pub mod shell;
+mod spread;
 mod stall;
 pub mod succession;
 mod sync;

@@ -14,6 +14,7 @@ use crate::held::Held;
 use crate::layout::Axis;
 use crate::observer::{Observer, Silent};
 use crate::sequencer::{Run, Sequencer};
+use crate::spread::Spread;
 use crate::sync::{AtomicU64, Ordering, Padded};
 use crate::{Stall, Window, WindowError, contention};
 
@@ -78,15 +79,14 @@ pub struct Line<T, O = Silent> {
     /// The tick for which `fast_limit` was computed. The fast path is taken only while this is
     /// still the current tick.
     ///
-    /// The slow path first advances the counter to a tick, and then stores that tick here. So if
-    /// this field equals the current tick, the counter is not in an older tick. Relaxed ordering is
-    /// enough: at worst an id gets a slightly old time, and it is still unique.
+    /// The slow path raises the floor in `held`, and then stores the tick with release ordering. So a
+    /// thread that acquires the tick refuses a position that it claimed before the tick began.
     seen: AtomicU64,
     /// The first position that the fast path may not issue. It is the end of the allowed drift from
     /// the tick `seen`, or the position at which the clock is next due to be read, whichever is
     /// lower.
     ///
-    /// This field and `seen` are written one after the other, with relaxed ordering. If two threads
+    /// This field and `seen` are written one after the other. If two threads
     /// write at once, this field may keep one thread's value and `seen` the other's. That is
     /// harmless. Either limit was computed from a real reading of the clock, so ids stay within the
     /// drift. Uniqueness does not depend on these fields, because the window is checked separately.
@@ -97,6 +97,7 @@ pub struct Line<T, O = Silent> {
     axis: Axis,
     /// The allowed drift in ticks, plus one for the clock's current tick.
     reach: u64,
+    pub(crate) spread: Spread,
     ticks: T,
     observer: O,
 }
@@ -144,6 +145,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
             shown: AtomicU64::new(0),
             axis,
             reach: max_drift.saturating_add(1),
+            spread: Spread::default(),
             ticks,
             observer,
         }
@@ -278,9 +280,9 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     #[inline(always)]
     fn permits(&self, position: u64, now: impl FnOnce() -> u64) -> bool {
         position < self.held.end()
-            && position >= self.held.start()
             && position < self.fast_limit.load(Ordering::Relaxed)
-            && now() == self.seen.load(Ordering::Relaxed)
+            && now() == self.seen.load(Ordering::Acquire)
+            && position >= self.held.floor()
     }
 
     /// The slow path of `take`, used for example for the first id of a tick. `claimed` is the
@@ -324,11 +326,13 @@ impl<T: Ticks, O: Observer> Line<T, O> {
 
     /// Updates `fast_limit` after `position` was issued in the tick `now`. The fast path must stop
     /// at the end of the allowed drift, or earlier if a clock reading is due.
+    #[inline(always)]
     fn update_fast_limit(&self, now: u64, position: u64) {
         let drift_end = self.axis.first_of(now.saturating_add(self.reach));
         let next_read = position - position % IDS_PER_CLOCK_READ + IDS_PER_CLOCK_READ;
         self.fast_limit.store(drift_end.min(next_read), Ordering::Relaxed);
-        self.seen.store(now, Ordering::Relaxed);
+        self.held.raise_floor(self.axis.first_of(now));
+        self.seen.store(now, Ordering::Release);
     }
 
     /// Claims up to `want` neighbouring positions, at least one.
@@ -448,19 +452,22 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         Seen { now: self.ticks.peek(), end: self.held.end() }
     }
 
-    #[inline]
+    #[inline(always)]
     fn bounds(&self, now: u64) -> Bounds {
         let end = self.held.end();
         self.bounds_of(Seen { now, end })
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn bounds_of(&self, Seen { now, end }: Seen) -> Bounds {
         // The caller has already loaded the window's end, with acquire ordering. Loading the start
         // afterwards ensures that it does not come from an older window. So every position in
         // `start..end` has really been granted.
         let start = self.held.start();
-        let floor = self.axis.first_of(now).saturating_add(self.ticks.skip(now));
+        let mut floor = self.axis.first_of(now).saturating_add(self.ticks.skip(now));
+        if self.spread.mask != 0 {
+            floor = floor.max(self.spread.floor(self.axis, now, start, self.next()));
+        }
         let horizon = end.min(self.axis.first_of(now.saturating_add(self.reach)));
         Bounds { now, floor: floor.max(start), horizon, end }
     }

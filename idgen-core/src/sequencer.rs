@@ -122,7 +122,7 @@ impl Sequencer {
 
     /// The slow path of `take`. `claimed` is a position that was out of bounds, or `None` if the
     /// counter was stalled. Returns a position in `floor..horizon`, if one is available.
-    #[cold]
+    #[inline(always)]
     pub(crate) fn settle(&self, claimed: Option<u64>, floor: u64, horizon: u64) -> Option<u64> {
         // The bounds may have moved since the caller checked the claim.
         if let Some(claimed) = claimed

@@ -38,6 +38,17 @@ pub trait Windowed: Send + Sync {
         None
     }
 
+    /// Whether the window has ticks left. The default is `true`.
+    fn has_window(&self) -> bool {
+        true
+    }
+
+    /// Whether the ticks come from a ticker, which looks for a restored snapshot by itself.
+    #[doc(hidden)]
+    fn looks_for_restore(&self) -> bool {
+        false
+    }
+
     /// How many ticks ahead of the clock ids may run.
     fn max_drift(&self) -> u64;
 
@@ -87,6 +98,14 @@ impl<T: Ticks, O: Observer> Windowed for Line<T, O> {
 
     fn seal(&self) -> Option<u64> {
         Some(first_unused_tick(self.axis(), self.seal()))
+    }
+
+    fn has_window(&self) -> bool {
+        self.ticks().read().max(self.axis().tick_of(self.next())) < self.window_end()
+    }
+
+    fn looks_for_restore(&self) -> bool {
+        self.ticks().looks_for_restore()
     }
 
     fn max_drift(&self) -> u64 {

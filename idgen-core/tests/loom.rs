@@ -163,6 +163,21 @@ fn line_at(tick: u64, window: (u64, u64)) -> Arc<Line<SetTicks>> {
     Arc::new(line)
 }
 
+/// After a pause, one thread claims the old tick's next position while the other begins the new tick.
+#[test]
+fn loom_no_id_has_the_time_from_before_a_pause() {
+    explore(|| {
+        let line = line_at(1, (0, 100));
+        line.take().unwrap();
+        line.ticks().0.store(30, Ordering::Relaxed);
+        let other = Arc::clone(&line);
+        let thread = thread::spawn(move || other.take());
+        for position in [line.take(), thread.join().unwrap()] {
+            assert!(axis().tick_of(position.unwrap()) >= 30, "{position:?}");
+        }
+    });
+}
+
 /// The window is revoked. After that, the thread that revoked it gets no more positions.
 #[test]
 fn loom_horizon_falls() {

@@ -93,6 +93,7 @@ impl Recipe {
         // The settings may come from a lease that the caller has set up without the recipe.
         let mut settings = *settings;
         settings.not_before = settings.not_before.max(self.settings.not_before).max(self.since());
+        settings.spread |= self.settings.spread;
         let settings = &settings;
         let own = self.own_entry().and_then(|entry| entry.any_generator(settings));
         own.unwrap_or_else(|| Builder::of(self.scheme).settings(settings).any())
@@ -111,7 +112,9 @@ impl Recipe {
             let setting = "another layout";
             return Err(BuildError::NoSetting { scheme: self.scheme.name, setting });
         }
-        Self::of(*scheme).build(settings)
+        let mut next = Self::of(*scheme);
+        next.settings.spread = self.settings.spread;
+        next.build(settings)
     }
 
     pub(crate) fn own_entry(&self) -> Option<&'static Entry> {

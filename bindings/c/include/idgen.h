@@ -72,6 +72,13 @@ typedef struct idgen_options {
  * `options` may be NULL. If the scheme needs a node id, the call waits for the store. */
 idgen_status idgen_open(const char *scheme, const idgen_options *options, idgen_ids **ids, idgen_error *error);
 
+/* Makes `id % n` even at low rates too, for sharding. */
+#define IDGEN_SPREAD 1u
+
+/* The same as idgen_open. `flags` is 0 or IDGEN_SPREAD. */
+idgen_status idgen_open_with_flags(const char *scheme, const idgen_options *options, uint32_t flags, idgen_ids **ids,
+                                   idgen_error *error);
+
 /* Opens a handle that makes the same ids in every run, without a store or a clock. */
 idgen_status idgen_open_for_test(const char *scheme, uint64_t seed, idgen_ids **ids, idgen_error *error);
 
@@ -90,7 +97,7 @@ idgen_status idgen_fill(const idgen_ids *ids, idgen_id *out, size_t count, idgen
 
 typedef enum idgen_state {
     IDGEN_GOOD = 0,     /* the store renews the lease, or the scheme needs none */
-    IDGEN_DEGRADED = 1, /* the last renewal failed; ids go on until the window and the reserve end */
+    IDGEN_DEGRADED = 1, /* the last renewal failed, or the time in ids is wrong */
     IDGEN_HOMELESS = 2  /* the process has no node id, and keeps trying to get one */
 } idgen_state;
 
@@ -105,6 +112,12 @@ typedef struct idgen_health {
 
 /* Reads the state of the lease, without waiting. */
 idgen_status idgen_get_health(const idgen_ids *ids, idgen_health *health, idgen_error *error);
+
+/* Whether a call would get an id now. That can be so in any state. */
+bool idgen_can_generate(const idgen_ids *ids);
+
+/* Reads wall time minus the time in new ids. */
+idgen_status idgen_clock_gap(const idgen_ids *ids, int64_t *gap_ms, idgen_error *error);
 
 /* Gives back the node id, and waits up to 1 s for the store. Later calls return IDGEN_CLOSED. */
 void idgen_close(const idgen_ids *ids);

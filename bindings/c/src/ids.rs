@@ -11,6 +11,9 @@ use crate::boundary::{
     required, status,
 };
 
+/// `IDGEN_SPREAD`.
+const SPREAD: u32 = 1;
+
 /// `idgen_options`.
 #[repr(C)]
 struct Options {
@@ -38,8 +41,23 @@ extern "C" fn idgen_open(
     ids: Out<'_, Option<Box<Ids>>>,
     error: Out<'_, Failure>,
 ) -> Status {
+    idgen_open_with_flags(scheme, options, 0, ids, error)
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_open_with_flags(
+    scheme: Text,
+    options: Option<&Options>,
+    flags: u32,
+    ids: Out<'_, Option<Box<Ids>>>,
+    error: Out<'_, Failure>,
+) -> Status {
     handle(ids, error, || {
+        if flags & !SPREAD != 0 {
+            return Err(Error::invalid(format_args!("flags is {flags}; use 0 or IDGEN_SPREAD")));
+        }
         let mut all = idgen_binding::Options::of(scheme.required("scheme")?);
+        all.spread = flags & SPREAD != 0;
         if let Some(options) = options {
             all.store = options.store.optional("store")?.map(String::from);
             all.node = options.has_node.then_some(options.node);
@@ -135,6 +153,20 @@ extern "C" fn idgen_get_health(
             message: Message::new(&health.message),
         })
     })
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_can_generate(ids: Option<&Ids>) -> bool {
+    guard::<_, Error>(|| Ok(ids.is_some_and(Ids::can_generate))).unwrap_or(false)
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn idgen_clock_gap(
+    ids: Option<&Ids>,
+    gap_ms: Out<'_, i64>,
+    error: Out<'_, Failure>,
+) -> Status {
+    answer(gap_ms, error, || required(ids, "ids")?.clock_gap_millis())
 }
 
 #[unsafe(no_mangle)]

@@ -108,12 +108,18 @@ static void a_handle_can_be_closed_while_it_is_used(void) {
     OK(idgen_get_health(ids, &health, &error));
     CHECK(health.state == IDGEN_GOOD && health.has_node && health.node == (id.low >> 12 & 1023) && !health.has_reserve);
     CHECK(strcmp(health.message, "windows are renewed") == 0);
+    int64_t gap = 9999;
+    OK(idgen_clock_gap(ids, &gap, &error));
+    CHECK(idgen_can_generate(ids) && gap > -1000 && gap < 1000);
     CHECK(pthread_create(&thread, NULL, make_until_closed, ids) == 0);
     usleep(10000);
     idgen_close(ids);
     pthread_join(thread, NULL);
     FAILS(IDGEN_CLOSED, "closed", idgen_get_health(ids, &health, &error));
+    CHECK(!idgen_can_generate(ids));
     idgen_free(ids);
+    FAILS(IDGEN_INVALID, "cannot spread", idgen_open_with_flags("sonyflake", NULL, IDGEN_SPREAD, &ids, &error));
+    FAILS(IDGEN_INVALID, "flags is 2", idgen_open_with_flags("snowflake", NULL, 2, &ids, &error));
 }
 
 static void exit_gives_back_node_and_numbers(void) {

@@ -24,12 +24,14 @@ export interface IdsOptions extends BigIntOption {
   node?: Integer | undefined;
   /** How many milliseconds an asynchronous call may wait for an id. The default is 1,000. */
   maxWait?: number | undefined;
+  /** Makes `id % n` even at low rates too, for sharding. */
+  spread?: boolean | undefined;
 }
 
 /** The state of a handle's lease. */
 export interface Health<T = string> {
   /**
-   * `degraded` means that the last renewal failed; ids go on until the window ends. `homeless` means
+   * `degraded` means that the last renewal failed, or the time in ids is wrong. `homeless` means
    * that the handle has no node id, and keeps trying to get one.
    */
   state: "good" | "degraded" | "homeless";
@@ -80,12 +82,13 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
   static open(scheme: string, options: IdsOptions & { bigint: true }): Promise<Ids<bigint>>;
   static open(scheme: string, options?: IdsOptions): Promise<Ids<string | bigint>>;
   static async open(scheme: string, options: IdsOptions = {}): Promise<Ids<string | bigint>> {
-    const isBigint = checkOptions(options, "store", "node", "maxWait");
+    const isBigint = checkOptions(options, "store", "node", "maxWait", "spread");
     const ids = await native().openIds(
       text("the scheme", scheme),
       optional(text, "store", options.store),
       optional(integer, "node", options.node),
       optional(count, "maxWait", options.maxWait),
+      Boolean(options.spread),
       isBigint,
     );
     return new Ids(ids, isBigint);
@@ -130,6 +133,16 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
   health(): Health<T> {
     const { state, message, node, reserve } = this.#native.health();
     return { state, message, node: shown(node, this.#isBigint), reserve: reserve ?? null };
+  }
+
+  /** Whether a call would get an id now. That can be so in any state of `health`. */
+  canGenerate(): boolean {
+    return this.#native.canGenerate();
+  }
+
+  /** Wall time minus the time in new ids, in milliseconds. */
+  clockGap(): number {
+    return this.#native.clockGap();
   }
 
   /** Gives back the node id. The end of the process or worker does that too. */

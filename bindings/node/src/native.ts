@@ -15,6 +15,8 @@ export interface NativeIds {
     node?: bigint;
     reserve?: number;
   };
+  canGenerate(): boolean;
+  clockGap(): number;
   close(): Promise<void>;
 }
 
@@ -49,6 +51,7 @@ interface Native {
     store: string | undefined,
     node: bigint | undefined,
     maxWait: number | undefined,
+    spread: boolean,
     isBigint: boolean,
   ): Promise<NativeIds>;
   randomIds(scheme: string): NativeIds;

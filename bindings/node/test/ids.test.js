@@ -131,3 +131,15 @@ test("generate works at once after a long pause", async () => {
   assert.match(ids.generate(), /^\d+$/);
   await ids.close();
 });
+
+test("rare ids are spread, and the handle knows whether it can make them", async () => {
+  const ids = await Ids.open("snowflake", { store, spread: true, bigint: true });
+  const shards = new Set();
+  for (let made = 0; made < 100; made++) {
+    shards.add((await ids.generateAsync()) % 64n);
+    await sleep(2);
+  }
+  assert.ok(shards.size > 32 && ids.canGenerate() && Math.abs(ids.clockGap()) < 1000);
+  await ids.close();
+  assert.equal(ids.canGenerate(), false);
+});

@@ -20,6 +20,7 @@ type Any<'py> = Bound<'py, PyAny>;
 /// `scheme` is a name such as "snowflake", or the path of a configuration file. `store` is the
 /// address of a server, or a folder; the default is IDGEN_STORE, or else the state folder. `node`
 /// asks for one particular node id. `max_wait` is how many seconds a call may wait for an id.
+/// `spread` makes `id % n` even at low rates too, for sharding.
 #[pyclass(frozen, generic, weakref, module = "idgen")]
 pub(crate) struct Ids {
     pub(crate) ids: shared::Ids,
@@ -33,6 +34,7 @@ fn options(
     store: Option<&Any<'_>>,
     node: Option<i128>,
     max_wait: Option<f64>,
+    spread: bool,
 ) -> Result<Options> {
     let node = node.map(|node| {
         u64::try_from(node).map_err(|_| invalid(format_args!("{node} is not a node id")))
@@ -43,7 +45,7 @@ fn options(
         Duration::try_from_secs_f64(seconds).map_err(wrong)
     });
     let (scheme, store) = (path_text(scheme)?, store_text(store)?);
-    Ok(Options { scheme, store, node: node.transpose()?, max_wait: max_wait.transpose()? })
+    Ok(Options { scheme, store, node: node.transpose()?, max_wait: max_wait.transpose()?, spread })
 }
 
 impl Ids {
@@ -61,7 +63,7 @@ impl Ids {
 #[pymethods]
 impl Ids {
     #[new]
-    #[pyo3(signature = (scheme, store = None, *, id_type = None, node = None, max_wait = None))]
+    #[pyo3(signature = (scheme, store = None, *, id_type = None, node = None, max_wait = None, spread = false))]
     fn new(
         py: Python<'_>,
         scheme: PathBuf,
@@ -69,8 +71,10 @@ impl Ids {
         id_type: Option<&Any<'_>>,
         node: Option<i128>,
         max_wait: Option<f64>,
+        spread: bool,
     ) -> Result<Self> {
-        let (options, id_type) = (options(scheme, store, node, max_wait)?, IdType::of(id_type)?);
+        let (options, id_type) =
+            (options(scheme, store, node, max_wait, spread)?, IdType::of(id_type)?);
         process::prepare(py)?;
         let ids = wait(py, shared::Ids::open(options.clone()))?;
         process::flush_log(py);
@@ -79,7 +83,7 @@ impl Ids {
 
     /// Opens a handle without blocking the event loop.
     #[staticmethod]
-    #[pyo3(signature = (scheme, store = None, *, id_type = None, node = None, max_wait = None))]
+    #[pyo3(signature = (scheme, store = None, *, id_type = None, node = None, max_wait = None, spread = false))]
     fn open_async<'py>(
         py: Python<'py>,
         scheme: PathBuf,
@@ -87,8 +91,10 @@ impl Ids {
         id_type: Option<&Any<'_>>,
         node: Option<i128>,
         max_wait: Option<f64>,
+        spread: bool,
     ) -> Result<Any<'py>> {
-        let (options, id_type) = (options(scheme, store, node, max_wait)?, IdType::of(id_type)?);
+        let (options, id_type) =
+            (options(scheme, store, node, max_wait, spread)?, IdType::of(id_type)?);
         process::prepare(py)?;
         coroutine(py, shared::Ids::open(options.clone()), move |py, ids| {
             Py::new(py, Self::of(ids, id_type, options, false)).map(Py::into_any)
@@ -186,6 +192,16 @@ impl Ids {
         Ok(helper(py, "Health")?.call1((it.state.name(), it.message, it.node, it.reserve))?)
     }
 
+    /// Returns whether a call would get an id now. That can be so in any state of `health`.
+    fn can_generate(&self) -> bool {
+        self.ids.can_generate()
+    }
+
+    /// Returns wall time minus the time in new ids.
+    fn clock_gap<'py>(&self, py: Python<'py>) -> Result<Any<'py>> {
+        Ok(helper(py, "timedelta")?.call1((0, 0, 0, self.ids.clock_gap_millis()?))?)
+    }
+
     /// Whether the handle was closed.
     #[getter]
     fn closed(&self) -> bool {
@@ -233,6 +249,9 @@ impl Ids {
         keywords.set_item("id_type", self.id_type.class(py)?)?;
         keywords.set_item("node", options.node)?;
         keywords.set_item("max_wait", options.max_wait.map(|it| it.as_secs_f64()))?;
+        if options.spread {
+            keywords.set_item("spread", true)?;
+        }
         Ok(((&options.scheme, options.store.as_deref()), keywords))
     }
 

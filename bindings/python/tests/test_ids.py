@@ -8,6 +8,7 @@ import logging
 import pickle
 import sys
 import sysconfig
+import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
@@ -28,6 +29,14 @@ def test_ids_increase_and_have_the_handles_node_and_time(ids):
     first, last = ids.between(before, before + timedelta(minutes=1))
     assert first < made[0] and made[-1] < last
     assert ids.parse(ids.format(made[0], "base58"), "base58") == made[0]
+    assert ids.can_generate() and abs(ids.clock_gap()) < timedelta(seconds=1)
+
+
+def test_rare_ids_are_spread_also_after_pickling(tmp_path):
+    with idgen.Ids("snowflake", tmp_path, spread=True) as ids, pickle.loads(pickle.dumps(ids)) as loaded:
+        assert len({time.sleep(0.002) or loaded.generate() % 64 for _ in range(100)}) > 32
+    with pytest.raises(idgen.InvalidError, match="lowest bits are the node id"):
+        idgen.Ids("sonyflake", tmp_path, spread=True)
 
 
 @pytest.mark.parametrize(("make", "version"), [(idgen.uuid4, 4), (idgen.uuid7, 7)])

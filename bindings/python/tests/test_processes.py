@@ -156,6 +156,7 @@ def test_ids_stop_and_resume_with_the_store(redis, caplog):
         try:
             until(lambda: not works())
             until(lambda: ids.health().state == "degraded")
+            assert not ids.can_generate()
             until(lambda: "cannot renew the window" in caplog.text)
         finally:
             redis.process.send_signal(signal.SIGCONT)

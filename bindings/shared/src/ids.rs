@@ -30,6 +30,8 @@ pub struct Options {
     pub node: Option<u64>,
     /// How long a call may wait for an id. The default is 1 s.
     pub max_wait: Option<Duration>,
+    /// Whether to make `id % n` even at low rates.
+    pub spread: bool,
 }
 
 impl Options {
@@ -63,6 +65,7 @@ impl Ids {
             let mut recipe = Recipe::load(&options.scheme)?;
             recipe.settings.node = options.node.or(recipe.settings.node);
             recipe.settings.max_wait = options.max_wait.or(recipe.settings.max_wait);
+            recipe.settings.spread |= options.spread;
             let place = match (&options.store, options.node) {
                 (Some(store), _) => Some(Place::at(store)?),
                 // The argument wins over IDGEN_NODE.
@@ -207,7 +210,7 @@ impl Ids {
         let (health, reserve) = (self.0.ids.health(), self.0.ids.reserve());
         let state = match health {
             lease::Health::Good => State::Good,
-            lease::Health::Degraded { .. } => State::Degraded,
+            lease::Health::Degraded { .. } | lease::Health::WrongTime { .. } => State::Degraded,
             _ => State::Homeless,
         };
         let message = match &reserve {
@@ -215,6 +218,23 @@ impl Ids {
             None => health.to_string(),
         };
         Ok(Health { state, message, node: self.0.ids.node(), reserve: reserve.map(|it| it.left) })
+    }
+
+    /// Whether a call would get an id now.
+    #[must_use]
+    pub fn can_generate(&self) -> bool {
+        !self.is_closed() && self.0.ids.can_generate()
+    }
+
+    /// Wall time minus the time in new ids, in milliseconds.
+    ///
+    /// # Errors
+    /// If the handle is closed.
+    pub fn clock_gap_millis(&self) -> Result<i64, Error> {
+        self.check_open()?;
+        let gap = self.0.ids.clock_gap();
+        let millis = gap.size().as_millis().try_into().unwrap_or(i64::MAX);
+        Ok(if gap.seconds() < 0.0 { -millis } else { millis })
     }
 
     /// Gives back the node id, and waits up to 1 s for the store. Later calls, and those that are
@@ -315,7 +335,7 @@ pub struct Health {
 pub enum State {
     /// It does, or the scheme needs no lease.
     Good,
-    /// The last renewal failed. Ids go on until the window and the reserve end.
+    /// The time in ids is wrong, or a renewal failed and ids end with the window and the reserve.
     Degraded,
     /// The process has no node id, and keeps trying to get one.
     Homeless,

@@ -266,6 +266,10 @@ impl Store for Witnessed {
         self.store.longest_start()
     }
 
+    fn on_jump(&self) -> idgen_core::clock::OnJump {
+        self.store.on_jump()
+    }
+
     fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {
         let mut reserve = self.store.reserve(realm)?;
         let (store, membership) = (reserve.store, Arc::clone(&self.membership));

@@ -87,7 +87,8 @@ pub struct Disciplined<C, O = Silent> {
     /// none is known. Any thread may raise it, and the holder of `guard` reads it. Relaxed ordering
     /// is enough, because it publishes no other data.
     issued: AtomicU64,
-    /// Whether the policy is `OnAlert::Follow` (1) or `OnAlert::Hold` (0). Relaxed, like `issued`.
+    /// The policy: `OnAlert::Hold` (0), `OnAlert::Follow` (1), or holding while some generators
+    /// follow (2). Relaxed, like `issued`.
     follow: AtomicU64,
     counts: Counts,
 }
@@ -145,7 +146,10 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
             ntp: AtomicU64::new(NtpState::Unknown.word()),
             asked: AtomicU64::new(NEVER),
             issued: AtomicU64::new(0),
-            follow: AtomicU64::new(u64::from(settings.on_alert == OnAlert::Follow)),
+            follow: AtomicU64::new(match settings.on_alert {
+                OnAlert::Hold => 2 * u64::from(settings.follow_forward),
+                OnAlert::Follow => 1,
+            }),
             counts: Counts::default(),
         };
         made.step();
@@ -167,7 +171,7 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
     }
 
     /// Sets what the clock does when the gap to wall time exceeds the alert threshold. The operator
-    /// uses this method to resolve a degraded state.
+    /// uses this method to resolve a degraded state. It turns [`DisciplineSettings::follow_forward`] off.
     pub fn on_alert(&self, policy: OnAlert) {
         self.follow.store(u64::from(policy == OnAlert::Follow), Ordering::Relaxed);
         self.step();
@@ -253,7 +257,7 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
         let Some(held) = HeldGuard::try_take(&self.guard) else { return };
         let reading = self.read();
         let mut settings = self.settings;
-        let follow = self.follow.load(Ordering::Relaxed) != 0;
+        let follow = self.follow.load(Ordering::Relaxed) == 1;
         settings.on_alert = if follow { OnAlert::Follow } else { OnAlert::Hold };
         let (clock, events) = if held.must_restart {
             Discipline::start(settings, &reading)
@@ -320,6 +324,30 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
             ClockEvent::Settled { .. } => return,
         };
         counter.fetch_add(1, Ordering::Relaxed);
+    }
+}
+
+#[cfg(feature = "std")]
+impl super::ProcessClock {
+    /// A second clock that begins at this one's time, and can be moved alone.
+    pub(super) fn branch(&self) -> Self {
+        let branch = Self::made(self.clock, self.settings, super::LateObserver::default());
+        let reading = Reading { wall: self.wall_or_estimate(), ..branch.read() };
+        branch.track.store(branch.base, &Discipline::start(self.settings, &reading).0.track());
+        branch
+    }
+
+    pub(super) fn copy_policy(&self, from: &Self) {
+        self.follow.store(from.follow.load(Ordering::Relaxed), Ordering::Relaxed);
+    }
+
+    /// See [`DisciplineSettings::follow_forward`].
+    pub(super) fn lets_follow(&self) -> bool {
+        self.follow.load(Ordering::Relaxed) == 2
+    }
+
+    pub(super) const fn skew(&self) -> Duration {
+        self.settings.skew
     }
 }
 

@@ -15,6 +15,8 @@ mod counter;
 mod discipline;
 mod disciplined;
 #[cfg(feature = "std")]
+mod following;
+#[cfg(feature = "std")]
 pub(crate) mod jump;
 mod ntp;
 #[cfg(feature = "std")]
@@ -42,8 +44,11 @@ pub use system::SystemClock;
 #[cfg(feature = "std")]
 pub(crate) use system::{coarse_wall_millis, wall_nanos};
 #[cfg(feature = "std")]
+#[doc(hidden)]
+pub use ticker::countdown::Countdown;
+#[cfg(feature = "std")]
 pub use ticker::{CachedTicks, Ticker};
-pub use ticks::{ClockTicks, Ticks, Timeless};
+pub use ticks::{ClockTicks, OnJump, Ticks, Timeless};
 
 use core::time::Duration;
 

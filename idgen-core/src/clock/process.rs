@@ -46,7 +46,7 @@ impl ProcessClock {
     /// [configured](Self::configure) others.
     pub fn global() -> &'static Self {
         GLOBAL.get_or_init(|| {
-            let settings = DisciplineSettings::default();
+            let settings = DisciplineSettings { follow_forward: true, ..Default::default() };
             Box::new(Self::made(SystemClock, settings, LateObserver::default()))
         })
     }

@@ -32,6 +32,7 @@ impl Clock for SystemClock {
         host::wall()
     }
 
+    #[inline]
     fn monotonic(&self) -> Duration {
         host::monotonic()
     }
@@ -78,6 +79,7 @@ mod host {
     }
 
     #[cfg(target_os = "linux")]
+    #[inline]
     pub(super) fn monotonic() -> Duration {
         let time = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
         // Neither the seconds nor the nanoseconds are negative, because the time counts from boot.

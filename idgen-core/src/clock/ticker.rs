@@ -1,6 +1,7 @@
 //! Ticker threads. They keep the current tick in memory, so that reading it takes one load.
 
 mod alarm;
+pub(super) mod countdown;
 mod shortcut;
 mod word;
 
@@ -11,12 +12,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 
 use idgen_fork::ForkCell;
+use idgen_ntp::Counter;
 use once_cell::race::OnceBox;
 
 use self::alarm::Alarm;
+use self::countdown::Countdown;
 use self::shortcut::Shortcut;
+use super::following::Following;
 use super::ticks::wait_for;
-use super::{Clock, ProcessClock, SystemClock, Ticks, jump};
+use super::{Clock, OnJump, ProcessClock, SystemClock, Ticks, jump};
 use crate::{Timebase, UnixTime};
 
 /// A ticker thread that was woken writes this many ticks, and then falls asleep again. That costs
@@ -45,10 +49,10 @@ const fn shortest_pause(tick: Duration) -> Duration {
 /// begins; for ticks shorter than a millisecond, it writes twice a millisecond.
 ///
 /// The thread runs only where it saves processor time. At ordinary rates there is no thread, and
-/// callers read the clock themselves. The thread starts when callers ask for the tick 8,192 times
-/// within 17 ms, which is about 500,000 times a second. Below that rate it sleeps again, after at
-/// most 256 updates. If the operating system cannot start the thread, callers keep reading the
-/// clock.
+/// callers read the clock themselves. The thread starts at about 500,000 calls a second. Where the
+/// kernel trusts the processor's counter, callers of the global ticker ask that first, and the thread
+/// starts at 1 to 2 million. Below that rate it sleeps again, after at most 256 updates. If the
+/// operating system cannot start the thread, callers keep reading the clock.
 ///
 /// Each timebase has its own thread, which ends when the last [`CachedTicks`] is dropped. It
 /// publishes whatever its clock shows, even if the clock jumps. The global ticker uses the
@@ -75,36 +79,47 @@ pub struct Ticker {
     clock: Arc<dyn Clock>,
     /// Whether `clock` is the clock of the process, which usually shows the system's wall time.
     is_global: bool,
+    counter: Option<Counter>,
     /// The cells in use, so that equal timebases share a cell. Only `try_lock` is used on this
     /// mutex, because in the child of a fork it may stay locked forever.
     cells: Mutex<Vec<Weak<Cell>>>,
 }
 
-/// The current tick of one timebase.
+/// The current tick of one timebase. The fields that each reading needs come first.
+#[repr(C, align(128))]
 struct Cell {
+    timebase: Timebase,
+    /// Only the cells of the global ticker have a counter and a shortcut.
+    counter: Option<Counter>,
+    shortcut: Option<Shortcut>,
+    countdown: Countdown,
+    alarm: Alarm,
     /// The current tick. The ticker thread writes it, and so does any thread that reads the clock
     /// itself. They all use the functions of the module [`word`] to do so. In the child of a fork
     /// the tick is [`word::FORKED`] until the child has read the clock.
     tick: ForkCell,
-    alarm: Alarm,
-    /// Only the cells of the global ticker have a shortcut.
-    shortcut: Option<Shortcut>,
-    timebase: Timebase,
     clock: Arc<dyn Clock>,
 }
 
 impl Ticker {
     /// A separate ticker on this clock.
     pub fn on(clock: impl Clock + 'static) -> Self {
-        Self { clock: Arc::new(clock), is_global: false, cells: Mutex::default() }
+        Self { clock: Arc::new(clock), is_global: false, counter: None, cells: Mutex::default() }
     }
 
     /// The ticker of the process, on its [disciplined clock](ProcessClock).
     pub fn global() -> &'static Self {
+        Self::of(OnJump::Hold)
+    }
+
+    /// The ticker of the process for one kind of generator.
+    fn of(kind: OnJump) -> &'static Self {
         // Unlike `OnceLock`, a `OnceBox` has no lock that a fork could leave locked in the child.
-        static GLOBAL: OnceBox<Ticker> = OnceBox::new();
-        GLOBAL
-            .get_or_init(|| Box::new(Self { is_global: true, ..Self::on(ProcessClock::global()) }))
+        static GLOBAL: [OnceBox<Ticker>; 4] = [const { OnceBox::new() }; 4];
+        GLOBAL[kind as usize].get_or_init(|| {
+            let counter = Counter::if_trusted();
+            Box::new(Self { is_global: true, counter, ..Self::on(Following(kind)) })
+        })
     }
 
     /// Returns the cached ticks of this timebase. Calls with equal timebases share one cached tick
@@ -124,6 +139,8 @@ impl Ticker {
             Arc::new(Cell {
                 tick: ForkCell::new(word::ASLEEP),
                 alarm: Alarm::default(),
+                counter: self.counter.filter(|_| timebase.tick_nanos() >= countdown::LONGEST_NANOS),
+                countdown: Countdown::default(),
                 shortcut: self.is_global.then(Shortcut::default),
                 timebase,
                 clock: Arc::clone(&self.clock),
@@ -141,29 +158,44 @@ impl Ticker {
 }
 
 impl Cell {
-    /// Looks for a restored snapshot and reads the clock. `wall` is a fresh reading of wall time,
-    /// if the caller has one.
+    /// Looks for a restored snapshot and reads the clock.
+    #[cold]
     #[inline(never)]
-    fn read_fully(&self, wall: Option<UnixTime>) -> UnixTime {
-        let shortcut =
-            self.shortcut.as_ref().map(|it| (it, wall.unwrap_or_else(|| SystemClock.wall())));
-        jump::era(); // revokes leased windows if wall time has jumped
-        let shown = self.clock.wall_or_estimate();
-        shortcut.map_or(shown, |(shortcut, wall)| shortcut.record(wall, shown))
+    fn read_fully(&self) -> UnixTime {
+        let read = || {
+            jump::era(); // revokes leased windows if wall time has jumped
+            self.clock.wall_or_estimate()
+        };
+        let Some(shortcut) = &self.shortcut else { return read() };
+        shortcut.renew(&SystemClock, &*self.clock, ProcessClock::global().skew(), read)
     }
 
     fn refresh(&self) -> u64 {
-        let tick = self.timebase.nearest_tick(self.read_fully(None));
+        let tick = self.timebase.nearest_tick(self.read_fully());
+        self.countdown.stop();
         word::publish(&self.tick, tick);
         tick
     }
 
-    /// Reads the clock in place of the thread, and wakes the thread if such readings are frequent.
-    #[inline(never)]
+    /// Finds the tick in place of the thread, and wakes the thread if such calls are frequent.
+    #[inline(always)]
+    #[expect(clippy::cast_possible_truncation, reason = "only the low bits of these times matter")]
     fn read_asleep(self: &Arc<Self>) -> u64 {
-        let now = self.wall();
-        let tick = self.timebase.nearest_tick(now);
-        if self.alarm.count(now) {
+        let count = self.counter.map(Counter::read);
+        let (tick, at) = match count.and_then(|it| self.countdown.tick_at(it).zip(count)) {
+            Some(known) => known,
+            None => {
+                let now = self.wall();
+                let tick = self.timebase.nearest_tick(now);
+                if let Some(count) = count {
+                    let end = self.timebase.time_of(tick.wrapping_add(1));
+                    let left = (end.as_nanos() - now.as_nanos()).cast_unsigned();
+                    self.countdown.start(count, tick, left as u64);
+                }
+                (tick, count.unwrap_or(now.as_nanos().cast_unsigned() as u64))
+            }
+        };
+        if self.alarm.count(at) {
             self.wake(tick);
         }
         tick
@@ -196,9 +228,12 @@ impl Cell {
 impl Clock for Cell {
     #[inline(always)]
     fn wall(&self) -> UnixTime {
-        let Some(shortcut) = &self.shortcut else { return self.read_fully(None) };
-        let wall = SystemClock.wall();
-        if shortcut.is_open(wall) { wall } else { self.read_fully(Some(wall)) }
+        if let Some(shortcut) = &self.shortcut
+            && let Some(wall) = shortcut.take(&SystemClock)
+        {
+            return wall;
+        }
+        self.read_fully()
     }
 
     fn monotonic(&self) -> Duration {
@@ -263,7 +298,7 @@ impl CachedTicks {
 }
 
 impl Ticks for CachedTicks {
-    #[inline]
+    #[inline(always)]
     fn now(&self) -> u64 {
         match self.peek() {
             word::ASLEEP => self.cell.read_asleep(),
@@ -297,6 +332,20 @@ impl Ticks for CachedTicks {
     fn go_on_from(&self, tick: u64) {
         self.cell.clock.go_on_from(self.cell.timebase.time_of(tick));
         self.read();
+    }
+
+    #[inline(always)]
+    fn looks_for_restore(&self) -> bool {
+        true
+    }
+
+    fn set_on_jump(&mut self, kind: OnJump) {
+        if self.cell.shortcut.is_some()
+            && let Ok(ticks) = Ticker::of(kind).ticks(self.cell.timebase)
+        {
+            Following(kind).announce();
+            *self = ticks;
+        }
     }
 
     fn fall_back_to(&self, tick: u64) {

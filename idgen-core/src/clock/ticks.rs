@@ -5,6 +5,21 @@ use core::time::Duration;
 use super::Clock;
 use crate::Timebase;
 
+/// When a generator follows a large jump of wall time forwards.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum OnJump {
+    /// Never, because nothing records which ticks it has used.
+    #[default]
+    Hold,
+    /// When the clock of its store shows the same time.
+    Confirmed,
+    /// After some seconds, because its store has no other clock.
+    Delayed,
+    /// At once, because its random bits keep ids unique.
+    AtOnce,
+}
+
 /// Tells a generator the current tick.
 ///
 /// A wrong tick never makes a generator repeat an id. If the tick is too low, ids carry an old
@@ -49,6 +64,17 @@ pub trait Ticks: Send + Sync {
     fn fall_back_to(&self, tick: u64) {
         let _ = tick;
     }
+
+    /// Whether these ticks notice a restored snapshot, so that their user need not look for one.
+    #[doc(hidden)]
+    #[inline(always)]
+    fn looks_for_restore(&self) -> bool {
+        false
+    }
+
+    /// Says what kind of generator gets these ticks. Only the clock of the process cares.
+    #[doc(hidden)]
+    fn set_on_jump(&mut self, _: OnJump) {}
 
     /// Returns how many sequence numbers to skip at the start of a tick. The default is 0. Override
     /// it to make independent generators start each tick at different sequence numbers.

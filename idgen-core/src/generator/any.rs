@@ -37,6 +37,7 @@ use crate::{FillError, GenerateError, Scheme, Stall, Windowed};
 pub struct AnyGenerator(pub(super) Inner);
 
 #[expect(clippy::large_enum_variant, reason = "a box would add a load before each id")]
+#[repr(u8)] // otherwise the tag hides in a 128-bit field, which is slow to compare
 pub(super) enum Inner {
     Narrow(Custom<u64, CachedTicks>),
     Other(Box<dyn ErasedGenerator>),
@@ -81,11 +82,25 @@ impl ErasedGenerator for AnyGenerator {
         self.erased().windowed()
     }
 
+    fn present_tick(&self) -> Option<u64> {
+        self.erased().present_tick()
+    }
+
     #[inline(always)]
     fn try_generate_word(&self) -> Result<u128, Stall> {
         match &self.0 {
             Inner::Narrow(ids) => ids.try_generate_word(),
             Inner::Other(ids) => ids.try_generate_word(),
+        }
+    }
+
+    #[inline(always)]
+    fn try_word(&self) -> Option<u128> {
+        match &self.0 {
+            Inner::Narrow(Custom { engine, .. }) => {
+                engine.line.take().ok().map(|position| engine.dressing.dress(position).into())
+            }
+            Inner::Other(ids) => ids.try_generate_word().ok(),
         }
     }
 

@@ -74,6 +74,13 @@ pub enum BuildError {
         /// The earliest time.
         first: UnixTime,
     },
+    /// The setting `spread` cannot make the lowest bits of these ids even.
+    NoSpread {
+        /// The scheme.
+        scheme: Name,
+        /// The reason.
+        why: &'static str,
+    },
 }
 
 impl fmt::Display for BuildError {
@@ -93,6 +100,9 @@ impl fmt::Display for BuildError {
                 "{scheme} ids begin at {first}, and earlier ones could equal ids of the previous \
                  layout; start after that time, or check the clock"
             ),
+            Self::NoSpread { scheme, why } => {
+                write!(f, "cannot spread {scheme} ids: {why}; choose the shard by a hash of the id")
+            }
             Self::NoSetting { scheme, setting } => {
                 write!(f, "{scheme} generators have no {setting}; leave it out")
             }

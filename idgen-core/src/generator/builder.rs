@@ -5,9 +5,10 @@ use core::time::Duration;
 
 use super::engine::{Engine, OfLine, OfTicks};
 use super::{BuildError, DefaultTicks, Shared, Start, Ticked};
-use crate::clock::{Clock, ClockTicks, Ticks};
+use crate::clock::{Clock, ClockTicks, OnJump, Ticks};
 use crate::layout::{Dressing, DressingError, Layout};
 use crate::observer::{Observer, Silent};
+use crate::spread::{Spread, mix};
 use crate::{IdScheme, Line, Scheme, UnixTime, Window, Word};
 
 #[cfg(feature = "std")]
@@ -39,6 +40,7 @@ const MAX_WAIT: Duration = Duration::from_secs(1);
 /// | [`max_drift`](Self::max_drift) | 10 ms; no limit if the scheme keeps no time |
 /// | [`max_wait`](Self::max_wait) | 1 s, and at least two ticks |
 /// | [`not_before`](Self::not_before) | the epoch |
+/// | [`spread`](Self::spread) | off |
 /// | [`window`], [`no_window`] | from `now + drift + 1` on: see [below](#static-node-ids) |
 /// | [`clock`], [`ticks`] | the operating system's clock, via the shared ticker thread |
 /// | [`observer`](Self::observer) | none |
@@ -94,6 +96,15 @@ const MAX_WAIT: Duration = Duration::from_secs(1);
 #[must_use = "settings make no generator before `shared`, `laned` or `erased` is called"]
 pub struct Builder<S, T = DefaultTicks, O = Silent> {
     scheme: Scheme,
+    options: Options,
+    ticks: Result<T, BuildError>,
+    observer: O,
+    marker: PhantomData<fn() -> S>,
+}
+
+/// The settings that do not change a builder's type.
+#[derive(Debug, Default)]
+struct Options {
     node: Option<u64>,
     block_bits: u32,
     max_drift: Option<Duration>,
@@ -101,9 +112,8 @@ pub struct Builder<S, T = DefaultTicks, O = Silent> {
     not_before: Option<UnixTime>,
     window: Start,
     refined: Option<Layout>,
-    ticks: Result<T, BuildError>,
-    observer: O,
-    marker: PhantomData<fn() -> S>,
+    spread: bool,
+    on_jump: OnJump,
 }
 
 /// Stands in for the scheme's type if the scheme is known only at run time. See [`Builder::of`].
@@ -172,13 +182,7 @@ impl<S, T: Ticks> Builder<S, T> {
         Self {
             ticks: ticks(&scheme),
             scheme,
-            node: None,
-            block_bits: 0,
-            max_drift: None,
-            max_wait: None,
-            not_before: None,
-            window: Start::Static,
-            refined: None,
+            options: Options::default(),
             observer: Silent,
             marker: PhantomData,
         }
@@ -189,7 +193,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// The node id, which names this generator. No other generator may have the same node id at the
     /// same time.
     pub fn node(mut self, node: u64) -> Self {
-        self.node = Some(node);
+        self.options.node = Some(node);
         self
     }
 
@@ -197,21 +201,21 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// times as many ids per tick. The block starts at [`node`](Self::node), which must be a
     /// multiple of 2^`bits`.
     pub fn block(mut self, bits: u32) -> Self {
-        self.block_bits = bits;
+        self.options.block_bits = bits;
         self
     }
 
     /// Sets how far the time in an id may be ahead of the clock. Ids get ahead when a tick's
     /// sequence is used up, or when the clock steps back. The drift is rounded down to whole ticks.
     pub fn max_drift(mut self, drift: Duration) -> Self {
-        self.max_drift = Some(drift);
+        self.options.max_drift = Some(drift);
         self
     }
 
     /// How long a call may wait for its next id. A batch can wait longer in total, because the
     /// limit starts again whenever the batch gets more ids.
     pub fn max_wait(mut self, wait: Duration) -> Self {
-        self.max_wait = Some(wait);
+        self.options.max_wait = Some(wait);
         self
     }
 
@@ -220,7 +224,18 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// While the clock is before this time, building the generator fails. If the clock steps back
     /// later, the generator stalls instead of issuing an earlier tick, whatever its window is.
     pub fn not_before(mut self, time: UnixTime) -> Self {
-        self.not_before = Some(time);
+        self.options.not_before = Some(time);
+        self
+    }
+
+    /// Makes `id % n` even for every n up to 64, at any rate. Without it, rare ids all have the
+    /// sequence number 0, and sharding by a remainder fills one table.
+    ///
+    /// After a quiet tick, the sequence then begins at a varying number. Ids stay in order, and a busy
+    /// generator keeps its capacity. Building fails unless the ids end in random bits, or in a
+    /// sequence of at least 7 bits.
+    pub fn spread(mut self, spread: bool) -> Self {
+        self.options.spread = spread;
         self
     }
 
@@ -229,13 +244,13 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// The window must have been granted for this node id, usually by a store. To give the
     /// generator further windows, grant them to its [`Line`], the counter from which it draws ids.
     pub fn window(mut self, window: Window) -> Self {
-        self.window = Start::Granted(window);
+        self.options.window = Start::Granted(window);
         self
     }
 
     /// Starts without a window. The generator issues no ids until you grant one to its [`Line`].
     pub fn no_window(mut self) -> Self {
-        self.window = Start::Nothing;
+        self.options.window = Start::Nothing;
         self
     }
 
@@ -246,20 +261,22 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// use some of the random bits as a sequence. The value of [`node`](Self::node) goes into the
     /// node field of the finer layout.
     pub fn refined(mut self, layout: Layout) -> Self {
-        self.refined = Some(layout);
+        self.options.refined = Some(layout);
         self
     }
 
     /// Applies all of these settings at once.
     #[cfg(feature = "alloc")]
     pub fn settings(mut self, settings: &Settings) -> Self {
-        self.node = settings.node;
-        self.block_bits = settings.block_bits;
-        self.max_drift = settings.max_drift.or(self.max_drift);
-        self.max_wait = settings.max_wait.or(self.max_wait);
-        self.not_before = settings.not_before.max(self.not_before);
+        self.options.node = settings.node;
+        self.options.block_bits = settings.block_bits;
+        self.options.max_drift = settings.max_drift.or(self.options.max_drift);
+        self.options.max_wait = settings.max_wait.or(self.options.max_wait);
+        self.options.not_before = settings.not_before.max(self.options.not_before);
+        self.options.spread |= settings.spread;
         if settings.start != Start::Static {
-            self.window = settings.start;
+            self.options.on_jump = settings.on_jump;
+            self.options.window = settings.start;
         }
         self
     }
@@ -280,41 +297,14 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         self,
         map: impl FnOnce(Result<T, BuildError>) -> Result<U, BuildError>,
     ) -> Builder<S, U, O> {
-        let Self { scheme, node, block_bits, max_drift, .. } = self;
-        let Self { max_wait, not_before, window, refined, observer, marker, .. } = self;
-        let ticks = map(self.ticks);
-        Builder {
-            scheme,
-            node,
-            block_bits,
-            max_drift,
-            max_wait,
-            not_before,
-            window,
-            refined,
-            ticks,
-            observer,
-            marker,
-        }
+        let Self { scheme, options, ticks, observer, marker } = self;
+        Builder { scheme, options, ticks: map(ticks), observer, marker }
     }
 
     /// Sets the observer, which is notified of what the generator does.
     pub fn observer<P: Observer>(self, observer: P) -> Builder<S, T, P> {
-        let Self { scheme, node, block_bits, max_drift, .. } = self;
-        let Self { max_wait, not_before, window, refined, ticks, marker, .. } = self;
-        Builder {
-            scheme,
-            node,
-            block_bits,
-            max_drift,
-            max_wait,
-            not_before,
-            window,
-            refined,
-            ticks,
-            observer,
-            marker,
-        }
+        let Self { scheme, options, ticks, marker, .. } = self;
+        Builder { scheme, options, ticks, observer, marker }
     }
 
     pub(super) fn engine<W: Word>(self) -> Result<Engine<W, T, O>, BuildError> {
@@ -328,7 +318,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// Returns the layout that the generator uses: the finer layout if one was set, else the
     /// scheme's.
     pub(super) fn layout(&self) -> Result<Layout, BuildError> {
-        let Some(finer) = self.refined else { return Ok(self.scheme.layout) };
+        let Some(finer) = self.options.refined else { return Ok(self.scheme.layout) };
         if finer.refines(&self.scheme.layout) {
             Ok(finer)
         } else {
@@ -348,14 +338,19 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     /// once.
     #[cfg(feature = "random")]
     fn unbounded(mut self) -> Self {
-        self.window = Start::Granted(Window::from_start(0));
-        self.max_drift = self.max_drift.or(Some(Duration::MAX));
+        self.options.window = Start::Granted(Window::from_start(0));
+        // With a limit on the drift, the correction of a mistaken jump would stop the generator.
+        if self.options.max_drift.is_none() {
+            (self.options.max_drift, self.options.on_jump) = (Some(Duration::MAX), OnJump::AtOnce);
+        }
         self
     }
 
     /// Returns the first tick that `not_before` allows, or an error if the clock is before it.
     fn first_tick(&self) -> Result<Option<u64>, BuildError> {
-        let (Some(first), scheme) = (self.not_before, self.scheme.name) else { return Ok(None) };
+        let (Some(first), scheme) = (self.options.not_before, self.scheme.name) else {
+            return Ok(None);
+        };
         let base = self.scheme.timebase.ok_or(BuildError::NoTimebase { scheme })?;
         let tick = base.tick_from(first).unwrap_or(u64::MAX);
         match &self.ticks {
@@ -367,31 +362,39 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
     }
 
     pub(super) fn engine_over<W: Word>(
-        self,
+        mut self,
         layout: &Layout,
     ) -> Result<Engine<W, T, O>, BuildError> {
         let Scheme { name, timebase, .. } = self.scheme;
-        let node = match self.node {
+        let node = match self.options.node {
             None if layout.node_bits() > 0 => {
                 let max = u64::MAX >> (64 - layout.node_bits());
                 return Err(BuildError::NodeMissing { scheme: name, max });
             }
             node => node.unwrap_or(0),
         };
-        let dressing = Dressing::new(layout, node, self.block_bits);
+        let dressing = Dressing::new(layout, node, self.options.block_bits);
         let dressing = dressing.map_err(|error| self.dressing_error(error))?;
+        let finer = Scheme { layout: *layout, ..self.scheme };
+        let offsets = if self.options.spread { finer.spread_offsets()? } else { 1 };
+        if let Ok(ticks) = &mut self.ticks
+            && (self.options.on_jump != OnJump::Hold || self.options.window == Start::Static)
+        {
+            ticks.set_on_jump(self.options.on_jump);
+        }
         let first_tick = self.first_tick()?;
         let ticks = self.ticks?;
         // If the scheme has no time, drift does not apply, and only the window limits the
         // generator.
-        let max_drift = self.max_drift.unwrap_or(MAX_DRIFT);
+        let max_drift = self.options.max_drift.unwrap_or(MAX_DRIFT);
         let drift = timebase.map_or(u64::MAX, |base| base.ticks_in(max_drift));
         let two_ticks = timebase.map_or(Duration::ZERO, |base| base.tick() * 2);
-        let line = Line::observed(dressing.axis(), ticks, drift, self.observer);
+        let mut line = Line::observed(dressing.axis(), ticks, drift, self.observer);
+        line.spread = Spread { mask: offsets - 1, salt: mix(node) };
         if let Some(tick) = first_tick {
             line.begin_at(tick);
         }
-        match self.window {
+        match self.options.window {
             Start::Static if timebase.is_none() => {
                 return Err(BuildError::WindowMissing { scheme: name });
             }
@@ -399,7 +402,7 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
             Start::Granted(window) => line.grant(window)?,
             Start::Nothing => {}
         }
-        let max_wait = self.max_wait.unwrap_or(MAX_WAIT.max(two_ticks));
+        let max_wait = self.options.max_wait.unwrap_or(MAX_WAIT.max(two_ticks));
         Ok(Engine { line, dressing, max_wait, scheme: name, uses_const_cut: false })
     }
 }
@@ -461,7 +464,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
     #[cfg(feature = "random")]
     pub fn tailed_from<R: RandomSource>(self, random: R) -> Result<Tailed<S, T, O, R>, BuildError> {
         let layout = self.layout()?;
-        let unbounded = matches!(self.window, Start::Static);
+        let unbounded = matches!(self.options.window, Start::Static);
         let settings = if unbounded { self.unbounded() } else { self };
         // In each tick, the sequence starts at a random value in the lower half of its range. This
         // leaves at least half of the range for the ids of that tick.

@@ -62,6 +62,11 @@ pub trait ErasedGenerator: Send + Sync {
         None
     }
 
+    /// The tick that an id would have now, apart from the allowed drift. `None` if it is unknown.
+    fn present_tick(&self) -> Option<u64> {
+        self.windowed().map(Windowed::now)
+    }
+
     /// Returns the next id, as an integer. It waits no more than
     /// [`try_fill_words`](Self::try_fill_words) does.
     ///
@@ -70,6 +75,13 @@ pub trait ErasedGenerator: Send + Sync {
     fn try_generate_word(&self) -> Result<u128, Stall> {
         let mut word = [0];
         self.try_fill_words(&mut word).map(|_| word[0])
+    }
+
+    /// The same without the reason, so that the result can stay in registers.
+    #[doc(hidden)]
+    #[inline(always)]
+    fn try_word(&self) -> Option<u128> {
+        self.try_generate_word().ok()
     }
 
     /// Returns the next id, as an integer. If none is available yet, waits for up to the
@@ -157,6 +169,10 @@ impl<G: ErasedGenerator + ?Sized> ErasedGenerator for Box<G> {
 
     fn windowed(&self) -> Option<&dyn Windowed> {
         (**self).windowed()
+    }
+
+    fn present_tick(&self) -> Option<u64> {
+        (**self).present_tick()
     }
 
     #[inline]

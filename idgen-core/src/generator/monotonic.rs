@@ -8,7 +8,7 @@ use super::{BuildError, DefaultTicks};
 use crate::clock::{Clock, ClockTicks, Ticks};
 use crate::layout::Parts;
 use crate::line::IDS_PER_CLOCK_READ;
-use crate::random::{RandomSource, SystemRandom};
+use crate::random::{RandomSource, SystemRandom, word_after};
 use crate::sync::{ForkCell, Ordering, Restore};
 use crate::{Id, IdScheme, Scheme, Stall, Word};
 
@@ -72,7 +72,8 @@ impl<S: IdScheme> Monotonic<S> {
     /// # Errors
     /// If the clock is before the scheme's epoch or past its end.
     pub fn new() -> Result<Self, BuildError> {
-        let ticks = super::builder::system_ticks(const { &Scheme::of::<S>() })?;
+        let mut ticks = super::builder::system_ticks(const { &Scheme::of::<S>() })?;
+        ticks.set_on_jump(crate::clock::OnJump::AtOnce);
         Ok(Self::from(ticks, SystemRandom))
     }
 }
@@ -298,7 +299,7 @@ impl<'a, S: IdScheme, T: Ticks, R: RandomSource> Source<'a, S, T, R> {
         if tick > end || last.is_some_and(|last| last.tick >= end) {
             return Err(Stall::LayoutEnded { now, last: end });
         }
-        let payload = self.random.word() & Self::MAX_PARTS.payload;
+        let payload = word_after(self.ticks, self.random) & Self::MAX_PARTS.payload;
         match S::LAYOUT.pack(Parts { tick, payload, ..Parts::default() }) {
             Ok(word) => Ok(Last { tick, word }),
             Err(error) => unreachable!("both numbers are within the layout: {error}"),

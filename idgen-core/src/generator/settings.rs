@@ -24,6 +24,11 @@ pub struct Settings {
     /// The earliest time that an id may have: see [`Builder::not_before`](super::Builder::not_before).
     /// Generators that need no [`Builder`](super::Builder), such as those of random ids, ignore it.
     pub not_before: Option<UnixTime>,
+    /// Makes `id % n` even at low rates: see [`Builder::spread`](super::Builder::spread).
+    pub spread: bool,
+    /// A lease sets this for its generators.
+    #[doc(hidden)]
+    pub on_jump: crate::clock::OnJump,
 }
 
 impl Settings {

@@ -202,6 +202,10 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> ErasedGenerator for SharedMonotonic
         const { &Scheme::of::<S>() }
     }
 
+    fn present_tick(&self) -> Option<u64> {
+        Some(self.ticks.read().max(self.after.load(Ordering::Relaxed).saturating_sub(1)))
+    }
+
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
         self.try_fill_as(out, Into::into)
     }

@@ -7,7 +7,7 @@ use super::engine::{Engine, OfLine};
 use super::{DefaultTicks, ErasedGenerator, Generator};
 use crate::clock::Ticks;
 use crate::observer::{Observer, Silent};
-use crate::random::{RandomSource, Seeded, SystemRandom};
+use crate::random::{RandomSource, Seeded, SystemRandom, word_after};
 use crate::{FillError, GenerateError, Id, IdScheme, Scheme, Stall, Word};
 
 /// A generator of ids that each consist of a tick, a sequence and new random bits. The ids are in
@@ -69,7 +69,8 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Tailed<S, T, O, R> {
     /// The id of a position, with new random bits.
     #[inline(always)]
     fn id_at(&self, position: u64) -> Id<S> {
-        self.with_random_bits(self.engine.dress::<OfLine<S>>(position), self.random.word())
+        let bits = word_after(self.engine.line.ticks(), &self.random);
+        self.with_random_bits(self.engine.dress::<OfLine<S>>(position), bits)
     }
 
     /// Calls `attempt` again if `stall` was caused by a fork. Returns any other stall unchanged.
@@ -159,6 +160,11 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Generator for Tailed<S
 impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> ErasedGenerator for Tailed<S, T, O, R> {
     fn scheme(&self) -> &Scheme {
         const { &Scheme::of::<S>() }
+    }
+
+    fn present_tick(&self) -> Option<u64> {
+        let line = &self.engine.line;
+        Some(line.ticks().read().max(line.axis().tick_of(line.next())))
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {

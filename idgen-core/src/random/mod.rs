@@ -50,6 +50,13 @@ pub trait RandomSource: Send + Sync {
         });
     }
 
+    /// Like `word`, for a caller that has just looked for a restored snapshot.
+    #[doc(hidden)]
+    #[inline(always)]
+    fn word_after_look(&self) -> u128 {
+        self.word()
+    }
+
     /// 128 random bits.
     #[inline]
     fn word(&self) -> u128 {
@@ -57,6 +64,13 @@ pub trait RandomSource: Send + Sync {
         self.fill(&mut word);
         word[0]
     }
+}
+
+/// 128 random bits, for an id whose tick has just come from `ticks`.
+#[cfg(feature = "random")]
+#[inline(always)]
+pub(crate) fn word_after(ticks: &impl crate::clock::Ticks, random: &impl RandomSource) -> u128 {
+    if ticks.looks_for_restore() { random.word_after_look() } else { random.word() }
 }
 
 impl<R: RandomSource + ?Sized> RandomSource for &R {

@@ -3,7 +3,8 @@
 use core::time::Duration;
 
 use super::RandomSource;
-use crate::clock::Ticks;
+use crate::clock::{OnJump, Ticks};
+use crate::spread::mix;
 use crate::sync::{AtomicU64, Ordering};
 
 /// Wraps a source of ticks, and makes the generator start each tick at a random sequence number.
@@ -20,14 +21,6 @@ pub struct Seeded<T> {
     secret: AtomicU64,
     /// The mask for the number of skipped positions.
     mask: u64,
-    /// A cache of the most recent result. `skipped` is the sequence number at which a tick starts.
-    /// `last` is that tick plus 1, or 0 if nothing is cached.
-    ///
-    /// The two fields are not updated together, so a thread might read a `skipped` that belongs to
-    /// another tick. That is harmless, because one random start is as valid as another. Relaxed
-    /// ordering is therefore enough.
-    last: AtomicU64,
-    skipped: AtomicU64,
 }
 
 impl<T> Seeded<T> {
@@ -35,13 +28,7 @@ impl<T> Seeded<T> {
     /// is at most 63.
     pub(crate) fn new(ticks: T, bits: u32, random: &impl RandomSource) -> Self {
         let mask = !(u64::MAX << bits.min(63));
-        let seeded = Self {
-            ticks,
-            secret: AtomicU64::new(0),
-            mask,
-            last: AtomicU64::new(0),
-            skipped: AtomicU64::new(0),
-        };
+        let seeded = Self { ticks, secret: AtomicU64::new(0), mask };
         seeded.reseed(random);
         seeded
     }
@@ -50,20 +37,6 @@ impl<T> Seeded<T> {
     pub(crate) fn reseed(&self, random: &impl RandomSource) {
         let [_, low] = halves(random.word());
         self.secret.store(low, Ordering::Relaxed);
-        self.last.store(0, Ordering::Relaxed);
-    }
-
-    #[cold]
-    fn compute_skip(&self, tick: u64) -> u64 {
-        // The finaliser of SplitMix64: each bit of the input changes about half of the output's
-        // bits.
-        let seed = self.secret.load(Ordering::Relaxed) ^ tick;
-        let mixed = (seed ^ seed >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        let skipped = (mixed ^ mixed >> 31) & self.mask;
-        self.skipped.store(skipped, Ordering::Relaxed);
-        self.last.store(tick.wrapping_add(1), Ordering::Relaxed);
-        skipped
     }
 }
 
@@ -74,7 +47,7 @@ fn halves(word: u128) -> [u64; 2] {
 }
 
 impl<T: Ticks> Ticks for Seeded<T> {
-    #[inline]
+    #[inline(always)]
     fn now(&self) -> u64 {
         self.ticks.now()
     }
@@ -97,16 +70,21 @@ impl<T: Ticks> Ticks for Seeded<T> {
         self.ticks.wait_for(tick, at_most)
     }
 
+    #[inline(always)]
+    fn looks_for_restore(&self) -> bool {
+        self.ticks.looks_for_restore()
+    }
+
+    fn set_on_jump(&mut self, kind: OnJump) {
+        self.ticks.set_on_jump(kind);
+    }
+
     fn go_on_from(&self, tick: u64) {
         self.ticks.go_on_from(tick);
     }
 
     #[inline]
     fn skip(&self, tick: u64) -> u64 {
-        if self.last.load(Ordering::Relaxed) == tick.wrapping_add(1) {
-            self.skipped.load(Ordering::Relaxed)
-        } else {
-            self.compute_skip(tick)
-        }
+        mix(self.secret.load(Ordering::Relaxed) ^ tick) & self.mask
     }
 }

@@ -79,7 +79,12 @@ impl RandomSource for SystemRandom {
 
     #[inline(always)]
     fn word(&self) -> u128 {
-        BUFFER.with(Buffer::word)
+        BUFFER.with(Buffer::word::<false>)
+    }
+
+    #[inline(always)]
+    fn word_after_look(&self) -> u128 {
+        BUFFER.with(Buffer::word::<true>)
     }
 }
 
@@ -128,8 +133,9 @@ impl Buffer {
     }
 
     #[inline(always)]
-    fn word(&self) -> u128 {
-        if self.busy_era.get() == idgen_fork::era()
+    fn word<const HAS_LOOKED: bool>(&self) -> u128 {
+        let era = if HAS_LOOKED { &self.era } else { &self.busy_era };
+        if era.get() == idgen_fork::era()
             && let Some(word) = self.take_buffered()
         {
             return word;
@@ -318,7 +324,7 @@ mod tests {
     #[test]
     fn words_that_leave_the_buffer_are_erased() {
         let buffer = Buffer::none();
-        let first = buffer.word();
+        let first = buffer.word::<false>();
         assert!(!buffer.all().contains(&first));
         let mut rest = vec![0; buffer.left.get()];
         buffer.fill(&mut rest, Stamp::NONE, identity);
@@ -331,10 +337,10 @@ mod tests {
     #[test]
     fn a_copy_in_another_generation_yields_other_words() {
         let parent_buffer = Buffer::none();
-        parent_buffer.word();
+        parent_buffer.word::<false>();
         let child_buffer = parent_buffer.copied();
-        let of_child: Vec<_> = (0..2 * WORDS).map(|_| child_buffer.word()).collect();
-        let of_parent: Vec<_> = (0..2 * WORDS).map(|_| parent_buffer.word()).collect();
+        let of_child: Vec<_> = (0..2 * WORDS).map(|_| child_buffer.word::<false>()).collect();
+        let of_parent: Vec<_> = (0..2 * WORDS).map(|_| parent_buffer.word::<false>()).collect();
         assert!(of_child.iter().all(|word| !of_parent.contains(word)));
     }
 
@@ -357,7 +363,7 @@ mod tests {
     #[test]
     fn a_clone_yields_other_words_once_the_seed_is_used_up() {
         let (original, clone) = (Buffer::none(), Buffer::none());
-        original.word();
+        original.word::<false>();
         original.keys.borrow_mut().words_until_reseed = MAX_WORDS_PER_KEY;
         clone.keys.replace(original.keys.borrow().clone());
         let [one, other] = [original, clone].map(|buffer| {

@@ -21,4 +21,6 @@ mod ranges;
 #[cfg(feature = "schemars")]
 mod schemas;
 #[cfg(feature = "std")]
+mod spread;
+#[cfg(feature = "std")]
 mod succession;

@@ -12,6 +12,7 @@
 //! [generator]
 //! node = 7
 //! block-bits = 0                    # 2^block-bits node ids from `node` on
+//! spread = true                     # makes `id % n` even at low rates
 //! max-drift = "10ms"                # how far ids may run ahead of the clock
 //! max-wait = "1s"                   # how long a call may wait for an id
 //! ```
@@ -119,6 +120,11 @@ fn checked(text: &str, checks_time: bool) -> Result<Validated, ConfigError> {
         faults.push(Fault::new("generator", error, "[generator]"));
     }
     let scheme = draft.and_then(|draft| draft.finished()).or(entry.map(|entry| entry.scheme));
+    if let Some(Err(error)) =
+        scheme.filter(|_| settings.spread && entry.is_none()).map(|it| it.spread_offsets())
+    {
+        faults.push(Fault::new("generator.spread", error, "spread = false"));
+    }
     let succession = predecessor::succession(&document, scheme, &mut faults);
     settings.not_before = succession.map(|both| both.change());
     match scheme {

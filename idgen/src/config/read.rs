@@ -37,6 +37,7 @@ const GENERATOR_KEYS: &[Key] = &[
     ("block-bits", "block-bits = 5"),
     ("max-drift", "max-drift = \"10ms\""),
     ("max-wait", "max-wait = \"1s\""),
+    ("spread", "spread = true"),
 ];
 const FIELD_KEYS: &[Key] = &[
     ("name", FIELD_EXAMPLE),
@@ -207,6 +208,14 @@ pub(super) fn settings(document: &Table, faults: &mut Faults) -> Settings {
     settings.block_bits = block.and_then(|bits| u32::try_from(bits).ok()).unwrap_or(0);
     settings.max_drift = section.text("max-drift", "max-drift = \"10ms\"", faults, parse_duration);
     settings.max_wait = section.text("max-wait", "max-wait = \"1s\"", faults, parse_duration);
+    match section.get("spread") {
+        Some(Value::Boolean(spread)) => settings.spread = *spread,
+        Some(other) => {
+            let message = format!("true or false is needed, not {}", other.type_str());
+            faults.push(Fault::new("generator.spread", message, "spread = true"));
+        }
+        None => {}
+    }
     settings
 }
 

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use idgen_core::clock::Gap;
 use idgen_core::generator::{AnyGenerator, ErasedGenerator};
 use idgen_core::succession::Succession;
 use idgen_core::{FillError, GenerateError, ParseIdError, Scheme, Stall};
@@ -11,7 +12,7 @@ use idgen_lease::{Health, Lease, LeaseError, Leased, ReserveHealth};
 
 use super::any_id::{AnyId, interned};
 use super::repeatable::Repeatable;
-use super::{installed, setup};
+use super::{clock, installed, setup};
 use crate::{OpenError, Place, Recipe};
 
 /// How long a generator without a lease waits for an id by default.
@@ -144,7 +145,10 @@ impl AnyIds {
     /// If there was no id within that time. The error says why.
     #[inline(always)]
     pub fn generate(&self) -> Result<AnyId, GenerateError> {
-        self.generate_word().map(|word| self.id(word))
+        match self.try_generate_word_now() {
+            Some(word) => Ok(self.id(word)),
+            None => self.wait_for_word().map(|word| self.id(word)),
+        }
     }
 
     /// [`generate`](Self::generate) without blocking, on any runtime.
@@ -247,10 +251,30 @@ impl AnyIds {
         Some(self.lease()?.held()?.0.first())
     }
 
-    /// Whether the store renews the lease. Without a lease, health is always good.
+    /// Whether the store renews the lease, and ids have the right time.
     #[must_use]
     pub fn health(&self) -> Health {
-        self.lease().map(Leased::health).unwrap_or_default()
+        clock::health(self.lease().map(Leased::health).unwrap_or_default(), self.clock_gap())
+    }
+
+    /// Whether a call would get an id now. That can be so while [`health`](Self::health) is bad.
+    #[must_use]
+    pub fn can_generate(&self) -> bool {
+        match &self.engine {
+            Engine::Leased(leased) => leased.can_generate(),
+            Engine::Unleased { generator, .. } => {
+                generator.windowed().is_none_or(|it| it.has_window())
+            }
+        }
+    }
+
+    /// How far wall time is from the time in new ids. It is zero if they have no time.
+    #[must_use]
+    pub fn clock_gap(&self) -> Gap {
+        match &self.engine {
+            Engine::Leased(leased) => clock::gap(leased),
+            Engine::Unleased { generator, .. } => clock::gap(&**generator),
+        }
     }
 
     /// The state of the reserve, as [`Ids::reserve`](crate::Ids::reserve) returns it.
@@ -288,7 +312,7 @@ impl AnyIds {
     pub fn try_generate_word_now(&self) -> Option<u128> {
         match &self.engine {
             Engine::Leased(leased) => leased.try_generate_word_now(),
-            Engine::Unleased { generator, .. } => generator.try_generate_word().ok(),
+            Engine::Unleased { generator, .. } => generator.try_word(),
         }
     }
 

@@ -2,6 +2,7 @@
 
 mod any;
 mod any_id;
+mod clock;
 mod installed;
 mod repeatable;
 mod setup;

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use idgen_core::catalog::Settings;
+use idgen_core::clock::Gap;
 use idgen_core::generator::{
     AnyGenerator, BuildError, Builder, ErasedGenerator, Generator, Shared,
 };
@@ -10,7 +11,7 @@ use idgen_core::{FillError, GenerateError, Id, IdScheme, Scheme, Stall, Word};
 use idgen_lease::{Health, Lease, Leased, ReserveHealth};
 
 use super::any::AnyIds;
-use super::{installed, setup};
+use super::{clock, installed, setup};
 use crate::recipe::is_plain;
 use crate::schemes::built_in;
 use crate::{OpenError, Place, Recipe};
@@ -124,7 +125,7 @@ impl<S: IdScheme> Ids<S> {
     ///
     /// # Errors
     /// If there was no id within that time. The error says why.
-    #[inline]
+    #[inline(always)]
     pub fn generate(&self) -> Result<Id<S>, GenerateError> {
         match &self.0 {
             Engine::Plain(ids) => ids.generate(),
@@ -174,12 +175,30 @@ impl<S: IdScheme> Ids<S> {
         }
     }
 
-    /// Whether the store renews the lease. Without a lease, health is always good.
+    /// Whether the store renews the lease, and ids have the right time.
     #[must_use]
     pub fn health(&self) -> Health {
         match &self.0 {
-            Engine::Plain(ids) => ids.health(),
+            Engine::Plain(ids) => clock::health(ids.health(), clock::gap(ids)),
             Engine::Other(ids) => ids.health(),
+        }
+    }
+
+    /// Whether a call would get an id now. That can be so while [`health`](Self::health) is bad.
+    #[must_use]
+    pub fn can_generate(&self) -> bool {
+        match &self.0 {
+            Engine::Plain(ids) => ids.can_generate(),
+            Engine::Other(ids) => ids.can_generate(),
+        }
+    }
+
+    /// How far wall time is from the time in new ids. It is zero if they have no time.
+    #[must_use]
+    pub fn clock_gap(&self) -> Gap {
+        match &self.0 {
+            Engine::Plain(ids) => clock::gap(ids),
+            Engine::Other(ids) => ids.clock_gap(),
         }
     }
 
@@ -302,7 +321,7 @@ impl<S: IdScheme> Generator for Ids<S> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
         self.generate()
     }

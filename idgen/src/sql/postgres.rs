@@ -73,6 +73,7 @@ pub struct Postgres {
     max_drift: Duration,
     max_wait: Duration,
     clock: String,
+    spread: bool,
 }
 
 impl Postgres {
@@ -88,6 +89,7 @@ impl Postgres {
             max_drift: Duration::from_millis(10),
             max_wait: Duration::from_secs(1),
             clock: "pg_catalog.clock_timestamp()".into(),
+            spread: false,
         }
     }
 
@@ -120,6 +122,12 @@ impl Postgres {
         self
     }
 
+    /// Makes `id % n` even at low rates, as [`Builder::spread`](crate::generator::Builder::spread) does.
+    pub fn spread(mut self, spread: bool) -> Self {
+        self.spread = spread;
+        self
+    }
+
     /// Sets the SQL expression that reads the clock. It must have the type TIMESTAMPTZ, and is
     /// copied into the script as it is. Tests use this to control the time.
     pub fn clock(mut self, expression: impl Into<String>) -> Self {
@@ -148,7 +156,13 @@ impl Postgres {
         let of_node = node.map_or(String::new(), |node| format!(" of node {node}"));
         let holder = node.map_or("this scheme".into(), |node| format!("node {node}"));
         let comment = format!("{name} ids{of_node}, distinct and increasing over all sessions");
+        let offsets = self.spread.then(|| self.scheme.spread_offsets()).transpose();
+        let offset = offsets.map_err(SqlError::Spread)?.map(|count| {
+            let random = format!("pg_catalog.floor(pg_catalog.random() * {count})::bigint");
+            format!(" + CASE WHEN last >= lowest - {count} THEN 0 ELSE {random} END")
+        });
         let values = [
+            ("offset", offset.unwrap_or_default()),
             ("scheme", name.to_string()),
             ("mark", self.body_delimiter()),
             ("of_node", of_node),
@@ -399,4 +413,7 @@ pub enum SqlError {
         /// The name given.
         name: String,
     },
+    /// The ids cannot be spread.
+    #[error(transparent)]
+    Spread(idgen_core::generator::BuildError),
 }

@@ -112,7 +112,7 @@ BEGIN
                     END IF;
                     last := pg_catalog.pg_sequence_last_value({{position_literal}}::pg_catalog.regclass);
                     IF last IS NULL OR last < lowest THEN
-                        claimed := pg_catalog.setval({{position_literal}}::pg_catalog.regclass, lowest);
+                        claimed := pg_catalog.setval({{position_literal}}::pg_catalog.regclass, lowest{{offset}});
                     END IF;
                     PERFORM pg_catalog.nextval({{era_literal}}::pg_catalog.regclass);
                 END IF;

@@ -9,6 +9,9 @@
 #![expect(unsafe_code, reason = "the tests replace C functions")]
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
+#[path = "snapshots/sleep.rs"]
+mod sleep;
+
 use std::collections::HashSet;
 use std::path::Path;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};

@@ -15,6 +15,7 @@
 //! report "not synchronised" for a correct clock, so that answer is ignored.
 //!
 //! [`wall_nanos`] and [`coarse_wall_millis`] read wall time more cheaply than the standard library.
+//! [`Counter`] is cheaper still, but tells only whether time has passed.
 //!
 //! The tests run on Linux. For the other systems the crate is only compiled.
 //!
@@ -131,6 +132,32 @@ pub fn wall_nanos() -> Option<i128> {
         .map(|time| i128::from(time.tv_sec) * 1_000_000_000 + i128::from(time.tv_nsec));
     #[cfg(not(all(target_os = "linux", target_pointer_width = "64")))]
     None
+}
+
+/// The processor's time-stamp counter. It counts between about one and five times a nanosecond.
+#[derive(Clone, Copy, Debug)]
+pub struct Counter(());
+
+impl Counter {
+    /// The counter, if the kernel bases its own clock on it. `None` except on Linux on x86-64.
+    #[must_use]
+    pub fn if_trusted() -> Option<Self> {
+        const SOURCE: &str = "/sys/devices/system/clocksource/clocksource0/current_clocksource";
+        let exists = cfg!(all(target_os = "linux", target_arch = "x86_64", not(miri)));
+        (exists && std::fs::read(SOURCE).is_ok_and(|name| name == b"tsc\n")).then_some(Self(()))
+    }
+
+    /// The present count. The reading is not ordered with the instructions around it.
+    #[inline(always)]
+    #[must_use]
+    pub fn read(self) -> u64 {
+        #[cfg(target_arch = "x86_64")]
+        #[expect(unsafe_code, reason = "an instruction of the processor")]
+        // SAFETY: every x86-64 processor has the instruction, and it touches no memory.
+        return unsafe { core::arch::x86_64::_rdtsc() };
+        #[cfg(not(target_arch = "x86_64"))]
+        0
+    }
 }
 
 #[cfg(target_os = "linux")]

@@ -81,6 +81,9 @@ pub(crate) struct Arguments {
     /// How long to wait for an id, such as 1s
     #[arg(long, value_name = "DURATION", value_parser = idgen::config::parse_duration)]
     pub(crate) max_wait: Option<Duration>,
+    /// Make `id % n` even at low rates too, for sharding
+    #[arg(long)]
+    pub(crate) spread: bool,
     /// Longest window in a state folder, from 1s to 1h [default: 2s]
     #[arg(long, value_name = "DURATION", value_parser = idgen::config::parse_window)]
     pub(crate) window: Option<Duration>,
@@ -141,6 +144,7 @@ fn recipe(arguments: &Arguments) -> Result<(Recipe, Option<Scheme>), Failure> {
     settings.block_bits = arguments.block.unwrap_or(settings.block_bits);
     settings.max_drift = arguments.max_drift.or(settings.max_drift);
     settings.max_wait = arguments.max_wait.or(settings.max_wait);
+    settings.spread |= arguments.spread;
     Ok((recipe, original))
 }
 

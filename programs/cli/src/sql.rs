@@ -61,6 +61,9 @@ pub(crate) struct Arguments {
     /// How long a call may wait for the clock to catch up, such as 1s
     #[arg(long, value_name = "DURATION", value_parser = idgen::config::parse_duration)]
     pub(crate) max_wait: Option<Duration>,
+    /// Make `id % n` even at low rates too, for sharding
+    #[arg(long)]
+    pub(crate) spread: bool,
     #[command(flatten)]
     pub(crate) custom: Custom,
 }
@@ -129,6 +132,7 @@ fn postgres(arguments: &Arguments) -> Result<String, Failure> {
     if let Some(wait) = arguments.max_wait.or(settings.max_wait) {
         function = function.max_wait(wait);
     }
+    let function = function.spread(arguments.spread || settings.spread);
     let script = function.script().map_err(|error| Failure::Usage(error.to_string()))?;
     match ended_at(&scheme) {
         None => Ok(script),

@@ -90,12 +90,13 @@ fn obstacle(service: &Service, sequences: &[Status], advice: &Advice) -> Option<
 
 fn minor_problems(service: &Service, sequences: &[Status], advice: &Advice) -> Vec<String> {
     let leases = service.generators.started().filter_map(|served| {
-        let cause = advice.cause(served.health().error()?);
+        let health = Some(served.health()).filter(|it| !it.is_good())?;
+        let cause = health.error().map_or_else(|| health.to_string(), |it| advice.cause(it));
         Some(format!("{}: {cause}", served.scheme().name))
     });
     let reserves = service.generators.started().filter_map(|served| {
         let mut reserve = served.reserve()?;
-        let is_needed = reserve.is_in_use && !served.health().is_good();
+        let is_needed = reserve.is_in_use && served.health().error().is_some();
         let is_low = reserve.error.is_some() && reserve.left < reserve.outage / 2;
         reserve.error.take_if(|_| !advice.shows_store);
         (is_needed || is_low).then(|| format!("{}: {reserve}", served.scheme().name))

@@ -100,14 +100,12 @@ impl Served {
     /// Whether a request would get ids. This check makes no id, so health probes do not cause an
     /// idle lease to renew its window.
     pub(crate) fn can_issue(&self) -> bool {
-        let (scheme, now) = (self.ids.scheme(), SystemClock.wall());
-        match self.health() {
-            _ if self.reserve().is_some_and(|reserve| !reserve.left.is_zero()) => true,
-            Health::Degraded { end, .. } => {
-                scheme.timebase.is_none_or(|base| now < base.time_of(end))
-            }
-            health => health.is_good() && !scheme.has_ended(now),
-        }
+        self.ids.can_generate()
+    }
+
+    /// By how many seconds wall time is ahead of the time in ids.
+    pub(crate) fn clock_gap(&self) -> f64 {
+        (self.ids.clock_gap().seconds() * 1e3).round() / 1e3
     }
 
     /// Whether any request has asked for ids since the start.

@@ -26,6 +26,7 @@
 //! A [`Mutation`] is a bug that is put in on purpose. `tests/finds.rs` checks that the simulator
 //! finds every mutation.
 
+mod counter;
 mod disk;
 mod drill;
 mod environment;

@@ -4,12 +4,13 @@ use core::time::Duration;
 use std::sync::{Arc, Mutex};
 
 use idgen_core::catalog::Settings;
-use idgen_core::clock::{ClockTicks, Disciplined, OnAlert, Ticks, Timeless};
+use idgen_core::clock::{Disciplined, OnAlert, Ticks, Timeless};
 use idgen_core::generator::{Builder, ErasedGenerator};
 use idgen_core::{IdScheme, Window};
 use idgen_lease::{Event, Idle, Interval, Lease, LeaseError, Leased, Remedy, StoreError};
 
 use crate::Mutation;
+use crate::counter::Counted;
 use crate::disk::SimDisk;
 use crate::environment::{Counter, Environment, Flake};
 use crate::errand::{Errand, at_once};
@@ -118,7 +119,7 @@ impl LiveProcess {
         let ids = lease.start_any(move |scheme, settings| {
             let clock = Arc::clone(&clock);
             let ticks: Arc<dyn Ticks> = match scheme.timebase {
-                Some(base) => Arc::new(ClockTicks::new(clock, base)),
+                Some(base) => Arc::new(Counted::new(clock, base, maker)),
                 None => Arc::new(Timeless::new(clock)),
             };
             if scheme.layout != S::LAYOUT {

@@ -145,6 +145,7 @@ pub(crate) fn generator_table(settings: &Settings) -> String {
         (settings.block_bits > 0).then(|| format!("block-bits = {}\n", settings.block_bits)),
         settings.max_drift.map(|drift| format!("max-drift = \"{drift:?}\"\n")),
         settings.max_wait.map(|wait| format!("max-wait = \"{wait:?}\"\n")),
+        settings.spread.then(|| "spread = true\n".into()),
     ];
     if lines.iter().any(Option::is_some) {
         file += "[generator]\n";

@@ -24,6 +24,7 @@ pub(crate) struct Node<W> {
     /// numbers that are missing between ids of the same tick.
     pub(crate) sequence: u64,
     pub(crate) left_out: u64,
+    pub(crate) zeros: u64,
 }
 
 /// A summary of the ticks that have ids. Ticks must be recorded in ascending order.

@@ -230,6 +230,8 @@ pub struct NodeReport {
     /// Number of sequence numbers that are missing between ids of the same tick. `None` if the
     /// scheme has no sequence, or its sequence has random steps.
     pub left_out: Option<u64>,
+    /// Number of distinct ids with the sequence number 0. `None` where `left_out` is.
+    pub sequence_zeros: Option<u64>,
 }
 
 /// The UUIDs of one version.

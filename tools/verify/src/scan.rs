@@ -124,12 +124,13 @@ impl<'a, W: Record> Scan<'a, W> {
     fn enter(&mut self, now: Undressed) {
         self.leave();
         self.ticks.see(now.tick);
-        if let Some(node) = self.nodes.get(now.node)
-            && node.ticks.see(now.tick)
-        {
-            // This node already had ids in this tick, and ids of other nodes were sorted in
-            // between. Count the sequence numbers that are missing since the node's previous id.
-            node.left_out += now.sequence.saturating_sub(node.sequence).saturating_sub(1);
+        if let Some(node) = self.nodes.get(now.node) {
+            node.zeros += u64::from(now.sequence == 0);
+            if node.ticks.see(now.tick) {
+                // This node already had ids in this tick, and ids of other nodes were sorted in
+                // between. Count the sequence numbers that are missing since the node's previous id.
+                node.left_out += now.sequence.saturating_sub(node.sequence).saturating_sub(1);
+            }
         }
         self.at = Some(now);
     }

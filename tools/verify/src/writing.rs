@@ -161,6 +161,7 @@ impl Writing<'_> {
             inversions: node.inversions,
             span: self.span(&node.ticks),
             left_out: tally.order.has_dense_sequence.then_some(node.left_out),
+            sequence_zeros: tally.order.has_dense_sequence.then_some(node.zeros),
         };
         let mut nodes: Vec<_> = tally.nodes.known.iter().map(node).collect();
         nodes.sort_unstable_by_key(|node| node.node);

@@ -13,7 +13,7 @@ use crate::process::{in_child, on_both_sides};
 use crate::subject::{Copying, End, Next, Subject, subjects};
 
 /// The name and description of each fault. Each is a column in the table of results.
-pub const FAULTS: [(&str, &str); 9] = [
+pub const FAULTS: [(&str, &str); 10] = [
     ("back", "the clock steps back six times by 50 ms under load"),
     (
         "forward",
@@ -43,6 +43,7 @@ pub const FAULTS: [(&str, &str); 9] = [
          program asserts",
     ),
     ("node", "the generator is given a node id that is one above the maximum"),
+    ("counter", "the processor's counter jumps, stands still, and differs between processors"),
 ];
 
 /// The result of running one generator under one fault. The generator handled the fault, or it
@@ -100,7 +101,10 @@ fn run(subject: &Subject, fault: &str, folder: &Path) -> Verdict {
         "exhaust" => exhaust(subject, folder),
         "overflow" => overflow(subject, folder),
         "clone" => copy(subject, folder),
-        _ => node(subject, folder),
+        "node" => node(subject, folder),
+        #[cfg(target_arch = "x86_64")]
+        "counter" => counter(subject, folder),
+        _ => Ok(Inconclusive("not applicable".into())),
     }
 }
 
@@ -149,6 +153,25 @@ fn frozen(subject: &Subject, folder: &Path) -> Verdict {
         made.ask(next, 2_000_000, Duration::from_millis(400));
         made.ask(next, 1_000, Duration::from_millis(100));
     })
+}
+
+#[cfg(target_arch = "x86_64")]
+fn counter(subject: &Subject, folder: &Path) -> Verdict {
+    let (mut next, mut made) = started(subject, folder)?;
+    for fault in 0..crate::counter::FAULTS.len() {
+        let mut late = Ok(0);
+        let work = || made.ask(&mut next, 500, Duration::from_millis(100));
+        if crate::counter::with_fault(fault, work) == 0 {
+            return Ok(Inconclusive("does not read it".into()));
+        }
+        if let Some(millis) = &subject.millis {
+            crate::counter::with_fault(fault, || late = lateness(&mut made, &mut next, millis));
+        }
+        if late? > 1_500 {
+            return Err("the time stands still".into());
+        }
+    }
+    made.verdict().map(Passed)
 }
 
 fn forward(subject: &Subject, folder: &Path) -> Verdict {

@@ -14,6 +14,8 @@
 //! generators fails.
 
 mod clock;
+#[cfg(target_arch = "x86_64")]
+mod counter;
 mod faults;
 mod made;
 mod ours;

@@ -49,12 +49,14 @@ pub fn open_ids(
     has_node: jboolean,
     node: jlong,
     max_wait_nanos: jlong,
+    spread: jboolean,
 ) -> Address {
     run(env, |env| {
         let options = Options {
             store: optional_text(env, &store)?,
             node: has_node.then_some(node.cast_unsigned()),
             max_wait: max_wait_nanos.try_into().ok().map(Duration::from_nanos),
+            spread,
             ..Options::of(text(env, &scheme)?)
         };
         Ok(Address::of(Handle::Ids(Slot::new(wait(env, Ids::open(options))?))))
@@ -129,6 +131,16 @@ pub fn health<'local>(env: EnvUnowned<'local>, _: JClass<'local>, ids: Address) 
         let reserve = health.reserve.map(|left| left.as_millis().to_string());
         strings(env, vec![Some(health.state.name().into()), Some(health.message), node, reserve])
     })
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn can_generate(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address) -> jboolean {
+    run(env, |_| Ok(ids.ids()?.get().is_ok_and(|ids| ids.can_generate())))
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn clock_gap_millis(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address) -> jlong {
+    run(env, |_| Ok(ids.ids()?.get()?.clock_gap_millis()?))
 }
 
 #[inline(always)]

@@ -18,7 +18,7 @@ public record Health(State state, String message, OptionalLong node, Optional<Du
     public enum State {
         /** It does, or the scheme needs no lease. */
         GOOD,
-        /** The last renewal failed. Ids go on until the window and the reserve end. */
+        /** The last renewal failed, or the time in ids is wrong. See {@link Ids#canGenerate}. */
         DEGRADED,
         /** The handle has no node id, and keeps trying to get one. */
         HOMELESS

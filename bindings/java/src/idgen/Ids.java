@@ -132,6 +132,16 @@ public final class Ids implements AutoCloseable, LongSupplier {
         return Health.of(handle.call(Native::health));
     }
 
+    /** Returns whether a call would get an id now. That can be so in any state of {@link #health}. */
+    public boolean canGenerate() {
+        return handle.call(Native::canGenerate);
+    }
+
+    /** Returns wall time minus the time in new ids. */
+    public Duration clockGap() {
+        return Duration.ofMillis(handle.call(Native::clockGapMillis));
+    }
+
     /**
      * Gives back the node id. The end of the process does that too, after all shutdown hooks. A second
      * call does nothing.
@@ -153,6 +163,7 @@ public final class Ids implements AutoCloseable, LongSupplier {
         private boolean hasNode;
         private long node;
         private long maxWaitNanos = -1;
+        private boolean spread;
 
         private Builder(String scheme) {
             this.scheme = Objects.requireNonNull(scheme, "scheme");
@@ -183,9 +194,15 @@ public final class Ids implements AutoCloseable, LongSupplier {
             return this;
         }
 
+        /** Makes {@code id % n} even at low rates too, for sharding. The default is false. */
+        public Builder spread(boolean spread) {
+            this.spread = spread;
+            return this;
+        }
+
         /** Opens the handle. The call returns when the first id can be made. */
         public Ids open() {
-            return new Ids(Native.openIds(scheme, store, hasNode, node, maxWaitNanos));
+            return new Ids(Native.openIds(scheme, store, hasNode, node, maxWaitNanos, spread));
         }
     }
 }

@@ -20,7 +20,8 @@ final class Native {
     private Native() {
     }
 
-    static native long openIds(String scheme, String store, boolean hasNode, long node, long maxWaitNanos);
+    static native long openIds(
+        String scheme, String store, boolean hasNode, long node, long maxWaitNanos, boolean spread);
 
     static native long idsForTest(String scheme, long seed);
 
@@ -33,6 +34,10 @@ final class Native {
     static native void fill(long ids, long[] out);
 
     static native String[] health(long ids);
+
+    static native boolean canGenerate(long ids);
+
+    static native long clockGapMillis(long ids);
 
     static native long findScheme(String scheme);
 

@@ -43,7 +43,20 @@ class IdsTest {
             assertEquals(5, found.node().orElseThrow());
             assertEquals(found.node(), ids.health().node());
             assertEquals(Health.State.GOOD, ids.health().state());
+            assertTrue(ids.canGenerate() && ids.clockGap().abs().toSeconds() == 0);
         }
+    }
+
+    @Test
+    void rareIdsAreSpread() throws InterruptedException {
+        HashSet<Long> shards = new HashSet<>();
+        try (Ids ids = snowflakes().spread(true).open()) {
+            for (int made = 0; made < 100; made++) {
+                shards.add(ids.nextLong() % 64);
+                Thread.sleep(2);
+            }
+        }
+        assertTrue(shards.size() > 32);
     }
 
     @Test

@@ -35,6 +35,7 @@ pub fn open_ids(
     store: Option<String>,
     node: Option<BigInt>,
     max_wait: Option<u32>,
+    spread: bool,
     is_bigint: bool,
 ) -> napi::Result<Object<'_>> {
     let node = node.map(|node| unsigned("the node id", &node)).transpose();
@@ -42,6 +43,7 @@ pub fn open_ids(
         store,
         node: node.map_err(|error| rejection(*env, error))?,
         max_wait: max_wait.map(|millis| Duration::from_millis(millis.into())),
+        spread,
         ..Options::of(scheme)
     };
     promise(env, Ids::open(options), move |ids| NativeIds::new(ids, is_bigint))
@@ -120,6 +122,16 @@ impl NativeIds {
             node: health.node.map(u128::from),
             reserve: health.reserve.map(|left| (left.as_secs_f64() * 1e3).floor()),
         })
+    }
+
+    #[napi(catch_unwind)]
+    pub fn can_generate(&self) -> bool {
+        self.slot.get().is_ok_and(|ids| ids.can_generate())
+    }
+
+    #[napi]
+    pub fn clock_gap(&self) -> napi::Result<i64, Code> {
+        throwing(|| self.slot.get()?.clock_gap_millis())
     }
 
     #[napi(catch_unwind)]

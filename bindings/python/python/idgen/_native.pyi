@@ -1,6 +1,6 @@
 # The types of the native module. `help()` shows the documentation of each name.
 
-from datetime import datetime
+from datetime import datetime, timedelta
 from os import PathLike
 from types import GenericAlias
 from typing import Any, Generic, Literal, SupportsIndex, TypeAlias, TypeVar, final, overload
@@ -66,6 +66,7 @@ class Ids(Generic[_T]):
         id_type: type[_U],
         node: int | None = None,
         max_wait: float | None = None,
+        spread: bool = False,
     ) -> Ids[_U]: ...
     @overload
     def __new__(
@@ -76,6 +77,7 @@ class Ids(Generic[_T]):
         id_type: None = None,
         node: int | None = None,
         max_wait: float | None = None,
+        spread: bool = False,
     ) -> Ids[int]: ...
     @overload
     def __new__(
@@ -86,6 +88,7 @@ class Ids(Generic[_T]):
         id_type: None = None,
         node: int | None = None,
         max_wait: float | None = None,
+        spread: bool = False,
     ) -> Ids[UUID]: ...
     @overload
     def __new__(
@@ -96,6 +99,7 @@ class Ids(Generic[_T]):
         id_type: None = None,
         node: int | None = None,
         max_wait: float | None = None,
+        spread: bool = False,
     ) -> Ids[str]: ...
     @overload
     def __new__(
@@ -106,6 +110,7 @@ class Ids(Generic[_T]):
         id_type: None = None,
         node: int | None = None,
         max_wait: float | None = None,
+        spread: bool = False,
     ) -> Ids[Any]: ...
     @overload
     @staticmethod
@@ -116,6 +121,7 @@ class Ids(Generic[_T]):
         id_type: type[_U],
         node: int | None = None,
         max_wait: float | None = None,
+        spread: bool = False,
     ) -> Ids[_U]: ...
     @overload
     @staticmethod
@@ -126,6 +132,7 @@ class Ids(Generic[_T]):
         id_type: None = None,
         node: int | None = None,
         max_wait: float | None = None,
+        spread: bool = False,
     ) -> Ids[int]: ...
     @overload
     @staticmethod
@@ -136,6 +143,7 @@ class Ids(Generic[_T]):
         id_type: None = None,
         node: int | None = None,
         max_wait: float | None = None,
+        spread: bool = False,
     ) -> Ids[UUID]: ...
     @overload
     @staticmethod
@@ -146,6 +154,7 @@ class Ids(Generic[_T]):
         id_type: None = None,
         node: int | None = None,
         max_wait: float | None = None,
+        spread: bool = False,
     ) -> Ids[str]: ...
     @overload
     @staticmethod
@@ -156,6 +165,7 @@ class Ids(Generic[_T]):
         id_type: None = None,
         node: int | None = None,
         max_wait: float | None = None,
+        spread: bool = False,
     ) -> Ids[Any]: ...
     @overload
     @staticmethod
@@ -187,6 +197,8 @@ class Ids(Generic[_T]):
     def inspect(self, id: _AnyId) -> Inspection: ...
     def between(self, start: datetime, end: datetime) -> tuple[_T, _T] | None: ...
     def health(self) -> Health: ...
+    def can_generate(self) -> bool: ...
+    def clock_gap(self) -> timedelta: ...
     @property
     def closed(self) -> bool: ...
     def close(self) -> None: ...

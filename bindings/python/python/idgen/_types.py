@@ -65,7 +65,7 @@ class Health(NamedTuple):
     """The state of a lease."""
 
     state: Literal["good", "degraded", "homeless"]
-    """If degraded, ids go on until the window and the reserve end. If homeless, there is no node id."""
+    """If degraded, a renewal failed or the time in ids is wrong. If homeless, there is no node id."""
     message: str
     node: int | None
     reserve: timedelta | None

@@ -25,7 +25,7 @@ const DROP_CHECK_PERIOD: Duration = Duration::from_millis(100);
 /// holder's record in the store, or the tick that a previous generator reached in this process or
 /// its parent. If there is proof, the function tells the generator's clock to continue from 12:00.
 ///
-/// All leases of the process share the clock, so moving it affects them all. It is therefore not
+/// Leases of the process share the clock, so moving it affects them all. It is therefore not
 /// moved in these cases:
 ///
 /// - The store is new. A new store always puts its first window in the future, so that window is no

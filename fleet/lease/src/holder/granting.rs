@@ -59,6 +59,7 @@ impl<G: ErasedGenerator> Lines<G> {
     pub(crate) fn build(&self, lease: &Lease, block: Block) -> Result<Built<G>, LeaseError> {
         let (mut settings, scheme) = (lease.settings, lease.realm.scheme());
         (settings.node, settings.start) = (Some(block.first()), Start::Nothing);
+        settings.on_jump = lease.store.on_jump();
         let generator = (self.make)(scheme, &settings)?;
         generator.windowed().ok_or(LeaseError::NoLine { scheme: scheme.name })?;
         let (namespace, order) = (lease.realm.namespace(), lease.order);

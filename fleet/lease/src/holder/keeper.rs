@@ -16,10 +16,11 @@ use super::granting::{Lines, MANY, Make, cause};
 use super::link::Link;
 use super::rest::Phase;
 use super::tenancy::{Period, Tenancy};
+use crate::rules::configuration::Stage;
 use crate::rules::process::lock;
 use crate::{Event, Health, Lease, LeaseError, ReserveHealth, StoreError};
 
-/// The shortest and the longest time that the keeper sleeps between two checks of the window. A
+/// The shortest and the longest time between two checks while the keeper has something to watch. A
 /// generator that runs out of ids wakes the keeper early.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(50));
 
@@ -207,13 +208,23 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
 
     /// Returns how long the keeper thread sleeps before its next check.
     ///
-    /// A link reserves a certain time ahead of its ids, called its interval. While the lease is in
-    /// use, the pause is a sixteenth of that interval, clamped to `PAUSES`.
+    /// A link reserves a certain time ahead of its ids, called its interval. The pause is a sixteenth
+    /// of that, clamped to `PAUSES`. If all is calm, it begins only when a renewal can be due.
     fn pause(&self) -> Duration {
         let Some(link) = self.present().link() else { return PAUSES.1 };
         let base = self.lease().realm.scheme().timebase;
-        let nanos = base.map_or(0, |base| link.interval().saturating_mul(base.tick_nanos()));
-        let interval = Duration::from_nanos(nanos);
+        let time = |ticks: u64| {
+            Duration::from_nanos(base.map_or(0, |base| ticks.saturating_mul(base.tick_nanos())))
+        };
+        let (interval, line) = (time(link.interval()), self.line());
+        let poll = (interval / 16).clamp(PAUSES.0, PAUSES.1);
+        let is_calm = || {
+            let is_changing = self.lease().change().is_some_and(|it| it.stage != Stage::Aborted);
+            line.looks_for_restore()
+                && self.health().is_good()
+                && !is_changing
+                && !link.is_dropped()
+        };
         match (self.rest().phase(), link.rest_period) {
             (Phase::Waking, _) if self.health().is_good() => Duration::ZERO,
             // The lease is idle, but its window has not expired yet. A caller that makes an id in
@@ -222,7 +233,13 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
                 (interval / 4).min(period).max(PAUSES.0)
             }
             (Phase::Resting, Some(period)) => period,
-            _ => (interval / 16).clamp(PAUSES.0, PAUSES.1),
+            (Phase::Awake, _) if is_calm() => {
+                let lead = line.max_drift().saturating_add(link.interval() / 2);
+                let until_due = time(link.end().saturating_sub(lead).saturating_sub(line.now()));
+                let until_rest = self.lease().idle_limit().map_or(Duration::MAX, |it| it / 4);
+                poll + until_due.min(link.keep_period).min(until_rest)
+            }
+            _ => poll,
         }
     }
 }

@@ -79,6 +79,21 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         self.tenancy().health()
     }
 
+    /// Whether a call would get an id: from the window, from the reserve, or from a store that renews
+    /// the lease. This makes no id, and does not wake a lease that rests.
+    #[must_use]
+    pub fn can_generate(&self) -> bool {
+        let (tenancy, line) = (self.tenancy(), self.tenancy().line());
+        let hangs = || {
+            let link = tenancy.present().link();
+            tenancy.rest().phase() == Phase::Awake && link.is_some_and(|it| it.is_renewing())
+        };
+        let has_reserve = || self.reserve().is_some_and(|it| !it.left.is_zero());
+        (line.has_window() || has_reserve() || self.health().is_good() && !hangs())
+            && !self.is_closed()
+            && line.now() <= line.last_tick()
+    }
+
     /// The state of the [reserve](crate::fleet::Reserve), from which ids go on while
     /// [`health`](Self::health) is bad. `None` if the store has no reserve, or the node id is fixed.
     #[must_use]
@@ -119,7 +134,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     #[doc(hidden)]
     #[inline(always)]
     pub fn try_generate_word_now(&self) -> Option<u128> {
-        self.generator().try_generate_word().ok()
+        self.generator().try_word()
     }
 
     /// Renews the window if half of it is used up.
@@ -203,12 +218,12 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
 impl<G: Generator + ErasedGenerator + 'static> Generator for Leased<G> {
     type Scheme = G::Scheme;
 
-    #[inline]
+    #[inline(always)]
     fn try_generate(&self) -> Result<Id<G::Scheme>, Stall> {
         self.generator().generate_or(|stall| self.try_successors_once(stall, G::try_generate))
     }
 
-    #[inline]
+    #[inline(always)]
     fn generate(&self) -> Result<Id<G::Scheme>, GenerateError> {
         self.generator().generate_or(|stall| self.generate_after_stall(stall, G::try_generate))
     }
@@ -234,6 +249,10 @@ impl<G: Generator + ErasedGenerator + 'static> Generator for Leased<G> {
 impl<G: ErasedGenerator + 'static> ErasedGenerator for Leased<G> {
     fn scheme(&self) -> &Scheme {
         self.tenancy().generator().scheme()
+    }
+
+    fn present_tick(&self) -> Option<u64> {
+        self.tenancy().generator().present_tick()
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {

@@ -64,6 +64,7 @@ pub(crate) struct Link {
     moved_to: AtomicU64,
     /// How often an idle lease must contact the store: see [`rest_period`](Hold::rest_period).
     pub(crate) rest_period: Option<Duration>,
+    pub(crate) keep_period: Duration,
     /// The current and the maximum number of ticks to reserve at a time. Synchronised like `end`.
     interval: AtomicU64,
     longest: u64,
@@ -159,6 +160,7 @@ impl Link {
             first,
             moved_to: AtomicU64::new(0),
             rest_period: hold.rest_period(),
+            keep_period: hold.keep_period(),
             index,
             era: AtomicU64::new(era),
             asked_in: AtomicU64::new(0),

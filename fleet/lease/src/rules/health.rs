@@ -4,6 +4,7 @@ use core::time::Duration;
 use std::fmt;
 use std::sync::Arc;
 
+use idgen_core::clock::Gap;
 use idgen_core::{Name, Scheme, UnixTime};
 
 use crate::{Block, StoreError};
@@ -31,20 +32,26 @@ pub enum Health {
         /// Why the process has no node id.
         error: Arc<StoreError>,
     },
+    /// Ids go on and are unique, but their time is more than 5 s from wall time. Only `Ids` and
+    /// `AnyIds` report this, because a lease can have any clock.
+    WrongTime {
+        /// How far wall time is from the time in ids.
+        gap: Gap,
+    },
 }
 
 impl Health {
-    /// Whether windows are renewed.
+    /// Whether nothing needs attention.
     #[must_use]
     pub const fn is_good(&self) -> bool {
         matches!(self, Self::Good)
     }
 
-    /// What is wrong, if anything is.
+    /// What is wrong with the store, if anything is.
     #[must_use]
     pub fn error(&self) -> Option<&Arc<StoreError>> {
         match self {
-            Self::Good => None,
+            Self::Good | Self::WrongTime { .. } => None,
             Self::Degraded { error, .. } | Self::Homeless { error } => Some(error),
         }
     }
@@ -61,6 +68,11 @@ impl fmt::Display for Health {
             Self::Good => f.write_str("windows are renewed"),
             Self::Degraded { error, end } => {
                 write!(f, "windows are not renewed, and ids stop at tick {end}: {error}")
+            }
+            Self::WrongTime { gap } => {
+                let side = if gap.seconds() > 0.0 { "behind" } else { "ahead of" };
+                let seconds = gap.seconds().abs();
+                write!(f, "the time in ids is {seconds:.0} s {side} wall time; check the clock")
             }
             Self::Homeless { error } => write!(f, "this process has no node id: {error}"),
         }

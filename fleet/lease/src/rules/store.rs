@@ -4,6 +4,7 @@ use core::time::Duration;
 use std::fmt;
 use std::sync::Arc;
 
+use idgen_core::clock::OnJump;
 use idgen_core::{UnixTime, Window};
 
 use super::configuration::Changes;
@@ -72,6 +73,12 @@ pub trait Store: Send + Sync + fmt::Debug {
     /// accepts this wait, even if its own `max_start_wait` is shorter.
     fn longest_start(&self) -> Duration {
         self.longest_window()
+    }
+
+    /// When the store's generators follow a jump of wall time forwards.
+    #[doc(hidden)]
+    fn on_jump(&self) -> OnJump {
+        OnJump::Confirmed
     }
 
     /// The [reserve](crate::fleet::Reserve) of this namespace, as far as this process knows. The call
@@ -163,6 +170,12 @@ pub trait Hold: Send + fmt::Debug {
         Ok(())
     }
 
+    /// How long the lease may wait between two calls of [`keep`](Self::keep). With the default, zero,
+    /// it calls about every 50 ms.
+    fn keep_period(&self) -> Duration {
+        Duration::ZERO
+    }
+
     /// How often an idle lease has to call [`keep_resting`](Self::keep_resting) while it
     /// [rests](crate::Idle), that is, while it requests no windows. `None`, the default, means that
     /// the lease never rests.
@@ -251,6 +264,10 @@ impl<S: Store + ?Sized> Store for Arc<S> {
 
     fn longest_start(&self) -> Duration {
         (**self).longest_start()
+    }
+
+    fn on_jump(&self) -> OnJump {
+        (**self).on_jump()
     }
 
     fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {

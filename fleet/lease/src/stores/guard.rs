@@ -265,6 +265,10 @@ impl Hold for Guard {
         Ok(())
     }
 
+    fn keep_period(&self) -> Duration {
+        self.hold.keep_period().min(IDLE_LOOK)
+    }
+
     fn rest_period(&self) -> Option<Duration> {
         self.hold.rest_period()
     }

@@ -72,6 +72,15 @@ impl Gap {
         if nanos > 0 { Self::Ahead(size) } else { Self::Behind(size) }
     }
 
+    /// The gap in seconds. It is positive if wall time is ahead.
+    #[must_use]
+    pub const fn seconds(self) -> f64 {
+        match self {
+            Self::Ahead(size) => size.as_secs_f64(),
+            Self::Behind(size) => 0.0 - size.as_secs_f64(),
+        }
+    }
+
     /// The distance, without its direction.
     #[must_use]
     pub const fn size(self) -> Duration {

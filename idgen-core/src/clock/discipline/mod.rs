@@ -313,6 +313,7 @@ impl Discipline {
 }
 
 /// Monotonic time in nanoseconds: 64 bits hold 584 years.
+#[inline]
 pub(super) fn nanos(monotonic: Duration) -> u64 {
     u64::try_from(monotonic.as_nanos()).unwrap_or(u64::MAX)
 }

@@ -53,6 +53,10 @@ pub struct DisciplineSettings {
     /// What the clock does if the gap to wall time exceeds `alert`. The default is
     /// [`OnAlert::Hold`].
     pub on_alert: OnAlert,
+    /// Whether generators with random bits, and leases in a folder, follow a jump forwards while the
+    /// clock of the process holds. It is off here, and on in a process that does not configure its
+    /// clock.
+    pub follow_forward: bool,
     /// The largest acceptable error of the system's clock, as the time service (such as NTP)
     /// measures it. Above this limit, the disciplined clock reports that the system's time is
     /// drifting. The default is 100 ms.
@@ -70,6 +74,7 @@ impl Default for DisciplineSettings {
             alert: Duration::from_secs(30),
             slew_percent: 10,
             on_alert: OnAlert::Hold,
+            follow_forward: false,
             ntp_offset: Duration::from_millis(100),
             ntp_interval: Duration::from_secs(10),
         }

@@ -6,14 +6,13 @@ use std::thread::{self, Thread};
 use idgen_fork::generation;
 use once_cell::race::OnceBox;
 
-use crate::UnixTime;
-
 /// How many clock readings within one period (see `PERIOD_BITS`) wake the ticker thread. This
 /// equals about 490,000 readings a second. Below that rate, reading the clock for each id costs less
 /// than waking the thread for each tick.
 pub(super) const READINGS: u64 = 8_192;
 
-/// A period has 2^24 ns, about 17 ms.
+/// A period has 2^24 ns, about 17 ms. Where the processor's counter makes readings cheaper, it has
+/// as many counts. That raises the rate to 1 to 2 million.
 pub(super) const PERIOD_BITS: u32 = 24;
 
 #[derive(Default)]
@@ -49,8 +48,8 @@ impl Alarm {
 
     /// Counts a clock reading. Returns whether readings are frequent enough to wake the thread.
     #[inline]
-    pub(super) fn count(&self, now: UnixTime) -> bool {
-        let period = u64::try_from(now.as_nanos() >> PERIOD_BITS & 0xFFFF_FFFF).unwrap_or(0);
+    pub(super) fn count(&self, now: u64) -> bool {
+        let period = now >> PERIOD_BITS;
         let before = self.readings.load(Ordering::Relaxed);
         let count = if before / READINGS == period { before % READINGS + 1 } else { 1 };
         self.readings.store(period * READINGS + count % READINGS, Ordering::Relaxed);

@@ -1,47 +1,88 @@
 //! Lets callers use wall time directly while the disciplined clock agrees with it.
 //!
-//! A full reading takes two clocks: one to look for a restored snapshot, and monotonic time for the
-//! disciplined clock. The shortcut takes only wall time. Any jump of wall time by 10 ms or more
-//! leaves the span in which the shortcut is open, so the next reading is a full one.
+//! A full reading looks for a restored snapshot, and updates the disciplined clock. With cold caches
+//! that takes microseconds. The shortcut takes only wall time, and at intervals monotonic time. A jump
+//! of wall time that matters closes it, so the next reading is a full one.
 
+use core::time::Duration;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::UnixTime;
+use crate::clock::{Clock, discipline};
 
-/// How long the shortcut stays open after a full reading, in nanoseconds. The disciplined clock
-/// itself compares its time with wall time this often.
-const OPEN_NANOS: u64 = 10_000_000;
+/// For how long wall time alone is trusted. A jump that counts as a restore is longer.
+const OPEN_NANOS: u64 = 400_000_000;
+
+/// The longest time between two full readings, which also ask the time service.
+const FULL_NANOS: u64 = 10_000_000_000;
 
 /// The clocks agree if two readings in a row differ by at most this many nanoseconds.
-const AGREE_NANOS: u128 = 100_000;
+const AGREE_NANOS: u64 = 100_000;
 
+/// Times are wall times, in nanoseconds since 1970.
 #[derive(Default)]
 pub(super) struct Shortcut {
-    /// The wall time at which the clocks last agreed, in nanoseconds since 1970. It is 0 if they
-    /// disagreed.
+    /// When the shortcut closes, or 0 if the clocks disagreed.
     ///
     /// A thread stores it with release ordering after it has looked for a restore. So a thread that
     /// acquires a recent time, and takes the shortcut, also sees the revoked windows.
-    agreed_at: AtomicU64,
+    closes_at: AtomicU64,
+    /// The last time that the shortcut has returned. It guards no other memory.
+    shown: AtomicU64,
+    /// When monotonic time is read again, and how far it was behind. Synchronised like `closes_at`.
+    compare_at: AtomicU64,
+    offset: AtomicU64,
 }
 
 impl Shortcut {
-    /// Whether the caller may use this wall time without a full reading.
-    #[inline]
-    pub(super) fn is_open(&self, wall: UnixTime) -> bool {
-        let agreed_at = self.agreed_at.load(Ordering::Acquire);
-        agreed_at != 0 && nanos(wall).wrapping_sub(agreed_at) < OPEN_NANOS
+    /// Reads wall time. Returns `None` if the caller must make a full reading.
+    #[inline(always)]
+    pub(super) fn take(&self, system: &impl Clock) -> Option<UnixTime> {
+        let shown = self.shown.load(Ordering::Relaxed);
+        let wall = nanos(system.wall());
+        if wall < shown || wall >= self.closes_at.load(Ordering::Acquire) {
+            return None;
+        }
+        if wall >= self.compare_at.load(Ordering::Acquire) {
+            let offset = wall.wrapping_sub(discipline::nanos(system.monotonic()));
+            if offset.abs_diff(self.offset.load(Ordering::Acquire)) > AGREE_NANOS {
+                return None;
+            }
+            self.compare_at.store(wall.saturating_add(OPEN_NANOS), Ordering::Release);
+        }
+        self.shown.store(wall, Ordering::Relaxed);
+        Some(UnixTime::from_nanos(wall.into()))
     }
 
-    /// Records a full reading: wall time, and the time that the disciplined clock showed just
-    /// afterwards. Returns the time to use.
+    /// Makes a full reading with `read`. `skew` is the least jump that `clock` does not follow.
     ///
-    /// That is wall time if the clocks agree. Otherwise a caller could see the time move back by
+    /// Returns wall time if the clocks agree. Otherwise a caller could see the time move back by
     /// their small difference when it next takes the shortcut.
-    pub(super) fn record(&self, wall: UnixTime, shown: UnixTime) -> UnixTime {
-        let agree = wall.as_nanos().abs_diff(shown.as_nanos()) <= AGREE_NANOS;
-        self.agreed_at.store(if agree { nanos(wall) } else { 0 }, Ordering::Release);
-        if agree { wall } else { shown }
+    pub(super) fn renew(
+        &self,
+        system: &impl Clock,
+        clock: &dyn Clock,
+        skew: Duration,
+        read: impl FnOnce() -> UnixTime,
+    ) -> UnixTime {
+        let shown = self.shown.load(Ordering::Relaxed);
+        let (monotonic, wall) = (discipline::nanos(system.monotonic()), nanos(system.wall()));
+        if shown > wall && self.closes_at.load(Ordering::Relaxed) != 0 {
+            // Wall time was set back, and `clock` has not seen the times that ids have got.
+            clock.go_on_from(UnixTime::from_nanos(shown.into()));
+        }
+        let time = read();
+        if wall == 0 || wall.abs_diff(nanos(time)) > AGREE_NANOS {
+            self.closes_at.store(0, Ordering::Release);
+            return time;
+        }
+        let open =
+            Some(discipline::nanos(skew)).filter(|&it| it < OPEN_NANOS).unwrap_or(FULL_NANOS);
+        self.shown.store(wall, Ordering::Relaxed);
+        self.offset.store(wall.wrapping_sub(monotonic), Ordering::Release);
+        self.compare_at.store(wall.saturating_add(OPEN_NANOS), Ordering::Release);
+        self.closes_at.store(wall.saturating_add(open), Ordering::Release);
+        UnixTime::from_nanos(wall.into())
     }
 }
 
@@ -54,27 +95,38 @@ fn nanos(time: UnixTime) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::clock::ScriptedClock;
 
-    fn at(micros: i128) -> UnixTime {
-        UnixTime::from_nanos(1_000_000_000_000 + micros * 1_000)
+    fn at(millis: i64) -> UnixTime {
+        UnixTime::from_millis(1_000_000 + millis)
+    }
+
+    fn opened() -> (Shortcut, ScriptedClock) {
+        let (shortcut, clock) = (Shortcut::default(), ScriptedClock::at(at(0)));
+        assert_eq!(shortcut.take(&clock), None);
+        shortcut.renew(&clock, &clock, Duration::MAX, || at(0));
+        (shortcut, clock)
     }
 
     #[test]
-    fn it_is_open_for_ten_milliseconds_after_the_clocks_agreed() {
-        let shortcut = Shortcut::default();
-        assert!(!shortcut.is_open(at(0)) && !shortcut.is_open(UnixTime::EPOCH));
-        assert_eq!(shortcut.record(at(0), at(3)), at(0));
-        let open = [-1, 0, 9_999, 10_000].map(|micros| shortcut.is_open(at(micros)));
-        assert_eq!(open, [false, true, true, false]);
+    fn it_is_open_for_ten_seconds_unless_wall_time_jumps() {
+        for (jump, is_open) in [(-1, false), (0, true), (399, true), (400, false)] {
+            let (shortcut, clock) = opened();
+            clock.advance(Duration::from_secs(5));
+            assert_eq!(shortcut.take(&clock), Some(at(5_000)));
+            clock.set(at(5_000 + jump));
+            assert_eq!(shortcut.take(&clock).is_some(), is_open);
+            clock.advance(Duration::from_secs(5));
+            assert_eq!(shortcut.take(&clock), None);
+        }
     }
 
     #[test]
     fn it_closes_when_the_clocks_disagree() {
-        for shown in [at(-500), at(500)] {
-            let shortcut = Shortcut::default();
-            shortcut.record(at(0), at(0));
-            assert_eq!(shortcut.record(at(1), shown), shown);
-            assert!(!shortcut.is_open(at(2)));
+        for shown in [at(-1), at(1)] {
+            let (shortcut, clock) = opened();
+            assert_eq!(shortcut.renew(&clock, &clock, Duration::MAX, || shown), shown);
+            assert_eq!(shortcut.take(&clock), None);
         }
     }
 }

@@ -96,6 +96,19 @@ fn one_statement_makes_100_000_rows_in_order() {
     assert_decoded(&scheme, 7, &rows, (from, now()));
 }
 
+#[test]
+#[ignore = "needs a server: scripts/test postgres"]
+fn rare_ids_are_spread() {
+    let mut sandbox = Sandbox::new("spread");
+    let function = sandbox.function(Scheme::of::<Snowflake>(), 7).spread(true);
+    sandbox.install(&function);
+    let name = function.name().unwrap();
+    let query = format!("SELECT {name}(), pg_sleep(0.002)::text FROM generate_series(1, 100)");
+    let made = ids(&mut sandbox.client, &query);
+    assert!(made.is_sorted_by(|a, b| a < b));
+    assert!((0..64).filter(|&shard| made.iter().any(|id| id % 64 == shard)).count() > 32);
+}
+
 /// All sessions make ids while the clock jumps forwards and back.
 #[test]
 #[ignore = "needs a server: scripts/test postgres"]

@@ -68,6 +68,16 @@ pub(super) fn checks(outcome: &Outcome) -> Vec<Row> {
     if report.order.meant {
         text.order(&report.order);
     }
+    // An even set has one such id in 64 or fewer.
+    let zeros: u64 = report.nodes.iter().filter_map(|node| node.sequence_zeros).sum();
+    if zeros >= 50
+        && zeros > report.distinct / 16
+        && outcome.scheme.spread_offsets().is_ok_and(|it| it > 1)
+    {
+        let found =
+            format!("{} % of the ids have the sequence number 0", 100 * zeros / report.distinct);
+        text.row("shards", &format!("{found}; to shard by id % n, use the setting spread"));
+    }
     match &report.span {
         // The ticks of two layouts can differ in length, so each layout has its own rows for them.
         Some(span) if !outcome.layouts.is_empty() => text.time(span),

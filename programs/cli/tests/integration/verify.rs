@@ -190,3 +190,13 @@ fn a_limit_of_memory_leads_to_sorting_on_disk() {
         serde_json::from_slice(&shell.assert().success().get_output().stdout).unwrap();
     assert!(report["distinct"] == 3_000_000 && report["spilled"].as_u64() > Some(0), "{report}");
 }
+
+#[test]
+fn rare_ids_get_the_advice_to_spread_until_they_are_spread() {
+    for (flag, is_advised) in [("", true), ("--spread", false)] {
+        let one = |_| generated(&format!("generate --node 7 --stateless {flag}"));
+        let (code, shown, _) =
+            verify(&["--scheme", "snowflake"], Vec::from_iter((0..50).flat_map(one)));
+        assert_eq!((code, shown.contains("spread")), (0, is_advised), "{shown}");
+    }
+}

@@ -72,6 +72,11 @@ fn health_response(call: &Call, report: &Report, is_good: bool) -> Response {
     let mut body = json!({ "status": report.state.name() });
     if call.caller().and_then(|caller| caller.check_monitor()).is_ok() {
         body["problems"] = json!(report.problems);
+        let generators = call.service.generators.started().map(|it| {
+            let (name, gap) = (it.scheme().name.as_str(), it.clock_gap());
+            json!({ "name": name, "can_generate": it.can_issue(), "clock_gap_seconds": gap })
+        });
+        body["generators"] = generators.collect();
     }
     let status = if is_good { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     (status, answer::json(&body)).into_response()

@@ -65,8 +65,20 @@ pub(super) fn setup(plan: &Plan) -> Option<Section> {
                 .into(),
         ));
     }
+    blocks.extend(spread_note(plan).map(Block::Paragraph));
     blocks.extend(window_note(plan).map(Block::Paragraph));
     (!blocks.is_empty() && !is_rejected(plan)).then(|| Section::new("Set it up", blocks))
+}
+
+/// Returns advice if a generator makes too few ids in a tick to reach each of 64 shards.
+fn spread_note(plan: &Plan) -> Option<String> {
+    let (scheme, load) = (plan.answer.scheme?, &plan.load);
+    let generators = load.machines as f64 * load.processes as f64;
+    let in_a_tick = load.rate / generators * scheme.timebase?.tick().as_secs_f64();
+    (scheme.spread_offsets().ok()? > 1 && in_a_tick < 64.0 && !plan.is_sharded()).then(|| {
+        "At this rate, id % n is uneven. To shard by it, set spread = true under [generator]."
+            .into()
+    })
 }
 
 /// Returns a warning if the plan assumes lease windows of another length than the default. The

@@ -309,6 +309,10 @@ impl<D: Disk> Hold for FileHold<D> {
         Ok(window)
     }
 
+    fn keep_period(&self) -> Duration {
+        REST_PERIOD
+    }
+
     fn rest_period(&self) -> Option<Duration> {
         Some(REST_PERIOD)
     }

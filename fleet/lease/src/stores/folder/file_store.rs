@@ -4,7 +4,7 @@ use core::time::Duration;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use idgen_core::clock::{Clock, SystemClock};
+use idgen_core::clock::{Clock, OnJump, SystemClock};
 
 use super::disk::Disk;
 use super::file_hold::{Created, FileHold, Past};
@@ -379,6 +379,10 @@ impl<D: Disk> Store for FileStore<D> {
 
     fn longest_window(&self) -> Duration {
         self.longest
+    }
+
+    fn on_jump(&self) -> OnJump {
+        if self.max_ahead >= MAX_AHEAD { OnJump::Delayed } else { OnJump::Confirmed }
     }
 
     fn changes(&self) -> Option<&dyn Changes> {

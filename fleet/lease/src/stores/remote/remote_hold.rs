@@ -354,6 +354,10 @@ impl Hold for RemoteHold {
         self.heartbeat_after(self.client.terms.time_to_live / 12)
     }
 
+    fn keep_period(&self) -> Duration {
+        self.client.terms.time_to_live / 60
+    }
+
     fn rest_period(&self) -> Option<Duration> {
         // Send a heartbeat after a third of the time to live. If it fails, the lease stops resting,
         // and its keeper thread has the other two thirds in which to retry.

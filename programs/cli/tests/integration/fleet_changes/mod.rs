@@ -3,6 +3,7 @@
 //!
 //! `scripts/test stores` starts the servers. `scripts/test released` also builds the last release.
 
+mod clocks;
 mod combined;
 mod identity;
 mod load;

@@ -1,0 +1,112 @@
+//! Gives each kind of generator its own answer to a jump of wall time forwards.
+//!
+//! Such a jump is nearly always a sleep or a correction. But if it is a mistake, a generator with a
+//! static node id that followed it would repeat those ticks after a restart. So the clock of the
+//! process holds, and the others follow beside it.
+
+use core::time::Duration;
+use std::boxed::Box;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
+
+use once_cell::race::OnceBox;
+
+use super::discipline::nanos;
+use super::{Clock, Gap, OnJump, ProcessClock, SystemClock};
+use crate::UnixTime;
+
+/// How long a jump must last before the leases of a folder follow it.
+const DELAY: Duration = Duration::from_secs(5);
+
+/// The greatest jump that they follow. A folder refuses records that are a day ahead.
+const FARTHEST: Duration = Duration::from_secs(23 * 3_600);
+
+/// The monotonic time at which they follow the present jump, or 0. It guards no other memory.
+static DUE: AtomicU64 = AtomicU64::new(0);
+
+/// Whether the process has built a generator with a static node id. It guards no other memory.
+static HAS_STATIC: AtomicBool = AtomicBool::new(false);
+
+/// The clocks of leases on servers and in folders, once they have left that of the process.
+static BRANCHES: [OnceBox<ProcessClock>; 2] = [const { OnceBox::new() }; 2];
+
+/// The clock of the process, as the generators of one kind see it.
+pub(super) struct Following(pub(super) OnJump);
+
+impl Following {
+    /// Records that a generator of this kind exists.
+    pub(super) fn announce(&self) {
+        HAS_STATIC.fetch_or(self.0 == OnJump::Hold, Relaxed);
+    }
+
+    fn branch(&self) -> Option<&'static OnceBox<ProcessClock>> {
+        match self.0 {
+            OnJump::Confirmed => Some(&BRANCHES[0]),
+            OnJump::Delayed => Some(&BRANCHES[1]),
+            OnJump::Hold | OnJump::AtOnce => None,
+        }
+    }
+
+    fn own(&self) -> Option<&'static ProcessClock> {
+        self.branch()?.get().inspect(|own| own.copy_policy(ProcessClock::global()))
+    }
+
+    /// Returns wall time if it has been far ahead of `shown` for long enough, and otherwise `shown`.
+    fn follow_if_due(&self, shown: UnixTime) -> UnixTime {
+        let (wall, least) = (SystemClock.wall(), ProcessClock::global().skew());
+        let gap = Gap::of_nanos(wall.as_nanos() - shown.as_nanos());
+        if !matches!(gap, Gap::Ahead(jump) if jump > least && jump <= FARTHEST) {
+            DUE.store(0, Relaxed);
+            return shown;
+        }
+        let now = SystemClock.monotonic();
+        match DUE.compare_exchange(0, nanos(now + DELAY), Relaxed, Relaxed) {
+            Err(due) if due <= nanos(now) => {
+                self.go_on_from(wall);
+                DUE.store(0, Relaxed);
+                wall
+            }
+            _ => shown,
+        }
+    }
+}
+
+impl Clock for Following {
+    fn wall(&self) -> UnixTime {
+        let process = ProcessClock::global();
+        let shown = process.wall_or_estimate();
+        let shown = self.own().map_or(shown, |own| own.wall_or_estimate().max(shown));
+        match self.0 {
+            OnJump::AtOnce if process.lets_follow() => shown.max(SystemClock.wall()),
+            OnJump::Delayed if process.lets_follow() => self.follow_if_due(shown),
+            _ => shown,
+        }
+    }
+
+    fn monotonic(&self) -> Duration {
+        SystemClock.monotonic()
+    }
+
+    fn wait(&self, duration: Duration) {
+        SystemClock.wait(duration);
+    }
+
+    fn go_on_from(&self, issued: UnixTime) {
+        let process = ProcessClock::global();
+        let gap = Gap::of_nanos(SystemClock.wall().as_nanos() - process.wall().as_nanos());
+        let has_jumped = matches!(gap, Gap::Ahead(jump) if jump > process.skew());
+        // A server's word may move the whole process, which then leaves its alert.
+        let is_alone = self.0 == OnJump::Delayed || HAS_STATIC.load(Relaxed);
+        if let Some(branch) = self.branch().filter(|_| has_jumped && is_alone) {
+            branch.get_or_init(|| Box::new(process.branch()));
+        }
+        if self.0 != OnJump::AtOnce {
+            self.own().unwrap_or(process).go_on_from(issued);
+        }
+    }
+
+    fn fall_back_to(&self, confirmed: UnixTime) {
+        self.own().inspect(|own| own.fall_back_to(confirmed));
+        ProcessClock::global().fall_back_to(confirmed);
+    }
+}

@@ -106,7 +106,8 @@ fn lost_terms(server: &mut RemoteStore, role: Role) -> Result<Vec<Difference>, S
     server.client.terms.place.take_if(|_| role != Role::Same);
     let (fleet, place) = (server.client.inspect()?, server.client.place());
     if role == Role::NewFleet && (is_home || fleet.id.is_none()) {
-        let why = "is no copy of another fleet's store; correct the address";
+        let why = "is no copy of another fleet's store; correct the address, or for a new fleet, \
+                   run `idgen store setup` without fleet= and place=";
         return Err(Remedy::Redeploy.error(&place, why));
     }
     let (named, flag) = (server.client.named_terms(), flag_for(&server.address_with_options()));

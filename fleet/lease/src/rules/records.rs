@@ -37,6 +37,11 @@ pub trait Records: Store + Changes {
         FleetTerms::default()
     }
 
+    /// The address for a command that an error advises.
+    fn advised_address(&self) -> String {
+        self.named_terms().address(&self.place())
+    }
+
     /// The checksum of the [label](Self::label), for [`FleetTerms::place`].
     fn checksum(&self) -> u32 {
         crc32fast::hash(self.label().as_bytes())
@@ -174,7 +179,7 @@ impl Contents {
 
 /// The flag that selects the store in a command, with the terms of its address.
 pub(crate) fn flag(store: &dyn Records) -> String {
-    flag_for(&store.named_terms().address(&store.place()))
+    flag_for(&store.advised_address())
 }
 
 /// An error whose message ends with its remedy.

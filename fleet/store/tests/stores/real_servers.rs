@@ -177,9 +177,9 @@ fn follows_a_migrating_slot(servers: &[Redis; 2], store: &RemoteStore) {
     ];
     for ((server, line), number) in steps.iter().zip(1..) {
         assert_eq!(text(server, line), "OK");
-        assert_eq!(sequences.take_unbuffered("orders", 1).expect(line).first, number);
+        assert_eq!(sequences.take_unbuffered("orders", 1).unwrap().first, number);
         let new = RemoteStore::connect(store.address()).unwrap();
-        assert_eq!(new.records().namespaces().expect(line), [realm().namespace()]);
+        assert_eq!(new.records().namespaces().unwrap(), [realm().namespace()]);
     }
 }
 

@@ -17,8 +17,10 @@ Examples:
   idgen store recover
   idgen store recover --issued orders=48213 --none-missing --yes
   idgen store recover --issued 'orders=48213 --plain --stride odd' --all-stopped
-  idgen store recover --issued 'bills=17 --format B-{date}-{n} --zone UTC'
+  idgen store recover --issued 'bills=17 --format B-{date}-{n:04} --zone UTC'
   idgen store recover --nothing-was-lost --yes";
+
+const LAST_INT: u64 = (1 << 31) - 1;
 
 const KIND: &str = "--plain or the flags of its kind, and any --stride and --limit";
 
@@ -74,6 +76,14 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         interview(&recovery, &mut answers)?;
     }
     let planned = rehearse(&site, &recovery, &answers)?;
+    for Issued { name, greatest, .. } in &answers.issued {
+        let is_past = |it: &Status| it.name == *name && (*greatest..it.next).contains(&LAST_INT);
+        if planned.iter().any(is_past) {
+            note(&format!(
+                "'{name}' leaps past {LAST_INT}, the end of a 32-bit column; see --skip"
+            ));
+        }
+    }
     if !arguments.yes {
         print(&format!("after the recovery:\n{}", outcome(&planned, &answers, server.is_some())))?;
         if !may_ask {
@@ -190,7 +200,8 @@ fn rehearse(site: &Site, recovery: &Recovery, answers: &Answers) -> Result<Vec<S
     }
     match found.rehearse(answers) {
         Err(error @ Error::Exhausted { .. }) => Err(Failure::Data(format!(
-            "{error}; stop all processes and add --all-stopped, or add a higher --limit after its number"
+            "{error}; stop all processes and add --all-stopped, give a smaller --skip, or add a \
+             higher --limit after its number"
         ))),
         planned => site.checked(planned),
     }
@@ -198,7 +209,10 @@ fn rehearse(site: &Site, recovery: &Recovery, answers: &Answers) -> Result<Vec<S
 
 fn outcome(sequences: &[Status], answers: &Answers, is_server: bool) -> String {
     let lines = sequences.iter().map(|it| {
-        let wait = it.free_at.map(|time| format!(" from {time}")).unwrap_or_default();
+        let wait = it
+            .free_at
+            .map(|time| format!(", but issues nothing before {time}"))
+            .unwrap_or_default();
         format!("  {} continues at {}{wait} ({})\n", escaped(&it.name), it.next, shape(it))
     });
     let more = [

@@ -3,13 +3,13 @@
 use core::ops::RangeInclusive;
 use core::time::Duration;
 
-use idgen_core::Name;
+use idgen_core::{Name, UnixTime};
 
 use crate::rules::fleet_record::Fleet;
 use crate::rules::node::Node;
 use crate::rules::nodes::Nodes;
 use crate::rules::records::{Contents, Records, advising, amend, check_id, check_terms};
-use crate::rules::reserve::Reserve;
+use crate::rules::reserve::{Reserve, Stage};
 use crate::rules::terms::Term;
 use crate::{Remedy, StoreError};
 
@@ -93,10 +93,15 @@ pub fn set_range(store: &dyn Records, nodes: Nodes) -> Result<(), StoreError> {
         // If the store has lost its reserve, a new range would make processes forget it too.
         check_terms(store, fleet.into(), &[Term::Reserve])?;
         // The reserve is a share of the range, so its border would move under its windows.
-        if fleet.reserve.is_some() && fleet.nodes != Some(nodes) {
-            return Err(advising(store, "has a reserve; end it first with", Remedy::Reserve(None)));
-        }
-        Ok(())
+        let why = match fleet.reserve.filter(|_| fleet.nodes != Some(nodes)).map(|it| it.stage) {
+            None => return Ok(()),
+            Some(Stage::Ended(over)) => {
+                let over = UnixTime::from_seconds(over.cast_signed());
+                format!("has a reserve whose windows last until {over}; after that time, repeat")
+            }
+            Some(_) => "has a reserve; end it first with".into(),
+        };
+        Err(advising(store, &why, Remedy::Reserve(None)))
     };
     check(&store.fleet()?)?;
     // Node ids that the store gains were used elsewhere until now.

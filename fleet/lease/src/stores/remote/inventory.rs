@@ -71,6 +71,12 @@ impl Records for Client {
         FleetTerms { id, nodes, reserve, window, place }
     }
 
+    fn advised_address(&self) -> String {
+        let address = self.named_terms().address(&self.place());
+        let mark = if address.contains('?') { '&' } else { '?' };
+        if self.terms.is_durable { format!("{address}{mark}durable=true") } else { address }
+    }
+
     fn resume(&self, realm: &Realm, block: Block) -> Result<Option<Box<dyn Hold>>, StoreError> {
         self.take_again(realm, block)
     }

@@ -56,7 +56,7 @@ fn the_canary_tells_a_dump_from_maintenance(server: &mut MySql) {
     }
     shell(&format!("cd {}/data; chown -R --reference=. canary", server.folder.path().display()));
     server.restart(&[]);
-    shop.next().expect("chown is no restore");
+    shop.next().unwrap(); // chown is no restore
 }
 
 /// With `durable=true`, sequences go on after a restart. They must not after a restore.

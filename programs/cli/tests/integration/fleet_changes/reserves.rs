@@ -40,6 +40,7 @@ fn an_emptied_store_does_not_report_the_end_of_its_reserve() {
     machine.ok(&format!("store recover --yes {store}"));
     assert!(machine.ok(&format!("store reserve off {store}")).contains("only after that time"));
     assert!(machine.ok(&format!("store check {store}")).contains("its windows last until"));
+    machine.refuses(&format!("store range 0-99 --yes {store}"), "after that time");
 }
 
 #[test]

@@ -74,6 +74,8 @@ fn only_an_address_with_a_fleet_can_be_set_up_again() {
     );
     assert_eq!(machine.setup(&store), store);
     machine.refuses(&format!("store setup {}", store.replace("store?", "typo?")), "another place");
+    let durable = store.replace("store?", "typo?durable=true&");
+    machine.refuses(&format!("generate --store {durable}"), "&durable=true'`");
     std::fs::remove_file(machine.path("store")).unwrap();
     assert_eq!(machine.setup(&store), store);
     machine.refuses(&format!("sequence create orders --store {store}"), "store recover");

@@ -1,38 +1,6 @@
 //! Begins each quiet tick at another sequence number, so that `id % n` is even at low rates.
 
-use crate::Scheme;
-use crate::generator::BuildError;
-use crate::layout::{Axis, Kind, Layout};
-
-/// An offset takes at most half of a tick, and 64 shards need 64 offsets.
-const FEWEST_BITS: u8 = 7;
-
-/// With 2^12 offsets, the remainders of any n up to 64 differ by less than 2 %.
-const MOST_OFFSET_BITS: u8 = 12;
-
-impl Scheme {
-    /// Among how many sequence numbers [`spread`](crate::generator::Builder::spread) chooses the
-    /// first one of a tick. It is 1 if the ids end in random bits, and so are even already.
-    ///
-    /// # Errors
-    /// If the lowest bits of the ids cannot be spread. The error says why.
-    pub fn spread_offsets(&self) -> Result<u64, BuildError> {
-        offsets(&self.layout).map_err(|why| BuildError::NoSpread { scheme: self.name, why })
-    }
-}
-
-fn offsets(layout: &Layout) -> Result<u64, &'static str> {
-    let has_one_counter = layout.tick_bits() + layout.sequence_bits() <= u64::BITS;
-    match layout.fields().last().map(|field| (field.kind(), field.bits())) {
-        Some((Kind::Random, _)) => Ok(1),
-        Some((Kind::Node | Kind::Shard, _)) => Err("their lowest bits are the node id"),
-        Some((Kind::Sequence, ..FEWEST_BITS)) => Err("their sequence has fewer than 7 bits"),
-        Some((Kind::Sequence, bits)) if has_one_counter => {
-            Ok(1 << (bits - 1).min(MOST_OFFSET_BITS))
-        }
-        _ => Err("single ids do not count in their lowest bits"),
-    }
-}
+use crate::layout::Axis;
 
 /// The offsets of one generator.
 #[derive(Clone, Copy, Debug, Default)]

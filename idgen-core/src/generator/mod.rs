@@ -37,6 +37,7 @@ mod laned;
 mod lazy;
 #[cfg(feature = "random")]
 mod monotonic;
+mod offsets;
 mod patience;
 #[cfg(feature = "random")]
 mod ready;

@@ -38,7 +38,7 @@ impl Countdown {
     #[inline(always)]
     pub fn tick_at(&self, count: u64) -> Option<u64> {
         let (tick, before) = (self.tick.load(Relaxed), self.before.load(Relaxed));
-        let holds = before.wrapping_sub(count) < LONGEST_NANOS
+        let holds = before.checked_sub(count).is_some_and(|left| left < LONGEST_NANOS)
             && self.after.load(Relaxed) < count
             && self.check.load(Relaxed) == before ^ tick.rotate_left(32);
         holds.then(|| {

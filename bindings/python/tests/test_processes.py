@@ -172,10 +172,10 @@ def test_all_sequences_are_closed_within_one_deadline(python, tmp_path):
         os.kill(int(sys.argv[2]), signal.SIGSTOP)
         print(time.monotonic())
     """
-    redis = Redis(tmp_path, "--appendonly", "yes")
+    redis = Redis(tmp_path, "--appendonly", "yes", "--appendfsync", "always")
     try:
         until(lambda: listens(redis.port))
-        stopped = float(python(program, redis.address, str(redis.process.pid)))
+        stopped = float(python(program, redis.address + "&durable=true", str(redis.process.pid)))
         assert time.monotonic() - stopped < 20
     finally:
         redis.process.kill()

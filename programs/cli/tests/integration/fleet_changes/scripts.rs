@@ -90,7 +90,7 @@ fn compare(steps: impl Fn(&mut Script) + Sync) {
     });
     assert!(old.iter().any(|outcome| !outcome.keys.is_empty()), "no line printed JSON");
     for (old, new) in old.iter().zip(&new) {
-        assert_ne!(old.code, Some(2), "the script has a mistake: {old:?}");
+        assert!(!old.errors.contains("--help"), "the script has a mistake: {old:?}");
         assert_eq!(old.code, new.code, "{}: {}; now: {}", new.line, old.errors, new.errors);
         let lost: Vec<_> = old.keys.difference(&new.keys).collect();
         assert!(lost.is_empty(), "{} no longer prints {lost:?}", new.line);
@@ -105,7 +105,7 @@ const LOOK: &str = "sequence list --json; sequence show orders --json; sequence 
 fn on_one_machine() {
     compare(|script| {
         script.run("schemes --json; generate -n 2 --node 3 --json; generate ulid --json");
-        script.run("node show 3 --json; node release 3 --yes --json; range --at 2025-01-01 --json");
+        script.run("node show 3 --json; node release 3 --yes --json; range snowflake --at 2025-01-01 --json");
         script.run(
             "inspect 854337132158910467 --json; inspect ?; name uuid-v5 --namespace dns a --json",
         );

@@ -30,6 +30,6 @@ fn offsets(layout: &Layout) -> Result<u64, &'static str> {
         Some((Kind::Sequence, bits)) if has_one_counter => {
             Ok(1 << (bits - 1).min(MOST_OFFSET_BITS))
         }
-        _ => Err("single ids do not count in their lowest bits"),
+        _ => Err("their generator does not vary their lowest bits"),
     }
 }

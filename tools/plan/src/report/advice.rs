@@ -73,6 +73,9 @@ pub(super) fn setup(plan: &Plan) -> Option<Section> {
 /// Returns advice if a generator makes too few ids in a tick to reach each of 64 shards.
 fn spread_note(plan: &Plan) -> Option<String> {
     let (scheme, load) = (plan.answer.scheme?, &plan.load);
+    if plan.setup.configuration.as_ref().is_some_and(|it| it.contains("spread = true")) {
+        return None;
+    }
     let generators = load.machines as f64 * load.processes as f64;
     let in_a_tick = load.rate / generators * scheme.timebase?.tick().as_secs_f64();
     (scheme.spread_offsets().ok()? > 1 && in_a_tick < 64.0 && !plan.is_sharded()).then(|| {

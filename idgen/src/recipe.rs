@@ -100,6 +100,7 @@ impl Recipe {
     }
 
     /// Like `build`, but for the scheme of a lease, which may have followed a change of the layout.
+    #[cfg(feature = "lease")]
     pub(crate) fn build_for(
         &self,
         scheme: &Scheme,

@@ -328,10 +328,10 @@ impl<C: Clock, O: ClockObserver> Disciplined<C, O> {
 }
 
 #[cfg(feature = "std")]
-impl super::ProcessClock {
+impl<C: Clock + Copy, O: ClockObserver + Default> Disciplined<C, O> {
     /// A second clock that begins at this one's time, and can be moved alone.
     pub(super) fn branch(&self) -> Self {
-        let branch = Self::made(self.clock, self.settings, super::LateObserver::default());
+        let branch = Self::made(self.clock, self.settings, O::default());
         let reading = Reading { wall: self.wall_or_estimate(), ..branch.read() };
         branch.track.store(branch.base, &Discipline::start(self.settings, &reading).0.track());
         branch

@@ -86,10 +86,10 @@ pub struct Line<T, O = Silent> {
     /// the tick `seen`, or the position at which the clock is next due to be read, whichever is
     /// lower.
     ///
-    /// This field and `seen` are written one after the other. If two threads
-    /// write at once, this field may keep one thread's value and `seen` the other's. That is
-    /// harmless. Either limit was computed from a real reading of the clock, so ids stay within the
-    /// drift. Uniqueness does not depend on these fields, because the window is checked separately.
+    /// This field and `seen` are written one after the other. If two threads write at once, this
+    /// field may keep one thread's value and `seen` the other's. That is harmless. Either limit was
+    /// computed from a real reading of the clock, so ids stay within the drift. Uniqueness does not
+    /// depend on these fields, because the window is checked separately.
     fast_limit: AtomicU64,
     /// The tick that the clock showed last, for reporting regressions to the observer. It is not
     /// updated if there is no observer.

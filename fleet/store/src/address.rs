@@ -1,5 +1,6 @@
 //! Parses the address of a store, and keeps its password out of messages.
 
+use idgen_lease::shell::with_options;
 use idgen_lease::password::{passwords, without_password};
 
 use crate::client::Fault;
@@ -213,15 +214,6 @@ fn without(text: &str, password: &str) -> String {
     hidden + &text[kept_from..]
 }
 
-/// Appends options to an address, which may have some already.
-pub(crate) fn with_options<'a>(
-    address: &str,
-    options: impl IntoIterator<Item = &'a str>,
-) -> String {
-    options.into_iter().fold(address.into(), |address: String, option| {
-        format!("{address}{}{option}", if address.contains('?') { '&' } else { '?' })
-    })
-}
 
 /// Appends a port to a host, unless it has one.
 #[cfg(any(feature = "etcd", feature = "redis"))]

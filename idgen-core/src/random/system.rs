@@ -132,6 +132,7 @@ impl Buffer {
         }
     }
 
+    /// `HAS_LOOKED` says that the caller has just looked for a restored snapshot.
     #[inline(always)]
     fn word<const HAS_LOOKED: bool>(&self) -> u128 {
         let era = if HAS_LOOKED { &self.era } else { &self.busy_era };

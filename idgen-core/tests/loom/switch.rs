@@ -8,7 +8,7 @@ use loom::thread;
 use self::source::{Switch, Track};
 use super::{SetTicks, axis, explore};
 
-#[allow(dead_code)]
+#[allow(dead_code, reason = "only the lease calls some of its methods")]
 #[path = "../../../fleet/lease/src/holder/switch.rs"]
 mod source;
 

@@ -6,6 +6,7 @@ use super::fleet_record::{Fleet, FleetId};
 use super::margins::Margins;
 use super::nodes::Nodes;
 use super::reserve::Reserve;
+use super::shell::with_options;
 use crate::Remedy;
 
 /// What all processes of a fleet must agree on. The store has a copy, and so has each address,
@@ -59,9 +60,7 @@ impl FleetTerms {
         let [id, nodes, reserve, window] = self.options();
         let nodes = nodes.filter(|_| self.nodes != Some(Nodes::All) || reserve.is_none());
         let all = [id, nodes, reserve, window, self.place.map(|sum| format!("place={sum:08x}"))];
-        all.iter().flatten().fold(bare.into(), |text: String, option| {
-            format!("{text}{}{option}", if text.contains('?') { '&' } else { '?' })
-        })
+        with_options(bare, all.iter().flatten().map(String::as_str))
     }
 
     /// Compares the terms of an address with those of its store. `flag` selects the store in commands.

@@ -26,7 +26,7 @@ use crate::client::Fault;
 /// The message `SSLRequest`: its length and its code.
 const ASK_FOR_TLS: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 
-/// The server accepts no longer startup message.
+/// The longest startup message that the server accepts, in bytes.
 const LONGEST_STARTUP: u32 = 10_000;
 
 /// `authority` is `None` if the mode verifies nothing, or trusts the system.

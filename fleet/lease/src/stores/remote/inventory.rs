@@ -14,6 +14,7 @@ use crate::rules::charter::is_short_counter;
 use crate::rules::configuration::{Ballot, Changes, Known};
 use crate::rules::fleet_record::{Door, FENCED, Fleet, PLAIN};
 use crate::rules::records::{Contents, Records};
+use crate::rules::shell::with_options;
 use crate::rules::terms::FleetTerms;
 use crate::stores::notes;
 use crate::{Block, Hold, Realm, StoreError};
@@ -73,8 +74,7 @@ impl Records for Client {
 
     fn advised_address(&self) -> String {
         let address = self.named_terms().address(&self.place());
-        let mark = if address.contains('?') { '&' } else { '?' };
-        if self.terms.is_durable { format!("{address}{mark}durable=true") } else { address }
+        with_options(&address, self.terms.is_durable.then_some("durable=true"))
     }
 
     fn resume(&self, realm: &Realm, block: Block) -> Result<Option<Box<dyn Hold>>, StoreError> {

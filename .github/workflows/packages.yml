@@ -1,4 +1,5 @@
-# Builds the packages for other languages on each platform. This file was never run: see docs/systems.md.
+# Builds all packages, tries them on the real systems, and makes a release for a tag.
+# This file was checked with actionlint, but never run: see docs/systems.md.
 name: packages
 
 on:
@@ -9,61 +10,76 @@ on:
 permissions:
   contents: read
 
+defaults:
+  run:
+    shell: bash
+
 jobs:
   build:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v4
+      - if: github.ref_type == 'tag'
+        run: grep "^version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+      - run: |
+          scripts/release version --check
+          sudo apt-get update && sudo apt-get install -y binutils-aarch64-linux-gnu
+          rustup target add {x86_64,aarch64}-{unknown-linux-{gnu,musl},apple-darwin} x86_64-pc-windows-gnu
+          scripts/package --all
+      - uses: actions/upload-artifact@v4
+        with: { name: dist, path: target/dist }
+
+  try:
+    needs: build
     strategy:
       fail-fast: false
       matrix:
-        # A library needs the glibc that it was built with, so these are the older images.
-        runner: [ubuntu-22.04, ubuntu-22.04-arm, macos-latest, windows-latest]
+        include:
+          - { runner: ubuntu-24.04, platform: linux-x64 x86_64-unknown-linux-gnu }
+          - { runner: ubuntu-24.04-arm, platform: linux-arm64 aarch64-unknown-linux-gnu }
+          - { runner: ubuntu-24.04, platform: linux-x64-musl x86_64-unknown-linux-musl }
+          - { runner: ubuntu-24.04-arm, platform: linux-arm64-musl aarch64-unknown-linux-musl }
+          - { runner: windows-latest, platform: win32-x64 x86_64-pc-windows-gnu }
+          - { runner: macos-latest, platform: darwin-arm64 aarch64-apple-darwin }
+          - { runner: macos-15-intel, platform: darwin-x64 x86_64-apple-darwin }
     runs-on: ${{ matrix.runner }}
-    defaults:
-      run:
-        shell: bash
+    env:
+      TRIAL: python scripts/platforms/trial.py dist ${{ matrix.platform }} cc=gcc python=python node=node java=java
     steps:
-      - run: git config --global core.symlinks true && git config --global core.autocrlf false
       - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with: { name: dist, path: dist }
       - uses: actions/setup-node@v4
-        with:
-          node-version: 20
+        with: { node-version: 20 }
       - uses: actions/setup-java@v4
-        with:
-          distribution: temurin
-          java-version: 17
+        with: { distribution: temurin, java-version: 17 }
       - uses: actions/setup-python@v5
-        id: free-threaded
-        with:
-          python-version: 3.14t
-          update-environment: false
-      - uses: actions/setup-python@v5
-        with:
-          python-version: "3.11"
+        with: { python-version: "3.11" }
+      - name: Start Redis, which does not run on Windows
+        if: runner.os != 'Windows'
+        run: |
+          if [[ $RUNNER_OS == macOS ]]; then
+            brew install redis && redis-server --bind 127.0.0.1 --daemonize yes
+          else
+            docker run --detach --publish 127.0.0.1:6379:6379 redis
+          fi
+          echo IDGEN_TEST_REDIS=redis://127.0.0.1 >>"$GITHUB_ENV"
+      - if: ${{ !endsWith(matrix.platform, 'musl') }}
+        run: sh -c "$TRIAL"
+      - if: endsWith(matrix.platform, 'musl')
+        run: >-
+          docker run --network host --env IDGEN_TEST_REDIS --volume "$PWD:/idgen" --workdir /idgen alpine
+          sh -c "apk add gcc musl-dev npm openjdk17-jdk py3-pip tzdata && $TRIAL"
 
-      - name: Python
-        env:
-          FREE_THREADED: ${{ steps.free-threaded.outputs.python-path }}
-        run: |
-          pip install -c bindings/python/requirements.txt maturin pytest
-          bindings/python/package packages python
-          bindings/python/package packages "$FREE_THREADED"
-          pip install --no-index --find-links packages idgen-rs
-          pytest bindings/python/tests/test_vectors.py bindings/python/tests/test_ids.py
-      - name: Node
-        run: bindings/node/package packages
-      - name: Java
-        run: bindings/java/package packages
-      - name: C on Linux
-        if: runner.os == 'Linux'
-        run: |
-          bindings/c/install libidgen
-          tar -czf packages/libidgen.tar.gz libidgen
-      - name: C on other systems
-        if: runner.os != 'Linux'
-        run: |
-          cargo build --locked --release --manifest-path bindings/c/Cargo.toml
-          cp bindings/c/include/idgen.h target/release/*idgen_c.* packages
-
-      - uses: actions/upload-artifact@v4
-        with:
-          name: packages-${{ matrix.runner }}
-          path: packages
+  release:
+    if: github.ref_type == 'tag'
+    needs: try
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with: { name: dist, path: dist }
+      - env:
+          GH_TOKEN: ${{ github.token }}
+        run: gh release create "$GITHUB_REF_NAME" dist/* --repo "$GITHUB_REPOSITORY" --verify-tag --notes "See CHANGELOG.md."

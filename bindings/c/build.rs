@@ -2,8 +2,11 @@
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
-    if std::env::var("CARGO_CFG_TARGET_OS").is_ok_and(|system| system == "linux") {
+    let flags = match std::env::var("CARGO_CFG_TARGET_OS").as_deref() {
         // `dlclose` must not unload the library, because its threads and its exit hook may remain.
-        println!("cargo::rustc-cdylib-link-arg=-Wl,-soname,libidgen.so.0,-z,nodelete");
-    }
+        Ok("linux") => "-soname,libidgen.so.0,-z,nodelete",
+        Ok("macos") => "-install_name,@rpath/libidgen.dylib",
+        _ => return,
+    };
+    println!("cargo::rustc-cdylib-link-arg=-Wl,{flags}");
 }

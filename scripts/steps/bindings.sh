@@ -16,6 +16,7 @@ step_bindings() {
     need_debian python3 python3
     need_debian default-jdk-headless javac
     run python3 scripts/fixtures/surface.py
+    run scripts/release version --check
     run cargo build --locked --profile "$IDGEN_PROFILE" -p idgen-c -p idgen-java -p idgen-node
 }
 
@@ -119,7 +120,7 @@ step_c() {
     python3 bindings/c/tests/vectors.py >"$scratch/vectors.inc"
     first_block c docs/bindings/c.md >"$scratch/first.c"
     run cppcheck --quiet --error-exitcode=1 --enable=warning,portability,performance \
-        -I bindings/c/include -I "$scratch" bindings/c "$scratch/first.c"
+        -I bindings/c/include -I "$scratch" bindings/c scripts/platforms "$scratch/first.c"
     run c++ -fsyntax-only -Wall -Wextra -Wpedantic -Werror -x c++ bindings/c/include/idgen.h
     # The header declares exactly what each library exports.
     grep -oP '^\w.*?\b\Kidgen_\w+(?=\()' bindings/c/include/idgen.h | sort >"$scratch/declared"

@@ -8,7 +8,7 @@
  * - Any number of threads may use a handle, and one may close it meanwhile. Only `*_free` must be
  *   the last call.
  * - A forked child may use its parent's handles. It gets node ids and numbers of its own.
- * - `exit` closes all handles. Nothing starts before the first handle is opened.
+ * - On Unix, `exit` closes all handles. Nothing starts before the first handle is opened.
  */
 #ifndef IDGEN_H
 #define IDGEN_H
@@ -42,7 +42,7 @@ typedef struct idgen_error {
 /* A short description of a status. The text is static. */
 const char *idgen_status_text(idgen_status status);
 
-/* The library's version, such as "0.1.0". The text is static. */
+/* The library's version, such as "0.1.1". The text is static. */
 const char *idgen_version(void);
 
 /* ---- ids ---- */
@@ -125,7 +125,7 @@ void idgen_close(const idgen_ids *ids);
 /* Closes the handle, and frees it. This and the other `*_free` and `*_close` functions accept NULL. */
 void idgen_free(idgen_ids *ids);
 
-/* Closes all handles and sequences. Call it before `_exit` or `exec`. */
+/* Closes all handles and sequences. Call it before `_exit` or `exec`, and on Windows before any exit. */
 void idgen_close_all(void);
 
 /* ---- reading, writing and inspecting ids; no function here needs a store ---- */

@@ -120,6 +120,13 @@ fn null(name: &str) -> Error {
     Error::invalid(format_args!("{name} is NULL"))
 }
 
+/// Runs a call that reads a file or asks a store. If the thread's stack is small, as with musl, the
+/// call gets another one.
+pub(crate) fn deep<T>(call: impl FnOnce() -> T) -> T {
+    const ENOUGH: usize = 1 << 20;
+    stacker::maybe_grow(ENOUGH, 2 * ENOUGH, call)
+}
+
 /// Runs a call, and reports its error or its panic.
 #[inline(always)]
 pub(crate) fn status(error: Out<'_, Failure>, call: impl FnOnce() -> Result<(), Error>) -> Status {
@@ -148,13 +155,13 @@ pub(crate) fn handle<T>(
     if let Some(out) = &mut out {
         out.write(None);
     }
-    answer(out, error, || call().map(|handle| Some(Box::new(handle))))
+    answer(out, error, || deep(|| call().map(|handle| Some(Box::new(handle)))))
 }
 
 /// Frees a handle.
 pub(crate) fn free<T>(handle: Option<Box<T>>) {
     status(None, || {
-        drop(handle);
+        deep(|| drop(handle));
         Ok(())
     });
 }

@@ -4,10 +4,10 @@ use std::ffi::c_int;
 use std::mem::MaybeUninit;
 use std::time::Duration;
 
-use idgen_binding::{Error, Ids, Pending, State, guard};
+use idgen_binding::{Error, Ids, State, guard};
 
 use crate::boundary::{
-    Array, Failure, Id, IdText, Message, Out, Status, Text, answer, free, handle, low_half,
+    Array, Failure, Id, IdText, Message, Out, Status, Text, answer, deep, free, handle, low_half,
     required, status,
 };
 
@@ -171,7 +171,7 @@ extern "C" fn idgen_clock_gap(
 
 #[unsafe(no_mangle)]
 extern "C" fn idgen_close(ids: Option<&Ids>) {
-    status(None, || ids.map_or(Ok(()), Ids::close));
+    status(None, || deep(|| ids.map_or(Ok(()), Ids::close)));
 }
 
 #[unsafe(no_mangle)]
@@ -201,7 +201,7 @@ fn one<T>(
 #[cold]
 #[inline(never)]
 fn wait(ids: &Ids) -> Result<u128, Error> {
-    ids.generate().block()
+    deep(|| ids.generate().block())
 }
 
 #[inline(always)]
@@ -234,5 +234,5 @@ fn fill<T>(
         filled += made.len();
         Ok(())
     };
-    ids.fill(count, write, Pending::block)
+    ids.fill(count, write, |pending| deep(|| pending.block()))
 }

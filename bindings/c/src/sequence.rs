@@ -2,7 +2,9 @@
 
 use idgen_binding::Sequence;
 
-use crate::boundary::{Chars, Failure, Out, Status, Text, answer, free, handle, required, status};
+use crate::boundary::{
+    Chars, Failure, Out, Status, Text, answer, deep, free, handle, required, status,
+};
 
 /// `IDGEN_NUMBER_TEXT_SIZE` bytes. A format has at most 64 bytes; its count adds at most 16, and each
 /// `{date}` 2.
@@ -39,7 +41,8 @@ extern "C" fn idgen_sequence_take(
 ) -> Status {
     answer(run, error, || {
         let sequence = required(sequence, "sequence")?;
-        let run = sequence.try_take(count).map_or_else(|| sequence.take(count).block(), Ok)?;
+        let run =
+            sequence.try_take(count).map_or_else(|| deep(|| sequence.take(count).block()), Ok)?;
         Ok(Run { first: run.first, count: run.count, step: run.step })
     })
 }
@@ -51,13 +54,14 @@ extern "C" fn idgen_sequence_take_text(
     error: Out<'_, Failure>,
 ) -> Status {
     answer(text, error, || {
-        Ok(NumberText::new(&required(sequence, "sequence")?.take_texts(1).block()?.concat()))
+        let texts = deep(|| required(sequence, "sequence")?.take_texts(1).block())?;
+        Ok(NumberText::new(&texts.concat()))
     })
 }
 
 #[unsafe(no_mangle)]
 extern "C" fn idgen_sequence_close(sequence: Option<&Sequence>, error: Out<'_, Failure>) -> Status {
-    status(error, || sequence.map_or(Ok(()), Sequence::close))
+    status(error, || deep(|| sequence.map_or(Ok(()), Sequence::close)))
 }
 
 #[unsafe(no_mangle)]

@@ -203,11 +203,32 @@ static void a_thousand_handles_and_a_million_calls_leave_resources_flat(void) {
 
 #define RUN(test) (puts(#test), fflush(stdout), test())
 
+static void *use_everything(void *unused) {
+    wrong_arguments_are_errors();
+    threads_and_forked_children_repeat_nothing();
+    idgen_sequence *sequence;
+    char text[IDGEN_NUMBER_TEXT_SIZE];
+    OK(idgen_sequence_open("small", options.store, &one, &sequence, &error));
+    OK(idgen_sequence_take_text(sequence, text, &error));
+    idgen_sequence_free(sequence);
+    return unused;
+}
+
+static void a_stack_of_64_kib_is_enough(void) {
+    pthread_attr_t small;
+    pthread_t thread;
+    CHECK(pthread_attr_init(&small) == 0);
+    /* On Arm, glibc's least stack has 128 KiB. */
+    CHECK(pthread_attr_setstacksize(&small, 64 << 10) == 0 || pthread_attr_setstacksize(&small, 128 << 10) == 0);
+    CHECK(pthread_create(&thread, &small, use_everything, NULL) == 0 && pthread_join(thread, NULL) == 0);
+}
+
 int main(int count, char **arguments) {
     CHECK(count == 2 && entries("/proc/self/task") == 3); /* ".", ".." and this thread */
     options.store = arguments[1];
     RUN(wrong_arguments_are_errors);
     RUN(threads_and_forked_children_repeat_nothing);
+    RUN(a_stack_of_64_kib_is_enough);
     RUN(a_handle_can_be_closed_while_it_is_used);
     RUN(exit_gives_back_node_and_numbers);
     RUN(events_reach_the_log_function);

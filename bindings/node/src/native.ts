@@ -1,7 +1,7 @@
 // Loads the native library, and declares what `bindings/node/native` exports.
 
 import { channel } from "node:diagnostics_channel";
-import { join } from "node:path";
+import { load } from "./library.js";
 
 export interface NativeIds {
   generateFunction(): () => string | bigint;
@@ -71,23 +71,11 @@ let loaded: Native | undefined;
 /** The native library. The first call loads it, so importing the package does nothing. */
 export function native(): Native {
   if (loaded === undefined) {
-    loaded = load();
+    loaded = load() as Native;
     loaded.watchEndOfThread();
     loaded.listen(report);
   }
   return loaded;
-}
-
-function load(): Native {
-  const platform = `${process.platform}-${process.arch}`;
-  try {
-    return require(join(__dirname, `idgen.${platform}.node`));
-  } catch (cause) {
-    const advice = "install it from git, which compiles the library for this machine";
-    throw new Error(`this package of idgen has no library that loads on ${platform}; ${advice}`, {
-      cause,
-    });
-  }
 }
 
 const events = channel("idgen");

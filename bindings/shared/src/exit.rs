@@ -58,7 +58,8 @@ impl Listed {
 
 /// Closes all handles that this process has opened or used, and waits at most 5 s for their stores.
 ///
-/// `exit` does this by itself. Call it before the process ends in another way, such as `_exit`.
+/// On Unix, `exit` does this by itself. Call it on Windows, and before the process ends in another
+/// way, such as `_exit`.
 pub fn close_all() {
     let handles = std::mem::take(&mut *open());
     let (count, handles) = (handles.len(), Arc::new(Mutex::new(handles)));
@@ -71,9 +72,8 @@ pub fn close_all() {
             let _ = guard(move || handle.close());
         }
     };
-    // Windows starts no thread while it unloads a library.
-    let threads = if cfg!(windows) { 0 } else { count.min(THREADS) };
-    let started = (0..threads).filter(|_| thread::Builder::new().spawn(work.clone()).is_ok());
+    let threads = 0..count.min(THREADS);
+    let started = threads.filter(|_| thread::Builder::new().spawn(work.clone()).is_ok());
     if started.count() == 0 {
         work()
     } else {

@@ -33,7 +33,7 @@
 //! - Handles are `Clone`, `Send` and `Sync`, and clones share their state. A handle may be closed
 //!   while other threads use it. Dropping its last clone closes it, which may wait for the store.
 //! - A forked child can use its parent's handles, and gets node ids and numbers of its own.
-//! - The C library's `exit` closes all handles. See [`close_all`] for other ways to end.
+//! - On Unix, C's `exit` closes all handles. See [`close_all`] for other ways to end.
 
 mod error;
 mod exit;

@@ -1,7 +1,7 @@
 //! Parses the address of a store, and keeps its password out of messages.
 
-use idgen_lease::shell::with_options;
 use idgen_lease::password::{passwords, without_password};
+use idgen_lease::shell::with_options;
 
 use crate::client::Fault;
 use crate::options::Options;
@@ -213,7 +213,6 @@ fn without(text: &str, password: &str) -> String {
     }
     hidden + &text[kept_from..]
 }
-
 
 /// Appends a port to a host, unless it has one.
 #[cfg(any(feature = "etcd", feature = "redis"))]

@@ -61,6 +61,8 @@ impl RemoteStore {
                     // With a weaker setting, a power failure could lose the record of a granted
                     // window.
                     .synchronous(sqlx::sqlite::SqliteSynchronous::Full)
+                    // On macOS, a plain fsync leaves the data in the disk's cache.
+                    .pragma("fullfsync", "ON")
                     // How long SQLite waits for another process's lock. A long wait does no harm,
                     // because each request also has its own timeout.
                     .busy_timeout(core::time::Duration::from_secs(60));

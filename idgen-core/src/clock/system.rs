@@ -7,9 +7,9 @@ use crate::UnixTime;
 
 /// The operating system's clocks.
 ///
-/// On Linux, monotonic time is `CLOCK_BOOTTIME`, which keeps counting while the machine is
-/// suspended. Elsewhere it is the standard library's `Instant`, which counts suspended time on
-/// Windows but not on macOS. In WebAssembly with the feature `js`, the clocks are JavaScript's
+/// Monotonic time keeps counting while the machine sleeps. It is `CLOCK_BOOTTIME` on Linux,
+/// `CLOCK_MONOTONIC` on macOS, and the standard library's `Instant` on Windows. Other systems also get
+/// `Instant`, which may stop there. In WebAssembly with the feature `js`, the clocks are JavaScript's
 /// `Date.now` and `performance.now`.
 ///
 /// [`Clock::ntp`] reports whether the clock is synchronised. This works on Linux and FreeBSD. On
@@ -78,15 +78,18 @@ mod host {
             .map_or_else(|| std::time::SystemTime::now().into(), UnixTime::from_nanos)
     }
 
-    #[cfg(target_os = "linux")]
+    #[cfg(any(target_os = "linux", target_os = "macos"))]
     #[inline]
     pub(super) fn monotonic() -> Duration {
+        #[cfg(target_os = "linux")]
         let time = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
+        #[cfg(target_os = "macos")]
+        let time = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
         // Neither the seconds nor the nanoseconds are negative, because the time counts from boot.
         Duration::new(time.tv_sec.try_into().unwrap_or(0), time.tv_nsec.try_into().unwrap_or(0))
     }
 
-    #[cfg(not(target_os = "linux"))]
+    #[cfg(not(any(target_os = "linux", target_os = "macos")))]
     pub(super) fn monotonic() -> Duration {
         use once_cell::race::OnceBox;
         use std::time::Instant;

@@ -13,7 +13,7 @@ use crate::{
 
 /// Generate, inspect and check distributed unique ids.
 #[derive(Debug, Parser)]
-#[command(name = "idgen", version, after_help = EXAMPLES)]
+#[command(name = "idgen", version = VERSION, after_help = EXAMPLES)]
 pub(crate) struct Cli {
     /// When to colour the output
     #[arg(long, global = true, value_enum, default_value = "auto")]
@@ -49,6 +49,8 @@ impl Cli {
         })
     }
 }
+
+const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("IDGEN_COMMIT"), ")");
 
 const EXAMPLES: &str = "\
 Examples:

@@ -2,6 +2,7 @@ package idgen;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
@@ -55,6 +56,15 @@ final class Library {
 
     private static String resource() {
         String system = System.getProperty("os.name").split(" ")[0].toLowerCase(Locale.ROOT);
-        return "idgen/" + system + "-" + System.getProperty("os.arch") + "/" + FILE;
+        return "idgen/" + system + "-" + System.getProperty("os.arch") + (hasMusl() ? "-musl/" : "/") + FILE;
+    }
+
+    /** Whether this JVM runs on musl. A machine may have both libraries for C. */
+    private static boolean hasMusl() {
+        try {
+            return Files.readString(Path.of("/proc/self/maps"), StandardCharsets.ISO_8859_1).contains("/ld-musl-");
+        } catch (IOException noLinux) {
+            return false;
+        }
     }
 }

@@ -50,9 +50,11 @@ def after_fork() -> None:
         util.register_after_fork(close_with_worker, close_with_worker)
 
 
-# The C library closes the handles later, so other exit handlers can still make ids.
+# On Unix, the C library closes the handles later, so other exit handlers can still make ids.
 atexit.register(end_log)
-if sys.platform != "win32":
+if sys.platform == "win32":
+    atexit.register(_native.close_all)
+else:
     # A child must not inherit a lock that the thread of the log holds on a stream.
     os.register_at_fork(before=_native.flush_log, after_in_child=after_fork)
 if (process := sys.modules.get("multiprocessing.process")) and process.parent_process():

@@ -89,6 +89,7 @@ mod unix {
             }
         }
 
+        /// On macOS, `sync_all` uses `F_FULLFSYNC`, and so also empties the disk's cache.
         pub(crate) fn sync(&self) -> io::Result<()> {
             self.0.sync_all()
         }
@@ -142,7 +143,9 @@ mod elsewhere {
         }
 
         pub(crate) fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-            fs::rename(self.0.join(from), self.0.join(to))
+            fs::rename(self.0.join(from), self.0.join(to))?;
+            // This writes the new name too, also where `sync` can do nothing.
+            File::options().write(true).open(self.0.join(to))?.sync_all()
         }
 
         pub(crate) fn exchange(&self, _: &str, _: &str) -> io::Result<()> {
@@ -162,9 +165,19 @@ mod elsewhere {
             }
         }
 
-        /// Nothing to do: the file system's journal makes renames durable.
+        /// NTFS writes its journal lazily, so a new name is not durable before this call.
         pub(crate) fn sync(&self) -> io::Result<()> {
-            Ok(())
+            /// Invalid function, access denied, invalid handle, and not supported: the answers of
+            /// shares and file systems that cannot flush a folder.
+            const UNABLE: [i32; 4] = [1, 5, 6, 50];
+            let mut options = File::options();
+            // FILE_FLAG_BACKUP_SEMANTICS, without which no folder opens.
+            #[cfg(windows)]
+            std::os::windows::fs::OpenOptionsExt::custom_flags(&mut options, 0x0200_0000);
+            match options.write(true).open(&self.0).and_then(|folder| folder.sync_all()) {
+                Err(error) if error.raw_os_error().is_none_or(|it| UNABLE.contains(&it)) => Ok(()),
+                done => done,
+            }
         }
     }
 }

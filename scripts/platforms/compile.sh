@@ -1,0 +1,80 @@
+# Compiles the command and the four native libraries for any platform, with Zig as the C compiler and
+# the linker. Sourced by scripts/package.
+# shellcheck shell=bash disable=SC2154 # scripts/package sets the other variables
+
+# conda-forge has this version for the most targets.
+conda_rust=1.94.0
+
+# Installs the tools in $cross, and puts them first in PATH.
+enter_cross() {
+    [[ -d $cross/venv ]] || python3 -m venv "$cross/venv"
+    "$cross/venv/bin/pip" install --quiet --disable-pip-version-check -r scripts/platforms/requirements.txt >&2
+    export PATH=$cross/venv/bin:$PATH ZIG_GLOBAL_CACHE_DIR=$cross/zig CARGO_ZIGBUILD_CACHE_DIR=$cross/wrappers
+    local name missing=()
+    for name in "${wanted[@]}"; do
+        choose "$name"
+        has_target || missing+=("$triple")
+    done
+    ((${#missing[@]})) || return 0
+    if [[ ! -x $cross/rust/bin/cargo ]]; then
+        command -v micromamba >/dev/null || fail "run this, or install micromamba: rustup target add ${missing[*]}"
+        micromamba create -q -y -p "$cross/rust" -c conda-forge \
+            rust{,-src,-std-aarch64-unknown-linux-gnu,-std-{aarch64,x86_64}-apple-darwin}="$conda_rust" >&2
+    fi
+    PATH=$cross/rust/bin:$PATH
+}
+
+has_target() {
+    [[ -d $(rustc --print target-libdir --target "$triple") ]]
+}
+
+# Compiles for the chosen platform. All five programs share one build of their dependencies.
+compile() (
+    local flags=(--target "$triple") rust_flags=-Cstrip=symbols
+    case $platform in
+        *-musl) rust_flags+=' -Ctarget-feature=-crt-static' ;;
+        linux-*) flags=(--target "$triple.2.17") ;;
+        win32-*) without_libnode ;;
+        darwin-*)
+            framework CoreFoundation core-foundation-sys
+            framework Security security-framework-sys
+            rust_flags+=" -Lframework=$cross/frameworks"
+            ;;
+    esac
+    if ! has_target; then
+        export RUSTC_BOOTSTRAP=1
+        flags+=('-Zbuild-std=std,panic_unwind')
+    fi
+    RUSTFLAGS=$rust_flags PYO3_NO_PYTHON=1 cargo zigbuild --locked --profile "$IDGEN_PROFILE" "${flags[@]}" \
+        --target-dir "$cross" -p idgen-command -p idgen-c -p idgen-python -p idgen-node -p idgen-java \
+        --features idgen-command/man
+)
+
+# napi's build asks for libnode.dll, but our addon looks Node's functions up when it is loaded.
+without_libnode() {
+    export LIBNODE_PATH=$cross/libnode
+    [[ ! -d $LIBNODE_PATH ]] || return 0
+    mkdir "$LIBNODE_PATH"
+    echo '!<arch>' | tee "$LIBNODE_PATH"/libnode.{a,dll} >/dev/null
+}
+
+# framework NAME CRATE: tells the linker which functions one of Apple's frameworks has. TLS needs them
+# for the system's certificates. The names come from Rust's bindings, so Apple's SDK is not needed.
+framework() {
+    local version names folder=$cross/frameworks/$1.framework
+    cargo fetch --quiet --locked --target "$triple"
+    version=$(cargo pkgid --locked "$2")
+    names=$(grep -rhoP '^ +pub (fn|static( mut)?) \K\w+' \
+        "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/"$2-${version##*@}"/src | sort -u | sed 's/^/_/' | paste -sd ,)
+    mkdir -p "$folder"
+    cat >"$folder/$1.tbd" <<YAML
+--- !tapi-tbd
+tbd-version: 4
+targets: [ x86_64-macos, arm64-macos ]
+install-name: '/System/Library/Frameworks/$1.framework/Versions/A/$1'
+exports:
+  - targets: [ x86_64-macos, arm64-macos ]
+    symbols: [ ${names//,/, } ]
+...
+YAML
+}

@@ -1,0 +1,112 @@
+# The step `platforms`: builds the packages for all platforms on x86-64, and runs them as far as this
+# machine can. Sourced by scripts/test.
+
+step_platforms() {
+    local name dist=$target_dir/dist platform triple in_jar wheel_tag programs
+    source scripts/platforms/table.sh
+    need_debian python3-venv '/usr/lib/python3.*/ensurepip/__init__.py'
+    need_debian npm npm
+    need_debian default-jdk-headless javac
+    need_debian binutils-aarch64-linux-gnu aarch64-linux-gnu-objcopy
+    from_conda actionlint
+    run "$programs/actionlint" .github/workflows/*.yml
+    run scripts/package --all ${IDGEN_TEST_PLATFORMS:-}
+    (cd "$dist" && run sha256sum --quiet --check SHA256SUMS)
+    PATH=$target_dir/cross/venv/bin:$PATH
+    export ZIG_GLOBAL_CACHE_DIR=$target_dir/cross/zig
+    start_redis
+    for name in ${IDGEN_TEST_PLATFORMS:-${platforms[@]%% *}}; do
+        choose "$name"
+        check_binaries
+        "try_on_${platform%%-*}"
+    done
+}
+
+# Checks the licences and the size of the wheel, and which libraries of the system each binary needs.
+check_binaries() {
+    local file needed built=$target_dir/cross/$triple/${IDGEN_PROFILE/#dev/debug}
+    python -m zipfile --list "$dist"/*"${wheel_tag%%.*}"*.whl | grep LICENSE-LIBRARIES
+    ((!thorough || $(stat -c %s "$built/$(library python)") <= 10000000)) || fail "the wheel's library has over 10 MB"
+    for file in idgen $(library c) $(library python) $(library node) $(library java); do
+        case $triple in
+            *-linux-gnu)
+                needed=$(readelf -V "$built/$file" | grep -oP 'GLIBC_2\.\K\d+' | sort -n | tail -n 1)
+                ((needed <= 17)) || fail "$file needs glibc 2.$needed"
+                ;;
+            *-darwin) check_imports "$built/$file" ;;
+        esac
+    done
+}
+
+# check_imports FILE: each import comes from macOS itself, or else is a function of Python.
+check_imports() {
+    local others
+    need_debian llvm llvm-nm
+    others=$(llvm-nm -mu "$1" | grep -vE 'from (libSystem|libiconv|CoreFoundation|Security)|external _+Py') || true
+    [[ -z $others ]] || fail "$1 imports:" "$others"
+    llvm-objdump --macho --private-headers "$1" | grep -E 'minos 1[0-3]\.0' || fail "$1 needs a newer macOS"
+}
+
+# trial NAME=COMMAND...
+trial() {
+    local target=${triple/-unknown/}
+    run python scripts/platforms/trial.py "$dist" "$platform" "$triple" \
+        "cc=python -m ziglang cc -target ${target/-pc/}" "$@"
+}
+
+try_on_linux() {
+    local root=$common/arm
+    case $platform in
+        linux-x64) trial python=python node=node java=java ;;
+        linux-x64-musl) need_debian musl /lib/ld-musl-x86_64.so.1 && trial ;;
+        linux-arm64-musl) once unpack_arm && trial "emulator=qemu-aarch64-static -L $root" ;;
+        linux-arm64)
+            once unpack_arm
+            from_conda_for linux-aarch64 python=3.12 nodejs=20
+            trial "emulator=qemu-aarch64-static -L $root" "python=$programs/bin/python" "node=$programs/bin/node" \
+                "java=$(echo "$root"/usr/lib/jvm/java-[1-9][0-9]-*/bin/java) -Xshare:off -XX:TieredStopAtLevel=1" \
+                "pip=--platform ${wheel_tag%%.*}" npm=--force
+            ;;
+    esac
+}
+
+# Unpacks both libraries for C, and Java, from Debian for Arm.
+unpack_arm() {
+    local link root=$common/arm
+    need_debian qemu-user-static qemu-aarch64-static
+    need_debian mmdebstrap mmdebstrap
+    run mmdebstrap --quiet --variant=extract --architectures=arm64 --include=musl,default-jre-headless \
+        "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$root"
+    find "$root" -lname '/*' | while read -r link; do
+        ln -sfn "$root$(readlink "$link")" "$link"
+    done
+}
+
+# from_conda_for PLATFORM PACKAGE...: unpacks packages of another platform, and sets `programs`.
+from_conda_for() {
+    programs=$scratch/$1
+    CONDA_OVERRIDE_GLIBC=2.36 run micromamba create -q -y --no-pyc --platform "$1" -p "$programs" -c conda-forge "${@:2}"
+}
+
+try_on_win32() (
+    local wine=/usr/lib/wine/wine64
+    need_debian wine64 "$wine"
+    from_conda_for win-64 python=3.11 nodejs=20 openjdk=17
+    export WINEPREFIX=$scratch/wine WINEDEBUG=-all WINEDLLOVERRIDES='mscoree,mshtml=' WINEPATH=$programs
+    at_exit '/usr/lib/wine/wineserver64 --kill || true'
+    mkdir "$WINEPREFIX"
+    /usr/lib/wine/wineserver64 --persistent
+    run "$wine" winecfg -v win10
+    run python -m ziglang cc -target x86_64-windows-gnu -shared scripts/platforms/bcryptprimitives.c \
+        -ladvapi32 -o "$programs/bcryptprimitives.dll"
+    trial "emulator=$wine" "python=$programs/python.exe" "node=$programs/node.exe" \
+        "java=$programs/Library/lib/jvm/bin/java.exe" "pip=--platform $wheel_tag" npm=--force
+)
+
+# Nothing here runs programs for macOS, so this only links one.
+try_on_darwin() {
+    mkdir "$scratch/$platform"
+    tar -C "$scratch/$platform" --strip-components=1 -xzf "$dist"/idgen-*-"$triple".tar.gz
+    run python -m ziglang cc -target "${triple%%-*}-macos" scripts/platforms/member.c \
+        -I "$scratch/$platform/include" -L "$scratch/$platform/lib" -lidgen -o "$scratch/member"
+}

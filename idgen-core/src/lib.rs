@@ -82,6 +82,9 @@ mod contention;
     feature = "tokio-postgres"
 ))]
 pub mod db;
+#[cfg(feature = "std")]
+#[doc(hidden)]
+pub mod environment;
 mod error;
 pub mod generator;
 mod held;

@@ -1,10 +1,11 @@
 //! `Place`: the folder or the server that has the records of node ids and sequences.
 
+use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
-use std::{env, fmt};
 
+use idgen_core::environment::variable;
 use idgen_lease::fleet::Records;
 use idgen_lease::{FileStore, Idle, Lease, Realm, Store, StoreError};
 #[cfg(feature = "store")]
@@ -52,7 +53,7 @@ impl Place {
     /// # Errors
     /// If `IDGEN_STORE` is empty or no address, or if there is no default folder.
     pub fn from_env() -> Result<Self, OpenError> {
-        match env::var_os(STORE_VARIABLE).map(|it| it.to_string_lossy().into_owned()) {
+        match variable(STORE_VARIABLE).map(|it| it.to_string_lossy().into_owned()) {
             // A deployment template leaves an empty value if one is missing. Each replica would
             // then use its own folder.
             Some(address) if address.trim().is_empty() => Err(OpenError::Setting(format!(

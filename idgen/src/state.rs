@@ -1,6 +1,5 @@
 //! Finds the default folder for the records of node ids.
 
-use std::env;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
@@ -20,7 +19,7 @@ pub const STATE_VARIABLE: &str = "IDGEN_STATE";
 /// folder.
 #[must_use]
 pub fn state_folder() -> Option<PathBuf> {
-    choose_folder(cfg!(windows), |name| env::var_os(name))
+    choose_folder(cfg!(windows), idgen_core::environment::variable)
 }
 
 fn choose_folder(windows: bool, variable: impl Fn(&str) -> Option<OsString>) -> Option<PathBuf> {

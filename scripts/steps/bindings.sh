@@ -150,10 +150,9 @@ c_from_go() (
     cp bindings/c/tests/main_test.go "$scratch/go"
     cd "$scratch/go"
     export GOCACHE=$scratch/go-cache GOPATH=$scratch/go-path GOPROXY=off
-    run go mod init example
+    run sh -c "$(grep '^go mod init' "$OLDPWD/docs/bindings/c.md")" | grep -E '[0-9]{18}'
     [[ -z $(gofmt -d . | tee /dev/stderr) ]] || fail "the Go code is not formatted"
     run go vet .
-    run go run .
     run go test .
 )
 

@@ -3,6 +3,7 @@
 
 step_node() {
     start_redis
+    start_postgres
     node_project test
     local tools=$scratch/test/node_modules/.bin
     (cd bindings/node && run "$tools/biome" ci --error-on-warnings --colors off . ../fleet/member.mjs)

@@ -11,7 +11,7 @@ import {
   shown,
   text,
 } from "./arguments.js";
-import { type NativeIds, native } from "./native.js";
+import { type NativeIds, native, variables } from "./native.js";
 import { type Inspection, type Range, Scheme } from "./scheme.js";
 
 export interface IdsOptions extends BigIntOption {
@@ -81,17 +81,26 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
   static open(scheme: string, options?: IdsOptions & { bigint?: false }): Promise<Ids<string>>;
   static open(scheme: string, options: IdsOptions & { bigint: true }): Promise<Ids<bigint>>;
   static open(scheme: string, options?: IdsOptions): Promise<Ids<string | bigint>>;
-  static async open(scheme: string, options: IdsOptions = {}): Promise<Ids<string | bigint>> {
-    const isBigint = checkOptions(options, "store", "node", "maxWait", "spread");
-    const ids = await native().openIds(
-      text("the scheme", scheme),
-      optional(text, "store", options.store),
-      optional(integer, "node", options.node),
-      optional(count, "maxWait", options.maxWait),
-      Boolean(options.spread),
-      isBigint,
-    );
-    return new Ids(ids, isBigint);
+  static open(scheme: string, options: IdsOptions = {}): Promise<Ids<string | bigint>> {
+    return Ids.openWithKey(scheme, options);
+  }
+
+  /** @internal Handles with the same key share one lease. */
+  static async openWithKey(
+    scheme: string,
+    options: IdsOptions,
+    key?: string,
+  ): Promise<Ids<string | bigint>> {
+    const settings = {
+      isBigint: checkIdsOptions(options),
+      store: optional(text, "store", options.store),
+      node: optional(integer, "node", options.node),
+      maxWait: optional(count, "maxWait", options.maxWait),
+      spread: Boolean(options.spread),
+      key,
+    };
+    const ids = await native().openIds(text("the scheme", scheme), settings, variables());
+    return new Ids(ids, settings.isBigint);
   }
 
   /** A handle that makes the same ids in every run and every language. Use it only in tests. */
@@ -145,6 +154,11 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
     return this.#native.clockGap();
   }
 
+  /** Whether the handle was closed. */
+  get closed(): boolean {
+    return !this.#native.isOpen();
+  }
+
   /** Gives back the node id. The end of the process or worker does that too. */
   close(): Promise<void> {
     this.#closing ??= this.#native.close();
@@ -154,4 +168,9 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+}
+
+/** @internal Returns the option `bigint`. */
+export function checkIdsOptions(options: IdsOptions): boolean {
+  return checkOptions(options, "store", "node", "maxWait", "spread");
 }

@@ -1,6 +1,7 @@
 // Loads the native library, and declares what `bindings/node/native` exports.
 
 import { channel } from "node:diagnostics_channel";
+import { isMainThread } from "node:worker_threads";
 import { load } from "./library.js";
 
 export interface NativeIds {
@@ -16,6 +17,7 @@ export interface NativeIds {
     reserve?: number;
   };
   canGenerate(): boolean;
+  isOpen(): boolean;
   clockGap(): number;
   close(): Promise<void>;
 }
@@ -33,6 +35,9 @@ export interface NativeScheme {
     sequence?: bigint;
     fields: [string, bigint][];
   };
+  toBytes(id: bigint): number[];
+  readBytes(bytes: Uint8Array): bigint;
+  at(millis: number): bigint;
   between(from: number, to: number): [bigint, bigint] | null;
 }
 
@@ -43,26 +48,38 @@ export interface NativeSequence {
   close(): Promise<void>;
 }
 
+interface Settings {
+  store: string | undefined;
+  node: bigint | undefined;
+  maxWait: number | undefined;
+  spread: boolean;
+  isBigint: boolean;
+  key: string | undefined;
+}
+
+interface Variables {
+  all: [string, string][];
+  isComplete: boolean;
+}
+
 interface Native {
   watchEndOfThread(): void;
   listen(listener: (level: string, message: string) => void): void;
-  openIds(
-    scheme: string,
-    store: string | undefined,
-    node: bigint | undefined,
-    maxWait: number | undefined,
-    spread: boolean,
-    isBigint: boolean,
-  ): Promise<NativeIds>;
+  afterRestore(): void;
+  closeAll(): void;
+  openIds(scheme: string, settings: Settings, variables: Variables): Promise<NativeIds>;
   randomIds(scheme: string): NativeIds;
   idsForTest(scheme: string, seed: bigint, isBigint: boolean): NativeIds;
   findScheme(scheme: string): NativeScheme;
   schemeNames(): string[];
   uuidOfName(version: number, namespace: string, name: Uint8Array): string;
+  typeid(prefix: string, uuid: string): string;
+  parseTypeid(text: string, prefix?: string): [string, string];
   openSequence(
     name: string,
     store: string | undefined,
     createAt: bigint | undefined,
+    variables: Variables,
   ): Promise<NativeSequence>;
 }
 
@@ -74,8 +91,21 @@ export function native(): Native {
     loaded = load() as Native;
     loaded.watchEndOfThread();
     loaded.listen(report);
+    if (process.platform === "win32" && isMainThread) {
+      // A library on Windows can have no exit handler of its own.
+      process.off("exit", loaded.closeAll).once("exit", loaded.closeAll);
+    }
   }
   return loaded;
+}
+
+/** `process.env`. In Bun, Jest and workers, it differs from the variables of the process. */
+export function variables(): Variables {
+  const all = Object.entries(process.env).flatMap(([name, value]): [string, string][] =>
+    value === undefined ? [] : [[name, String(value)]],
+  );
+  // A worker with few variables must not leave the fleet's store. On Windows, names have no case.
+  return { all, isComplete: isMainThread && process.platform !== "win32" };
 }
 
 const events = channel("idgen");

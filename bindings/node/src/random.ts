@@ -1,8 +1,12 @@
 // Ids that need no node id, and so no handle.
 
-import { isUint8Array } from "node:util/types";
-import { count, text } from "./arguments.js";
+import { isDate, isUint8Array } from "node:util/types";
+import { count, invalid, text } from "./arguments.js";
 import { native } from "./native.js";
+import { named } from "./scheme.js";
+
+/** A time, or its milliseconds since 1970. */
+type Time = Date | number;
 
 type Generate = () => string;
 
@@ -10,10 +14,13 @@ let v7: Generate | undefined;
 let v4: Generate | undefined;
 let ulids: Generate | undefined;
 
+/** A UUID of version 7 with this time and 74 random bits. Those of one millisecond have no order. */
+export function uuid7(time: Time | { msecs?: Time | undefined } | undefined): string;
 /** A UUID of version 7. Those of one thread are in strict order. */
-export function uuid7(): string {
+export function uuid7(): string;
+export function uuid7(...given: unknown[]): string {
   v7 ??= generator("uuid-v7");
-  return v7();
+  return (given.length > 0 && atTime("uuid-v7", given[0], given[1])) || v7();
 }
 
 /** A random UUID, of version 4. */
@@ -22,10 +29,13 @@ export function uuid4(): string {
   return v4();
 }
 
+/** A ULID with this time and 80 random bits. Those of one millisecond have no order. */
+export function ulid(time: Time | { msecs?: Time | undefined } | undefined): string;
 /** A ULID. Those of one thread are in strict order. */
-export function ulid(): string {
+export function ulid(): string;
+export function ulid(...given: unknown[]): string {
   ulids ??= generator("ulid");
-  return ulids();
+  return (given.length > 0 && atTime("ulid", given[0], given[1])) || ulids();
 }
 
 /**
@@ -49,4 +59,19 @@ export function uuidOfName(
 
 function generator(scheme: string): Generate {
   return native().randomIds(scheme).generateFunction() as Generate;
+}
+
+/** Returns no id if the arguments name no time, as when `map` or a model calls us back. */
+function atTime(scheme: string, first: unknown, second: unknown): string | undefined {
+  if (typeof second === "number") {
+    return undefined;
+  }
+  const { msecs, random, rng, seq } = Object(first);
+  const hasOwnBits =
+    isUint8Array(random) || typeof rng === "function" || (msecs && seq !== undefined);
+  if (hasOwnBits || isUint8Array(second)) {
+    throw invalid("idgen takes only a time; for bytes, pass the id to toBytes");
+  }
+  const time = typeof first === "number" || isDate(first) ? first : msecs;
+  return time === undefined ? undefined : named(scheme).at(time);
 }

@@ -1,5 +1,13 @@
-import { isDate } from "node:util/types";
-import { type BigIntOption, checkOptions, invalid, optional, shown, text } from "./arguments.js";
+import { isDate, isUint8Array } from "node:util/types";
+import {
+  type BigIntOption,
+  checkOptions,
+  invalid,
+  isIdgenError,
+  optional,
+  shown,
+  text,
+} from "./arguments.js";
 import { type NativeScheme, native } from "./native.js";
 
 /** A way to write an id as text. */
@@ -89,6 +97,38 @@ export class Scheme<T extends string | bigint = string> {
     return ends && { first: this.#id(ends[0]), last: this.#id(ends[1]) };
   }
 
+  /** An id with this time and random bits, for a backfill. Only uuid-v7 and ulid allow that. */
+  at(time: Date | number): T {
+    return this.#id(
+      this.#native.at(milliseconds(typeof time === "number" ? new Date(time) : time)),
+    );
+  }
+
+  /** Whether the value is an id of this scheme. */
+  isValid(id: unknown): boolean {
+    try {
+      return this.format(id as string) !== "";
+    } catch (error) {
+      if (isIdgenError(error) && error.code === "ERR_IDGEN_INVALID") {
+        return false;
+      }
+      throw error;
+    }
+  }
+
+  /** The id's 8 or 16 bytes, the highest first. */
+  toBytes(id: string | bigint): Uint8Array {
+    return Uint8Array.from(this.#native.toBytes(this.#number(id)));
+  }
+
+  /** Reads an id from the result of `toBytes`. */
+  fromBytes(bytes: Uint8Array): T {
+    if (!isUint8Array(bytes)) {
+      throw invalid("the bytes must be a Uint8Array or a Buffer");
+    }
+    return this.#id(this.#native.readBytes(bytes));
+  }
+
   #id(id: bigint): T {
     return (this.#isBigint ? id : this.#native.format(id)) as T;
   }
@@ -106,4 +146,13 @@ function milliseconds(time: Date): number {
     throw invalid("a time must be a valid Date");
   }
   return time.getTime();
+}
+
+const schemes = new Map<string, Scheme>();
+
+/** @internal `Scheme.of`, with a cache. */
+export function named(name: string): Scheme {
+  const scheme = schemes.get(name) ?? Scheme.of(name);
+  schemes.set(name, scheme);
+  return scheme;
 }

@@ -10,7 +10,7 @@ import {
   optional,
   text,
 } from "./arguments.js";
-import { type NativeSequence, native } from "./native.js";
+import { type NativeSequence, native, variables } from "./native.js";
 
 export interface SequenceOptions extends BigIntOption {
   /** The address of a server, or a folder. The default is `IDGEN_STORE`, or else the state folder. */
@@ -49,6 +49,7 @@ export class Sequence<T extends string | bigint = string> implements AsyncDispos
       text("the name", name),
       optional(text, "store", options.store),
       optional(integer, "createAt", options.createAt),
+      variables(),
     );
     return new Sequence(name, sequence, isBigint);
   }

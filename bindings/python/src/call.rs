@@ -66,11 +66,31 @@ pub(crate) fn helper<'py>(py: Python<'py>, name: &str) -> PyResult<Bound<'py, Py
 /// Waits without the interpreter lock. An exception from a signal handler cancels the call.
 #[cold]
 pub(crate) fn wait<T: Send + 'static>(py: Python<'_>, mut pending: Pending<T>) -> Result<T> {
+    // An interpreter that is ending can import nothing.
+    let sleep = helper(py, "green_sleep").ok().map(|find| find.call0()).transpose()?;
+    if let Some(sleep) = sleep.filter(|sleep| !sleep.is_none()) {
+        return wait_in_greenlet(&sleep, pending);
+    }
     loop {
         if let Some(result) = py.detach(|| pending.wait(SLICE)) {
             return Ok(result?);
         }
         py.check_signals()?;
+    }
+}
+
+/// Polls the call, and lets the other greenlets of this thread run in between.
+fn wait_in_greenlet<T: Send + 'static>(
+    sleep: &Bound<'_, PyAny>,
+    mut call: Pending<T>,
+) -> Result<T> {
+    let mut pause = Duration::from_micros(500);
+    loop {
+        if let Some(result) = call.wait(Duration::ZERO) {
+            return Ok(result?);
+        }
+        sleep.call1((pause.as_secs_f64(),))?;
+        pause = SLICE.min(pause * 3 / 2);
     }
 }
 

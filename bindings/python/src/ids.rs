@@ -75,8 +75,8 @@ impl Ids {
     ) -> Result<Self> {
         let (options, id_type) =
             (options(scheme, store, node, max_wait, spread)?, IdType::of(id_type)?);
-        process::prepare(py)?;
-        let ids = wait(py, shared::Ids::open(options.clone()))?;
+        let opening = shared::Ids::open(options.clone()).within(process::prepare(py)?);
+        let ids = wait(py, opening)?;
         process::flush_log(py);
         Ok(Self::of(ids, id_type, options, false))
     }
@@ -95,8 +95,8 @@ impl Ids {
     ) -> Result<Any<'py>> {
         let (options, id_type) =
             (options(scheme, store, node, max_wait, spread)?, IdType::of(id_type)?);
-        process::prepare(py)?;
-        coroutine(py, shared::Ids::open(options.clone()), move |py, ids| {
+        let opening = shared::Ids::open(options.clone()).within(process::prepare(py)?);
+        coroutine(py, opening, move |py, ids| {
             Py::new(py, Self::of(ids, id_type, options, false)).map(Py::into_any)
         })
     }

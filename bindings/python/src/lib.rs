@@ -31,6 +31,16 @@ fn uuid_of_name<'py>(
     Ok(value::IdType::Uuid.make(name.py(), id, || idgen_binding::Form::Uuid.encode(id))?)
 }
 
+#[pyfunction]
+fn write_typeid(prefix: &str, uuid: u128) -> Result<String> {
+    Ok(idgen_binding::typeid(prefix, uuid)?)
+}
+
+#[pyfunction]
+fn read_typeid<'a>(text: &'a str, prefix: Option<&str>) -> Result<(&'a str, u128)> {
+    Ok(idgen_binding::parse_typeid(text, prefix)?)
+}
+
 #[pymodule(gil_used = false)]
 fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     value::find_uuid_class(module.py())?;
@@ -43,5 +53,8 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(process::flush_log, module)?)?;
     module.add_function(wrap_pyfunction!(process::end_log, module)?)?;
     module.add_function(wrap_pyfunction!(uuid_of_name, module)?)?;
+    module.add_function(wrap_pyfunction!(process::after_restore, module)?)?;
+    module.add_function(wrap_pyfunction!(read_typeid, module)?)?;
+    module.add_function(wrap_pyfunction!(write_typeid, module)?)?;
     fast::add_to(module)
 }

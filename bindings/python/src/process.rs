@@ -1,14 +1,17 @@
 //! What concerns the whole process: logging, and the exit.
 
+use idgen_binding::Environment;
 use idgen_binding::log::{self, Level};
 use pyo3::prelude::*;
 
 /// Connects the log, and sets the hooks for forks and the exit. Call it before a handle is opened.
-pub(crate) fn prepare(py: Python<'_>) -> PyResult<()> {
-    if py.import("idgen._process")?.call_method0("prepare")?.is_truthy()? {
+/// Returns `os.environ`, which lacks what `os.putenv` has set.
+pub(crate) fn prepare(py: Python<'_>) -> PyResult<Environment> {
+    let process = py.import("idgen._process")?;
+    if process.call_method0("prepare")?.is_truthy()? {
         log::connect(Level::Debug, to_logging);
     }
-    Ok(())
+    Ok(Environment::new(process.call_method0("variables")?.extract::<Vec<_>>()?, false))
 }
 
 fn to_logging(level: Level, message: &str) {
@@ -33,7 +36,13 @@ pub(crate) fn close_collected(close: impl FnOnce() -> Result<(), idgen_binding::
     Python::try_attach(|py| drop(py.detach(close)));
 }
 
-/// Closes all handles of this process. Call it before `os._exit`.
+/// Tells idgen that the process was restored from a snapshot. Call it from the platform's hook.
+#[pyfunction]
+pub(crate) fn after_restore(py: Python<'_>) {
+    py.detach(idgen_binding::after_restore);
+}
+
+/// Closes all handles of this process. Call it before `os.exec`.
 #[pyfunction]
 pub(crate) fn close_all(py: Python<'_>) {
     py.detach(idgen_binding::close_all);

@@ -112,6 +112,28 @@ impl Scheme {
         Ok(Some((self.make(py, *ids.start())?, self.make(py, *ids.end())?)))
     }
 
+    /// Returns an id with this time and random bits, for a backfill. Only uuid-v7 and ulid allow that.
+    fn at<'py>(&self, time: &Bound<'py, PyAny>) -> Result<Id<'py>> {
+        let nanos = helper(time.py(), "unix_ns")?.call1((time,))?.extract()?;
+        self.make(time.py(), self.scheme.at(nanos)?)
+    }
+
+    /// Returns whether the value is an id of this scheme.
+    fn is_valid(&self, id: &Id<'_>) -> bool {
+        self.format(id, None).is_ok()
+    }
+
+    /// Returns the id's 8 or 16 bytes, the highest first.
+    fn to_bytes(&self, id: &Id<'_>) -> Result<Vec<u8>> {
+        Ok(self.scheme.to_bytes(value::read(id, &self.scheme)?)?)
+    }
+
+    /// Reads an id from the result of `to_bytes`.
+    #[pyo3(name = "from_bytes")]
+    fn read_bytes<'py>(&self, py: Python<'py>, data: Vec<u8>) -> Result<Id<'py>> {
+        self.make(py, self.scheme.read_bytes(&data)?)
+    }
+
     fn __repr__(&self) -> String {
         format!("<idgen.Scheme {}>", self.scheme.name())
     }

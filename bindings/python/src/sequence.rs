@@ -32,8 +32,8 @@ fn opening(
     create_at: Option<i128>,
 ) -> Result<Pending<Sequence>> {
     let create_at = create_at.map(|first| natural("create_at", first)).transpose()?;
-    process::prepare(py)?;
-    let opening = shared::Sequence::open(name, store.clone(), create_at);
+    let opening =
+        shared::Sequence::open(name, store.clone(), create_at).within(process::prepare(py)?);
     Ok(Pending::new(async move { Ok(Sequence { sequence: opening.await?, store }) }))
 }
 

@@ -47,6 +47,12 @@ def python(tmp_path):
     return run
 
 
+def write(folder, files):
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(textwrap.dedent(text))
+
+
 def until(condition):
     end = time.monotonic() + 30
     while not (result := condition()):

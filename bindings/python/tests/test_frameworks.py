@@ -3,7 +3,6 @@
 import json
 import subprocess
 import sys
-import textwrap
 import urllib.request
 import uuid
 from concurrent.futures import ThreadPoolExecutor
@@ -13,16 +12,10 @@ import numpy
 import pydantic
 import pytest
 import sqlalchemy
-from conftest import free_port, listens, until
+from conftest import free_port, listens, until, write
 from idgen.pydantic import Id64
 from idgen.sqlalchemy import default, id_column
 from sqlalchemy import orm
-
-
-def write(folder, files):
-    for name, text in files.items():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(textwrap.dedent(text))
 
 
 @pytest.mark.parametrize("dtype", [numpy.uint64, numpy.int64, numpy.ulonglong])
@@ -53,13 +46,13 @@ def test_pydantic_writes_ids_as_strings():
         id: Id64
         parent: Id64 | None = None
 
-    order = Order(id=2**63 + 1)
-    assert order.model_dump() == {"id": 2**63 + 1, "parent": None}
-    assert json.loads(order.model_dump_json()) == {"id": "9223372036854775809", "parent": None}
+    order = Order(id=2**63 - 1)
+    assert order.model_dump() == {"id": 2**63 - 1, "parent": None}
+    assert json.loads(order.model_dump_json()) == {"id": "9223372036854775807", "parent": None}
     assert Order.model_validate_json(order.model_dump_json()) == order
     for mode in ("validation", "serialization"):
         assert Order.model_json_schema(mode=mode)["properties"]["id"]["type"] == "string"
-    for wrong in (1e18, True, -1, 2**64, "1\n", "1_000", "٣", "9" * 5000):
+    for wrong in (1e18, True, -1, 2**63, "1\n", "1_000", "٣", "9" * 5000):
         with pytest.raises(pydantic.ValidationError):
             Order(id=wrong)
 

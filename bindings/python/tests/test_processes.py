@@ -83,6 +83,8 @@ ENDINGS = {
     "usual": "use()",
     "in atexit": "atexit.register(lambda: numbers.next()); numbers = opened()",
     "forked child": "numbers = opened()\nif os.fork(): os.wait()\nelse: numbers.next()",
+    "os._exit": "use(); os._exit(0)",
+    "signal to itself": "if os.fork(): os.wait()\nelse: use(); os.kill(os.getpid(), 15)",
     "forked worker": "multiprocessing.get_context('fork').Process(target=opened().next).start()",
     "late thread of a worker": """
 late = threading.Timer(0.3, opened().next)

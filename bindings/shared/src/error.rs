@@ -3,7 +3,7 @@
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use idgen::lease::ErrorKind;
+use idgen::lease::{ErrorKind, LeaseError};
 use idgen::{GenerateError, OpenError, sequence};
 
 /// What the caller can do about an [`Error`].
@@ -62,6 +62,17 @@ impl Error {
     pub fn closed() -> Self {
         Self::new(Kind::Closed, "the handle is closed; open a new one")
     }
+
+    /// Adds the ways out for a folder that cannot be used.
+    pub(crate) fn of_folder(mut self, remedy: Option<&str>) -> Self {
+        self.message.extend(remedy.map(|remedy| {
+            format!(
+                "; {remedy}, or set IDGEN_STATE to a folder that survives restarts, or IDGEN_STORE \
+                 to a server"
+            )
+        }));
+        self
+    }
 }
 
 /// Runs a call, and turns a panic into an error of the kind [`Kind::Internal`]. Without a panic,
@@ -93,7 +104,11 @@ impl std::error::Error for Error {}
 
 impl From<OpenError> for Error {
     fn from(error: OpenError) -> Self {
-        Self::new(error.kind().into(), error)
+        let failed = Self::new(error.kind().into(), &error);
+        match &error {
+            OpenError::Lease(LeaseError::Store(cause)) => failed.of_folder(cause.remedy()),
+            _ => failed,
+        }
     }
 }
 

@@ -21,6 +21,7 @@
 //! - Run each call from its language inside [`guard`], unless its framework catches panics.
 //! - Call a `try_` method first. It never waits, and never says why it has failed. The method of
 //!   the same name without `try_` returns a [`Pending`], which waits and has the [`Error`].
+//! - Open handles [within](Pending::within) its language's view of the environment.
 //! - Map each [`Kind`] of error to one exception, or one code.
 //! - Pass the events of [`log`] to its language's logging.
 //! - Pass the tests in `bindings/vectors.json`.
@@ -45,11 +46,13 @@ mod sequence;
 
 pub use error::{Error, Kind, guard};
 pub use exit::close_all;
+pub use idgen::after_restore;
+pub use idgen::environment::Environment;
 pub use idgen::sequence::Run;
 pub use idgen::text::{Form, TextBuf};
 pub use ids::{Health, Ids, Options, State};
 pub use pending::{Pending, SLICE};
-pub use scheme::{Inspection, Scheme, form, uuid_of_name};
+pub use scheme::{Inspection, Scheme, form, parse_typeid, typeid, uuid_of_name};
 pub use sequence::Sequence;
 
 /// The version of the packages.

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
 
-use crate::{Error, Kind, guard};
+use crate::{Environment, Error, Kind, guard};
 
 /// How long a package should wait at a time, before it looks for an interrupt.
 pub const SLICE: Duration = Duration::from_millis(20);
@@ -44,6 +44,17 @@ impl<T: Send + 'static> Pending<T> {
     /// A call that is a function which blocks.
     pub fn blocking(job: impl FnOnce() -> Result<T, Error> + Send + 'static) -> Self {
         Self(Work::Job(Box::new(job)))
+    }
+
+    /// Makes the call take its settings from these variables.
+    pub fn within(self, environment: Environment) -> Self {
+        match self.0 {
+            Work::Job(job) => Self::blocking(move || environment.apply(job)),
+            Work::Future(mut future) => Self::new(std::future::poll_fn(move |context| {
+                environment.apply(|| future.as_mut().poll(context))
+            })),
+            Work::Done => self,
+        }
     }
 
     /// Waits until the call has ended.

@@ -2,8 +2,10 @@
 
 use std::ops::RangeInclusive;
 
-use idgen::layout::Kind;
+use idgen::layout::{Kind, Parts};
+use idgen::random::{RandomSource, SystemRandom};
 use idgen::succession::Succession;
+use idgen::typed::{self, Prefix};
 use idgen::uuid::{Namespace, UuidV3, UuidV5, UuidV8};
 use idgen::{Recipe, UnixTime};
 
@@ -151,6 +153,45 @@ impl Scheme {
         Ok(found.first().zip(found.last()).map(|(first, last)| *first.start()..=*last.end()))
     }
 
+    /// The id's 8 or 16 bytes, the highest first.
+    ///
+    /// # Errors
+    /// If the number is not an id of the scheme.
+    pub fn to_bytes(&self, id: u128) -> Result<Vec<u8>, Error> {
+        self.of(id).map(|_| id.to_be_bytes()[usize::from(16 - self.bits() / 8)..].to_vec())
+    }
+
+    /// Reads the result of [`to_bytes`](Self::to_bytes).
+    ///
+    /// # Errors
+    /// If the bytes are not an id of the scheme.
+    pub fn read_bytes(&self, bytes: &[u8]) -> Result<u128, Error> {
+        let (name, width, found) = (self.name(), usize::from(self.bits() / 8), bytes.len());
+        if found != width {
+            return Err(Error::invalid(format!("an id of {name} has {width} bytes, not {found}")));
+        }
+        let id = bytes.iter().fold(0, |id, &byte| id << 8 | u128::from(byte));
+        self.of(id).map(|_| id)
+    }
+
+    /// An id with this time, whose other bits are random. Ids of one tick have no order.
+    ///
+    /// # Errors
+    /// If the layout has no such time, or too few random bits: its ids would repeat.
+    pub fn at(&self, time: i128) -> Result<u128, Error> {
+        let layout = &self.scheme.layout;
+        let is_random =
+            layout.node_bits() == 0 && layout.sequence_bits() + layout.payload_bits() >= 74;
+        let timebase = self.scheme.timebase.filter(|_| is_random).ok_or_else(|| {
+            Error::invalid(format_args!(
+                "ids of {} cannot be made for a given time; use uuid-v7 or ulid, or `idgen migrate`",
+                self.name()
+            ))
+        })?;
+        let tick = timebase.tick_at(UnixTime::from_nanos(time)).map_err(Error::invalid)?;
+        layout.pack(Parts { tick, ..layout.unpack(SystemRandom.word()) }).map_err(Error::invalid)
+    }
+
     /// The scheme that decodes this id.
     fn of(&self, id: u128) -> Result<idgen::Scheme, Error> {
         let scheme = self.succession.and_then(|both| both.scheme_of(id)).unwrap_or(self.scheme);
@@ -180,5 +221,25 @@ pub fn uuid_of_name(version: u32, namespace: &str, name: &[u8]) -> Result<u128, 
         _ => Err(Error::invalid(format_args!(
             "UUIDs of version {version} are not made from names; use 3, 5 or 8"
         ))),
+    }
+}
+
+/// The TypeID of a UUID, such as `order_01h455vb4pex5vsknk084sn02q`.
+///
+/// # Errors
+/// If the specification does not allow the prefix.
+pub fn typeid(prefix: &str, uuid: u128) -> Result<String, Error> {
+    Ok(typed::encode(Prefix::try_new(prefix).map_err(Error::invalid)?, uuid).to_string())
+}
+
+/// The prefix and the UUID of a TypeID.
+///
+/// # Errors
+/// If the text is no TypeID, or has another prefix than the expected one.
+pub fn parse_typeid<'a>(text: &'a str, expected: Option<&str>) -> Result<(&'a str, u128), Error> {
+    let (prefix, uuid) = typed::decode(text).map_err(Error::invalid)?;
+    match expected.filter(|&expected| expected != prefix.as_str()) {
+        Some(other) => Err(Error::invalid(format_args!("{text} lacks the prefix {other:?}"))),
+        None => Ok((prefix.as_str(), uuid)),
     }
 }

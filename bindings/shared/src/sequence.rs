@@ -49,10 +49,15 @@ impl Sequence {
             };
             let sequence = match (all.open(&name), create_at) {
                 (Err(sequence::Error::Unknown { .. }), Some(first)) => {
-                    all.create_if_new(&name, first).and_then(|_| all.open(&name))?
+                    all.create_if_new(&name, first).and_then(|_| all.open(&name))
                 }
-                (opened, _) => opened?,
+                (opened, _) => opened,
             };
+            let sequence = sequence.map_err(|error| {
+                let is_disk =
+                    place.folder().is_some() && matches!(error, sequence::Error::Unavailable(_));
+                Error::from(error).of_folder(is_disk.then_some("make it writable"))
+            })?;
             let (listed, place) = (Listed::default(), place.to_string());
             let shared = Arc::new(Shared { sequence, place, is_closed: false.into(), listed });
             shared.listed.ensure(&shared);

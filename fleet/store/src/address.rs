@@ -1,5 +1,6 @@
 //! Parses the address of a store, and keeps its password out of messages.
 
+use idgen_core::environment::Environment;
 use idgen_lease::password::{passwords, without_password};
 use idgen_lease::shell::with_options;
 
@@ -27,6 +28,8 @@ pub(crate) struct Address {
     passwords: Vec<String>,
     prefix: String,
     pub(crate) options: Options,
+    /// The variables that applied when the address was read. Other threads connect later.
+    pub(crate) environment: Environment,
 }
 
 impl Address {
@@ -62,6 +65,7 @@ impl Address {
         };
         let address = Self {
             text: text.into(),
+            environment: Environment::current(),
             url: with_options(path, theirs.clone()),
             // A second look at the login would take the user of Redis for a password.
             shown: without_password(&with_options("x", theirs)).replacen('x', &with_user, 1),
@@ -80,6 +84,7 @@ impl Address {
         let (url, shown, bare) = (String::new(), shown.into(), shown.into());
         Self {
             text: String::new(),
+            environment: Environment::default(),
             url,
             shown,
             bare,
@@ -102,7 +107,8 @@ impl Address {
     /// The same address with the password that its file has now. If the file cannot be read, as
     /// while it is replaced, the password stays.
     pub(crate) fn reread(&self) -> Self {
-        let read = |_| Self::read(&self.text).and_then(|it| it.prefixed(&self.prefix)).ok();
+        let read =
+            |_| self.environment.apply(|| Self::read(&self.text)?.prefixed(&self.prefix)).ok();
         self.options.password_file.as_ref().and_then(read).unwrap_or_else(|| self.clone())
     }
 

@@ -75,10 +75,10 @@ impl Kubernetes {
             return Err(Refusal(why).into());
         }
         let (http, space, credentials) = if host.is_empty() {
-            let host = std::env::var("KUBERNETES_SERVICE_HOST");
-            let host =
-                host.map_err(|_| "this process is not in a pod; give the API server's address")?;
-            let port = std::env::var("KUBERNETES_SERVICE_PORT").unwrap_or_else(|_| "443".into());
+            let host = address.environment.text("KUBERNETES_SERVICE_HOST");
+            let host = host.ok_or("this process is not in a pod; give the API server's address")?;
+            let port =
+                address.environment.text("KUBERNETES_SERVICE_PORT").unwrap_or_else(|| "443".into());
             let host = if host.contains(':') { format!("[{host}]") } else { host };
             let certificates = Certificate::from_pem_bundle(&account("ca.crt")?)?;
             let http = Http::new(vec![format!("https://{host}:{port}")], |client| {

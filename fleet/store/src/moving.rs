@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_core::UnixTime;
+use idgen_core::environment::Environment;
 use idgen_lease::fleet::{self, Fleet, Records};
 use idgen_lease::remote::Margins;
 use idgen_lease::{
@@ -147,7 +148,7 @@ impl Following {
     /// # Errors
     /// As for [`RemoteStore::connect`].
     pub fn from_env(from: &Source) -> Result<Option<Self>, StoreError> {
-        let address = std::env::var(NEXT_STORE_VARIABLE).unwrap_or_default();
+        let address = Environment::current().text(NEXT_STORE_VARIABLE).unwrap_or_default();
         if address.trim().is_empty() {
             return Ok(None);
         }

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::{env, thread};
+use std::thread;
 
+use idgen_core::environment::variable;
 use idgen_lease::{Lease, Realm};
 
 use crate::{OpenError, Place, Recipe, STORE_VARIABLE};
@@ -55,7 +56,7 @@ pub(super) fn made_from_names(scheme: &str) -> OpenError {
 
 /// The lease that the environment describes.
 pub(super) fn lease_from_env(mut recipe: Recipe) -> Result<Lease, OpenError> {
-    if let Some(text) = env::var_os(NODE_VARIABLE) {
+    if let Some(text) = variable(NODE_VARIABLE) {
         let node = text.to_str().and_then(|text| text.trim().parse().ok());
         let last = Realm::of(recipe.scheme).last_node();
         recipe.settings.node = Some(node.filter(|&node| node <= last).ok_or_else(|| {
@@ -74,8 +75,7 @@ pub(super) fn lease_from_env(mut recipe: Recipe) -> Result<Lease, OpenError> {
     {
         warn(&format!(
             "this process runs in a container, and its node id is unique within {place} only; set \
-             {STORE_VARIABLE} to a server that all replicas share, or give each its own \
-             {NODE_VARIABLE}"
+             {STORE_VARIABLE} to a server that all replicas share"
         ));
     }
     lease(recipe, place)
@@ -96,7 +96,7 @@ pub(super) fn lease(recipe: Recipe, place: Place) -> Result<Lease, OpenError> {
 
 /// Looks for the marks that Docker, Podman, systemd and Kubernetes leave.
 fn is_in_container() -> bool {
-    ["KUBERNETES_SERVICE_HOST", "container"].iter().any(|name| env::var_os(name).is_some())
+    ["KUBERNETES_SERVICE_HOST", "container"].iter().any(|name| variable(name).is_some())
         || ["/.dockerenv", "/run/.containerenv"].iter().any(|path| Path::new(path).exists())
 }
 

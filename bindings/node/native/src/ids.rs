@@ -1,6 +1,8 @@
 //! The handle that makes ids.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use idgen_binding::{Error, Ids, Options, Pending, batch_size};
@@ -12,7 +14,7 @@ use crate::background::{promise, rejection};
 use crate::next::Next;
 use crate::scheme::NativeScheme;
 use crate::slot::Slot;
-use crate::value::{Code, Id, throwing, unsigned};
+use crate::value::{Code, Id, Variables, throwing, unsigned};
 
 #[napi]
 pub struct NativeIds {
@@ -28,16 +30,25 @@ pub struct Health {
     pub reserve: Option<f64>,
 }
 
+#[napi(object, object_to_js = false)]
+pub struct Settings {
+    pub store: Option<String>,
+    pub node: Option<BigInt>,
+    pub max_wait: Option<u32>,
+    pub spread: bool,
+    pub is_bigint: bool,
+    /// Handles with the same key are one handle.
+    pub key: Option<String>,
+}
+
 #[napi(catch_unwind)]
 pub fn open_ids(
     env: &Env,
     scheme: String,
-    store: Option<String>,
-    node: Option<BigInt>,
-    max_wait: Option<u32>,
-    spread: bool,
-    is_bigint: bool,
+    settings: Settings,
+    variables: Variables,
 ) -> napi::Result<Object<'_>> {
+    let Settings { store, node, max_wait, spread, is_bigint, key } = settings;
     let node = node.map(|node| unsigned("the node id", &node)).transpose();
     let options = Options {
         store,
@@ -46,7 +57,37 @@ pub fn open_ids(
         spread,
         ..Options::of(scheme)
     };
-    promise(env, Ids::open(options), move |ids| NativeIds::new(ids, is_bigint))
+    let mut call = Ids::open(options).within(variables.into());
+    if let Some(key) = key {
+        call = shared(key, call);
+    }
+    promise(env, call, move |ids| NativeIds::new(ids, is_bigint))
+}
+
+/// The process's handle with this key. It is kept here, because a reload or a test runner forgets
+/// all that JavaScript has.
+fn shared(key: String, open: Pending<Ids>) -> Pending<Ids> {
+    type Entry = Arc<futures::lock::Mutex<Option<Ids>>>;
+    static HANDLES: Mutex<BTreeMap<String, Entry>> = Mutex::new(BTreeMap::new());
+    let mut handles = HANDLES.lock().unwrap_or_else(PoisonError::into_inner);
+    let entry = Arc::clone(handles.entry(key).or_default());
+    Pending::new(async move {
+        let mut entry = entry.lock().await;
+        match entry.clone().filter(|ids| !ids.is_closed()) {
+            Some(ids) => Ok(ids),
+            None => Ok(entry.insert(open.await?).clone()),
+        }
+    })
+}
+
+#[napi(catch_unwind)]
+pub fn after_restore() {
+    idgen_binding::after_restore();
+}
+
+#[napi(catch_unwind)]
+pub fn close_all() {
+    idgen_binding::close_all();
 }
 
 /// Opens a built-in scheme that needs no node id, and so never waits.
@@ -127,6 +168,11 @@ impl NativeIds {
     #[napi(catch_unwind)]
     pub fn can_generate(&self) -> bool {
         self.slot.get().is_ok_and(|ids| ids.can_generate())
+    }
+
+    #[napi(catch_unwind)]
+    pub fn is_open(&self) -> bool {
+        self.slot.get().is_ok_and(|ids| !ids.is_closed())
     }
 
     #[napi]

@@ -1,6 +1,7 @@
 //! Passes idgen's events to JavaScript.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread::{self, ThreadId};
 
 use idgen_binding::log::{self, Level};
 use napi::Status;
@@ -15,13 +16,18 @@ type Event = FnArgs<(&'static str, String)>;
 type Listener = ThreadsafeFunction<Event, (), Event, Status, false, true>;
 
 /// One listener for each thread that uses the package, the oldest first.
-static LISTENERS: Mutex<Vec<Listener>> = Mutex::new(Vec::new());
+static LISTENERS: Mutex<Vec<(ThreadId, Listener)>> = Mutex::new(Vec::new());
 
 #[napi(catch_unwind)]
 pub fn listen(listener: Listener) {
     let mut listeners = listeners();
-    listeners.retain(|listener| !listener.aborted());
-    listeners.push(listener);
+    listeners.retain(|(_, listener)| !listener.aborted());
+    // After a reload, the old listener would keep all old modules in memory.
+    let here = thread::current().id();
+    match listeners.iter_mut().find(|(thread, _)| *thread == here) {
+        Some((_, old)) => *old = listener,
+        None => listeners.push((here, listener)),
+    }
     log::connect(Level::Info, deliver);
 }
 
@@ -32,13 +38,13 @@ fn deliver(level: Level, message: &str) {
         Level::Warning => "warn",
         Level::Error => "error",
     };
-    for listener in &*listeners() {
+    for (_, listener) in &*listeners() {
         if listener.call((level, message.to_owned()).into(), NonBlocking) == Status::Ok {
             break;
         }
     }
 }
 
-fn listeners() -> MutexGuard<'static, Vec<Listener>> {
+fn listeners() -> MutexGuard<'static, Vec<(ThreadId, Listener)>> {
     LISTENERS.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -50,6 +50,17 @@ pub fn uuid_of_name(version: u32, namespace: String, name: &[u8]) -> napi::Resul
 }
 
 #[napi]
+pub fn typeid(prefix: String, uuid: String) -> napi::Result<String, Code> {
+    throwing(|| idgen_binding::typeid(&prefix, Form::Uuid.decode(&uuid).map_err(Error::invalid)?))
+}
+
+#[napi]
+pub fn parse_typeid(text: String, prefix: Option<String>) -> napi::Result<(String, Id), Code> {
+    let (prefix, uuid) = throwing(|| idgen_binding::parse_typeid(&text, prefix.as_deref()))?;
+    Ok((prefix.into(), Id::Text(Form::Uuid.encode(uuid))))
+}
+
+#[napi]
 impl NativeScheme {
     #[napi]
     pub fn name(&self) -> napi::Result<String, Code> {
@@ -82,6 +93,21 @@ impl NativeScheme {
             sequence: found.sequence.map(u128::from),
             fields: found.fields.into_iter().map(|(name, value)| (name, value.into())).collect(),
         })
+    }
+
+    #[napi]
+    pub fn to_bytes(&self, id: BigInt) -> napi::Result<Vec<u8>, Code> {
+        throwing(|| self.now()?.to_bytes(unsigned("the id", &id)?))
+    }
+
+    #[napi]
+    pub fn read_bytes(&self, bytes: &[u8]) -> napi::Result<Id, Code> {
+        throwing(|| self.now()?.read_bytes(bytes).map(Id::Number))
+    }
+
+    #[napi]
+    pub fn at(&self, millis: i64) -> napi::Result<Id, Code> {
+        throwing(|| self.now()?.at(i128::from(millis) * NANOS_PER_MILLI).map(Id::Number))
     }
 
     /// The times are milliseconds since 1970.

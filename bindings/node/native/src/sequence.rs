@@ -7,7 +7,7 @@ use napi_derive::napi;
 
 use crate::background::{promise, rejection};
 use crate::slot::Slot;
-use crate::value::{Id, unsigned};
+use crate::value::{Id, Variables, unsigned};
 
 #[napi]
 pub struct NativeSequence {
@@ -20,10 +20,13 @@ pub fn open_sequence(
     name: String,
     store: Option<String>,
     create_at: Option<BigInt>,
+    variables: Variables,
 ) -> napi::Result<Object<'_>> {
     let first = create_at.map(|first| unsigned("the first number", &first)).transpose();
     let call = Sequence::open(name, store, first.map_err(|error| rejection(*env, error))?);
-    promise(env, call, |sequence| NativeSequence { slot: Slot::new(sequence) })
+    promise(env, call.within(variables.into()), |sequence| NativeSequence {
+        slot: Slot::new(sequence),
+    })
 }
 
 #[napi]

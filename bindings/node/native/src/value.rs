@@ -2,12 +2,26 @@
 
 use std::ptr;
 
-use idgen_binding::{Error, TextBuf, guard};
+use idgen_binding::{Environment, Error, TextBuf, guard};
 use napi::bindgen_prelude::{BigInt, ToNapiValue};
 use napi::sys;
+use napi_derive::napi;
 
 /// The status of an error, which becomes its `code` in JavaScript.
 pub(crate) type Code = String;
+
+/// `process.env`, as the caller sees it.
+#[napi(object, object_to_js = false)]
+pub struct Variables {
+    pub all: Vec<(String, String)>,
+    pub is_complete: bool,
+}
+
+impl From<Variables> for Environment {
+    fn from(variables: Variables) -> Self {
+        Self::new(variables.all, variables.is_complete)
+    }
+}
 
 /// Runs a call, and turns its error or its panic into an exception.
 pub(crate) fn throwing<T>(call: impl FnOnce() -> Result<T, Error>) -> napi::Result<T, Code> {

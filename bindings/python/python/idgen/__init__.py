@@ -8,9 +8,10 @@
 7
 """
 
-from idgen._native import Ids, Scheme, Sequence, __version__, close_all, ulid, uuid4, uuid7, uuid_of_name
+from idgen._native import Ids, Scheme, Sequence, __version__, after_restore, close_all, ulid, uuid4, uuid7, uuid_of_name
 from idgen._shared import install, shared
 from idgen._types import ClosedError, Error, Health, Inspection, InvalidError, RefusedError, UnavailableError
+from idgen._values import is_valid, parse_typeid, time_of, typeid, ulid_at, uuid7_at
 
 __all__ = [
     "ClosedError",
@@ -24,11 +25,18 @@ __all__ = [
     "Sequence",
     "UnavailableError",
     "__version__",
+    "after_restore",
     "close_all",
     "install",
+    "is_valid",
+    "parse_typeid",
     "shared",
+    "time_of",
+    "typeid",
     "ulid",
+    "ulid_at",
     "uuid4",
     "uuid7",
+    "uuid7_at",
     "uuid_of_name",
 ]

@@ -3,13 +3,15 @@
 import atexit
 import logging  # noqa: F401 - its hooks must be older than ours, so that ours run first
 import os
+import signal
 import sys
-import threading
+from collections.abc import Callable
+from functools import wraps
+from typing import Any
 
 from idgen import _native
 
-# Below the priorities of multiprocessing's own finalizers, which run from the highest to the lowest.
-LAST = -1000
+FATAL = [getattr(signal, name) for name in ("SIGHUP", "SIGINT", "SIGTERM") if hasattr(signal, name)]
 
 has_ended = False
 
@@ -25,37 +27,42 @@ def end_log() -> None:
     _native.end_log()
 
 
-def close_after_threads() -> None:
-    """Closes all handles when the other threads of a child of multiprocessing have ended."""
-    ours = (threading.current_thread(), threading.main_thread())
-    others = [thread for thread in threading.enumerate() if not thread.daemon and thread not in ours]
-    if not others:
-        _native.close_all()
-    elif threading.current_thread() is threading.main_thread():
-        # Python asks some threads to end only after this finalizer has returned.
-        threading.Thread(target=close_after_threads).start()
-    else:
-        others[0].join()
-        close_after_threads()
+def variables() -> list[tuple[str, str]]:
+    """Returns `os.environ`, without values that are no text."""
+    return [(name, str(value)) for name, value in dict(os.environ).items() if f"{name}{value}".isprintable()]
 
 
-def close_with_worker(_: object = None) -> None:
-    """A child of multiprocessing ends with `os._exit`, which skips the hook of the C library."""
-    sys.modules["multiprocessing.util"].Finalize(None, close_after_threads, exitpriority=LAST)
+def is_fatal(number: int) -> bool:
+    return number in FATAL and signal.getsignal(number) == signal.SIG_DFL
 
 
-def after_fork() -> None:
-    # If multiprocessing has forked, it now clears its finalizers and then calls this list.
-    if util := sys.modules.get("multiprocessing.util"):
-        util.register_after_fork(close_with_worker, close_with_worker)
+def close_before(module: object, name: str, ends_process: Callable[..., bool]) -> None:
+    """Wraps a function that can end the process without any exit handler."""
+    original = getattr(module, name)
+
+    @wraps(original)
+    def closing(*arguments: Any, **keywords: Any) -> Any:
+        try:
+            if ends_process(*arguments, **keywords):
+                _native.close_all()
+        finally:
+            result = original(*arguments, **keywords)
+        return result
+
+    # pickle finds a function by its module and its name.
+    closing.__module__ = vars(module)["__name__"]
+    setattr(module, name, closing)
 
 
+# The children of multiprocessing, RQ and Celery leave by the first. uvicorn and others raise their
+# signal again, after they have handled it.
+close_before(os, "_exit", lambda status: True)
+close_before(signal, "raise_signal", is_fatal)
+close_before(os, "kill", lambda pid, number: pid == os.getpid() and is_fatal(number))
 # On Unix, the C library closes the handles later, so other exit handlers can still make ids.
 atexit.register(end_log)
 if sys.platform == "win32":
     atexit.register(_native.close_all)
 else:
     # A child must not inherit a lock that the thread of the log holds on a stream.
-    os.register_at_fork(before=_native.flush_log, after_in_child=after_fork)
-if (process := sys.modules.get("multiprocessing.process")) and process.parent_process():
-    close_with_worker()
+    os.register_at_fork(before=_native.flush_log)

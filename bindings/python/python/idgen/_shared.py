@@ -6,7 +6,7 @@ import threading
 from typing import Any
 
 from idgen._native import Ids, Scheme
-from idgen._types import InvalidError
+from idgen._types import PAUSES, InvalidError, green_sleep
 
 handles: dict[str, Ids[Any]] = {}
 lock = threading.Lock()
@@ -16,10 +16,16 @@ def shared(scheme: str) -> Ids[Any]:
     """Returns the process's handle for this scheme. The first call opens it, as `Ids(scheme)` does."""
     ids = handles.get(scheme)
     if ids is None or ids.closed:
-        with lock:
+        # The lock may be older than gevent's patches, and would then block the greenlet that holds it.
+        held, sleep = lock, green_sleep()
+        while not held.acquire(blocking=sleep is None) and sleep:
+            sleep(PAUSES[1])
+        try:
             ids = handles.get(scheme)
             if ids is None or ids.closed:
                 ids = handles[scheme] = Ids(scheme)
+        finally:
+            held.release()
     return ids
 
 

@@ -1,6 +1,7 @@
 """The exceptions and results of the native module, and what it leaves to Python."""
 
 import sys
+from collections.abc import Callable
 from datetime import datetime, timedelta, timezone
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeVar
 
@@ -13,6 +14,9 @@ EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 MICROSECOND = timedelta(microseconds=1)
 # The shortest and the longest pause of a coroutine that waits, in seconds.
 PAUSES = (0.0005, 0.02)
+# Above this, a JavaScript number is not exact.
+SAFE_INTEGER = (1 << 53) - 1
+ROUNDED = "JavaScript may have rounded this number; send the id as a string"
 
 
 class Error(Exception):
@@ -112,6 +116,19 @@ def memory_of(array: Any, bits: int) -> tuple[object, int, int, bool]:
         return view, 0, 0, False
     first = ctypes.c_char.from_buffer(view)
     return first, ctypes.addressof(first), view.nbytes * 8 // bits, item in ("q", "l")
+
+
+def green_sleep() -> Callable[[float], object] | None:
+    """Returns the `sleep` of gevent or eventlet, if that library runs this thread's greenlets."""
+    modules = sys.modules
+    if "gevent" in modules:
+        sleep, loop = modules["gevent"].sleep, modules["gevent._hub_local"].get_hub_if_exists()
+    elif "eventlet" in modules and modules["eventlet.patcher"].is_monkey_patched("time"):
+        sleep, loop = modules["eventlet"].sleep, modules["eventlet.hubs"].get_hub().greenlet
+    else:
+        return None
+    # The event loop itself cannot sleep.
+    return None if loop in (None, modules["greenlet"].getcurrent()) else sleep
 
 
 async def finish(call: "Call") -> Any:

@@ -1,22 +1,57 @@
 """A model field for 64-bit ids. For UUIDs, use `models.UUIDField(default=idgen.uuid7)`."""
 
 from collections.abc import Sequence
+from importlib import import_module
+from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any
 
 from django.db import models
+from django.db.models.query_utils import DeferredAttribute
+from django.utils.functional import SimpleLazyObject
 
 import idgen
+from idgen._shared import handles
 
 __all__ = ["IdField"]
 
 if TYPE_CHECKING:
     Base = models.BigIntegerField[int, int]
+    Lazy = SimpleLazyObject[int]
 else:
     Base = models.BigIntegerField
+    Lazy = SimpleLazyObject
+
+
+class Later(Lazy):
+    """An id that is made when it is first used."""
+
+    def __index__(self) -> int:
+        return int(self.real)
+
+    def __deepcopy__(self, _memo: object) -> Any:
+        return int(self)
+
+
+class IdAttribute(DeferredAttribute):
+    """Replaces a `Later` by its id, when the attribute is read."""
+
+    def __get__(self, instance: Any, cls: Any = None) -> Any:
+        value = super().__get__(instance, cls)
+        if type(value) is Later:
+            value = vars(instance)[self.field.attname] = int(value)
+        return value
+
+    def __set__(self, instance: Any, value: object) -> None:
+        vars(instance)[self.field.attname] = value
+
+    def __delete__(self, instance: Any) -> None:
+        del vars(instance)[self.field.attname]
 
 
 class IdField(Base):
     """A bigint that gets its id from `idgen.shared(scheme)` when the model instance is made."""
+
+    descriptor_class = IdAttribute
 
     def __init__(self, *args: Any, scheme: str = "snowflake", **kwargs: Any) -> None:
         if idgen.Scheme(scheme).bits != 64:
@@ -24,15 +59,29 @@ class IdField(Base):
                 f"{scheme} ids do not fit a bigint; use a UUIDField or a CharField with a default, such as idgen.uuid7"
             )
         self.scheme = scheme
+        self.is_text_in_json = idgen.Scheme(scheme).is_valid(1 << 53)
         super().__init__(*args, **{"default": self.generate, "editable": False, **kwargs})
 
     def generate(self) -> int:
         """Returns a new id."""
         return int(idgen.shared(self.scheme).generate())
 
+    def get_default(self) -> Any:
+        # Django's checks make an instance of the user model, and must not need the store.
+        is_deferred = self.has_own_default() and self.scheme not in handles
+        return Later(self.generate) if is_deferred else super().get_default()
+
+    def has_own_default(self) -> bool:
+        # A field that a model inherits is a copy, and its default is a method of the original.
+        return getattr(self.default, "__func__", None) is type(self).generate
+
+    def contribute_to_class(self, cls: type[models.Model], name: str, private_only: bool = False) -> None:
+        super().contribute_to_class(cls, name, private_only)
+        if find_spec("rest_framework"):
+            import_module("idgen.rest_framework")
+
     def deconstruct(self) -> tuple[str, str, Sequence[Any], dict[str, Any]]:
         name, path, args, kwargs = super().deconstruct()
-        # A field that a model inherits is a copy, and its default is a method of the original.
-        if getattr(kwargs.get("default"), "__func__", None) is type(self).generate:
+        if self.has_own_default():
             del kwargs["default"]
         return name, path, args, {**kwargs, "scheme": self.scheme, "editable": self.editable}

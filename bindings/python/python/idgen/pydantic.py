@@ -1,28 +1,84 @@
-"""A type of Pydantic 2 for 64-bit ids."""
+"""Types of Pydantic 2 for 64-bit ids. They also work in FastAPI and SQLModel."""
 
 import re
-from typing import Annotated
+import sys
+import traceback
+from dataclasses import dataclass
+from functools import cache
+from itertools import islice
+from typing import Annotated, Any, get_args
 
-from pydantic import PlainSerializer, PlainValidator, WithJsonSchema
+from pydantic import PlainSerializer, WithJsonSchema
+from pydantic_core import core_schema
 
-__all__ = ["Id64"]
+from idgen._types import ROUNDED, SAFE_INTEGER
+
+__all__ = ["Id64", "UnsignedId64"]
 
 DECIMAL = "^(0|[1-9][0-9]{0,19})$"
+# How many calls lie between FastAPI's reader of bodies and a validator, at most.
+BODY_DEPTH = 16
 
 
-def validate(value: object) -> int:
+def validate(value: object, bits: int = 63) -> int:
     if isinstance(value, str) and re.fullmatch(DECIMAL, value):
         value = int(value)
     # A float has lost digits already.
-    if isinstance(value, bool) or not isinstance(value, int) or not 0 <= value < 1 << 64:
-        raise ValueError("an id must be an integer of up to 64 bits, or its decimal digits as a string")
+    if isinstance(value, bool) or not isinstance(value, int) or not 0 <= value < 1 << bits:
+        raise ValueError(f"an id must be an integer below 2^{bits}, or its decimal digits as a string")
     return value
 
 
-Id64 = Annotated[
-    int,
-    PlainValidator(validate),
-    PlainSerializer(str, return_type=str, when_used="json"),
-    WithJsonSchema({"type": "string", "pattern": DECIMAL}),
-]
-"""An int in Python and a string in JSON, because JavaScript rounds numbers above 2^53."""
+def is_from_request() -> bool:
+    """FastAPI parses JSON by itself, so only the caller shows where a number has come from."""
+    if "fastapi" not in sys.modules:
+        return False
+    callers = islice(traceback.walk_stack(sys._getframe()), BODY_DEPTH)
+    return any(frame.f_code.co_name == "request_body_to_args" for frame, _ in callers)
+
+
+@dataclass(frozen=True)
+class Bits:
+    """The annotation that validates an id."""
+
+    bits: int
+
+    def check(self, value: object, info: core_schema.ValidationInfo) -> int:
+        if isinstance(value, int) and value > SAFE_INTEGER and (info.mode == "json" or is_from_request()):
+            raise ValueError(ROUNDED)
+        return validate(value, self.bits)
+
+    def __get_pydantic_core_schema__(self, _source: object, _handler: object) -> core_schema.CoreSchema:
+        if sqlmodel := sys.modules.get("sqlmodel.main"):
+            widen_columns(sqlmodel)
+        return core_schema.with_info_plain_validator_function(self.check)
+
+
+def has_bits(*annotations: object) -> bool:
+    return any(isinstance(it, Bits) or has_bits(*get_args(it)) for it in annotations)
+
+
+@cache
+def widen_columns(sqlmodel: Any) -> None:
+    """SQLModel gives 32 bits to each `int`, and has no hook for the column of a type."""
+    from sqlalchemy import BigInteger, Integer
+
+    usual = sqlmodel.get_sqlalchemy_type
+
+    def column_type(field: Any) -> Any:
+        found = usual(field)
+        is_cut = found is Integer and has_bits(field.annotation, *field.metadata)
+        # SQLite's INTEGER has 64 bits, and only it can count by itself.
+        return BigInteger().with_variant(Integer(), "sqlite") if is_cut else found
+
+    sqlmodel.get_sqlalchemy_type = column_type
+
+
+AS_TEXT = PlainSerializer(str, return_type=str, when_used="json")
+SCHEMA = WithJsonSchema({"type": "string", "pattern": DECIMAL})
+
+Id64 = Annotated[int, Bits(63), AS_TEXT, SCHEMA]
+"""An int in Python and a string in JSON, because JavaScript rounds numbers above 2^53. It fits a bigint."""
+
+UnsignedId64 = Annotated[int, Bits(64), AS_TEXT, SCHEMA]
+"""The same for a layout that uses all 64 bits."""

@@ -86,8 +86,9 @@ pub(crate) fn hosts(address: &Address) -> Result<Vec<super::Host<Postgres>>, Fau
     let (login, rest) = rest.split_at(rest.rfind('@').map_or(0, |at| at + 1));
     let (hosts, database) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
     let named = super::authority::named(address);
-    let authority = named.clone().or_else(|| std::env::var("PGSSLROOTCERT").ok());
-    let has_mode = address.option("sslmode").is_some() || std::env::var("PGSSLMODE").is_ok();
+    let authority = named.clone().or_else(|| address.environment.text("PGSSLROOTCERT"));
+    let has_mode =
+        address.option("sslmode").is_some() || address.environment.text("PGSSLMODE").is_some();
     let trusts_system = authority.as_deref() == Some("system") && (named.is_some() || !has_mode);
     // libpq ignores the variable's file if it is missing, unless the mode verifies.
     let has_file = named.is_some() || authority.iter().any(|it| std::path::Path::new(it).exists());
@@ -96,10 +97,11 @@ pub(crate) fn hosts(address: &Address) -> Result<Vec<super::Host<Postgres>>, Fau
         false => query.into(),
     };
     let options = |host: &str| {
+        let defaults = defaults(address, login, host, database);
         // With `?host=/folder` there is no host, but a URL with a login needs one.
         let host = if host.is_empty() && !login.is_empty() { "localhost" } else { host };
         let mut options: PgConnectOptions =
-            format!("{scheme}://{login}{host}{database}?{query}").parse()?;
+            format!("{scheme}://{login}{host}{database}?{defaults}{query}").parse()?;
         if trusts_system && !matches!(options.get_ssl_mode(), PgSslMode::VerifyFull) {
             return Err("sslrootcert=system needs sslmode=verify-full".into());
         }
@@ -118,4 +120,27 @@ pub(crate) fn hosts(address: &Address) -> Result<Vec<super::Host<Postgres>>, Fau
         Ok(super::direct::<Postgres>(options))
     };
     hosts.split(',').map(options).collect()
+}
+
+/// sqlx reads libpq's variables from the process. This returns options for those that only the
+/// address's environment has, unless a part of the address says otherwise.
+fn defaults(address: &Address, login: &str, host: &str, database: &str) -> String {
+    let has_port = host.rsplit(']').next().is_some_and(|end| end.contains(':'));
+    let all = [
+        ("PGUSER", "user", !login.is_empty()),
+        ("PGPASSWORD", "password", login.contains(':')),
+        ("PGHOST", "host", !host.is_empty()),
+        ("PGPORT", "port", has_port),
+        ("PGDATABASE", "dbname", database.len() > 1),
+        ("PGOPTIONS", "options", false),
+        ("PGSSLMODE", "sslmode", false),
+        ("PGSSLCERT", "sslcert", false),
+        ("PGSSLKEY", "sslkey", false),
+    ];
+    let option = |(variable, option, is_given): (&str, &str, bool)| {
+        let value = address.environment.text(variable).filter(|_| !is_given)?;
+        let encoded: String = value.bytes().map(|byte| format!("%{byte:02x}")).collect();
+        (std::env::var(variable) != Ok(value)).then(|| format!("{option}={encoded}&"))
+    };
+    all.into_iter().filter_map(option).collect()
 }

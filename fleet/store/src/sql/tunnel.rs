@@ -38,7 +38,7 @@ pub(super) fn host(
     let own = |name: &str| {
         let option =
             address.option(&format!("ssl{name}")).or(address.option(&format!("ssl-{name}")));
-        option.or_else(|| std::env::var(format!("PGSSL{}", name.to_uppercase())).ok())
+        option.or_else(|| address.environment.text(&format!("PGSSL{}", name.to_uppercase())))
     };
     // sqlx would take `system` for the name of a file.
     let options = options.ssl_root_cert_from_pem(Vec::new());

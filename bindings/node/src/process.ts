@@ -1,0 +1,43 @@
+// What belongs to the whole process.
+
+import { checkIdsOptions, Ids, type IdsOptions } from "./ids.js";
+import { native } from "./native.js";
+
+const handles = new Map<string, Promise<Ids<string | bigint>>>();
+
+/**
+ * The process's handle for this scheme and these options, which the first call opens. Reloaded
+ * modules, test files and worker threads all get the same node id. Closing it closes it for all.
+ */
+export function shared(
+  scheme: string,
+  options?: IdsOptions & { bigint?: false },
+): Promise<Ids<string>>;
+export function shared(
+  scheme: string,
+  options: IdsOptions & { bigint: true },
+): Promise<Ids<bigint>>;
+export function shared(scheme: string, options?: IdsOptions): Promise<Ids<string | bigint>>;
+export async function shared(
+  scheme: string,
+  options: IdsOptions = {},
+): Promise<Ids<string | bigint>> {
+  const isBigint = checkIdsOptions(options);
+  const { IDGEN_STORE, IDGEN_STATE, IDGEN_NODE } = process.env;
+  const { store = IDGEN_STORE ?? IDGEN_STATE, node = IDGEN_NODE, maxWait, spread } = options;
+  const lease = JSON.stringify([scheme, store, String(node), maxWait, Boolean(spread)]);
+  const key = `${isBigint} ${lease}`;
+  const known = handles.has(key) && (await handles.get(key));
+  if (known && !known.closed) {
+    return known;
+  }
+  const opening = Ids.openWithKey(scheme, options, lease);
+  handles.set(key, opening);
+  opening.catch(() => handles.delete(key));
+  return opening;
+}
+
+/** Tells idgen that the process was restored from a snapshot. Call it from the platform's hook. */
+export function afterRestore(): void {
+  native().afterRestore();
+}

@@ -1,0 +1,50 @@
+// The calls that users of the packages uuid and ulid know.
+
+import assert from "node:assert/strict";
+import test from "node:test";
+import idgen from "idgen";
+import { code, newFolder } from "./support.js";
+
+const { fromBytes, isValid, parseTypeid, timeOf, toBytes, typeid, ulid, uuid7 } = idgen;
+// RFC 9562, appendix A.
+const time = new Date("2022-02-22T19:22:22Z");
+const v1 = "c232ab00-9414-11ec-b3c8-9f6bdeced846";
+
+test("an id gets the time that is given", () => {
+  assert.match(uuid7({ msecs: time.getTime() }), /^017f22e2-79b0-7/);
+  assert.deepEqual([timeOf(ulid(time.getTime())), timeOf(uuid7(time))], [time, time]);
+  assert.equal(new Set(Array.from({ length: 1000 }, () => ulid(time))).size, 1000);
+  for (const wrong of [-1, Number.NaN, 2 ** 48, { msecs: "now" }, { random: new Uint8Array(16) }]) {
+    assert.throws(() => uuid7(wrong), code("INVALID"));
+  }
+});
+
+test("the arguments of a callback are no time", () => {
+  const made = [ulid(), ...[5, 4].map(ulid), ...Array.from({ length: 2 }, ulid), ulid({ seq: 1 })];
+  assert.deepEqual([...made].sort(), made);
+});
+
+test("times, versions, validity and bytes", () => {
+  assert.deepEqual([timeOf(v1), idgen.uuidVersion(v1)], [time, 1]);
+  assert.deepEqual([v1, `${v1}0`, null, ulid()].filter(isValid), [v1]);
+  assert.deepEqual([isValid(v1, "uuid-v7"), isValid(ulid(), "ulid")], [false, true]);
+  assert.equal(Buffer.from(toBytes(v1)).toString("hex"), v1.replaceAll("-", ""));
+  assert.equal(fromBytes(toBytes(v1)), v1);
+  assert.equal(fromBytes(toBytes(42n, "snowflake"), "snowflake"), "42");
+});
+
+test("the TypeID of the specification", () => {
+  const [text, uuid] = [
+    "prefix_01h455vb4pex5vsknk084sn02q",
+    "01890a5d-ac96-774b-bcce-b302099a8057",
+  ];
+  assert.deepEqual([typeid("prefix", uuid), parseTypeid(text)], [text, { prefix: "prefix", uuid }]);
+  assert.throws(() => parseTypeid(text, "order"), code("INVALID"));
+});
+
+test("a restore drops buffered numbers", async () => {
+  const numbers = await idgen.Sequence.open("n", { store: newFolder(), createAt: 1 });
+  await numbers.next();
+  idgen.afterRestore();
+  assert.ok(Number(await numbers.next()) > 2);
+});

@@ -1,0 +1,67 @@
+"""Calls on single ids that need no handle."""
+
+import re
+from datetime import datetime
+from functools import cache
+from typing import Any
+from uuid import UUID
+
+from idgen._native import Scheme, read_typeid, uuid7, write_typeid
+from idgen._types import InvalidError
+
+# RFC 9562: the versions 1 to 8, and the least and the greatest UUID.
+ANY_UUID = re.compile(
+    r"[\da-f]{8}-[\da-f]{4}-[1-8][\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}|0{8}(-0{4}){4}0{8}|f{8}(-f{4}){4}f{8}",
+    re.ASCII | re.IGNORECASE,
+)
+ULID_LENGTH = 26
+V7, ULID = Scheme("uuid-v7"), Scheme("ulid")
+
+
+@cache
+def named(scheme: str) -> Scheme[Any]:
+    return Scheme(scheme)
+
+
+def uuid7_at(time: datetime) -> UUID:
+    """Returns a UUID with this time and 74 random bits. Those of one millisecond have no order."""
+    return V7.at(time)
+
+
+def ulid_at(time: datetime) -> str:
+    """Returns a ULID with this time and 80 random bits. Those of one millisecond have no order."""
+    return ULID.at(time)
+
+
+def is_valid(id: object, scheme: str = "uuid") -> bool:
+    """Returns whether the value is an id of this scheme. "uuid" allows every version."""
+    if scheme == "uuid":
+        return isinstance(id, str | UUID) and bool(ANY_UUID.fullmatch(str(id)))
+    return named(scheme).is_valid(id)
+
+
+def time_of(id: int | str | UUID, scheme: str | None = None) -> datetime:
+    """Returns the time in an id, in UTC. UUIDs, ULIDs and TypeIDs need no scheme."""
+    if scheme is None:
+        if isinstance(id, str) and "_" in id:
+            _, id = parse_typeid(id)
+        if is_valid(id):
+            scheme = f"uuid-v{str(id)[14]}"
+        elif isinstance(id, str) and len(id) == ULID_LENGTH:
+            scheme = "ulid"
+        else:
+            raise InvalidError('the id is no UUID, ULID or TypeID; name its scheme, as in time_of(id, "snowflake")')
+    if (time := named(scheme).inspect(id).time) is None:
+        raise InvalidError(f"this id of {scheme} has no time")
+    return time
+
+
+def typeid(prefix: str, id: UUID | str | None = None) -> str:
+    """Returns the TypeID of this UUID, or of a new one: "order_01h455vb4pex5vsknk084sn02q"."""
+    return write_typeid(prefix, (uuid7() if id is None else UUID(str(id))).int)
+
+
+def parse_typeid(text: str, prefix: str | None = None) -> tuple[str, UUID]:
+    """Returns the prefix and the UUID. If `prefix` is given, any other one is an error."""
+    found, number = read_typeid(text, prefix)
+    return found, UUID(int=number)

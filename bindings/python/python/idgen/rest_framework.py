@@ -1,0 +1,62 @@
+"""Makes Django REST framework write 64-bit ids as strings. A model with an `IdField` imports this."""
+
+from typing import Any
+
+from django.conf import settings
+from django.core.exceptions import FieldDoesNotExist
+from rest_framework import serializers
+
+from idgen._types import ROUNDED, SAFE_INTEGER
+
+__all__ = ["IdField"]
+
+
+class IdField(serializers.CharField):
+    """An int in Python and a string in JSON."""
+
+    def __init__(self, **kwargs: Any) -> None:
+        super().__init__(**kwargs)
+        self.number = serializers.IntegerField(min_value=0, max_value=(1 << 63) - 1)
+
+    def to_internal_value(self, data: Any) -> Any:
+        # Without a request, a number comes from Python, and is exact.
+        if isinstance(data, int | float) and data > SAFE_INTEGER and "request" in self.context:
+            raise serializers.ValidationError(ROUNDED)
+        return self.number.run_validation(data)
+
+
+def holds_ids(model: Any, source: str) -> bool:
+    """Whether this path from a model leads to an `IdField`, also through foreign keys."""
+    for name in source.split("."):
+        if model is None:
+            return False
+        reverse = {relation.get_accessor_name(): relation for relation in model._meta.related_objects}
+        try:
+            field = model._meta.pk if name == "pk" else reverse.get(name) or model._meta.get_field(name)
+        except FieldDoesNotExist:
+            return False
+        model = field.related_model
+    return holds_ids(model, "pk") if model else getattr(field, "is_text_in_json", False)
+
+
+def get_fields(self: Any) -> Any:
+    fields = usual_fields(self)
+    if getattr(settings, "IDGEN_JSON_NUMBERS", False):
+        return fields
+    for name, field in fields.items():
+        if not holds_ids(self.Meta.model, field.source or name):
+            continue
+        single = getattr(field, "child_relation", field)
+        if isinstance(single, serializers.PrimaryKeyRelatedField) and single.pk_field is None:
+            single.pk_field = IdField()
+            single.pk_field.bind("", single)
+        elif isinstance(field, serializers.IntegerField | serializers.ReadOnlyField):
+            for_numbers = ("min_value", "max_value", "coerce_to_string")
+            options = {key: value for key, value in vars(field)["_kwargs"].items() if key not in for_numbers}
+            fields[name] = IdField(**{**options, "read_only": field.read_only})
+    return fields
+
+
+# The framework's table of field types would miss foreign keys, and names such as `pk` and `order_id`.
+usual_fields = serializers.ModelSerializer.get_fields
+serializers.ModelSerializer.get_fields = get_fields  # type: ignore[method-assign]

@@ -1,0 +1,58 @@
+"""The calls that users of uuid-utils and python-ulid know, and the source of settings."""
+
+import os
+from datetime import datetime, timezone
+from uuid import UUID
+
+import idgen
+import pytest
+
+# RFC 9562, appendix A.
+TIME = datetime(2022, 2, 22, 19, 22, 22, tzinfo=timezone.utc)
+V1, V7 = "C232AB00-9414-11EC-B3C8-9F6BDECED846", UUID("017F22E2-79B0-7CC3-98C4-DC0C0C07398F")
+
+
+@pytest.mark.parametrize("name", ["uuid7_at", "ulid_at"])
+def test_ids_for_a_time_have_it_and_differ(name):
+    made = {getattr(idgen, name)(TIME) for _ in range(1000)}
+    assert len(made) == 1000 and {idgen.time_of(id) for id in made} == {TIME}
+
+
+@pytest.mark.parametrize(("scheme", "year"), [("snowflake", 2022), ("uuid-v4", 2022), ("hlc", 2022), ("ulid", 1969)])
+def test_a_time_that_would_repeat_or_be_lost_is_refused(scheme, year):
+    with pytest.raises(idgen.InvalidError):
+        idgen.Scheme(scheme).at(TIME.replace(year=year))
+
+
+def test_reference_times_validity_and_bytes():
+    assert idgen.time_of(V1) == idgen.time_of(V7) == idgen.time_of(idgen.typeid("order", V7)) == TIME
+    assert idgen.is_valid(V1) and idgen.is_valid(UUID(int=0)) and idgen.is_valid(idgen.ulid(), "ulid")
+    assert not (idgen.is_valid(V1, "uuid-v7") or idgen.is_valid(None) or idgen.is_valid(1.5, "snowflake"))
+    assert idgen.Scheme("uuid-v7").to_bytes(V7) == V7.bytes
+    assert idgen.Scheme("snowflake").from_bytes(memoryview(bytes(7) + b"*")) == 42
+    with pytest.raises(idgen.InvalidError, match="16 bytes"):
+        idgen.Scheme("ulid").from_bytes(b"short")
+
+
+def test_reference_typeid():
+    text, uuid = "prefix_01h455vb4pex5vsknk084sn02q", UUID("01890a5d-ac96-774b-bcce-b302099a8057")
+    assert idgen.typeid("prefix", uuid) == text and idgen.parse_typeid(text) == ("prefix", uuid)
+    with pytest.raises(idgen.InvalidError):
+        idgen.parse_typeid(text, "order")
+
+
+def test_a_restore_drops_buffered_numbers(python, tmp_path):
+    program = """
+        import idgen, sys
+        numbers = idgen.Sequence("n", sys.argv[1], create_at=1)
+        numbers.next(), idgen.after_restore()
+        assert numbers.next() > 2
+    """
+    python(program, tmp_path / "store")
+
+
+@pytest.mark.parametrize("open", [lambda: idgen.Ids("snowflake"), lambda: idgen.Sequence("n", create_at=1)])
+def test_a_replaced_environ_counts_and_an_unusable_folder_has_a_remedy(open, monkeypatch):
+    monkeypatch.setattr(os, "environ", {"IDGEN_STATE": "/sys/idgen"})
+    with pytest.raises(idgen.Error, match=r"/sys/idgen.*set IDGEN_STATE"):
+        open()

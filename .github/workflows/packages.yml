@@ -27,7 +27,7 @@ jobs:
           rustup target add {x86_64,aarch64}-{unknown-linux-{gnu,musl},apple-darwin} x86_64-pc-windows-gnu
           scripts/package --all
       - uses: actions/upload-artifact@v4
-        with: { name: dist, path: target/dist }
+        with: { name: dist, path: target/package/all }
 
   try:
     needs: build

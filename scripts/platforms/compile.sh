@@ -34,10 +34,14 @@ compile() (
     case $platform in
         *-musl) rust_flags+=' -Ctarget-feature=-crt-static' ;;
         linux-*) flags=(--target "$triple.2.17") ;;
-        win32-*) without_libnode ;;
+        win32-*)
+            without_libnode
+            export CARGO_TARGET_X86_64_PC_WINDOWS_GNU_LINKER=$PWD/scripts/platforms/link-windows
+            ;;
         darwin-*)
-            framework CoreFoundation core-foundation-sys
-            framework Security security-framework-sys
+            framework CoreFoundation "$(names_in core-foundation-sys)"
+            framework Security "$(names_in security-framework-sys)"
+            framework SystemConfiguration _SCDynamicStoreCopyComputerName
             rust_flags+=" -Lframework=$cross/frameworks"
             ;;
     esac
@@ -58,14 +62,19 @@ without_libnode() {
     echo '!<arch>' | tee "$LIBNODE_PATH"/libnode.{a,dll} >/dev/null
 }
 
-# framework NAME CRATE: tells the linker which functions one of Apple's frameworks has. TLS needs them
-# for the system's certificates. The names come from Rust's bindings, so Apple's SDK is not needed.
-framework() {
-    local version names folder=$cross/frameworks/$1.framework
+# names_in CRATE: prints the symbols that Rust's bindings of a framework declare.
+names_in() {
+    local version
     cargo fetch --quiet --locked --target "$triple"
-    version=$(cargo pkgid --locked "$2")
-    names=$(grep -rhoP '^ +pub (fn|static( mut)?) \K\w+' \
-        "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/"$2-${version##*@}"/src | sort -u | sed 's/^/_/' | paste -sd ,)
+    version=$(cargo pkgid --locked "$1")
+    grep -rhoP '^ +pub (fn|static( mut)?) \K\w+' "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/"$1-${version##*@}"/src |
+        sort -u | sed 's/^/_/' | paste -sd ,
+}
+
+# framework NAME SYMBOLS: describes one of Apple's frameworks to the linker, in place of Apple's SDK.
+# TLS needs them for the system's certificates.
+framework() {
+    local names=$2 folder=$cross/frameworks/$1.framework
     mkdir -p "$folder"
     cat >"$folder/$1.tbd" <<YAML
 --- !tapi-tbd

@@ -74,7 +74,7 @@ step_docs() {
     lint_python scripts/steps/structure.py scripts/monitor/panels.py scripts/clients/django_cache.py \
         scripts/fixtures/surface.py scripts/platforms/trial.py
     need_debian shellcheck shellcheck
-    run shellcheck -x scripts/{package,release,licences} scripts/platforms/*.sh bindings/*/package \
+    run shellcheck -x scripts/{package,release,licences} scripts/platforms/{*.sh,link-windows} bindings/*/package \
         bindings/java/add-libraries
     # Leave out the command's binary, because it is also called `idgen` and its pages would
     # overwrite the library's. Include the examples, so that dependencies get the same features as

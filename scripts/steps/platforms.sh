@@ -2,7 +2,8 @@
 # machine can. Sourced by scripts/test.
 
 step_platforms() {
-    local name dist=$target_dir/dist platform triple in_jar wheel_tag programs
+    local name dist=$target_dir/package/all platform triple in_jar wheel_tag programs
+    IDGEN_PROFILE=$(form dev dist)
     source scripts/platforms/table.sh
     need_debian python3-venv '/usr/lib/python3.*/ensurepip/__init__.py'
     need_debian npm npm
@@ -42,7 +43,7 @@ check_binaries() {
 check_imports() {
     local others
     need_debian llvm llvm-nm
-    others=$(llvm-nm -mu "$1" | grep -vE 'from (libSystem|libiconv|CoreFoundation|Security)|external _+Py') || true
+    others=$(llvm-nm -mu "$1" | grep -vE 'from (libSystem|libiconv|CoreFoundation|Security|SystemConfiguration)|external _+Py') || true
     [[ -z $others ]] || fail "$1 imports:" "$others"
     llvm-objdump --macho --private-headers "$1" | grep -E 'minos 1[0-3]\.0' || fail "$1 needs a newer macOS"
 }

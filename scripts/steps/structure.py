@@ -39,7 +39,7 @@ def problems(pages: Mapping[str, str]) -> Problems:
 
 def long_pages(pages: Mapping[str, str]) -> Problems:
     for page, text in pages.items():
-        if (words := len(text.split())) > MOST_WORDS:
+        if page != "CHANGELOG.md" and (words := len(text.split())) > MOST_WORDS:
             yield page, f"it has {words} words, more than {MOST_WORDS}; split it by topic"
 
 

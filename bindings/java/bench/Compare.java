@@ -1,147 +1,127 @@
+package bench;
+
 import com.fasterxml.uuid.Generators;
-import com.fasterxml.uuid.Logger;
 import com.fasterxml.uuid.NoArgGenerator;
+import com.github.f4b6a3.ulid.UlidCreator;
+import com.github.f4b6a3.uuid.UuidCreator;
 import idgen.Ids;
+import idgen.Sequence;
 import idgen.Uuids;
-import java.util.Arrays;
-import java.util.List;
-import java.util.Locale;
+import io.hypersistence.tsid.TSID;
 import java.util.UUID;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.IntConsumer;
-import java.util.function.Supplier;
-import java.util.stream.IntStream;
-import java.util.stream.Stream;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.LongStream;
+import me.ahoo.cosid.CosId;
+import me.ahoo.cosid.IdGenerator;
+import me.ahoo.cosid.segment.IdSegmentDistributor;
+import me.ahoo.cosid.segment.SegmentChainId;
+import me.ahoo.cosid.snowflake.MillisecondSnowflakeId;
+import org.openjdk.jmh.annotations.Benchmark;
+import org.openjdk.jmh.annotations.BenchmarkMode;
+import org.openjdk.jmh.annotations.Fork;
+import org.openjdk.jmh.annotations.Measurement;
+import org.openjdk.jmh.annotations.Mode;
+import org.openjdk.jmh.annotations.OperationsPerInvocation;
+import org.openjdk.jmh.annotations.OutputTimeUnit;
+import org.openjdk.jmh.annotations.Scope;
+import org.openjdk.jmh.annotations.State;
+import org.openjdk.jmh.annotations.TearDown;
+import org.openjdk.jmh.annotations.Threads;
+import org.openjdk.jmh.annotations.Warmup;
 
-/**
- * Measures idgen beside other generators, in turns, and prints a table of medians. The arguments are a
- * configuration file, and a folder for the lease.
- */
-final class Compare {
-    private static final int ROUNDS = 21;
-    /** A turn counts with the median of its bursts, so a burst that the system interrupts does no harm. */
-    private static final int BURSTS = 51;
-    private static final int BURST_CALLS = 2_000;
-    private static final int PACED_CALLS = 15;
-    private static final int KEPT = 1023;
-    private static final long[] LONGS = new long[KEPT + 1];
-    private static final Object[] OBJECTS = new Object[KEPT + 1];
+/** idgen beside its peers. Both snowflakes have 18 sequence bits, so neither waits for the clock. */
+@State(Scope.Benchmark)
+@BenchmarkMode(Mode.AverageTime)
+@OutputTimeUnit(TimeUnit.NANOSECONDS)
+@Warmup(iterations = 2, time = 1)
+@Measurement(iterations = 7, time = 300, timeUnit = TimeUnit.MILLISECONDS)
+@Fork(1)
+public class Compare {
+    private static final int BATCH = 64;
 
-    /** Each case has a loop of its own, so that the compiler sees one call target, as in a program. */
-    private record Case(String name, Supplier<?> next, IntConsumer loop) {
+    private final Ids snowflakes = Ids.open("bindings/roomy.toml");
+    private final Ids ulids = Ids.open("ulid");
+    private final Sequence numbers = Sequence.builder("bench").createAt(1).open();
+    private final long[] batch = new long[BATCH];
+    private final IdGenerator cosId = new MillisecondSnowflakeId(CosId.COSID_EPOCH, 41, 4, 18, 1);
+    /** Its segments come from memory, and ours from a folder. */
+    private final IdGenerator chain = new SegmentChainId(new IdSegmentDistributor.Atomic(100_000));
+    private final TSID.Factory tsids = TSID.Factory.builder().withNodeBits(4).withNode(1).build();
+    private final NoArgGenerator generator = Generators.timeBasedEpochGenerator();
+
+    @Benchmark
+    public long snowflakeIdgen() {
+        return snowflakes.nextLong();
     }
 
-    /** The usual snowflake of Java programs, with 18 bits of sequence. */
-    private static final class Baseline {
-        private long last;
-        private long sequence;
+    @Benchmark
+    public long snowflakeCosId() {
+        return cosId.generate();
+    }
 
-        synchronized long next() {
-            long now = Math.max(System.currentTimeMillis(), last);
-            sequence = now == last ? sequence + 1 : 0;
-            last = now;
-            return (now - 1_704_067_200_000L) << 22 | 1 << 18 | sequence;
+    @Benchmark
+    public long snowflakeTsid() {
+        return tsids.generate().toLong();
+    }
+
+    @Benchmark
+    public UUID uuid7Idgen() {
+        return Uuids.v7();
+    }
+
+    @Benchmark
+    public UUID uuid7JavaUuidGenerator() {
+        return generator.generate();
+    }
+
+    @Benchmark
+    public UUID uuid7UuidCreator() {
+        return UuidCreator.getTimeOrderedEpochFast();
+    }
+
+    @Benchmark
+    public String ulidIdgen() {
+        return ulids.nextString();
+    }
+
+    @Benchmark
+    public String ulidUlidCreator() {
+        return UlidCreator.getMonotonicUlid().toString();
+    }
+
+    @Benchmark
+    @Threads(2)
+    public String ulidTwoThreadsIdgen() {
+        return ulidIdgen();
+    }
+
+    @Benchmark
+    @Threads(2)
+    public String ulidTwoThreadsUlidCreator() {
+        return ulidUlidCreator();
+    }
+
+    @Benchmark
+    public long sequenceIdgen() {
+        return numbers.nextLong();
+    }
+
+    @Benchmark
+    public long sequenceCosId() {
+        return chain.generate();
+    }
+
+    @Benchmark
+    @OperationsPerInvocation(BATCH)
+    public long[] fillIdgen() {
+        snowflakes.fill(batch);
+        return batch;
+    }
+
+    @TearDown
+    public void check() {
+        if (LongStream.of(fillIdgen()).distinct().count() != BATCH || batch[BATCH - 1] >= snowflakeIdgen()) {
+            throw new AssertionError("the ids repeat, or are out of order");
         }
-    }
-
-    private Compare() {
-    }
-
-    public static void main(String[] arguments) {
-        System.out.println("| id | generator | ns, tight loop | ratio | ns, 1,000 a second | ratio |");
-        try (Ids ids = Ids.builder(arguments[0]).store(arguments[1]).open()) {
-            compareLongs(ids, new Baseline());
-        }
-        // java-uuid-generator prints a warning for each tick that it uses up.
-        Logger.setLogLevel(Logger.LOG_NOTHING);
-        compareUuids(Generators.timeBasedGenerator());
-    }
-
-    private static void compareLongs(Ids ids, Baseline baseline) {
-        compare("long", List.of(
-            new Case("idgen", ids::nextLong, calls -> {
-                for (int call = 0; call < calls; call++) {
-                    LONGS[call & KEPT] = ids.nextLong();
-                }
-            }),
-            new Case("a lock and a clock", baseline::next, calls -> {
-                for (int call = 0; call < calls; call++) {
-                    LONGS[call & KEPT] = baseline.next();
-                }
-            })));
-    }
-
-    private static void compareUuids(NoArgGenerator timeBased) {
-        compare("UUID", List.of(
-            new Case("idgen", Uuids::v7, calls -> {
-                for (int call = 0; call < calls; call++) {
-                    OBJECTS[call & KEPT] = Uuids.v7();
-                }
-            }),
-            new Case("UUID.randomUUID", UUID::randomUUID, calls -> {
-                for (int call = 0; call < calls; call++) {
-                    OBJECTS[call & KEPT] = UUID.randomUUID();
-                }
-            }),
-            new Case("java-uuid-generator, version 1", timeBased::generate, calls -> {
-                for (int call = 0; call < calls; call++) {
-                    OBJECTS[call & KEPT] = timeBased.generate();
-                }
-            })));
-    }
-
-    private static void compare(String task, List<Case> cases) {
-        for (Case each : cases) {
-            if (Stream.generate(each.next()).limit(200_000).distinct().count() != 200_000) {
-                throw new AssertionError(each.name() + " has repeated an id");
-            }
-            IntStream.range(0, 50_000).forEach(warmUp -> time(each.loop(), 20));
-        }
-        double[][] tight = new double[cases.size()][ROUNDS];
-        double[][] paced = new double[cases.size()][ROUNDS];
-        for (int round = 0; round < ROUNDS; round++) {
-            for (int at = 0; at < cases.size(); at++) {
-                tight[at][round] = tight(cases.get(at).loop());
-            }
-        }
-        // The thread that caches the time for a tight loop ends.
-        LockSupport.parkNanos(2_000_000_000);
-        for (int round = 0; round < ROUNDS; round++) {
-            for (int at = 0; at < cases.size(); at++) {
-                IntConsumer loop = cases.get(at).loop();
-                paced[at][round] = paced(loop, 1) - paced(loop, 0);
-            }
-        }
-        for (int at = 0; at < cases.size(); at++) {
-            System.out.printf(Locale.ROOT, "| %s | %s | %.1f | %.1f | %.0f | %.1f |%n", task, cases.get(at).name(),
-                median(tight[at]), ratio(tight[at], tight[0]), median(paced[at]), ratio(paced[at], paced[0]));
-        }
-    }
-
-    private static double time(IntConsumer loop, int calls) {
-        long begun = System.nanoTime();
-        loop.accept(calls);
-        return System.nanoTime() - begun;
-    }
-
-    private static double tight(IntConsumer loop) {
-        return median(IntStream.range(0, BURSTS).mapToDouble(burst -> time(loop, BURST_CALLS)).toArray()) / BURST_CALLS;
-    }
-
-    private static double paced(IntConsumer loop, int calls) {
-        double[] times = new double[PACED_CALLS];
-        for (int at = 0; at < times.length; at++) {
-            LockSupport.parkNanos(1_000_000);
-            times[at] = time(loop, calls);
-        }
-        return median(times);
-    }
-
-    private static double ratio(double[] times, double[] ours) {
-        return median(IntStream.range(0, ROUNDS).mapToDouble(round -> times[round] / ours[round]).toArray());
-    }
-
-    private static double median(double[] values) {
-        return Arrays.stream(values).sorted().toArray()[values.length / 2];
     }
 }

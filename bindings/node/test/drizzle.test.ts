@@ -6,9 +6,9 @@ import { PGlite } from "@electric-sql/pglite";
 import { between } from "drizzle-orm";
 import { bigint, pgTable, text, uuid } from "drizzle-orm/pg-core";
 import { drizzle } from "drizzle-orm/pglite";
-import { Ids, uuid7 } from "idgen";
+import { shared, uuid7 } from "idgen";
 
-const ids = await Ids.open("snowflake", { bigint: true });
+const ids = await shared("snowflake", { bigint: true });
 
 const orders = pgTable("orders", {
   id: bigint({ mode: "bigint" }).primaryKey().$defaultFn(ids.generate),

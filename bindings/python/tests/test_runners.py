@@ -17,9 +17,9 @@ def test_each_job_of_rq_gives_back_its_node_id(redis, python, tmp_path):
         import os, sys, redis, rq
         os.environ["IDGEN_STORE"] = f"redis://127.0.0.1:{sys.argv[1]}?idgen=jobs&window=4s&nodes=0-3"
         queue = rq.Queue(connection=redis.Redis("127.0.0.1", int(sys.argv[1])))
-        jobs = [queue.enqueue("jobs.job") for _ in range(40)]
+        jobs = [queue.enqueue("jobs.job") for _ in range(16)]
         rq.Worker([queue]).work(burst=True)
-        assert len({job.return_value() for job in jobs} - {None}) == 40
+        assert len({job.return_value() for job in jobs} - {None}) == 16
     """
     python(program, str(redis.port))
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use idgen::clock::{Clock as _, SystemClock};
 use idgen::generator::ErasedGenerator;
+use idgen::metrics::{Meter, Metered, Metrics};
 use idgen::succession::Succession;
 use idgen::{AnyIds, GenerateError, Place, Recipe, lease};
 
@@ -54,12 +55,23 @@ struct Shared {
     bits: u8,
     /// The predecessor in the configuration file.
     succession: Option<Succession>,
+    measured: Option<(Metrics, Metered<AnyIds>)>,
 }
 
 impl Ids {
     /// Opens a handle. If the scheme needs a node id, the call waits for the store: 2 s in a new
     /// folder, and 12 s on a server that has no records. Otherwise it is ready at once.
     pub fn open(options: Options) -> Pending<Self> {
+        Self::opening(options, None)
+    }
+
+    /// Opens a handle that has [`metrics`](Self::metrics). They count the ids of every call but
+    /// [`try_generate`](Self::try_generate), so use [`try_fill`](Self::try_fill) instead.
+    pub fn open_measured(options: Options) -> Pending<Self> {
+        Self::opening(options, Some(Metrics::new()))
+    }
+
+    fn opening(options: Options, metrics: Option<Metrics>) -> Pending<Self> {
         Pending::new(async move {
             log::subscribe();
             let mut recipe = Recipe::load(&options.scheme)?;
@@ -72,7 +84,11 @@ impl Ids {
                 (None, Some(_)) => Some(Place::from_env()?),
                 (None, None) => None,
             };
-            Ok(Self::new(AnyIds::open_recipe(recipe, place).await?, recipe.succession))
+            let scheme = &recipe.scheme;
+            let meter = metrics.as_ref().map(|all| all.meter(scheme.name.as_str(), scheme));
+            let watched = |lease| meter.clone().into_iter().fold(lease, lease::Lease::watch);
+            let ids = AnyIds::open_adjusted(recipe, place, watched).await?;
+            Ok(Self::new(ids, recipe.succession, metrics.zip(meter)))
         })
     }
 
@@ -81,12 +97,14 @@ impl Ids {
     /// # Errors
     /// If the scheme is unknown.
     pub fn for_test(scheme: &str, seed: u64) -> Result<Self, Error> {
-        Ok(Self::new(AnyIds::for_test(scheme, seed)?, None))
+        Ok(Self::new(AnyIds::for_test(scheme, seed)?, None, None))
     }
 
-    fn new(ids: AnyIds, succession: Option<Succession>) -> Self {
+    fn new(ids: AnyIds, succession: Option<Succession>, meter: Option<(Metrics, Meter)>) -> Self {
+        let measured = meter.map(|(all, meter)| (all, Metered::new(ids.clone(), meter)));
         let (bits, listed) = (ids.scheme().layout.width(), Listed::default());
-        let shared = Arc::new(Shared { ids, is_closed: false.into(), listed, bits, succession });
+        let shared =
+            Arc::new(Shared { ids, is_closed: false.into(), listed, bits, succession, measured });
         shared.listed.ensure(&shared);
         Self(shared)
     }
@@ -135,7 +153,11 @@ impl Ids {
         if self.is_closed() || out.is_empty() {
             return 0;
         }
-        self.0.ids.try_fill_words(out).inspect_err(|_| self.stalled()).unwrap_or(0)
+        let filled = match &self.0.measured {
+            Some((_, ids)) => ids.try_fill_words(out),
+            None => self.0.ids.try_fill_words(out),
+        };
+        filled.inspect_err(|_| self.stalled()).unwrap_or(0)
     }
 
     /// Makes `count` ids, and passes them to `write` in order, up to 1,024 at a time. If there is no
@@ -220,6 +242,12 @@ impl Ids {
         Ok(Health { state, message, node: self.0.ids.node(), reserve: reserve.map(|it| it.left) })
     }
 
+    /// The metrics in the OpenMetrics text format. Empty unless the handle is measured.
+    #[must_use]
+    pub fn metrics(&self) -> String {
+        self.0.measured.as_ref().map(|(all, _)| all.encode()).unwrap_or_default()
+    }
+
     /// Whether a call would get an id now.
     #[must_use]
     pub fn can_generate(&self) -> bool {
@@ -263,7 +291,14 @@ impl Ids {
     async fn fill_async(&self, out: &mut [u128]) -> Result<(), Error> {
         self.check_open()?;
         self.stalled();
+        let meter = self.0.measured.as_ref().map(|(_, ids)| (ids.meter(), SystemClock.monotonic()));
         let filled = self.0.ids.fill_words_async(out).await;
+        if let Some((meter, begun)) = meter {
+            match filled {
+                Ok(()) => meter.issued(out, SystemClock.monotonic().saturating_sub(begun)),
+                Err(_) => meter.failed(),
+            }
+        }
         self.check_open()?;
         filled.map_err(|failed| failed.error.into())
     }

@@ -27,6 +27,7 @@ pub struct Sequence(Arc<Shared>);
 
 struct Shared {
     sequence: sequence::Sequence,
+    all: Sequences,
     place: String,
     /// It guards no other memory: a number that is taken during `close` is still unique.
     is_closed: AtomicBool,
@@ -59,7 +60,7 @@ impl Sequence {
                 Error::from(error).of_folder(is_disk.then_some("make it writable"))
             })?;
             let (listed, place) = (Listed::default(), place.to_string());
-            let shared = Arc::new(Shared { sequence, place, is_closed: false.into(), listed });
+            let shared = Arc::new(Shared { sequence, all, place, is_closed: false.into(), listed });
             shared.listed.ensure(&shared);
             Ok(Self(shared))
         })
@@ -82,6 +83,21 @@ impl Sequence {
         // In a forked child, this call can reserve numbers in the background.
         self.0.listed.ensure(&self.0);
         self.0.sequence.try_take(count)
+    }
+
+    /// Returns the last `unused` numbers of this method's previous result, and takes up to `count`
+    /// from memory. A restored snapshot repeats those, so return them within a millisecond.
+    #[must_use]
+    pub fn exchange(&self, unused: u64, count: u64) -> Option<Run> {
+        if self.is_closed() { None } else { self.0.sequence.exchange(unused, count) }
+    }
+
+    /// The metrics in the OpenMetrics text format.
+    #[must_use]
+    pub fn metrics(&self) -> String {
+        let metrics = idgen::metrics::Metrics::new();
+        metrics.watch_sequences(&self.0.all);
+        metrics.encode()
     }
 
     /// `count` neighbouring numbers; at least 1.

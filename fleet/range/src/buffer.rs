@@ -29,6 +29,8 @@ pub struct Buffer {
     /// How many numbers all ranges contain in total.
     len: u64,
     last_taken: Option<u64>,
+    /// The result of `lend`, until anything else is taken or the buffer is cleared.
+    lent: Option<Run>,
 }
 
 impl Buffer {
@@ -65,8 +67,28 @@ impl Buffer {
             None => _ = self.ranges.pop_front(),
         }
         self.len -= count;
-        self.last_taken = Some(run.last());
+        (self.last_taken, self.lent) = (Some(run.last()), None);
         Some(run)
+    }
+
+    /// Takes up to `count` numbers from the first range.
+    pub(crate) fn lend(&mut self, count: u64) -> Option<Run> {
+        self.lent = self.take(count.min(self.ranges.front()?.count));
+        self.lent
+    }
+
+    /// Takes back the last numbers of the lent run, but never its first. Returns them if it did.
+    pub(crate) fn take_back(&mut self, unused: u64) -> Option<Run> {
+        let lent = self.lent.take()?;
+        let rest = lent.skip(lent.count.saturating_sub(unused).max(1))?;
+        match self.ranges.front_mut() {
+            Some(next) if (next.first, next.step) == (rest.end(), rest.step) => {
+                *next = Run { count: rest.count + next.count, ..rest };
+            }
+            _ => self.ranges.push_front(rest),
+        }
+        (self.len, self.last_taken) = (self.len + rest.count, Some(rest.first - rest.step));
+        Some(rest)
     }
 
     /// How many numbers are left.
@@ -93,7 +115,7 @@ impl Buffer {
 
     pub(crate) fn clear(&mut self) {
         self.ranges.clear();
-        self.len = 0;
+        (self.len, self.lent) = (0, None);
     }
 }
 

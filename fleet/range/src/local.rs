@@ -70,10 +70,23 @@ impl Local {
     }
 
     pub(crate) fn take(&mut self, count: u64) -> Option<Run> {
+        self.issue(|buffer| buffer.take(count))
+    }
+
+    pub(crate) fn exchange(&mut self, unused: u64, count: u64) -> Option<Run> {
+        // After a restore, `issue` drops these numbers with all others.
+        if let Some(rest) = self.buffer.take_back(unused) {
+            self.pace.issued = self.pace.issued.saturating_sub(rest.count);
+            self.last = Some(rest.first - rest.step);
+        }
+        self.issue(|buffer| buffer.lend(count))
+    }
+
+    fn issue(&mut self, take: impl FnOnce(&mut Buffer) -> Option<Run>) -> Option<Run> {
         self.update_era();
         self.is_active = true;
-        let run = self.buffer.take(count)?;
-        self.pace.issued += count;
+        let run = take(&mut self.buffer)?;
+        self.pace.issued += run.count;
         self.last = Some(run.last());
         Some(run)
     }

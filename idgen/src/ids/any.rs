@@ -99,9 +99,19 @@ impl AnyIds {
     /// # Errors
     /// As for [`open`](Self::open).
     pub async fn open_recipe(recipe: Recipe, place: Option<Place>) -> Result<Self, OpenError> {
+        Self::open_adjusted(recipe, place, |lease| lease).await
+    }
+
+    /// [`open_recipe`](Self::open_recipe), with a change to the lease before it starts.
+    #[doc(hidden)]
+    pub async fn open_adjusted(
+        recipe: Recipe,
+        place: Option<Place>,
+        adjust: impl FnOnce(Lease) -> Lease,
+    ) -> Result<Self, OpenError> {
         let lease = |recipe| match place {
-            Some(place) => setup::lease(recipe, place),
-            None => setup::lease_from_env(recipe),
+            Some(place) => setup::lease(recipe, place).map(adjust),
+            None => setup::lease_from_env(recipe).map(adjust),
         };
         Self::opened_async(recipe, lease).await
     }

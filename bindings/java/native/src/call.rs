@@ -2,7 +2,7 @@
 
 use idgen_binding::{Error, Kind, Pending, SLICE, guard};
 use jni::errors::ThrowRuntimeExAndDefault;
-use jni::objects::{JLongArray, JObjectArray, JString};
+use jni::objects::{JClass, JLongArray, JObjectArray, JString};
 use jni::sys::jlong;
 use jni::{Env, EnvUnowned, jni_sig, jni_str};
 
@@ -37,8 +37,7 @@ pub(crate) fn run<'local, T: Default>(
         Err(Failure::Idgen(error)) => {
             let (kind, message) =
                 (env.new_string(error.kind.name())?, env.new_string(error.message)?);
-            let (class, arguments) =
-                (jni_str!("idgen/Native"), [(&kind).into(), (&message).into()]);
+            let (class, arguments) = (own_class(env)?, [(&kind).into(), (&message).into()]);
             let signature = jni_sig!((JString, JString) -> void);
             env.call_static_method(class, jni_str!("fail"), signature, &arguments)?;
             Ok(T::default())
@@ -57,12 +56,20 @@ pub(crate) fn wait<T: Send + 'static>(
         if let Some(result) = call.wait(SLICE) {
             return Ok(result?);
         }
-        let (class, name) = (jni_str!("idgen/Native"), jni_str!("isInterrupted"));
-        if env.call_static_method(class, name, jni_sig!(() -> bool), &[])?.z()? {
+        let (class, name) = (own_class(env)?, jni_str!("isInterrupted"));
+        let is_interrupted =
+            env.call_static_method(&class, name, jni_sig!(() -> bool), &[])?.z()?;
+        env.delete_local_ref(class);
+        if is_interrupted {
             let message = "the thread was interrupted while it waited";
             return Err(Error::new(Kind::Unavailable, message).into());
         }
     }
+}
+
+/// The class whose native method is running. The thread's context loader may have another, or none.
+fn own_class<'local>(env: &mut Env<'local>) -> jni::errors::Result<JClass<'local>> {
+    env.find_class(jni_str!("idgen/Native"))
 }
 
 pub(crate) fn text(env: &Env<'_>, text: &JString<'_>) -> Result<String, Failure> {

@@ -1,7 +1,7 @@
 //! What a Java object owns in native memory.
 
 use idgen_binding::{Error, Ids, Kind, Scheme, Sequence};
-use jni::objects::JClass;
+use jni::objects::{JClass, JString};
 use jni::sys::jlong;
 use jni::{EnvUnowned, jni_mangle};
 
@@ -16,7 +16,7 @@ pub(crate) enum Handle {
 
 /// The address of a [`Handle`], as Java passes it.
 ///
-/// The class `Handle` frees it only after it has become unreachable, and each caller keeps that
+/// It is freed only after its Java object has become unreachable, and each caller keeps that
 /// object reachable during the call. So closing never frees memory that another thread uses.
 #[derive(Clone, Copy, Default)]
 #[repr(transparent)]
@@ -25,6 +25,13 @@ pub(crate) struct Address(jlong);
 impl Address {
     pub(crate) fn of(handle: Handle) -> Self {
         Self(Box::into_raw(Box::new(handle)) as jlong)
+    }
+
+    /// # Safety
+    /// No other call may use the address, now or later.
+    pub(crate) unsafe fn free(self) {
+        // SAFETY: the address is from `of`.
+        drop(unsafe { Box::from_raw(self.0 as *mut Handle) });
     }
 
     #[inline(always)]
@@ -73,12 +80,11 @@ pub fn close(env: EnvUnowned<'_>, _: JClass<'_>, address: Address) {
 }
 
 #[jni_mangle("idgen.Native")]
-pub fn free(env: EnvUnowned<'_>, _: JClass<'_>, address: Address) {
-    run(env, |_| {
-        // SAFETY: the address is from `of`. The cleaner calls this once, after the last other call.
-        drop(unsafe { Box::from_raw(address.0 as *mut Handle) });
-        Ok(())
-    });
+pub fn metrics<'local>(env: EnvUnowned<'local>, _: JClass<'local>, of: Address) -> JString<'local> {
+    run(env, |env| match of.handle() {
+        Handle::Ids(ids) => Ok(env.new_string(ids.get()?.metrics())?),
+        _ => Ok(env.new_string(of.sequence()?.get()?.metrics())?),
+    })
 }
 
 #[cold]

@@ -9,11 +9,11 @@ use jni::objects::{JByteBuffer, JClass, JLongArray, JString};
 use jni::sys::{jboolean, jint, jlong};
 use jni::{EnvUnowned, jni_mangle};
 
-use crate::call::{Failure, Strings, halves, optional_text, run, strings, text, wait};
+use crate::call::{Failure, Strings, halves, longs, optional_text, run, strings, text, wait};
 use crate::handle::{Address, Handle};
 use crate::slot::Slot;
 
-/// The address of the calling thread's `Scratch`: [`Self::BYTES`] bytes that Java reads after the call.
+/// The address of a slot of the class `Scratch`: [`Self::BYTES`] bytes that Java reads after the call.
 /// Writing there is much faster than a call to the JVM.
 #[derive(Clone, Copy)]
 #[repr(transparent)]
@@ -25,8 +25,8 @@ impl Scratch {
     #[inline(always)]
     fn write(self, bytes: &[u8]) {
         let length = bytes.len().min(Self::BYTES);
-        // SAFETY: `scratch_address` has checked the size. Only this thread has the buffer, and it
-        // keeps the buffer reachable.
+        // SAFETY: `scratch_address` has checked the size. This thread has locked the slot, and the
+        // class keeps the buffer reachable.
         unsafe { (self.0 as *mut u8).copy_from_nonoverlapping(bytes.as_ptr(), length) };
     }
 }
@@ -50,6 +50,7 @@ pub fn open_ids(
     node: jlong,
     max_wait_nanos: jlong,
     spread: jboolean,
+    is_measured: jboolean,
 ) -> Address {
     run(env, |env| {
         let options = Options {
@@ -59,7 +60,10 @@ pub fn open_ids(
             spread,
             ..Options::of(text(env, &scheme)?)
         };
-        Ok(Address::of(Handle::Ids(Slot::new(wait(env, Ids::open(options))?))))
+        Ok(Address::of(Handle::Ids(match is_measured {
+            true => Slot::measured(wait(env, Ids::open_measured(options))?),
+            false => Slot::new(wait(env, Ids::open(options))?),
+        })))
     })
 }
 
@@ -91,6 +95,19 @@ pub fn next_wide(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, scratch: Scra
     })
 }
 
+/// Returns the halves, for a caller that has found no free slot of `Scratch`.
+#[jni_mangle("idgen.Native")]
+pub fn next_halves<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    ids: Address,
+) -> JLongArray<'local> {
+    run(env, |env| {
+        let id = wait(env, ids.ids()?.get()?.generate())?;
+        longs(env, &halves(id))
+    })
+}
+
 /// Writes the text to `scratch`, and returns its length.
 #[jni_mangle("idgen.Native")]
 pub fn next_text(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, scratch: Scratch) -> jint {
@@ -102,10 +119,14 @@ pub fn next_text(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, scratch: Scra
 }
 
 #[jni_mangle("idgen.Native")]
-pub fn fill(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, out: JLongArray<'_>) {
+pub fn fill(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, out: JLongArray<'_>, count: jint) {
+    let mut filled = fill_at_once(&env, ids, &out, count).unwrap_or(0);
+    if count > 0 && filled == count {
+        return;
+    }
     run(env, |env| {
-        let (count, env) = (out.len(env)?, RefCell::new(env));
-        let (mut filled, mut chunk) = (0, Vec::new());
+        let count = usize::try_from(count - filled).map_err(Error::invalid)?;
+        let (env, mut chunk) = (RefCell::new(env), Vec::new());
         let write = |words: &[u128]| -> Result<(), Failure> {
             chunk.clear();
             chunk.extend(words.iter().map(|&id| halves(id)[1]));
@@ -115,6 +136,22 @@ pub fn fill(env: EnvUnowned<'_>, _: JClass<'_>, ids: Address, out: JLongArray<'_
         };
         ids.ids()?.get()?.fill(count, write, |call| wait(&mut env.borrow_mut(), call))
     });
+}
+
+/// Fills the front of a short array without a lock or an allocation, and returns the number of ids.
+fn fill_at_once(
+    env: &EnvUnowned<'_>,
+    ids: Address,
+    out: &JLongArray<'_>,
+    count: jint,
+) -> Option<jint> {
+    let (ids, env, mut words) = (ids.pinned_ids()?, env.as_raw(), [0; 128]);
+    let wanted = words.get_mut(..usize::try_from(count).ok()?)?;
+    let made = catch_unwind(AssertUnwindSafe(|| ids.try_fill(wanted))).ok()?.try_into().ok()?;
+    let longs = words.map(|id| halves(id)[1]);
+    // SAFETY: the JVM has passed `env` and `out`, and checks the array's bounds. `longs` has `made` ids.
+    unsafe { ((**env).v1_1.SetLongArrayRegion)(env, out.as_raw(), 0, made, longs.as_ptr()) };
+    Some(made)
 }
 
 #[jni_mangle("idgen.Native")]
@@ -167,8 +204,8 @@ fn next_with_lock<T: Default>(
     convert: impl Fn(&Ids, u128) -> T,
 ) -> T {
     let at_once = guard(|| {
-        let ids = ids.ids()?.get()?;
-        Ok::<_, Error>(ids.try_generate().map(|id| convert(&ids, id)).ok_or(ids))
+        let (ids, mut id) = (ids.ids()?.get()?, [0]);
+        Ok::<_, Error>((ids.try_fill(&mut id) == 1).then(|| convert(&ids, id[0])).ok_or(ids))
     });
     match at_once {
         Ok(Ok(value)) => value,

@@ -4,10 +4,15 @@
 //! high half first.
 //!
 //! **Invariant:** a call that finds an id or a number in memory makes no call to the JVM.
+//!
+//! **Invariant:** no strong reference leads from here to a Java object, so a container can unload
+//! the application.
 
 #![expect(unreachable_pub, reason = "`jni_mangle` needs `pub`")]
 
+mod bind;
 mod call;
+mod collected;
 mod handle;
 mod ids;
 mod log;

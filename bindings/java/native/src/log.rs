@@ -4,18 +4,21 @@ use std::sync::{Mutex, PoisonError};
 
 use idgen_binding::log::{self, Level};
 use jni::objects::JClass;
-use jni::refs::Global;
+use jni::refs::Weak;
 use jni::{EnvUnowned, JavaVM, jni_mangle, jni_sig, jni_str};
 
 use crate::call::run;
 
-/// The class `Native`. A thread that Java did not start cannot find it by its name.
-static CLASS: Mutex<Option<Global<JClass<'static>>>> = Mutex::new(None);
+/// The class `Native` of each loader, the newest last. A thread that Java did not start cannot find
+/// it by its name.
+static CLASSES: Mutex<Vec<Weak<JClass<'static>>>> = Mutex::new(Vec::new());
 
 #[jni_mangle("idgen.Native")]
 pub fn connect_log(env: EnvUnowned<'_>, class: JClass<'_>) {
     run(env, |env| {
-        *CLASS.lock().unwrap_or_else(PoisonError::into_inner) = Some(env.new_global_ref(class)?);
+        let mut classes = CLASSES.lock().unwrap_or_else(PoisonError::into_inner);
+        classes.retain(|class| class.is_garbage_collected(env).is_ok_and(|is_gone| !is_gone));
+        classes.push(env.new_weak_ref(class)?);
         log::connect(Level::Info, deliver);
         Ok(())
     });
@@ -31,17 +34,20 @@ pub fn disconnect_log(env: EnvUnowned<'_>, _: JClass<'_>) {
 }
 
 fn deliver(level: Level, message: &str) {
-    // The names of the constants of `System.Logger.Level`. Usual steps stay off the console, where
-    // Java prints INFO by default.
+    // The names of the constants of `System.Logger.Level`.
     let level = match level {
-        Level::Debug | Level::Info => "DEBUG",
+        Level::Debug => "DEBUG",
+        Level::Info => "INFO",
         Level::Warning => "WARNING",
         Level::Error => "ERROR",
     };
-    let class = CLASS.lock().unwrap_or_else(PoisonError::into_inner);
-    let (Some(class), Ok(jvm)) = (&*class, JavaVM::singleton()) else { return };
+    let Ok(jvm) = JavaVM::singleton() else { return };
     // If the logger throws, only this event is lost.
     let _: jni::errors::Result<()> = jvm.attach_current_thread_for_scope(|env| {
+        let classes = CLASSES.lock().unwrap_or_else(PoisonError::into_inner);
+        let newest = classes.iter().rev().find_map(|class| class.upgrade_local(env).ok()?);
+        drop(classes);
+        let Some(class) = newest else { return Ok(()) };
         let (level, message) = (env.new_string(level)?, env.new_string(message)?);
         let (signature, arguments) =
             (jni_sig!((JString, JString) -> void), [(&level).into(), (&message).into()]);

@@ -1,13 +1,24 @@
 //! The methods behind the class `Sequence`.
 
+use std::sync::OnceLock;
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::atomic::{AtomicBool, AtomicI64};
+use std::thread::{self, Thread};
+use std::time::Duration;
+
+use idgen::clock::{Clock, SystemClock};
 use idgen_binding::{Run, Sequence, batch_size, guard};
-use jni::objects::{JClass, JLongArray, JString};
+use jni::objects::{JByteBuffer, JClass, JLongArray, JString};
 use jni::sys::{jint, jlong};
 use jni::{Env, EnvUnowned, jni_mangle};
 
 use crate::call::{Failure, Strings, longs, optional_text, run, strings, text, wait};
 use crate::handle::{Address, Handle};
 use crate::slot::Slot;
+
+/// Java may issue the numbers of a run while this number stays the same. It grows a millisecond after
+/// a run was taken, so that a restored snapshot is noticed as soon as it is for ids.
+static EPOCH: AtomicI64 = AtomicI64::new(0);
 
 /// If `create_at` is negative, a missing sequence is an error.
 #[jni_mangle("idgen.Native")]
@@ -25,13 +36,11 @@ pub fn open_sequence(
     })
 }
 
+/// Returns -1 if no number is in memory.
 #[jni_mangle("idgen.Native")]
-pub fn next_number(env: EnvUnowned<'_>, _: JClass<'_>, sequence: Address) -> jlong {
-    match guard(|| sequence.sequence()?.with(|sequence| sequence.try_take(1))) {
-        Ok(Some(taken)) => taken.first.cast_signed(),
-        Ok(None) => run(env, |env| Ok(take(env, sequence, 1)?.first.cast_signed())),
-        Err(error) => run(env, |_| Err(error.into())),
-    }
+pub fn try_number(_: EnvUnowned<'_>, _: JClass<'_>, sequence: Address) -> jlong {
+    let taken = guard(|| sequence.sequence()?.with(|sequence| sequence.try_take(1)));
+    taken.ok().flatten().map_or(-1, |taken| taken.first.cast_signed())
 }
 
 #[jni_mangle("idgen.Native")]
@@ -58,6 +67,60 @@ pub fn next_texts<'local>(
         let texts = wait(env, sequence.sequence()?.get()?.take_texts(batch_size(count.into())?))?;
         strings(env, texts.into_iter().map(Some).collect())
     })
+}
+
+/// Returns a buffer whose first `long` is the epoch.
+#[jni_mangle("idgen.Native")]
+pub fn epoch<'local>(env: EnvUnowned<'local>, _: JClass<'local>) -> JByteBuffer<'local> {
+    // SAFETY: the library is never unloaded, and Java only reads the word, atomically.
+    run(env, |env| Ok(unsafe { env.new_direct_byte_buffer(EPOCH.as_ptr().cast(), 8) }?))
+}
+
+/// Returns the first number, the count, the step and the epoch of a new run, or an empty array.
+#[jni_mangle("idgen.Native")]
+pub fn exchange<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    sequence: Address,
+    unused: jlong,
+    count: jlong,
+) -> JLongArray<'local> {
+    run(env, |env| {
+        let epoch = EPOCH.load(SeqCst).cast_unsigned();
+        let count = if count > 0 && end_epoch_soon() { count.cast_unsigned() } else { 0 };
+        let lent = sequence.sequence()?.with(|it| it.exchange(unused.cast_unsigned(), count));
+        let parts =
+            lent.ok().flatten().into_iter().flat_map(|run| [run.first, run.count, run.step, epoch]);
+        longs(env, &parts.map(u64::cast_signed).collect::<Vec<_>>())
+    })
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn after_restore(env: EnvUnowned<'_>, _: JClass<'_>) {
+    run(env, |_| {
+        idgen_binding::after_restore();
+        EPOCH.fetch_add(1, SeqCst);
+        Ok(())
+    });
+}
+
+/// Returns false if no thread starts.
+fn end_epoch_soon() -> bool {
+    static IS_DUE: AtomicBool = AtomicBool::new(false);
+    static THREAD: OnceLock<Option<Thread>> = OnceLock::new();
+    let count = || loop {
+        thread::park();
+        SystemClock.wait(Duration::from_millis(1));
+        // In this order, a caller that has seen the flag has read an epoch that ends here.
+        IS_DUE.store(false, SeqCst);
+        EPOCH.fetch_add(1, SeqCst);
+    };
+    let start = || thread::Builder::new().name("idgen-epoch".into()).spawn::<_, ()>(count).ok();
+    let Some(thread) = THREAD.get_or_init(|| Some(start()?.thread().clone())) else { return false };
+    if !IS_DUE.swap(true, SeqCst) {
+        thread.unpark();
+    }
+    true
 }
 
 fn take(env: &mut Env<'_>, sequence: Address, count: u64) -> Result<Run, Failure> {

@@ -1,6 +1,5 @@
 package idgen;
 
-import java.lang.ref.Cleaner;
 import java.lang.ref.Reference;
 import java.util.function.LongFunction;
 
@@ -9,13 +8,11 @@ import java.util.function.LongFunction;
  * {@link #address} on must call {@link Reference#reachabilityFence} afterwards.
  */
 final class Handle {
-    private static final Cleaner CLEANER = Cleaner.create();
-
     final long address;
 
     Handle(long address) {
         this.address = address;
-        CLEANER.register(this, () -> Native.free(address));
+        Native.freeWith(this, address);
     }
 
     <T> T call(LongFunction<T> method) {

@@ -72,21 +72,31 @@ public final class Ids implements AutoCloseable, LongSupplier {
     /** Returns the next id of a scheme with 128 bits. */
     public UUID nextUuid() {
         scheme.require(2 * Long.SIZE);
-        Scratch scratch = Scratch.ofThread();
+        int slot = Scratch.lock();
+        if (slot == Scratch.NONE) {
+            long[] id = handle.call(Native::nextHalves);
+            return new UUID(id[0], id[1]);
+        }
         try {
-            long low = Native.nextWide(handle.address, scratch.address());
-            return new UUID(scratch.firstLong(), low);
+            long low = Native.nextWide(handle.address, Scratch.address(slot));
+            return new UUID(Scratch.firstLong(slot), low);
         } finally {
+            Scratch.unlock(slot);
             Reference.reachabilityFence(handle);
         }
     }
 
     /** Returns the next id in the scheme's text form. */
     public String nextString() {
-        Scratch scratch = Scratch.ofThread();
+        int slot = Scratch.lock();
+        if (slot == Scratch.NONE) {
+            long[] id = handle.call(Native::nextHalves);
+            return handle.call(ids -> Native.format(ids, id[0], id[1], null));
+        }
         try {
-            return scratch.text(Native.nextText(handle.address, scratch.address()));
+            return Scratch.text(slot, Native.nextText(handle.address, Scratch.address(slot)));
         } finally {
+            Scratch.unlock(slot);
             Reference.reachabilityFence(handle);
         }
     }
@@ -95,7 +105,7 @@ public final class Ids implements AutoCloseable, LongSupplier {
     public void fill(long[] ids) {
         scheme.require(Long.SIZE);
         try {
-            Native.fill(handle.address, Objects.requireNonNull(ids, "ids"));
+            Native.fill(handle.address, Objects.requireNonNull(ids, "ids"), ids.length);
         } finally {
             Reference.reachabilityFence(handle);
         }
@@ -142,6 +152,16 @@ public final class Ids implements AutoCloseable, LongSupplier {
         return Duration.ofMillis(handle.call(Native::clockGapMillis));
     }
 
+    /** Returns the metrics in the OpenMetrics text format. It is empty without {@link Builder#measured}. */
+    public String metrics() {
+        return handle.call(Native::metrics);
+    }
+
+    /** Tells idgen that the process was restored from a snapshot. Call it from the platform's hook. */
+    public static void afterRestore() {
+        Native.afterRestore();
+    }
+
     /**
      * Gives back the node id. The end of the process does that too, after all shutdown hooks. A second
      * call does nothing.
@@ -164,6 +184,7 @@ public final class Ids implements AutoCloseable, LongSupplier {
         private long node;
         private long maxWaitNanos = -1;
         private boolean spread;
+        private boolean measured;
 
         private Builder(String scheme) {
             this.scheme = Objects.requireNonNull(scheme, "scheme");
@@ -200,9 +221,15 @@ public final class Ids implements AutoCloseable, LongSupplier {
             return this;
         }
 
+        /** Makes the handle keep {@link Ids#metrics}. Each call then takes a lock and reads the clock. */
+        public Builder measured(boolean measured) {
+            this.measured = measured;
+            return this;
+        }
+
         /** Opens the handle. The call returns when the first id can be made. */
         public Ids open() {
-            return new Ids(Native.openIds(scheme, store, hasNode, node, maxWaitNanos, spread));
+            return new Ids(Native.openIds(scheme, store, hasNode, node, maxWaitNanos, spread, measured));
         }
     }
 }

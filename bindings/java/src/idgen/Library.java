@@ -1,11 +1,20 @@
 package idgen;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.invoke.MethodType;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
+import java.util.zip.CRC32;
 
 /** Loads the native library from the jar, or from the file that {@code idgen.library} names. */
 final class Library {
@@ -22,15 +31,15 @@ final class Library {
 
     static void load() {
         String chosen = System.getProperty(PROPERTY);
-        if (chosen != null) {
-            System.load(Path.of(chosen).toAbsolutePath().toString());
-            return;
-        }
-        try (InputStream library = Library.class.getResourceAsStream("/" + resource())) {
+        try (InputStream library = chosen == null
+            ? Library.class.getResourceAsStream("/" + resource()) : new FileInputStream(chosen)) {
             if (library == null) {
                 throw new IOException("the jar has no library for this platform");
             }
-            loadCopy(library);
+            // An interned text is one object for all class loaders.
+            synchronized (PROPERTY) {
+                loadShared(library.readAllBytes(), chosen);
+            }
         } catch (IOException | UnsatisfiedLinkError cause) {
             var error = new UnsatisfiedLinkError("cannot load " + resource() + ": " + cause.getMessage()
                 + "; set java.io.tmpdir to a folder from which programs may run, or " + PROPERTY
@@ -40,19 +49,45 @@ final class Library {
         }
     }
 
-    private static void loadCopy(InputStream library) throws IOException {
+    /** If another class loader has loaded the same library, uses that one: see {@code bind.rs}. */
+    private static void loadShared(byte[] bytes, String chosen) throws IOException {
+        var checksum = new CRC32();
+        checksum.update(bytes);
+        String key = "idgen.loaded." + ProcessHandle.current().pid() + "." + checksum.getValue();
+        if (chosen != null && System.getProperty(key) == null) {
+            loadFile(Path.of(chosen), key);
+            return;
+        }
         // Only this user can enter the folder, so no other user can replace the file.
-        Path folder = Files.createTempDirectory("idgen").toAbsolutePath();
-        Path file = folder.resolve(FILE);
+        Path folder = Files.createTempDirectory("idgen");
         try {
-            Files.copy(library, file);
-            System.load(file.toString());
+            loadFile(Files.write(folder.resolve(FILE), bytes), key);
         } finally {
             // Windows cannot delete a library that is loaded.
-            file.toFile().delete();
+            folder.resolve(FILE).toFile().delete();
             folder.toFile().delete();
         }
     }
+
+    private static void loadFile(Path file, String key) throws IOException {
+        String path = file.toFile().getCanonicalPath();
+        System.load(path);
+        for (String candidate : List.of(System.getProperty(key, path), path)) {
+            var natives = Stream.of(Native.class.getDeclaredMethods())
+                .filter(method -> Modifier.isNative(method.getModifiers()));
+            if (natives.allMatch(method -> bind(candidate, method))) {
+                System.setProperty(key, candidate);
+                return;
+            }
+        }
+    }
+
+    private static boolean bind(String path, Method method) {
+        String type = MethodType.methodType(method.getReturnType(), method.getParameterTypes()).descriptorString();
+        return bind(Native.class, path.getBytes(UTF_8), method.getName().getBytes(UTF_8), type.getBytes(UTF_8));
+    }
+
+    private static native boolean bind(Class<?> owner, byte[] path, byte[] name, byte[] signature);
 
     private static String resource() {
         String system = System.getProperty("os.name").split(" ")[0].toLowerCase(Locale.ROOT);

@@ -11,7 +11,12 @@ final class Native {
         connectLog();
         try {
             // The handles stay open, because other hooks may need ids. The library closes them last.
-            Runtime.getRuntime().addShutdownHook(new Thread(Native::disconnectLog, "idgen-exit"));
+            // A hook would keep any other class loader from being unloaded.
+            if (Native.class.getClassLoader() == ClassLoader.getSystemClassLoader()) {
+                var hook = new Thread(Native::disconnectLog, "idgen-exit");
+                hook.setContextClassLoader(null);
+                Runtime.getRuntime().addShutdownHook(hook);
+            }
         } catch (IllegalStateException shuttingDown) {
             disconnectLog();
         }
@@ -21,7 +26,7 @@ final class Native {
     }
 
     static native long openIds(
-        String scheme, String store, boolean hasNode, long node, long maxWaitNanos, boolean spread);
+        String scheme, String store, boolean hasNode, long node, long maxWaitNanos, boolean spread, boolean isMeasured);
 
     static native long idsForTest(String scheme, long seed);
 
@@ -31,7 +36,11 @@ final class Native {
 
     static native int nextText(long ids, long scratch);
 
-    static native void fill(long ids, long[] out);
+    static native void fill(long ids, long[] out, int count);
+
+    static native long[] nextHalves(long ids);
+
+    static native String metrics(long handle);
 
     static native String[] health(long ids);
 
@@ -59,11 +68,15 @@ final class Native {
 
     static native long openSequence(String name, String store, long createAt);
 
-    static native long nextNumber(long sequence);
+    static native long tryNumber(long sequence);
 
     static native long[] nextNumbers(long sequence, int count);
 
     static native String[] nextTexts(long sequence, int count);
+
+    static native long[] exchange(long sequence, long unused, long count);
+
+    static native ByteBuffer epoch();
 
     static native void checkBatch(int count);
 
@@ -71,7 +84,9 @@ final class Native {
 
     static native void close(long handle);
 
-    static native void free(long handle);
+    static native void freeWith(Object owner, long handle);
+
+    static native void afterRestore();
 
     private static native void connectLog();
 

@@ -1,35 +1,51 @@
 package idgen;
 
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 
-/** Memory of one thread, in which the native library returns what does not fit into a long. */
+/**
+ * Slots of memory, in which the native library returns what does not fit into a long. A thread locks
+ * one for a call, so their number does not grow with the threads.
+ */
 final class Scratch {
-    private static final int BYTES = 64;
-    private static final ThreadLocal<Scratch> OF_THREAD = ThreadLocal.withInitial(Scratch::new);
+    static final int NONE = -1;
 
-    private final ByteBuffer buffer = ByteBuffer.allocateDirect(BYTES).order(ByteOrder.nativeOrder());
-    private final long address = Native.scratchAddress(buffer);
-    private final byte[] copy = new byte[BYTES];
+    private static final int SLOTS = 256;
+    /** The library writes up to 64 bytes. The rest keeps two slots out of one cache line. */
+    private static final int BYTES = 192;
+    private static final int LOCK = 64;
+    private static final ByteBuffer BUFFER = ByteBuffer.allocateDirect(SLOTS * BYTES).order(ByteOrder.nativeOrder());
+    private static final long ADDRESS = Native.scratchAddress(BUFFER);
+    private static final VarHandle INTS = MethodHandles.byteBufferViewVarHandle(int[].class, ByteOrder.nativeOrder());
 
     private Scratch() {
     }
 
-    static Scratch ofThread() {
-        return OF_THREAD.get();
+    /** Returns a slot, or {@link #NONE} if another thread has it. */
+    @SuppressWarnings("deprecation") // Java 17 has no threadId.
+    static int lock() {
+        int slot = ((int) Thread.currentThread().getId() & (SLOTS - 1)) * BYTES;
+        return INTS.compareAndSet(BUFFER, slot + LOCK, 0, 1) ? slot : NONE;
     }
 
-    long address() {
-        return address;
+    static void unlock(int slot) {
+        INTS.setRelease(BUFFER, slot + LOCK, 0);
     }
 
-    long firstLong() {
-        return buffer.getLong(0);
+    static long address(int slot) {
+        return ADDRESS + slot;
     }
 
-    String text(int length) {
-        buffer.get(0, copy, 0, length);
-        return new String(copy, 0, length, StandardCharsets.ISO_8859_1);
+    static long firstLong(int slot) {
+        return BUFFER.getLong(slot);
+    }
+
+    static String text(int slot, int length) {
+        byte[] copy = new byte[length];
+        BUFFER.get(slot, copy);
+        return new String(copy, StandardCharsets.ISO_8859_1);
     }
 }

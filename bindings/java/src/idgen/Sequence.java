@@ -1,8 +1,9 @@
 package idgen;
 
-import java.lang.ref.Reference;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 
 /**
@@ -10,8 +11,19 @@ import java.util.function.LongSupplier;
  * threads can share one handle. It throws the same exceptions as {@link Ids}.
  */
 public final class Sequence implements AutoCloseable, LongSupplier {
+    /** A handle takes a run of numbers, if it has had this many calls within a millisecond. */
+    private static final int BUSY_CALLS = 256;
+    private static final int RUN_LENGTH = 4096;
+
     private final String name;
     private final Handle handle;
+    /** A thread holds this while it changes the next fields, and never while it waits. */
+    private final Object turn = new Object();
+    private volatile Run run;
+    private int calls;
+    private long countedSince;
+    /** How many native calls are taking numbers. A run must not begin among them. */
+    private int takers;
 
     private Sequence(String name, long address) {
         this.name = name;
@@ -35,11 +47,12 @@ public final class Sequence implements AutoCloseable, LongSupplier {
 
     /** Returns the next number. */
     public long nextLong() {
-        try {
-            return Native.nextNumber(handle.address);
-        } finally {
-            Reference.reachabilityFence(handle);
+        Run current = run;
+        long number = current == null ? Run.NONE : current.next();
+        if (number == Run.NONE) {
+            number = fromMemory();
         }
+        return number == Run.NONE ? nextLongs(1)[0] : number;
     }
 
     /** The same as {@link #nextLong}. */
@@ -50,7 +63,7 @@ public final class Sequence implements AutoCloseable, LongSupplier {
 
     /** Returns from 1 to 10,000,000 neighbouring numbers. */
     public long[] nextLongs(int count) {
-        return handle.call(sequence -> Native.nextNumbers(sequence, count));
+        return withoutRun(sequence -> Native.nextNumbers(sequence, count));
     }
 
     /** Returns the next number as text. A dated sequence has only texts, such as {@code INV-2026-00001}. */
@@ -60,13 +73,67 @@ public final class Sequence implements AutoCloseable, LongSupplier {
 
     /** Returns from 1 to 10,000,000 neighbouring numbers as texts. */
     public List<String> nextStrings(int count) {
-        return List.of(handle.call(sequence -> Native.nextTexts(sequence, count)));
+        return List.of(withoutRun(sequence -> Native.nextTexts(sequence, count)));
     }
 
     /** Gives back the unused numbers if it can. The end of the process does that too. */
     @Override
     public void close() {
-        handle.close();
+        withoutRun(sequence -> {
+            handle.close();
+            return null;
+        });
+    }
+
+    /** Returns the metrics in the OpenMetrics text format. */
+    public String metrics() {
+        return withoutRun(Native::metrics);
+    }
+
+    private long fromMemory() {
+        synchronized (turn) {
+            // Another thread may have just begun one.
+            long number = run == null ? Run.NONE : run.next();
+            if (number != Run.NONE || takers > 0) {
+                return number;
+            }
+            boolean isBusy = run == null ? isBusy() : run.issued() >= BUSY_CALLS;
+            if (run != null || isBusy) {
+                exchange(run == null ? 0 : run.end(), isBusy ? RUN_LENGTH : 0);
+            }
+            return run == null ? handle.call(Native::tryNumber) : run.first;
+        }
+    }
+
+    private boolean isBusy() {
+        if (++calls % BUSY_CALLS != 0) {
+            return false;
+        }
+        long before = countedSince;
+        countedSince = System.nanoTime();
+        return countedSince - before < TimeUnit.MILLISECONDS.toNanos(1);
+    }
+
+    /** Returns the run's unused numbers before the call, so that numbers stay in order and have no gap. */
+    private <T> T withoutRun(LongFunction<T> method) {
+        synchronized (turn) {
+            if (run != null) {
+                exchange(run.end(), 0);
+            }
+            takers++;
+        }
+        try {
+            return handle.call(method);
+        } finally {
+            synchronized (turn) {
+                takers--;
+            }
+        }
+    }
+
+    private void exchange(long unused, long count) {
+        long[] parts = handle.call(sequence -> Native.exchange(sequence, unused, count));
+        run = parts.length == 0 ? null : new Run(parts);
     }
 
     /** The settings of a handle. */

@@ -56,6 +56,10 @@ final class Growth {
             done.get();
         }
         Thread.sleep(200);
+        return usage();
+    }
+
+    static long[] usage() throws Exception {
         String memory = Files.readString(Path.of("/proc/self/status")).replaceAll("(?s).*RssAnon:\\s*(\\d+).*", "$1");
         return new long[] {Long.parseLong(memory), count("task"), count("fd")};
     }

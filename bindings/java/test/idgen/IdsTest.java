@@ -9,6 +9,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.annotation.JsonFormat;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -170,6 +172,32 @@ class IdsTest {
         try (Sequence second = orders.open()) {
             assertEquals(List.of("6001", "6002"), second.nextStrings(2));
         }
+    }
+
+    @Test
+    void aBusySequenceRepeatsAndSkipsNothing() throws Exception {
+        Sequence.Builder busy = Sequence.builder("busy").store(folder.toString()).createAt(1);
+        try (Sequence numbers = busy.open()) {
+            Callable<long[]> take = () -> LongStream.range(0, 500_000)
+                .map(call -> call % 9_999 == 0 ? numbers.nextLongs(1)[0] : numbers.nextLong()).toArray();
+            Future<long[]> other = inThread(take);
+            long[] own = take.call();
+            assertArrayEquals(LongStream.of(own).sorted().toArray(), own);
+            assertArrayEquals(LongStream.rangeClosed(1, 1_000_000).toArray(),
+                LongStream.concat(LongStream.of(own), LongStream.of(other.get())).sorted().toArray());
+        }
+        try (Sequence numbers = busy.open()) {
+            assertEquals(1_000_001, numbers.nextLong());
+        }
+    }
+
+    @Test
+    void errorsIgnoreTheContextLoader() throws Exception {
+        URL[] jar = {Ids.class.getProtectionDomain().getCodeSource().getLocation()};
+        inThread(() -> {
+            Thread.currentThread().setContextClassLoader(new URLClassLoader(jar, null));
+            return assertThrows(IdgenException.class, () -> Native.scratchAddress(ByteBuffer.allocateDirect(1)));
+        }).get();
     }
 
     @Test

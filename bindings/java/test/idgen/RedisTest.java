@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -18,6 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.logging.Level;
 import java.util.logging.Logger;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -78,6 +80,38 @@ class RedisTest {
             String[] growth = line.split(" ");
             assertTrue(Long.parseLong(growth[1]) < 6_000, line);
             assertTrue(Long.parseLong(growth[2]) <= 2 && Long.parseLong(growth[3]) <= 2, line);
+        }
+    }
+
+    @Test
+    void reloadsLeaveNothingBehind(@TempDir Path folder) throws Exception {
+        Path library = folder.resolve("library.so");
+        String resource = java(List.of(), Library.class).inputReader().readLine();
+        Files.copy(Ids.class.getResourceAsStream("/" + resource), library);
+        var options = List.of("-Xms256m", "-Xmx256m", "-XX:+AlwaysPreTouch", "-XX:TieredStopAtLevel=1",
+            "-Didgen.library=" + library);
+        // Leaked node ids would use up the range.
+        String store = STORE.replace("java_", "reloads_") + "&nodes=0-31";
+        String line = java(options, Reloads.class, store).inputReader().readLine();
+        long[] left = Stream.of(line.split(" ")).mapToLong(Long::parseLong).toArray();
+        assertTrue(left[0] == 0 && left[1] < 12_000 && left[2] <= 2 && left[3] <= 2, line);
+    }
+
+    @Test
+    void threadsNeedNoDirectMemoryOfTheirOwn() throws Exception {
+        assertEquals(0, java(List.of("-XX:MaxDirectMemorySize=128k", "-Xmx256m"), Crowd.class).waitFor());
+    }
+
+    @Test
+    void theWaitOnANewServerIsLogged() throws Exception {
+        List<String> shown = new CopyOnWriteArrayList<>();
+        Logger logger = Logger.getLogger("idgen");
+        logger.setFilter(event -> !shown.add(event.getLevel() + " " + event.getMessage()));
+        try {
+            Ids.builder("js53").store(STORE).open().close();
+            until(() -> shown.stream().anyMatch(line -> line.matches("INFO waiting .*js53.*")));
+        } finally {
+            logger.setFilter(null);
         }
     }
 

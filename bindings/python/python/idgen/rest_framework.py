@@ -49,7 +49,7 @@ def get_fields(self: Any) -> Any:
         single = getattr(field, "child_relation", field)
         if isinstance(single, serializers.PrimaryKeyRelatedField) and single.pk_field is None:
             single.pk_field = IdField()
-            single.pk_field.bind("", single)
+            single.pk_field.bind(name, self)
         elif isinstance(field, serializers.IntegerField | serializers.ReadOnlyField):
             for_numbers = ("min_value", "max_value", "coerce_to_string")
             options = {key: value for key, value in vars(field)["_kwargs"].items() if key not in for_numbers}

@@ -65,6 +65,17 @@ impl Sequence {
         run
     }
 
+    /// Returns the last `unused` numbers of this method's previous result, and takes up to `count`
+    /// from memory. The package for Java issues them without calling us.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn exchange(&self, unused: u64, count: u64) -> Option<Run> {
+        let mut local = self.lock();
+        let run = local.exchange(unused, count);
+        self.start_due_request(local);
+        run
+    }
+
     /// Takes `count` consecutive numbers. If the buffer does not have them, waits for the store.
     ///
     /// # Errors

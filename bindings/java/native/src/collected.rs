@@ -1,0 +1,63 @@
+//! Frees the handles whose Java objects were collected.
+//!
+//! Java's `Cleaner` would hold an object of ours, and with it the class loader and all its static
+//! fields. A handle in such a field would then keep its node id after each reload.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use std::{ptr, thread};
+
+use idgen_binding::{Error, Kind};
+use jni::objects::{JClass, JObject};
+use jni::refs::Weak;
+use jni::{EnvUnowned, JavaVM, jni_mangle, sys};
+
+use crate::call::run;
+use crate::handle::Address;
+
+const PAUSE: Duration = Duration::from_secs(1);
+
+type Owners = Option<Vec<(Weak<JObject<'static>>, Address)>>;
+
+/// `None` until the thread runs.
+static OWNERS: Mutex<Owners> = Mutex::new(None);
+
+#[jni_mangle("idgen.Native")]
+pub fn free_with(env: EnvUnowned<'_>, _: JClass<'_>, owner: JObject<'_>, address: Address) {
+    run(env, |env| {
+        let (owner, jvm, mut owners) = (env.new_weak_ref(owner)?, JavaVM::singleton()?, owners());
+        if owners.is_none() {
+            let started =
+                thread::Builder::new().name("idgen-free".into()).spawn(move || watch(&jvm));
+            started.map_err(|error| Error::new(Kind::Unavailable, error))?;
+        }
+        owners.get_or_insert_default().push((owner, address));
+        Ok(())
+    });
+}
+
+fn watch(jvm: &JavaVM) {
+    let (raw, mut env, name) = (jvm.get_raw(), ptr::null_mut(), c"idgen-free".as_ptr().cast_mut());
+    let mut how =
+        sys::JavaVMAttachArgs { version: sys::JNI_VERSION_1_4, name, group: ptr::null_mut() };
+    // SAFETY: the pointers are valid. Once the JVM has ended, it blocks the calls of a daemon.
+    unsafe { ((**raw).v1_4.AttachCurrentThreadAsDaemon)(raw, &raw mut env, (&raw mut how).cast()) };
+    loop {
+        thread::park_timeout(PAUSE);
+        let gone: jni::errors::Result<Vec<_>> = jvm.attach_current_thread_for_scope(|env| {
+            let mut owners = owners();
+            let all = owners.get_or_insert_default();
+            Ok(all
+                .extract_if(.., |(owner, _)| owner.is_garbage_collected(env).unwrap_or(false))
+                .collect())
+        });
+        for (_, address) in gone.unwrap_or_default() {
+            // SAFETY: the owner is gone, and the address has left the list.
+            unsafe { address.free() };
+        }
+    }
+}
+
+fn owners() -> MutexGuard<'static, Owners> {
+    OWNERS.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,99 @@
+package idgen.spring;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import javax.sql.DataSource;
+import org.springframework.beans.BeanWrapperImpl;
+import org.springframework.context.ApplicationContext;
+
+/** Turns an address of JDBC into one of idgen, which opens its own connection. */
+final class JdbcAddress {
+    private static final String OWN = "datasource";
+    private static final Pattern SERVER = Pattern.compile("jdbc:(postgresql|mysql|mariadb)://([^?]*)\\??(.*)");
+    /** The options that mean the same to idgen. Most others only tune the driver. */
+    private static final Pattern KEPT = Pattern.compile("idgen|durable|fleet|place|nodes|datacenter|outage|reserve"
+        + "|window|take-over|password-file|options|ssl(mode|rootcert|cert|key|-.*)");
+
+    private JdbcAddress() {
+    }
+
+    /** Returns any other store as it is. */
+    static String resolve(String store, ApplicationContext context) {
+        boolean isOwn = store.equals(OWN) || store.startsWith(OWN + "?");
+        if (!isOwn && !store.startsWith("jdbc:")) {
+            return store;
+        }
+        String own = setting(context, "jdbcUrl", "url");
+        String url = isOwn ? own + store.substring(OWN.length()).replace('?', own.contains("?") ? '&' : '?') : store;
+        // The application's password must not go to another server.
+        boolean isSame = url.replaceAll("\\?.*", "").equals(own.replaceAll("\\?.*", ""));
+        return convert(url, isSame ? setting(context, "username") : "", isSame ? setting(context, "password") : "");
+    }
+
+    static String convert(String url, String user, String password) {
+        Matcher parts = SERVER.matcher(url);
+        if (!parts.matches()) {
+            throw new IllegalArgumentException("idgen.store needs a jdbc: address of PostgreSQL, MySQL or MariaDB; "
+                + "for another database, name a store such as redis://cache");
+        }
+        Map<String, String> given = new TreeMap<>(Map.of("user", user, "password", password));
+        for (String option : parts.group(3).split("&")) {
+            String[] pair = option.split("=", 2);
+            given.put(pair[0], pair.length == 1 ? "true" : URLDecoder.decode(pair[1], UTF_8));
+        }
+        boolean isPostgres = parts.group(1).equals("postgresql");
+        Map<String, String> options = isPostgres ? ofPostgres(given) : ofMysql(given);
+        given.keySet().stream().filter(KEPT.asMatchPredicate()).forEach(name -> options.put(name, given.get(name)));
+        String login = (encoded(given.get("user")) + ":" + encoded(given.get("password"))).replaceAll(":$", "");
+        String query = options.entrySet().stream().map(it -> it.getKey() + "=" + encoded(it.getValue()))
+            .collect(Collectors.joining("&"));
+        return (isPostgres ? "postgres://" : "mysql://") + (login.isEmpty() ? "" : login + "@") + parts.group(2)
+            + (query.isEmpty() ? "" : "?" + query);
+    }
+
+    private static Map<String, String> ofPostgres(Map<String, String> given) {
+        Map<String, String> options = new TreeMap<>();
+        options.compute("options[search_path]", (name, none) -> given.get("currentSchema"));
+        if (isSet(given, "ssl")) {
+            options.put("sslmode", "verify-full");
+        }
+        return options;
+    }
+
+    /** MySQL's and MariaDB's drivers each have old and new names for the same modes. */
+    private static Map<String, String> ofMysql(Map<String, String> given) {
+        String old = isSet(given, "verifyServerCertificate") ? "VERIFY_CA" : isSet(given, "useSsl") ? "verify-full"
+            : isSet(given, "requireSSL") || isSet(given, "useSSL") ? "REQUIRED" : "PREFERRED";
+        String mode = given.getOrDefault("sslMode", old).toUpperCase(Locale.ROOT).replace('-', '_');
+        var names = Map.of("DISABLE", "DISABLED", "TRUST", "REQUIRED", "VERIFY_FULL", "VERIFY_IDENTITY");
+        Map<String, String> options = new TreeMap<>(Map.of("ssl-mode", names.getOrDefault(mode, mode)));
+        options.compute("ssl-ca", (name, none) -> given.get("serverSslCert"));
+        return options;
+    }
+
+    private static boolean isSet(Map<String, String> given, String name) {
+        return Boolean.parseBoolean(given.get(name));
+    }
+
+    /** Reads the first of these properties that the pool has, or else the last from Spring's settings. */
+    private static String setting(ApplicationContext context, String... names) {
+        var pool = Stream.ofNullable(context.getBeanProvider(DataSource.class).getIfUnique()).map(BeanWrapperImpl::new);
+        return pool.flatMap(it -> Stream.of(names).filter(it::isReadableProperty).map(it::getPropertyValue))
+            .filter(Objects::nonNull).map(String::valueOf).findFirst()
+            .orElseGet(() -> context.getEnvironment().getProperty("spring.datasource." + names[names.length - 1], ""));
+    }
+
+    private static String encoded(String text) {
+        return URLEncoder.encode(text, UTF_8).replace("+", "%20");
+    }
+}

@@ -86,6 +86,31 @@ pub(crate) fn names_that(fits: fn(&Entry) -> bool) -> PossibleValuesParser {
     PossibleValuesParser::new(entries.map(|entry| value(entry, fits)))
 }
 
+/// Also accepts the names that other tools give to UUIDs.
+pub(crate) fn with_aliases(
+    names: Vec<PossibleValue>,
+) -> impl clap::builder::TypedValueParser<Value = String> {
+    const ALIASES: [&str; 7] = ["guid", "uuid4", "uuidv4", "v4", "uuid7", "uuidv7", "v7"];
+    let hidden = ALIASES.map(|alias| PossibleValue::new(alias).hide(true));
+    let parser = PossibleValuesParser::new(names.into_iter().chain(hidden));
+    clap::builder::TypedValueParser::map(parser, |name| match ALIASES.contains(&&*name) {
+        true => if name.ends_with('7') { "uuid-v7" } else { "uuid-v4" }.into(),
+        false => name,
+    })
+}
+
+/// Reads a time, `now`, or a duration with `ago`.
+pub(crate) fn instant(text: &str) -> Result<idgen::UnixTime, String> {
+    let words = text.trim().to_lowercase();
+    let ago = match words.strip_suffix("ago") {
+        Some(length) => idgen::config::parse_duration(length.trim())?.as_nanos(),
+        None if words == "now" => 0,
+        None => return idgen::config::parse_instant(text),
+    };
+    let now = idgen::clock::Clock::wall(&idgen::clock::SystemClock);
+    Ok(idgen::UnixTime::from_nanos(now.as_nanos().saturating_sub_unsigned(ago)))
+}
+
 fn value(entry: &'static Entry, fits: fn(&Entry) -> bool) -> PossibleValue {
     PossibleValue::new(entry.scheme.name.as_str()).help(entry.about).hide(!fits(entry))
 }

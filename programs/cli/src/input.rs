@@ -76,6 +76,11 @@ impl Source {
         }
     }
 
+    /// The selected column's table, if the selection is like `orders.id`.
+    pub(crate) fn table(&self) -> Option<&str> {
+        Some(self.column.as_ref()?.rsplit_once('.')?.0)
+    }
+
     /// Whether a column is selected by its number.
     pub(crate) fn is_by_number(&self) -> bool {
         self.column.as_ref().is_some_and(|column| column.parse::<usize>().is_ok())
@@ -99,7 +104,7 @@ pub(crate) fn each_batch(
     mut handle: impl FnMut(&[Id]) -> Vec<Answer>,
 ) -> Result<(), Failure> {
     if given.is_empty() {
-        return each_piped(source.applied_to(Options::ids()), quick, &mut handle);
+        return each_piped(source.applied_to(Options::ids().searching()), quick, &mut handle);
     }
     let mut ids = Vec::new();
     for argument in given {
@@ -119,7 +124,7 @@ pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, I
     if is_word && !source.selects() {
         return Ok(vec![single]);
     }
-    let options = source.applied_to(Options::ids()).encoding(Encoding::Utf8);
+    let options = source.applied_to(Options::ids().searching()).encoding(Encoding::Utf8);
     let ids = Reader::new(argument.as_bytes(), &options)
         .and_then(|reader| reader.map(|record| Ok(record?.value)).collect::<Result<Vec<_>, _>>());
     match ids {

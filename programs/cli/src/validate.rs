@@ -51,8 +51,18 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
                 let old = both.predecessor().scheme.name;
                 writeln!(out, "  follows     {old}, from {}", both.change())?;
             }
+            if config.settings.spread {
+                writeln!(out, "  spread      on")?;
+            }
             Ok(writeln!(out, "  node id     {node}")?)
         }
+        Err(_) if is_for_server(&text) => match (server_fault(arguments), arguments.json) {
+            (None, true) => Ok(writeln!(out, "[]")?),
+            (None, false) => {
+                Ok(writeln!(out, "{shown}: no fault, as a file for idgen serve --config")?)
+            }
+            (Some(fault), _) => Err(Failure::Data(fault)),
+        },
         Err(error) if arguments.json => {
             writeln!(out, "{:#}", json!(error.faults()))?;
             Err(Failure::Reported)
@@ -62,4 +72,19 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             Err(Failure::Data(format!("{faults} in {shown}:\n{error}")))
         }
     }
+}
+
+/// Whether all tables of the file are those of the server's settings.
+fn is_for_server(text: &str) -> bool {
+    const TABLES: [&str; 5] = ["limits", "tokens", "anonymous", "tls", "sequences"];
+    let mut tables = text.lines().filter_map(|line| line.trim().strip_prefix('[')).peekable();
+    tables.peek().is_some()
+        && tables.all(|table| TABLES.iter().any(|name| table.trim().starts_with(name)))
+}
+
+fn server_fault(Arguments { file, .. }: &Arguments) -> Option<String> {
+    #[cfg(feature = "serve")]
+    return idgen_server::check_file(file).err().map(|error| error.to_string());
+    #[cfg(not(feature = "serve"))]
+    Some(format!("{} is a server's file, which only the whole command can check", file.display()))
 }

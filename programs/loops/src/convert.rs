@@ -3,7 +3,7 @@
 use idgen::text::Form;
 use idgen::uuid::{Carrier, UuidV1, UuidV6};
 use idgen::{Id, Scheme};
-use idgen_guess::{Codec, Swap};
+use idgen_guess::Codec;
 use idgen_input::is_plain;
 
 use crate::batch::Quick;
@@ -15,8 +15,8 @@ pub struct Side {
     pub scheme: Scheme,
     /// Their notation, if it is not that text form.
     pub codec: Option<Codec>,
-    /// The order of their bytes, if it is not the standard one.
-    pub swap: Option<Swap>,
+    /// If their bytes have another order: the functions from the standard order, and back to it.
+    pub swap: Option<[fn(u128) -> u128; 2]>,
 }
 
 /// What happens to the bits.
@@ -58,11 +58,11 @@ impl Converter {
     /// If the id does not fit one of the schemes. Nothing is appended then.
     pub fn append(&self, given: u128, tail: u32, out: &mut Vec<u8>) -> Result<(), Fault> {
         let Self { from, to, .. } = self;
-        let word = from.swap.map_or(given, |swap| swap.undo(given));
+        let word = from.swap.map_or(given, |[_, undo]| undo(given));
         from.scheme.layout.check(word)?;
         let word = self.conversion.apply(word)?;
         to.scheme.layout.check(word)?;
-        let word = to.swap.map_or(word, |swap| swap.apply(word));
+        let word = to.swap.map_or(word, |[apply, _]| apply(word));
         let start = out.len();
         if self.braces {
             out.push(b'{');

@@ -36,6 +36,7 @@ mod generators;
 mod gossip;
 mod health;
 mod http;
+mod leap;
 mod leftovers;
 mod listener;
 mod log;
@@ -56,5 +57,6 @@ mod troubles;
 mod usage;
 
 pub use arguments::{Arguments, EXAMPLES};
+pub use config::check_file;
 pub use error::Error;
 pub use server::run;

@@ -170,6 +170,7 @@ impl Service {
             Err(refusal)
                 if refusal.reason == Reason::NotFound && self.config().sequences.create =>
             {
+                crate::leap::check_leap(None, first)?;
                 caller.charge(1)?;
                 let name = name.to_owned();
                 self.ask(caller, move |sequences| sequences.create_if_new(&name, first)).await

@@ -5,7 +5,7 @@
 //! and LinkedIn, they come from ids in public URLs; docs/inspect.md says how well they work.
 
 use idgen_128::{Nano128, Ulid};
-use idgen_core::layout::Layout;
+use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{IdScheme, Scheme};
 use idgen_instagram::Instagram;
@@ -35,6 +35,7 @@ pub fn find(name: &str) -> Option<&'static Format> {
 
 /// The name of the format for snowflakes of a system that this crate does not know.
 pub(crate) const UNKNOWN_SNOWFLAKE: &str = "snowflake-like";
+pub(crate) const UNKNOWN_SECONDS: &str = "seconds-like";
 
 const DISCORD_SEQUENCES: Usual = &[(0, 0, 0.17), (0, 31, 0.42), (0, 199, 0.4)];
 
@@ -135,6 +136,13 @@ static GENERAL: &[Format] = &[
         .nodes(FEW_NODES)
         .sequences(FROM_ZERO)
         .counted_below(1 << 40, "too small for a snowflake"),
+    timeless(UNKNOWN_SECONDS, Layout::new(64, &[tick(32), Field::new(Kind::Sequence, 32)]))
+        .described("seconds since an unknown epoch, above a counter of 32 bits", "none")
+        .weight(0.5)
+        .copied()
+        .ticks(&[(1 << 20, 1 << 29, 0.9)])
+        .sequences(&[(0, 7, 0.4), (0, 1_023, 0.35), (0, 1 << 20, 0.24)])
+        .counted_below(1 << 52, "too small for seconds and a counter"),
     timeless("number", Layout::new(64, &[tick(64).named("value")]))
         .described("a plain number, such as a row number; it holds no time", "none")
         .weight(20.0)

@@ -5,7 +5,7 @@ use std::fmt;
 use idgen_core::Scheme;
 
 use crate::format::Format;
-use crate::known::UNKNOWN_SNOWFLAKE;
+use crate::known::{UNKNOWN_SECONDS, UNKNOWN_SNOWFLAKE};
 use crate::reading::Reading;
 use crate::spelling::Spelling;
 
@@ -74,8 +74,9 @@ impl<'f> Certainty<'f> {
                 names.push(other.format.name());
             }
         }
-        let is_known =
-            |it: &&Reading<'_>| it.time.is_some() || it.format.name() != UNKNOWN_SNOWFLAKE;
+        let is_known = |it: &&Reading<'_>| {
+            it.time.is_some() || ![UNKNOWN_SNOWFLAKE, UNKNOWN_SECONDS].contains(&it.format.name())
+        };
         let known: f64 = ranked.iter().filter(is_known).map(|it| it.probability).sum();
         found.unknown = (1.0 - known).max(0.0);
         found

@@ -10,6 +10,8 @@ use std::rc::Rc;
 use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
+use crate::memory::Room;
+
 type Source<'a> = Box<dyn Read + 'a>;
 
 /// The greatest window, in KiB. It is that of the Zstandard decoder, and twice that of `xz -9`.
@@ -60,15 +62,24 @@ pub(crate) fn decompressed(
     let counted =
         Counted { source: Box::new(Cursor::new(start).chain(source)), count: count.clone() };
     let source = BufReader::with_capacity(1 << 16, counted);
+    let window_kib = greatest_window_kib();
     let (name, decoder): (_, Source<'_>) = match format {
         Format::Gzip => ("gzip", Box::new(flate2::bufread::MultiGzDecoder::new(source))),
-        Format::Zstandard => ("Zstandard", Box::new(Frames { source, frame: None })),
+        Format::Zstandard => ("Zstandard", Box::new(Frames { source, frame: None, window_kib })),
         Format::Xz => {
-            ("xz", Box::new(lzma_rust2::XzReader::new_mem_limit(source, true, MAX_WINDOW_KIB)))
+            ("xz", Box::new(lzma_rust2::XzReader::new_mem_limit(source, true, window_kib)))
         }
         Format::Bzip2 => ("bzip2", Box::new(bzip2::bufread::MultiBzDecoder::new(source))),
     };
-    Ok((Box::new(Named { name, decoder }), Some(count)))
+    Ok((Box::new(Named { name, decoder, window_kib }), Some(count)))
+}
+
+/// The decoders crash if they get no memory. The caller may take half of what is left, and a window
+/// that grows needs one and a half times its size in addresses.
+fn greatest_window_kib() -> u32 {
+    let Room { group, addresses, .. } = Room::below("/".as_ref());
+    let bytes = [group.map(|room| room / 2), addresses.map(|room| room / 3)].into_iter().flatten();
+    bytes.filter_map(|bytes| u32::try_from(bytes >> 10).ok()).fold(MAX_WINDOW_KIB, u32::min)
 }
 
 struct Counted<'a> {
@@ -88,13 +99,21 @@ impl Read for Counted<'_> {
 struct Named<'a> {
     name: &'static str,
     decoder: Source<'a>,
+    window_kib: u32,
 }
 
 impl Read for Named<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.decoder.read(buffer).map_err(|error| {
             let (name, why) = (self.name, crate::escape::excerpt(&error.to_string()));
-            io::Error::new(error.kind(), format!("its {name} data is cut off or damaged ({why})"))
+            let message = match error.kind() {
+                io::ErrorKind::OutOfMemory => format!(
+                    "its {name} window is above the memory limit of {} MiB; decompress it first",
+                    self.window_kib >> 10
+                ),
+                _ => format!("its {name} data is cut off or damaged ({why})"),
+            };
+            io::Error::new(error.kind(), message)
         })
     }
 }
@@ -104,12 +123,14 @@ impl Read for Named<'_> {
 struct Frames<'a> {
     source: BufReader<Counted<'a>>,
     frame: Option<FrameDecoder>,
+    window_kib: u32,
 }
 
 impl Frames<'_> {
     /// Begins the next frame, or skips it if it has no data.
     fn begin(&mut self) -> io::Result<()> {
         let mut frame = FrameDecoder::new();
+        frame.set_max_window_size(u64::from(self.window_kib) << 10);
         match frame.init(&mut self.source) {
             Ok(()) => self.frame = Some(frame),
             Err(FrameDecoderError::ReadFrameHeaderError(ReadFrameHeaderError::SkipFrame {
@@ -120,6 +141,9 @@ impl Frames<'_> {
                 if io::copy(&mut skipped, &mut io::sink())? < length.into() {
                     return Err(io::ErrorKind::UnexpectedEof.into());
                 }
+            }
+            Err(FrameDecoderError::WindowSizeTooBig { .. }) => {
+                return Err(io::ErrorKind::OutOfMemory.into());
             }
             Err(error) => return Err(io::Error::other(error)),
         }

@@ -19,7 +19,9 @@ use crate::options::{Content, Options};
 use crate::sql::{self, Dump};
 use crate::table::Table;
 use crate::text::{Text, unmarked};
-use crate::words::{is_comment, is_decoration, is_rule, is_same_name, looks_like_id};
+use crate::words::{
+    contains_id, is_comment, is_decoration, is_rule, is_same_name, looks_like_id, only_id,
+};
 use crate::wrapper::bare;
 
 /// Number of lines in which a header is searched.
@@ -31,7 +33,7 @@ const JSON_LINES: usize = 1_000;
 /// The JSON paths to try if the caller selects no key. `id_str` comes first, because an `id` that
 /// is a JSON number may have been rounded. The paths with a dot are where web services usually put
 /// a list of results.
-const USUAL_PATHS: [&str; 9] = [
+const USUAL_PATHS: [&str; 10] = [
     "id_str",
     "id",
     "ids",
@@ -41,6 +43,7 @@ const USUAL_PATHS: [&str; 9] = [
     "records.id",
     "rows.id",
     "value.id",
+    "tweet.id_str",
 ];
 
 /// The detected structure of an input. Each variant holds the parser for that structure.
@@ -55,19 +58,33 @@ pub(crate) enum Structure {
 
 pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> {
     let (content, selection) = (options.content, options.selection());
-    let lines = |kind| Structure::Lines(Lines::new(kind, selection.unwrap_or("id"), content));
+    let lines = |kind| {
+        let mut lines = Lines::new(kind, selection.unwrap_or("id"), content);
+        lines.is_searching = options.is_searching;
+        Structure::Lines(lines)
+    };
     let plain = || lines(if content == Content::Ids { Kind::Ids } else { Kind::Names });
     if options.is_by_line && selection.is_none() {
         return Ok(plain());
+    }
+    if content == Content::Ids {
+        text.without_colours();
     }
     check_is_text(text.line_at(0)?.unwrap_or_default())?;
     if content == Content::Names && selection.is_none() {
         return Ok(plain());
     }
+    let assignment = assignment_length(text.line_at(0)?.unwrap_or_default());
+    text.held.drain(..assignment);
     let mut head = Head { text, lines: Vec::new(), offset: 0, number: 0 };
     let Some(first) = head.first(1)?.first() else { return Ok(plain()) };
     let first = first.text.clone();
-    if sql::may_begin(&first) && head.is_dump()? {
+    // With a key, lines of messages are a log.
+    let is_chatter = options.key.is_none()
+        && sql::is_chatter(&first)
+        && (selection.is_some() || !contains_id(&first));
+    if (is_chatter || sql::may_begin(&first)) && head.is_dump()? {
+        head.erase_chatter();
         return Ok(Structure::Dump(Box::new(Dump::new(selection, content))));
     }
     if options.key.is_none() && begins_markup(&first) {
@@ -79,6 +96,11 @@ pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Struct
     }
     let id = bare(&first).text;
     if selection.is_none() && (is_digits(id) || looks_like_id(id)) {
+        return Ok(plain());
+    }
+    let is_sentence =
+        first.split_whitespace().count() > 2 * first.split([',', ';', '\t', '|']).count();
+    if selection.is_none() && options.is_searching && is_sentence && only_id(&first).is_some() {
         return Ok(plain());
     }
     let log = options.key.clone().filter(|_| content == Content::Ids);
@@ -133,6 +155,14 @@ fn is_list(line: &str) -> bool {
     let words: Vec<_> = words.filter(|word| !word.is_empty()).take(100).collect();
     let is_alike = |word: &&str| looks_like_id(word) && word.len().abs_diff(words[0].len()) <= 2;
     words.len() > 1 && words.iter().all(is_alike)
+}
+
+/// The length of `window.YTD.tweets.part0 =`, with which an archive makes JavaScript of its JSON.
+fn assignment_length(line: &[u8]) -> usize {
+    let starts = ["window.", "var ", "let ", "const ", "export ", "module.exports"];
+    let is_script = starts.iter().any(|start| unmarked(line).starts_with(start.as_bytes()));
+    let length = memchr::memchr(b'=', line).filter(|_| is_script).map(|at| at + 1);
+    length.filter(|&at| matches!(line[at..].trim_ascii_start(), [b'[' | b'{', ..])).unwrap_or(0)
 }
 
 fn begins_markup(line: &str) -> bool {
@@ -266,6 +296,15 @@ impl Head<'_, '_> {
             }
         }
         Ok(false)
+    }
+
+    /// Erases a client's messages above the first statement. A quote in them would hide rows.
+    fn erase_chatter(&mut self) {
+        let above = self.lines.last().map_or(0, |statement| statement.number);
+        let lines = self.text.held.split_mut(|&byte| byte == b'\n').zip(1..above);
+        for (line, _) in lines.filter(|(line, _)| sql::is_chatter(&lenient(unmarked(line)))) {
+            line.fill(b' ');
+        }
     }
 
     /// Reads ahead until it has `count` lines, and returns all lines read so far. There may be

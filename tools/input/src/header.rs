@@ -121,11 +121,27 @@ pub(crate) fn numbered_column(
     // Decide whether the first line is a header. It is one if it is underlined. In a column of ids,
     // it is also a header if its cell has no digits. That test would not work for a column of
     // names, which often have no digits.
-    let is_title = content == Content::Ids && !cells[index].contains(char::is_numeric);
+    let is_title = content == Content::Ids
+        && (!cells[index].contains(char::is_numeric)
+            || (cells.len() > 1 && is_numbered_title(&cells[index], rows)));
     Ok(match header.filter(|header| header.rule.is_some() || is_title) {
         Some(header) => header.as_header(separator, index),
         None => Column { separator, index, count: cells.len(), header: None },
     })
+}
+
+/// Whether the cell is a title such as `id2`, and no value such as `id_1` above `id_2`.
+fn is_numbered_title(cell: &str, rows: &[Line]) -> bool {
+    let stem = cell.trim_end_matches(char::is_numeric);
+    is_id_name(stem) && !rows.iter().any(|row| row.text.contains(stem))
+}
+
+/// Whether the cell consists of words and short numbers, as `is_over_age_21` and `AddressLine12` do.
+fn is_wordy(cell: &str) -> bool {
+    let runs = cell.split(|other: char| !other.is_ascii_digit()).filter(|run| !run.is_empty());
+    cell.contains(char::is_alphabetic)
+        && runs.clone().count() <= 2
+        && runs.map(str::len).sum::<usize>() <= 6
 }
 
 fn no_column(lines: &[Line], wanted: Option<&str>) -> Error {
@@ -152,10 +168,17 @@ impl<'a> Outline<'a> {
         let names_ids = |line: &Line| cells(line).iter().any(|cell| is_id_name(bare(cell).text));
         let is_value = |cell: &String| looks_like_id(cell) || decimal(cell) != Ok(None);
         let has_no_values = |at: &usize| !cells(&lines[*at]).iter().any(is_value);
-        lines.first()?;
+        // Some titles look like ids. An id's title beside them shows that they are none.
+        let titles = cells(lines.first()?);
+        let is_titled = first_id == Some(0)
+            && titles.iter().all(|cell| is_wordy(cell))
+            && titles.iter().any(|cell| {
+                is_id_name(cell) && lines[1..].iter().all(|row| !cells(row).contains(cell))
+            });
         let at = (above.iter().position(|line| line.rule.is_some()).filter(has_no_values))
             .or_else(|| above.iter().rposition(names_ids).filter(has_no_values))
-            .or_else(|| first_id.unwrap_or(1).checked_sub(1).filter(has_no_values));
+            .or_else(|| first_id.unwrap_or(1).checked_sub(1).filter(has_no_values))
+            .or(is_titled.then_some(0));
         let rows = &lines[at.map_or(0, |at| at + 1)..];
         let separator = lines[at.unwrap_or(0)].separator(rows);
         Some(Self { header: at.map(|at| &lines[at]), separator, rows })

@@ -45,6 +45,8 @@ mod json;
 mod lines;
 mod link;
 mod log;
+#[doc(hidden)]
+pub mod memory;
 mod number;
 mod options;
 #[doc(hidden)]

@@ -11,7 +11,7 @@ use crate::json::{Json, begins_object};
 use crate::log;
 use crate::options::Content;
 use crate::record::{Record, Sink, Value, deliver};
-use crate::words::{contains_id, is_comment, is_decoration, is_word_char};
+use crate::words::{contains_id, is_comment, is_decoration, is_word_char, only_id};
 use crate::wrapper::bare;
 
 /// The reader updates its [`Frame`] (the text around the id) each time it has fully parsed this
@@ -32,6 +32,8 @@ pub(crate) struct Lines {
     /// with another label, such as `user_id=7`, is refused, because its id belongs to a different
     /// column.
     label: Option<String>,
+    /// See [`Options::searching`](crate::Options::searching).
+    pub(crate) is_searching: bool,
 }
 
 /// The text that surrounded the id in an earlier line, such as `{"id":` and `}`. Later lines
@@ -62,7 +64,16 @@ impl Lines {
     /// Creates a reader of lines. `path` says where the values are in JSON objects.
     pub(crate) fn new(kind: Kind, path: &str, content: Content) -> Self {
         let (json, records) = (Json::new(path, content), VecDeque::new());
-        Self { kind, content, json, records, frame: None, parsed_lines: 0, label: None }
+        Self {
+            kind,
+            content,
+            json,
+            records,
+            frame: None,
+            parsed_lines: 0,
+            label: None,
+            is_searching: false,
+        }
     }
 
     /// The part of the line that is probably its id.
@@ -118,6 +129,9 @@ impl Lines {
         let is_row = id.text.contains([' ', '\t', ',', ';', '|'])
             && contains_id(id.text)
             && !is_single(id.text);
+        if let Some(only) = (is_row && self.is_searching).then(|| only_id(text)).flatten() {
+            return self.records.push_back(Record { number, value: Value::id(only) });
+        }
         if is_other_column || is_row {
             return self.refuse(number, line, Fault::Several);
         }

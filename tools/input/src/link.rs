@@ -43,6 +43,10 @@ pub(crate) fn id_in(link: &str) -> Option<(&str, Option<&'static str>)> {
     let marked = path.split('/').skip_while(|part| !markers.contains(part)).nth(1);
     let id = match format {
         "youtube" => marked.or(query.split('&').find_map(|pair| pair.strip_prefix("v="))),
+        "tiktok" => {
+            let comment = query.split('&').find_map(|pair| pair.strip_prefix("comment_id="));
+            comment.filter(is_number).or(marked)
+        }
         "instagram" => marked.map(|code| code.get(..SHORTCODE).unwrap_or(code)),
         "linkedin" => {
             path.rsplit(['/', '-', ':']).flat_map(|part| part.rsplit("%3A")).find(is_number)

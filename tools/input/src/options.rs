@@ -10,6 +10,7 @@ pub struct Options {
     pub(crate) key: Option<String>,
     pub(crate) encoding: Option<Encoding>,
     pub(crate) is_by_line: bool,
+    pub(crate) is_searching: bool,
 }
 
 /// Whether the reader extracts ids, which it cleans, or names, which it keeps unchanged.
@@ -59,6 +60,13 @@ impl Options {
     #[must_use]
     pub fn line_by_line(self) -> Self {
         Self { is_by_line: true, ..self }
+    }
+
+    /// Also accepts a line of text that has exactly one id. Two such lines may be about different
+    /// entities, so this does not suit a search for duplicates.
+    #[must_use]
+    pub fn searching(self) -> Self {
+        Self { is_searching: true, ..self }
     }
 
     /// The selected column or key.

@@ -11,6 +11,8 @@ use crate::escape::excerpt;
 /// Number of bytes that are read at once. It is small enough for the processor's cache.
 const PIECE_BYTES: usize = 1 << 17;
 
+const ESCAPE: u8 = 0x1B;
+
 /// Reads a small file, such as a configuration, in any [`Encoding`] and with any line endings. If
 /// the file should be UTF-8 but is not valid, it is read as Latin-1.
 ///
@@ -54,6 +56,8 @@ pub(crate) struct Text<'a> {
     raw_len: usize,
     /// Whether the last decoded byte was a carriage return.
     is_after_return: bool,
+    /// If colour codes are dropped: the start of one whose end has not arrived.
+    open_code: Option<Vec<u8>>,
     /// Text that is decoded but not yet consumed. Input that was invalid in its encoding appears
     /// here as invalid UTF-8.
     pub(crate) held: Vec<u8>,
@@ -69,6 +73,7 @@ impl<'a> Text<'a> {
             raw: vec![0; PIECE_BYTES],
             raw_len: 0,
             is_after_return: false,
+            open_code: None,
             held: Vec::new(),
             has_ended: false,
             bytes_read: 0,
@@ -131,6 +136,33 @@ impl<'a> Text<'a> {
         self.raw.copy_within(used..self.raw_len, 0);
         self.raw_len -= used;
         self.unify_line_ends(start);
+        self.drop_colours(start);
+    }
+
+    /// Drops a terminal's colour codes from all text.
+    pub(crate) fn without_colours(&mut self) {
+        self.open_code = Some(Vec::new());
+        self.drop_colours(0);
+    }
+
+    fn drop_colours(&mut self, start: usize) {
+        let Some(code) = &mut self.open_code else { return };
+        if code.is_empty() && memchr(ESCAPE, &self.held[start..]).is_none() {
+            return;
+        }
+        for byte in self.held.split_off(start) {
+            match (code.len(), byte) {
+                (2.., b'm' | b'K') => code.clear(),
+                (1, b'[') | (2..64, b'0'..=b'9' | b';' | b':') => code.push(byte),
+                _ => {
+                    self.held.append(code);
+                    if byte == ESCAPE { code.push(byte) } else { self.held.push(byte) }
+                }
+            }
+        }
+        if self.has_ended {
+            self.held.append(code);
+        }
     }
 
     /// Replaces `\r\n` and `\r` with `\n`, from this offset on.

@@ -51,6 +51,16 @@ pub(crate) fn contains_id(line: &str) -> bool {
     line.split(|other| !is_word_char(other)).any(looks_like_id)
 }
 
+/// The id in a sentence, if that has only one.
+pub(crate) fn only_id(line: &str) -> Option<&str> {
+    // Shorter words may be times in milliseconds.
+    let is_id = |word: &&str| word.len() > 13 && looks_like_id(word);
+    let mut ids = line.split(|other| !is_word_char(other)).filter(is_id);
+    let is_sentence =
+        line.split(' ').any(|word| word.starts_with(char::is_alphabetic) && !is_id(&word));
+    ids.next().filter(|first| is_sentence && ids.all(|other| other == *first))
+}
+
 /// Whether the line is a horizontal border of a table, such as `+----+`.
 pub(crate) fn is_rule(line: &str) -> bool {
     let is_part = |part| matches!(part, '-' | '=' | '+' | '|' | ':' | ' ' | ',' | '─'..='╿');
@@ -73,9 +83,14 @@ fn is_row_count(line: &str) -> bool {
         && [")", " in set", " affected", " selected"].iter().any(|end| after.starts_with(end))
 }
 
-/// Whether the line is not data: an empty row, a table border, a row count or a Markdown fence.
+/// Whether the line is not data: an empty row, a table border, a row count, a Markdown fence, or
+/// the end of PostgreSQL's `COPY`.
 pub(crate) fn is_decoration(line: &str) -> bool {
-    is_empty_row(line) || is_rule(line) || is_row_count(line) || line.starts_with("```")
+    is_empty_row(line)
+        || is_rule(line)
+        || is_row_count(line)
+        || line.starts_with("```")
+        || line.trim_end() == r"\."
 }
 
 /// Whether the line starts like a comment. Do not use this inside a table, where a row of data may

@@ -17,6 +17,7 @@ pub fn parse_number(text: &str) -> Result<f64, LoadError> {
 /// If the text is not a whole number from 0 to 10^15.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the range is checked")]
 pub fn parse_count(text: &str) -> Result<u64, LoadError> {
+    check_point(text)?;
     match parse_number(text) {
         Ok(count) if count.fract() == 0.0 && count <= 1e15 => Ok(count as u64),
         _ => Err(expected("a whole number up to 1e15, such as 300, 10,000 or 2M")),
@@ -35,6 +36,7 @@ pub fn parse_rate(text: &str) -> Result<f64, LoadError> {
         [("hourly", "h"), ("daily", "d"), ("weekly", "w"), ("monthly", "mo"), ("yearly", "y")];
     let text = text.trim().to_lowercase();
     let text = ROUGHLY.iter().find_map(|word| text.strip_prefix(word)).unwrap_or(&text);
+    check_point(text)?;
     let separators = ["/", " per ", " a ", " an ", " every ", " each "];
     let parts = separators.iter().find_map(|separator| text.split_once(separator));
     let adverb = ADVERBS.iter().find(|(adverb, _)| text.split(' ').any(|word| word == *adverb));
@@ -86,6 +88,18 @@ pub fn parse_years(text: &str) -> Result<f64, LoadError> {
     years.ok_or_else(|| expected("years such as 15, or a span such as 90d or '18 months'"))
 }
 
+/// Refuses `1.000` and `2.500`, which are thousands in many countries. A fraction has no last 0.
+fn check_point(text: &str) -> Result<(), LoadError> {
+    let figure = text.trim().split([' ', '/']).next().unwrap_or_default();
+    let (whole, fraction) = figure.split_once('.').unwrap_or_default();
+    match (whole.parse::<u16>(), fraction.as_bytes(), figure.parse::<f64>()) {
+        (Ok(1..=999), [b'0'..=b'9', b'0'..=b'9', b'0'], Ok(small)) => {
+            Err(LoadError(format!("{figure} is ambiguous; write {whole}{fraction} or {small}")))
+        }
+        _ => Ok(()),
+    }
+}
+
 fn expected(what: &str) -> LoadError {
     LoadError(format!("write {what}"))
 }
@@ -106,6 +120,8 @@ fn number(text: &str) -> Option<f64> {
         "%" => -2,
         "" => 0,
         "k" | "thousand" => 3,
+        "w" | "万" | "萬" => 4,
+        "亿" | "億" => 8,
         "m" | "million" => 6,
         "b" | "bn" | "g" | "billion" => 9,
         "t" | "trillion" => 12,

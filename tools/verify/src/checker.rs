@@ -12,6 +12,7 @@ use crate::error::Error;
 use crate::format::Format;
 use crate::layouts::Layouts;
 use crate::options::{Options, Progress};
+use crate::others::add_duplicates;
 use crate::report::Report;
 use crate::sample::Sample;
 use crate::source::{Copying, Reread, Source};
@@ -33,6 +34,7 @@ use crate::work::{Typed, Work};
 /// # Ok::<(), idgen_verify::Error>(())
 /// ```
 pub struct Checker {
+    scheme: Scheme,
     options: Options,
     work: Box<dyn Work>,
     sources: Vec<Source>,
@@ -52,7 +54,7 @@ impl Checker {
         } else {
             Box::new(Typed::<u128>::new(scheme, &options).expect("the layout has 128 bits"))
         };
-        Self { options, work, sources: Vec::new(), watch: Box::new(|_| {}) }
+        Self { scheme, options, work, sources: Vec::new(), watch: Box::new(|_| {}) }
     }
 
     /// Starts a check of a set with the ids of an old scheme and of its successor. Each id is
@@ -64,7 +66,13 @@ impl Checker {
     #[expect(clippy::expect_used, reason = "a succession has only 64-bit layouts")]
     pub fn of_succession(both: &Succession, options: Options) -> Self {
         let work = Box::new(Layouts::new(both, &options).expect("the layouts have 64 bits"));
-        Self { options, work, sources: Vec::new(), watch: Box::new(|_| {}) }
+        Self {
+            scheme: both.any_word(),
+            options,
+            work,
+            sources: Vec::new(),
+            watch: Box::new(|_| {}),
+        }
     }
 
     /// Sets a callback that receives the progress. It is called about once per million bytes read,
@@ -133,7 +141,7 @@ impl Checker {
     /// # Errors
     /// As for [`check_file`](Self::check_file).
     pub fn restart(&mut self, scheme: Scheme, formats: &[Format]) -> Result<(), Error> {
-        self.work = Self::new(scheme, self.options.clone()).work;
+        (self.scheme, self.work) = (scheme, Self::new(scheme, self.options.clone()).work);
         for (i, mut source) in std::mem::take(&mut self.sources).into_iter().enumerate() {
             source.format = formats.get(i).copied().unwrap_or(source.format);
             let (name, format) = (source.name.clone(), source.format);
@@ -143,12 +151,17 @@ impl Checker {
         Ok(())
     }
 
-    /// Ends the check and returns its results.
+    /// Ends the check and returns its results. Equal texts are duplicates, also if they are invalid.
     ///
     /// # Errors
     /// If the temporary files, or a file with a duplicate, cannot be read again.
     pub fn finish(mut self) -> Result<Report, Error> {
-        self.work.finish(&mut self.sources, &mut *self.watch)
+        let watch = &mut *self.watch;
+        let mut report = self.work.finish(&mut self.sources, watch)?;
+        if report.bad.records > 1 {
+            add_duplicates(&mut report, self.scheme, self.options, self.sources, watch)?;
+        }
+        Ok(report)
     }
 }
 

@@ -46,7 +46,13 @@ impl Layouts {
         };
         let check = |(scheme, _)| Typed::new(scheme, &shared);
         Ok(Self {
-            expected: Expected { scheme, undressing, input: options.input.clone(), notation: None },
+            expected: Expected {
+                scheme,
+                undressing,
+                input: options.input.clone(),
+                except: None,
+                notation: None,
+            },
             parts: both.parts().map(part).collect::<Result<_, _>>()?,
             checks: both.parts().map(check).collect::<Result<_, _>>()?,
             inversions: Vec::new(),

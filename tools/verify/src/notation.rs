@@ -1,6 +1,11 @@
 //! Lets the checker read ids that are not written in a text form of their scheme.
 
 use std::fmt;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use idgen_core::layout::{Field, Kind, Layout};
+use idgen_core::text::Form;
+use idgen_core::{Name, Scheme};
 
 /// A way to write ids, such as that of MongoDB's ObjectIds. See
 /// [`Options::notation`](crate::Options::notation).
@@ -14,4 +19,40 @@ pub trait Notation: fmt::Debug + Send + Sync + std::panic::RefUnwindSafe {
     /// Returns the text of a word, or `None` if words are hashes of their ids. The report then
     /// quotes duplicates from the input, and has neither order nor events.
     fn text(&self, word: u128) -> Option<String>;
+}
+
+/// Takes every text for an id, and compares hashes of 128 bits.
+#[derive(Clone, Copy, Debug)]
+pub struct AnyText;
+
+impl AnyText {
+    /// The scheme of the hashes.
+    pub const SCHEME: Scheme = Scheme {
+        name: Name::new("text"),
+        layout: Layout::new(
+            128,
+            &[Field::new(Kind::Data, 64).named("high"), Field::new(Kind::Data, 64)],
+        ),
+        timebase: None,
+        text: Form::Hex,
+    };
+}
+
+impl Notation for AnyText {
+    fn name(&self) -> &str {
+        "text"
+    }
+
+    fn word(&self, text: &str) -> Option<u128> {
+        let half = |salt: u8| {
+            let mut hasher = DefaultHasher::new();
+            (salt, text).hash(&mut hasher);
+            u128::from(hasher.finish())
+        };
+        Some((half(0) << 64) | half(1))
+    }
+
+    fn text(&self, _: u128) -> Option<String> {
+        None
+    }
 }

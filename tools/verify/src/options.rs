@@ -4,7 +4,8 @@ use std::env;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::memory::Room;
+use idgen_input::memory::Room;
+
 use crate::notation::Notation;
 
 /// The bytes that a check needs besides [`Options::memory_bytes`], and the least for sorting that

@@ -75,6 +75,8 @@ pub(crate) struct Expected<W> {
     pub(crate) undressing: Undressing<W>,
     pub(crate) input: Options,
     pub(crate) notation: Option<Arc<dyn Notation>>,
+    /// The ids of this scheme and notation are skipped, because an earlier pass has checked them.
+    pub(crate) except: Option<(Scheme, Option<Arc<dyn Notation>>)>,
 }
 
 /// Records of a file that are passed on together.
@@ -138,8 +140,18 @@ impl<W: Word> Texts<'_, W> {
         }
     }
 
-    fn word(&self, value: &Value) -> Result<u128, String> {
-        let Expected { scheme, notation, .. } = self.expected;
+    /// Whether the text is plainly an id to skip.
+    fn is_skipped(&self, text: &str, form: Option<Form>) -> bool {
+        let Some((scheme, None)) = &self.expected.except else { return false };
+        is_plain(text) && scheme.parse_as(text, form.unwrap_or(self.form)).is_ok()
+    }
+
+    fn word(
+        &self,
+        value: &Value,
+        scheme: &Scheme,
+        notation: Option<&dyn Notation>,
+    ) -> Result<u128, String> {
         let Some(notation) = notation else { return word(value, scheme, self.form) };
         let word = notation.word(&value.text).filter(|&word| scheme.layout.check(word).is_ok());
         word.ok_or_else(|| format!("not a valid {} id", notation.name()))
@@ -152,6 +164,7 @@ impl<W: Word> Sink for Texts<'_, W> {
         let prefix = if form.is_none() { &*self.prefix } else { "" };
         let word = match &self.expected.notation {
             None => plain_word(text, form.unwrap_or(self.form), prefix),
+            Some(_) if self.expected.except.is_some() => return self.is_skipped(text, form),
             Some(notation) => is_plain(text).then(|| W::from_u128(notation.word(text)?)).flatten(),
         };
         let id = word.filter(|&word| self.expected.undressing.is_id(word));
@@ -169,7 +182,14 @@ impl<W: Word> Sink for Texts<'_, W> {
             Ok(value) => value,
             Err(invalid) => return self.batch.refused.push((number, Refused::Invalid(invalid))),
         };
-        match self.word(&value) {
+        let Expected { scheme, notation, except, .. } = self.expected;
+        if except
+            .iter()
+            .any(|(known, written)| self.word(&value, known, written.as_deref()).is_ok())
+        {
+            return;
+        }
+        match self.word(&value, scheme, notation.as_deref()) {
             Ok(word) => {
                 typed_parts(&value.text).unwrap_or_default().0.clone_into(&mut self.prefix);
                 // Cannot fail: the id passed the check of its layout.

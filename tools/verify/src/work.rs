@@ -47,7 +47,7 @@ pub(crate) trait Work: Send {
 
 /// A check of ids that are stored as the integer type `W`.
 pub(crate) struct Typed<W> {
-    expected: Expected<W>,
+    pub(crate) expected: Expected<W>,
     listed: usize,
     wants_profile: bool,
     tally: Tally<W>,
@@ -65,6 +65,7 @@ impl<W: Record> Typed<W> {
                 scheme,
                 undressing: order.undressing,
                 input: options.input.clone(),
+                except: None,
                 notation: options.notation.clone(),
             },
             listed,

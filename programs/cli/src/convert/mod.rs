@@ -91,13 +91,16 @@ pub(crate) enum ByteOrder {
     Microsoft,
     /// UUID_TO_BIN(id, 1): the third group first
     Mysql,
+    /// MongoDB's old driver for Java: the bytes in each half are reversed
+    Java,
 }
 
 impl ByteOrder {
-    fn swap(self) -> Swap {
+    fn swap(self) -> [fn(u128) -> u128; 2] {
         match self {
-            Self::Microsoft => Swap::Microsoft,
-            Self::Mysql => Swap::Mysql,
+            Self::Microsoft => [|id| Swap::Microsoft.apply(id), |id| Swap::Microsoft.undo(id)],
+            Self::Mysql => [|id| Swap::Mysql.apply(id), |id| Swap::Mysql.undo(id)],
+            Self::Java => [|id| id.swap_bytes().rotate_left(64); 2],
         }
     }
 }

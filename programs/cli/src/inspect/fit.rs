@@ -120,7 +120,10 @@ fn of_table(source: &Source, name: &str) -> Result<Vec<(Id, Recorded)>, Failure>
         Ok(records)
     };
     let ids = column(&if source.selects() { source.clone() } else { source.with("id") });
-    let (ids, times) = (ids.map_err(failed)?, column(&source.with(name)).map_err(failed)?);
+    let beside =
+        source.table().and_then(|table| column(&source.with(&format!("{table}.{name}"))).ok());
+    let times = beside.map_or_else(|| column(&source.with(name)), Ok);
+    let (ids, times) = (ids.map_err(failed)?, times.map_err(failed)?);
     let rows = paired(ids, times);
     let step = rows.len().div_ceil(MAX_ROWS).max(1);
     let (mut pairs, mut faults) = (Vec::new(), Vec::new());

@@ -55,14 +55,14 @@ pub(crate) struct Arguments {
           conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,
     /// Start of the range, such as 2026-01-01T00:00:00Z or 2026-01-01
-    #[arg(long, value_name = "TIME", value_parser = idgen::config::parse_instant,
+    #[arg(long, value_name = "TIME", value_parser = crate::arguments::instant,
           requires = "to", required_unless_present = "at")]
     pub(crate) from: Option<UnixTime>,
     /// End of the range (exclusive)
-    #[arg(long, value_name = "TIME", value_parser = idgen::config::parse_instant, requires = "from")]
+    #[arg(long, value_name = "TIME", value_parser = crate::arguments::instant, requires = "from")]
     pub(crate) to: Option<UnixTime>,
     /// A single time instead of a range
-    #[arg(long, value_name = "TIME", value_parser = idgen::config::parse_instant,
+    #[arg(long, value_name = "TIME", value_parser = crate::arguments::instant,
           conflicts_with_all = ["from", "to"])]
     pub(crate) at: Option<UnixTime>,
     /// Text form of the ids; native is the scheme's own form

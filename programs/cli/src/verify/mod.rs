@@ -200,7 +200,8 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
         caution,
         layouts: Vec::new(),
     }
-    .without_false_versions())
+    .without_false_versions()
+    .without_false_causes(scheme::is_public(&inputs, &scheme, notation)))
 }
 
 /// Checks a set with the ids of an old layout and of its successor.
@@ -287,6 +288,7 @@ fn format(arguments: &Arguments, scheme: &Scheme, guess: Option<&Guess>, input: 
 fn scheme_names() -> Vec<clap::builder::PossibleValue> {
     let mut values = names(|_| true, |_| true);
     values.extend(codec_names(|codec| idgen_guess::find(codec.name).is_none()));
+    values.push(clap::builder::PossibleValue::new("text").help("any text; finds only duplicates"));
     values
 }
 

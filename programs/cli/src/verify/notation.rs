@@ -1,16 +1,9 @@
 //! Lets `idgen verify` read the ids of other systems.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
-
-use idgen::layout::{Field, Kind, Layout};
 use idgen::text::Form;
 use idgen::{Name, Scheme, UnixTime};
 use idgen_guess::{Codec, Format, Spelling, find, read};
-use idgen_verify::Notation;
-
-/// The layout of a hash.
-const HASHED: Layout =
-    Layout::new(128, &[Field::new(Kind::Data, 64).named("high"), Field::new(Kind::Data, 64)]);
+use idgen_verify::{AnyText, Notation};
 
 /// An odd number that spreads the tail of a KSUID over the 96 random bits of its word.
 const SPREAD: u128 = 0x9e37_79b9_7f4a_7c15_f39c_c061;
@@ -23,12 +16,16 @@ pub(super) enum Written {
     Instagram(&'static Codec, &'static Format),
     /// Ids that are no numbers, such as NanoIDs. Their hashes are compared.
     Hashed(&'static Format),
+    /// Ids of no known format.
+    Text,
 }
 
 impl Written {
     /// Whether a name stands for ids that only a notation can read.
     pub(super) fn is_needed(name: &str) -> bool {
-        Codec::find(name).is_some() || find(name).is_some_and(|format| format.scheme.is_none())
+        name == AnyText.name()
+            || Codec::find(name).is_some()
+            || find(name).is_some_and(|format| format.scheme.is_none())
     }
 
     /// The notation for ids of this name that begin with `first`; `None` if a text form will do.
@@ -40,6 +37,7 @@ impl Written {
         };
         let [(short, fitting), _] = Codec::of_short_uuids(first);
         match name {
+            "text" => Some(Self::Text),
             "instagram"
                 if 2 * first.iter().copied().filter(has_no_form).count() < first.len().max(1) =>
             {
@@ -55,12 +53,8 @@ impl Written {
     pub(super) fn scheme(self) -> Scheme {
         match self {
             Self::Codec(codec) | Self::Instagram(codec, _) => codec.scheme,
-            Self::Hashed(format) => Scheme {
-                name: Name::new(format.name()),
-                layout: HASHED,
-                timebase: None,
-                text: Form::Hex,
-            },
+            Self::Hashed(format) => Scheme { name: Name::new(format.name()), ..AnyText::SCHEME },
+            Self::Text => AnyText::SCHEME,
         }
     }
 }
@@ -70,6 +64,7 @@ impl Notation for Written {
         match self {
             Self::Codec(codec) => codec.name,
             Self::Instagram(_, format) | Self::Hashed(format) => format.name(),
+            Self::Text => AnyText.name(),
         }
     }
 
@@ -89,13 +84,9 @@ impl Notation for Written {
             }
             Self::Hashed(format) => {
                 read(format, text.into(), UnixTime::EPOCH)?;
-                let half = |salt: u8| {
-                    let mut hasher = DefaultHasher::new();
-                    (salt, text).hash(&mut hasher);
-                    u128::from(hasher.finish())
-                };
-                Some((half(0) << 64) | half(1))
+                AnyText.word(text)
             }
+            Self::Text => AnyText.word(text),
         }
     }
 
@@ -103,7 +94,7 @@ impl Notation for Written {
         match self {
             Self::Codec(codec) => (!codec.has_tail()).then(|| codec.write(word, 0)),
             Self::Instagram(..) => Some(word.to_string()),
-            Self::Hashed(_) => None,
+            Self::Hashed(_) | Self::Text => None,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The result of `idgen verify`, and the sentences that its text and HTML reports share.
 
 use idgen::Scheme;
-use idgen_verify::{Event, EventKind, Moment, Place, Report, Rounding};
+use idgen_verify::{AnyText, Cause, Event, EventKind, Moment, Place, Report, Rounding};
 use serde::Serialize;
 
 use super::scheme::Guess;
@@ -55,11 +55,33 @@ impl Outcome {
         self
     }
 
+    /// Blames no generator for the ids of a public site, or for texts whose origin is unknown.
+    pub(super) fn without_false_causes(mut self, is_public: bool) -> Self {
+        let Report { causes, duplicates, .. } = &mut self.report;
+        if self.scheme == AnyText::SCHEME {
+            causes.clear();
+        } else if let Some(first) =
+            causes.first_mut().filter(|it| is_public && it.cause != Cause::Rounding)
+        {
+            (first.cause, first.remedy) = (Cause::ExportedTwice, Cause::ExportedTwice.remedy());
+            first.duplicates = duplicates.ids;
+            first.evidence =
+                "the site gives each post its own id. Two links to one post, or to its \
+                comments, can have the same id"
+                    .into();
+            causes.truncate(1);
+        }
+        self
+    }
+
     /// The report's title, such as `3 twitter ids` or `2 UUIDs, versions 4 and 7`.
     pub(super) fn title(&self) -> String {
         let Report { ids, scheme, versions, .. } = &self.report;
         if let Some(old) = self.layouts.first() {
             return format!("{} of {} and {scheme}", counted(*ids, "id"), old.report.scheme);
+        }
+        if versions.is_empty() && self.guess.as_ref().is_some_and(Guess::is_doubtful) {
+            return counted(*ids, "id");
         }
         if versions.is_empty() {
             return counted(*ids, &format!("{scheme} id"));
@@ -121,7 +143,7 @@ impl Outcome {
         };
         Some(format!(
             "{count} kinds of ids in one set: besides {scheme}, some look like {others}. These \
-             count as invalid; check them with their own --scheme"
+             count as invalid, and are compared as text; check them with their own --scheme"
         ))
     }
 

@@ -3,7 +3,7 @@
 
 use idgen::Scheme;
 use idgen::clock::{Clock, SystemClock};
-use idgen::input::{Value, excerpt};
+use idgen::input::Value;
 use idgen::text::Form;
 use idgen::uuid::AnyUuid;
 use idgen_verify::{Sample, id_of_line};
@@ -41,11 +41,29 @@ pub(super) struct Guess {
 }
 
 impl Guess {
+    /// Whether the scheme is too unlikely for a title.
+    pub(super) fn is_doubtful(&self) -> bool {
+        self.probability < 0.4
+    }
+
+    fn of_texts() -> Self {
+        let (scheme, notation) = (Written::Text.scheme(), Some(Written::Text));
+        let text = "no scheme fits, so the ids are compared as text; --scheme names one".into();
+        Self { scheme, form: None, is_swapped: false, notation, probability: 0.0, text }
+    }
+
     fn from_set(guess: SetGuess, notation: Option<Written>) -> Option<Self> {
         let SetGuess { name, scheme, form, probability, sentence: text, .. } = guess;
         let is_swapped = name.starts_with("uuid-v") && scheme == Some(Scheme::of::<AnyUuid>());
         let scheme = notation.map(Written::scheme).or(scheme)?;
-        Some(Self { scheme, form, is_swapped, notation, probability, text })
+        (probability >= 0.01).then_some(Self {
+            scheme,
+            form,
+            is_swapped,
+            notation,
+            probability,
+            text,
+        })
     }
 }
 
@@ -55,6 +73,13 @@ pub(super) fn named(inputs: &[Input]) -> Option<&'static idgen_guess::Format> {
     let name = values(inputs).next()?.scheme.as_deref()?;
     let is_unanimous = values(inputs).all(|value| value.scheme.as_deref() == Some(name));
     idgen_guess::find(name).filter(|_| is_unanimous)
+}
+
+/// Whether a public site has made the ids. Programs copy the layouts of other sites.
+pub(super) fn is_public(inputs: &[Input], scheme: &Scheme, notation: Option<Written>) -> bool {
+    values(inputs).any(|value| value.is_from_link)
+        || matches!(notation, Some(Written::Instagram(..)))
+        || ["tiktok", "linkedin"].contains(&scheme.name.as_str())
 }
 
 /// The notation of the first records, if they are ids of this name that no text form can read.
@@ -74,19 +99,14 @@ pub(super) fn first_guess(inputs: &[Input], form: Option<Form>) -> Result<Guess,
     let notation =
         guess.as_ref().filter(|it| it.scheme.is_none()).and_then(|it| notation(it.name, inputs));
     let first = inputs.iter().find_map(|input| Some((&input.name, input.first.first()?)));
-    guess.and_then(|guess| Guess::from_set(guess, notation)).ok_or_else(|| {
+    let guess = guess.and_then(|guess| Guess::from_set(guess, notation));
+    guess.or_else(|| (!ids.is_empty()).then(Guess::of_texts)).ok_or_else(|| {
         Failure::Data(match first {
-            Some((_, Ok(id))) => format!(
-                "no scheme fits the first lines, such as '{}'; give --scheme (see idgen schemes)",
-                excerpt(&id.text)
-            ),
             Some((file, Err(invalid))) => {
                 format!("{file} does not begin with an id: {invalid}{}", advice(&invalid.fault))
             }
-            None => {
-                "there are no ids to guess the scheme from; give --scheme to accept empty input"
-                    .into()
-            }
+            _ => "there are no ids to guess the scheme from; give --scheme to accept empty input"
+                .into(),
         })
     })
 }

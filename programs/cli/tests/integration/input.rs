@@ -15,7 +15,7 @@ const VERIFY: &str = "verify --scheme twitter";
 /// it exits with `code` and that its output contains `part`. Returns all output, followed by the
 /// content of `out.html` if that file was written.
 #[track_caller]
-fn expect(arguments: &str, input: impl AsRef<[u8]>, code: i32, part: &str) -> String {
+pub(crate) fn expect(arguments: &str, input: impl AsRef<[u8]>, code: i32, part: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("in"), &input).unwrap();
     let mut command = Command::new(cargo_bin!("idgen"));

@@ -4,6 +4,7 @@
 
 mod bench;
 mod command;
+mod exports;
 mod first_start;
 #[cfg(all(unix, feature = "stores", feature = "serve"))]
 mod fleet_changes;

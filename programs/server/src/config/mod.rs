@@ -71,6 +71,14 @@ impl Config {
     }
 }
 
+/// Checks the keys and values in a file for `--config`. It reads no secret and no certificate.
+///
+/// # Errors
+/// The first fault.
+pub fn check_file(path: &Path) -> Result<(), Error> {
+    File::read(path).map(drop)
+}
+
 impl File {
     fn read(path: &Path) -> Result<Self, Error> {
         let text = text::read(path)?;

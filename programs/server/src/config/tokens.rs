@@ -61,6 +61,12 @@ impl Context<'_> {
             let secret = read_unnamed(path).map_err(unreadable)?;
             named.insert(format!("${TOKEN_VARIABLE}_FILE"), with_all(secret));
         }
+        if named.is_empty() && std::env::var_os(TOKEN_VARIABLE).is_some() {
+            return Err(Error::data(format!(
+                "{TOKEN_VARIABLE} is empty, as if its secret were missing; set it, or remove it to \
+                 serve without a token"
+            )));
+        }
         let mut tokens: Vec<(String, _)> = Vec::new();
         for (name, rights) in named {
             let fault = |message: String| Error::data(format!("token {name}: {message}"));

@@ -134,7 +134,7 @@ impl Http {
 
     async fn serve_with_hyper(&self, stream: &mut Timed, stop: &CancellationToken) {
         let mut builder = http1::Builder::new();
-        builder.max_buf_size(MAX_HEAD_BYTES);
+        builder.max_buf_size(MAX_HEAD_BYTES).max_header_size(MAX_HEAD_BYTES);
         // Without this option, hyper keeps reading from the socket while a handler runs. To the
         // `Timed` stream, that looks like waiting for a slow client. A slow handler would then use
         // up the client's time limit.

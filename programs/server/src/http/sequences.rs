@@ -1,13 +1,14 @@
 //! The routes under `/v1/sequences`. JSON answers give the numbers of a sequence as strings,
 //! because JavaScript would round large integers.
 
-use idgen_range::{Error, Kind, MAX_NUMBER, Period, Run, Sequences, Status, Texts};
+use idgen_range::{Error, Kind, Period, Run, Sequences, Status, Texts};
 use serde_json::{Value, json};
 use tracing::info;
 
 use super::answer::{self, Answer};
 use super::call::{self, Call, Format, Name, is_true};
 use crate::advice::Advice;
+use crate::leap::check_leap;
 use crate::refusal::{Reason, Refusal};
 use crate::taken::Lasting;
 
@@ -162,23 +163,6 @@ pub(super) fn write_numbers(run: &Run, separator: u8, out: &mut Vec<u8>) {
         out.extend_from_slice(itoa::Buffer::new().format(number).as_bytes());
         out.push(separator);
     }
-}
-
-/// Refuses a leap that leaves less than a thousandth of the remaining numbers, because nothing can
-/// undo it. `old` is `None` for a new sequence.
-fn check_leap(old: Option<&Status>, next: u64) -> Result<(), Refusal> {
-    let (from, limit) = match old {
-        Some(old) if old.kind.reuses_numbers() => return Ok(()),
-        Some(old) if old.limit > 0 => (old.next, old.limit),
-        _ => (1, MAX_NUMBER),
-    };
-    if next > limit || limit - next >= limit.saturating_sub(from) / 1_000 {
-        return Ok(());
-    }
-    Err(Reason::Conflict.because(format!(
-        "next={next} would use up nearly all numbers up to the limit of {limit}, and a sequence \
-         never goes back; if you mean that, add confirm_leap=true"
-    )))
 }
 
 /// Creates a sequence, unless it exists with this kind.

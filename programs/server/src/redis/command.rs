@@ -37,6 +37,8 @@ pub(super) enum Command<'a> {
         value: u64,
         replies_ok: bool,
     },
+    /// `EVALSHA`. After any other error than `NOSCRIPT`, Redisson sends it again without end.
+    CachedScript,
     Auth {
         token: &'a [u8],
     },
@@ -91,6 +93,7 @@ impl<'a> Command<'a> {
             (b"EVAL", [script, b"1", key, by]) if is_script(script, INCREASE_EXISTING) => {
                 Self::IncreaseExisting { key: text(key)?, by: number(by)? }
             }
+            (b"EVALSHA" | b"EVALSHA_RO", _) => Self::CachedScript,
             (b"SETNX", [key, value]) => {
                 Self::Create { key: text(key)?, value: number(value)?, replies_ok: false }
             }

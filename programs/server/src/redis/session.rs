@@ -208,6 +208,9 @@ impl<'a> Session<'a> {
                 }
             }
             Command::Hello { version, token } => self.hello(version, token, out)?,
+            Command::CachedScript => {
+                wire::error(out, "NOSCRIPT", "No matching script. Please use EVAL.")
+            }
             Command::Echo(text) => wire::string(out, text),
             Command::Info => {
                 let rest = "server_name:idgen\r\nredis_mode:standalone\r\nloading:0\r\nrole:master";

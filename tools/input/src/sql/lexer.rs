@@ -1,6 +1,7 @@
 //! Splits SQL into tokens, one byte at a time.
 
-use crate::error::MAX_LINE_BYTES;
+use crate::encoding::lenient;
+use crate::error::{MAX_ID_BYTES, MAX_LINE_BYTES};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Token {
@@ -59,6 +60,8 @@ pub(super) struct Lexer {
     /// Whether a backslash is an escape in the present string.
     has_escapes: bool,
     tag: Vec<u8>,
+    /// The database of the last `USE` or `\connect`; empty before the first.
+    pub(super) database: String,
 }
 
 impl Lexer {
@@ -81,6 +84,11 @@ impl Lexer {
                 self.has_escapes = self.is("e") || self.dialect != Dialect::Standard;
                 self.text.clear();
                 State::Quoted(byte)
+            }
+            // A no-break space, as in SQL that was copied from a page.
+            (State::Word, 0xA0) if self.text.pop_if(|last| *last == 0xC2).is_some() => {
+                self.state = State::Between;
+                return ((!self.text.is_empty()).then_some(Token::Word), true);
             }
             (State::Word, _) if is_word || byte == b'$' => self.keep(byte, State::Word),
             (State::Word, _) => return self.end(Token::Word, false),
@@ -140,7 +148,7 @@ impl Lexer {
             _ if byte.is_ascii_whitespace() || byte == 0x1A => State::Between,
             b'-' | b'/' => State::Opener(byte),
             // A backslash begins a command of psql.
-            b'\\' => State::LineComment,
+            b'\\' => self.keep(byte, State::LineComment),
             b'#' if self.dialect == Dialect::MySql => State::LineComment,
             b'\'' | b'"' | b'`' => {
                 if byte == b'`' {
@@ -170,6 +178,13 @@ impl Lexer {
             self.learn(Dialect::Standard);
         } else if self.text.starts_with(b"!") {
             self.learn(Dialect::MySql);
+        } else if let Some(rest) =
+            self.text.strip_prefix(b"\\connect ").or(self.text.strip_prefix(b"\\c "))
+        {
+            // pg_dumpall writes an unusual name as -reuse-previous=on "dbname='a-b'".
+            let rest = lenient(&rest[..rest.len().min(MAX_ID_BYTES)]);
+            let name = rest.split_once("dbname=").map_or(&*rest, |(_, name)| name);
+            self.database = name.trim_matches([' ', '"', '\'', ';']).into();
         }
         State::Between
     }

@@ -3,6 +3,7 @@
 //! The values come from `INSERT … VALUES` and from `COPY … FROM stdin`. `CREATE TABLE` gives the
 //! names of the columns if an `INSERT` has none. All other statements are skipped.
 
+mod definition;
 mod lexer;
 mod row;
 mod selection;
@@ -16,6 +17,20 @@ pub(crate) fn may_begin(line: &str) -> bool {
         .iter()
         .any(|start| line.trim_start().starts_with(start))
         || is_statement(line)
+}
+
+/// The ends of the prompts of shells and of SQL clients.
+const PROMPTS: [&str; 4] = ["> ", "# ", "$ ", "% "];
+
+/// Whether the line is a client's message, a prompt, or a remark of Oracle's tools.
+pub(crate) fn is_chatter(line: &str) -> bool {
+    let start = line.chars().take(80).collect::<String>().to_ascii_lowercase();
+    let first = start.split(' ').next().unwrap_or_default();
+    let is_comment = ["/*", "*/"].iter().any(|mark| line.contains(mark)) || first == "--";
+    let is_known = first.ends_with(':')
+        || ["rem", "prompt", "spool", "enter", "password", "warning"].contains(&first)
+        || PROMPTS.iter().any(|prompt| start.contains(prompt));
+    is_known && !is_comment && !first.contains([',', ';', '\t', '{', '"'])
 }
 
 /// Whether the line begins a statement that is usual at the start of a dump.
@@ -37,6 +52,12 @@ pub(crate) fn is_statement(line: &str) -> bool {
         "/*!40",
     ];
     let line = line.trim().chars().take(4_096).collect::<String>().to_ascii_lowercase();
+    let line = line.replace('\u{a0}', " ");
+    let prompt = line.split_once(['>', '#']).filter(|(name, _)| {
+        name.starts_with("mariadb [")
+            || !(name.is_empty() || name.contains([' ', ',', '\t', '"', '<']))
+    });
+    let line = prompt.map_or(&*line, |(_, rest)| rest.trim_start());
     STARTS.iter().any(|start| line.starts_with(start))
         || (line.starts_with("copy ") && line.contains(" from stdin"))
         || (["set ", "use "].iter().any(|start| line.starts_with(start)) && line.ends_with(';'))

@@ -42,12 +42,12 @@ impl Selection {
 
     /// Whether the table may be the selected one.
     pub(super) fn allows(&self, table: &str) -> bool {
-        let unqualified = table.rsplit('.').next().unwrap_or(table);
+        let mut ends = table.match_indices('.').map(|(at, _)| &table[at + 1..]);
         let fits = |wanted: &str, name: &str| match wanted.strip_suffix('*') {
             Some(start) => name.starts_with(start),
             None => name.eq_ignore_ascii_case(wanted),
         };
-        self.table.as_deref().is_none_or(|it| fits(it, table) || fits(it, unqualified))
+        self.table.as_deref().is_none_or(|it| fits(it, table) || ends.any(|end| fits(it, end)))
     }
 
     /// Returns where the values are in the rows of a statement, or `None` if it has none. `columns`

@@ -2,6 +2,7 @@
 
 use std::mem;
 
+use super::definition::Definition;
 use super::lexer::{Dialect, Lexer, Token};
 use super::row::Row;
 use super::selection::Selection;
@@ -17,20 +18,6 @@ const MAX_COLUMNS: usize = 32_768;
 const BEFORE_NAME: [&str; 10] =
     ["into", "ignore", "or", "replace", "delayed", "low_priority", "if", "not", "exists", "abort"];
 
-/// Words that begin an item of `CREATE TABLE` that is not a column.
-const CONSTRAINTS: [&str; 10] = [
-    "primary",
-    "key",
-    "unique",
-    "constraint",
-    "foreign",
-    "index",
-    "check",
-    "fulltext",
-    "spatial",
-    "exclude",
-];
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Statement {
     Create,
@@ -43,6 +30,8 @@ enum State {
     Start,
     /// In a statement without values.
     Skipped,
+    /// After `USE`.
+    Use,
     /// After `CREATE`.
     Create,
     /// In a trigger or a function, before and after its `BEGIN`. Its statements are not data.
@@ -77,6 +66,9 @@ pub(crate) struct Dump {
     row: Row,
     table: String,
     columns: Vec<String>,
+    definition: Definition,
+    /// SQLite leaves generated columns out of its rows, and does not name the others.
+    is_sqlite: bool,
     /// The number of open brackets in a list of columns or in a row.
     depth: usize,
     /// Whether MySQL's delimiter is not `;`. Only routines come then.
@@ -100,6 +92,8 @@ impl Dump {
             row: Row::default(),
             table: String::new(),
             columns: Vec::new(),
+            definition: Definition::default(),
+            is_sqlite: false,
             depth: 0,
             has_other_delimiter: false,
             line: 1,
@@ -188,8 +182,9 @@ impl Dump {
         let is = |keyword: &str| token == Token::Word && self.lexer.is(keyword);
         let is_end = token == Token::Symbol(b';');
         // SQL Server's scripts have no semicolons.
-        let begins =
-            self.begins_line && ["insert", "create", "copy", "delimiter"].into_iter().any(is);
+        let is_after_prompt = matches!(self.last_token, Some(Token::Symbol(b'>' | b'#')));
+        let begins = (self.begins_line || is_after_prompt)
+            && ["insert", "create", "copy", "delimiter", "use"].into_iter().any(is);
         Ok(match self.state {
             State::Delimiter(seen) if !self.begins_line => {
                 self.has_other_delimiter = seen > 0 || !is_end;
@@ -205,6 +200,10 @@ impl Dump {
             State::Row => self.in_row(token, sink),
             State::CopyHead if is_end => State::CopyStart,
             _ if is_end => State::Start,
+            State::Use if !matches!(token, Token::Symbol(_)) => {
+                self.lexer.database = self.name();
+                State::Skipped
+            }
             State::Create if is("table") => State::Head(Statement::Create),
             State::Create if ["trigger", "function", "procedure"].into_iter().any(is) => {
                 State::Routine
@@ -229,6 +228,7 @@ impl Dump {
     fn first_word(&mut self, token: Token) -> State {
         self.table.clear();
         self.columns.clear();
+        self.definition = Definition::default();
         match &*self.lexer.text.to_ascii_lowercase() {
             _ if token == Token::Symbol(b';') => State::Start,
             _ if token != Token::Word => State::Skipped,
@@ -240,7 +240,9 @@ impl Dump {
                 self.lexer.dialect = Dialect::MySql;
                 State::Delimiter(0)
             }
+            b"use" => State::Use,
             b"pragma" => {
+                self.is_sqlite = true;
                 self.lexer.learn(Dialect::Standard);
                 State::Skipped
             }
@@ -268,7 +270,7 @@ impl Dump {
             _ if of == Statement::Create && is("as") => return Ok(State::Skipped),
             _ if of == Statement::Insert && (is("select") || is("set")) => {
                 self.row.begin(self.line);
-                let is_selected = self.selection.allows(&self.table);
+                let is_selected = self.selection.allows(&self.whole_name());
                 return Ok(match is_selected {
                     true => self.fail("an INSERT without VALUES", sink),
                     false => State::Skipped,
@@ -277,7 +279,7 @@ impl Dump {
             _ if (of == Statement::Insert && is("values"))
                 || (of == Statement::Copy && is("stdin")) =>
             {
-                self.row.place = self.selection.place(&self.table, &self.columns)?;
+                self.row.place = self.selection.place(&self.whole_name(), &self.columns)?;
                 self.row.begin(self.line);
                 return Ok(if of == Statement::Copy { State::CopyHead } else { State::Rows });
             }
@@ -287,27 +289,37 @@ impl Dump {
     }
 
     fn in_columns(&mut self, of: Statement, is_at_name: bool, token: Token) -> State {
+        if self.depth == 1 && matches!(token, Token::Symbol(b',' | b')')) {
+            let item = mem::take(&mut self.definition);
+            if item.is_constraint || (item.is_generated && self.is_sqlite) {
+                self.columns.pop();
+            }
+        } else if of == Statement::Create {
+            self.definition.see(token, &self.lexer, self.depth);
+        }
         match token {
             Token::Symbol(b'(') => self.depth += 1,
             Token::Symbol(b')') if self.depth > 1 => self.depth -= 1,
             Token::Symbol(b')') if of == Statement::Create => {
-                self.selection.create(&self.table, mem::take(&mut self.columns));
+                self.selection.create(&self.whole_name(), mem::take(&mut self.columns));
                 return State::Skipped;
             }
             Token::Symbol(b')') => return State::Head(of),
             Token::Symbol(b',') => return State::Columns { of, is_at_name: self.depth == 1 },
             Token::Symbol(_) => return self.state,
-            Token::Word if is_at_name && of == Statement::Create && self.is_constraint() => {}
             _ if is_at_name && self.columns.len() < MAX_COLUMNS => self.columns.push(self.name()),
             _ => {}
         }
         State::Columns { of, is_at_name: false }
     }
 
-    fn is_constraint(&self) -> bool {
-        // Only MySQL has KEY here. In other databases, it can be the name of a column.
-        let is_name = self.lexer.dialect == Dialect::Standard && self.lexer.is("key");
-        !is_name && CONSTRAINTS.iter().any(|word| self.lexer.is(word))
+    /// The table's name after that of its database.
+    fn whole_name(&self) -> String {
+        match &*self.lexer.database {
+            "" => self.table.clone(),
+            name if self.table.starts_with(&format!("{name}.")) => self.table.clone(),
+            name => format!("{name}.{}", self.table),
+        }
     }
 
     fn in_row(&mut self, token: Token, sink: &mut dyn Sink) -> State {

@@ -64,7 +64,9 @@ impl Cause {
         }
     }
 
-    const fn remedy(self) -> &'static str {
+    /// What to do.
+    #[must_use]
+    pub const fn remedy(self) -> &'static str {
         match self {
             Self::Rounding => "export the ids again as text",
             Self::ExportedTwice => {
@@ -88,6 +90,7 @@ impl Cause {
 enum Sign {
     EqualRows,
     CopiedRun,
+    OneStretch,
     RandomBits,
     StepBack,
     StillSequence,
@@ -97,7 +100,9 @@ enum Sign {
 impl Sign {
     fn cause(self) -> Cause {
         match self {
-            Self::EqualRows | Self::CopiedRun | Self::RandomBits => Cause::ExportedTwice,
+            Self::EqualRows | Self::CopiedRun | Self::OneStretch | Self::RandomBits => {
+                Cause::ExportedTwice
+            }
             Self::StepBack => Cause::ClockSetBack,
             Self::StillSequence => Cause::GeneratorPerCall,
             Self::SameTick => Cause::SharedNode,
@@ -168,8 +173,16 @@ impl<W: Record> Case<'_, W> {
             _ if layout.tick_bits() == 0 || layout.sequence_bits() == 0 => return None,
             _ if copies.is_late && has_clock_steps(node) => Sign::StepBack,
             _ if is_still && is_one_file && self.suggests_many_generators() => Sign::StillSequence,
+            None if is_one_file && self.is_one_stretch(suspect) => Sign::OneStretch,
             _ => Sign::SameTick,
         })
+    }
+
+    /// Whether all duplicates are one long stretch, which the input repeats as a block.
+    fn is_one_stretch(&self, suspect: &Suspect<W>) -> bool {
+        let places = &self.found.of(suspect.word).places;
+        let is_block = places.windows(2).all(|pair| pair[1].1 - pair[0].1 >= suspect.run);
+        suspect.run == self.duplicates && suspect.run >= 10 && is_block
     }
 
     /// Whether there are too many duplicates for a sequence that never counts up. Two generators
@@ -200,6 +213,11 @@ impl<W: Record> Case<'_, W> {
                 format!(
                     "ids repeat in unbroken stretches of up to {run}, as no generator repeats them"
                 )
+            }
+            Sign::OneStretch => {
+                "the input repeats one unbroken stretch of ids, and no other. A second \
+                generator that made only this one batch looks the same"
+                    .into()
             }
             Sign::RandomBits => {
                 let rows = match self.found.of(first.word).has_equal_rows {

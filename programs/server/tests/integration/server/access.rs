@@ -120,3 +120,18 @@ fn make_certificate(folder: &Path) {
     let made = Command::new("openssl").args(flags.split(' ')).current_dir(folder).output();
     assert!(made.expect("openssl").status.success());
 }
+
+#[test]
+fn a_leap_a_cached_script_and_a_long_header_are_refused() {
+    let server = Server::start("");
+    let mut client = Peer::connect(&server.redis);
+    for leap in ["SETNX fresh 9223372036854775800", "SET fresh 9223372036854775800 NX"] {
+        assert!(client.command(leap).contains("confirm_leap"));
+    }
+    assert_eq!(client.command("EXISTS fresh"), ":0");
+    assert!(client.command("EVALSHA 0123 1 fresh").starts_with("-NOSCRIPT"));
+    for (bytes, status) in [(32_000, 200), (33_000, 431), (40_000, 431)] {
+        let header = format!("Cookie: {}\r\n", "x".repeat(bytes));
+        assert_eq!(server.request("GET /v1/ids/ulid", &header, "").status, status);
+    }
+}

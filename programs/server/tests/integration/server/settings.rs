@@ -65,6 +65,7 @@ fn a_wrong_variable_opens_nothing() {
         ("IDGEN_ALLOW_ANONYMOUS", "perhaps", "--allow-anonymous"),
         ("IDGEN_ALLOW_HOST", "*", "a host's name"),
         ("IDGEN_REDIS", "redis://app:hunter2@cache", "give a port"),
+        ("IDGEN_TOKEN", "", "IDGEN_TOKEN is empty"),
         ("IDGEN_TOKEN_FILE", "", "--token-file"),
         ("IDGEN_TOKEN_FILE", "empty", "8 or more"),
         ("IDGEN_TOKEN_FILE", "hunter2hunter2", "--token-file: No such file"),

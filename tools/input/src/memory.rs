@@ -1,17 +1,18 @@
-//! Finds out how much memory the process may still use. Only Linux reports that.
+//! Finds out how much memory the process may still use. Only Linux reports that. This module
+//! serves our own crates.
 
 use std::fs;
 use std::path::Path;
 
 /// The bytes that the process can still take, by each kind of limit. `None` means no known limit.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Room {
+pub struct Room {
     /// The machine's free memory.
-    pub(crate) machine: Option<usize>,
+    pub machine: Option<usize>,
     /// The tightest limit of the process's control group, or of a group above it.
-    pub(crate) group: Option<usize>,
+    pub group: Option<usize>,
     /// The tighter of `ulimit -v` and `ulimit -d`.
-    pub(crate) addresses: Option<usize>,
+    pub addresses: Option<usize>,
 }
 
 /// The files of a control group's limit and use, and the name of its cache in `memory.stat`, in
@@ -23,7 +24,7 @@ const GROUP_FILES: [[&str; 3]; 2] = [
 
 impl Room {
     /// Reads `proc` and `sys` below this folder.
-    pub(crate) fn below(root: &Path) -> Self {
+    pub fn below(root: &Path) -> Self {
         let read = |file: &str| fs::read_to_string(root.join(file)).unwrap_or_default();
         let (limits, status) = (read("proc/self/limits"), read("proc/self/status"));
         let left = |(limit, used)| {

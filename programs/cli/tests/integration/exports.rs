@@ -1,0 +1,149 @@
+//! Inputs that are modelled on public reports and exports.
+
+use crate::input::expect;
+
+const A: u64 = 1_724_551_110_456_397_824;
+const B: u64 = 1_724_584_325_149_773_825;
+
+fn lines<T: ToString>(ids: impl IntoIterator<Item = T>) -> String {
+    ids.into_iter().map(|id| id.to_string() + "\n").collect()
+}
+
+/// `@` and `%` stand for two ids. The input must give both, and a duplicate if they are equal.
+#[track_caller]
+fn reads_both(flags: &str, input: &str) {
+    for (second, code, part) in [(B, 0, "distinct    2"), (A, 1, "duplicates  1 id")] {
+        let input = input.replace('@', &A.to_string()).replace('%', &second.to_string());
+        expect(&format!("verify {flags}"), input, code, part);
+    }
+}
+
+#[test]
+fn a_duplicate_is_found_whether_or_not_a_scheme_fits() {
+    let uuids =
+        lines((0..90_u64).map(|k| format!("550e8400-e29b-41d4-a716-{:012x}", k * 987_654_321)));
+    let mixed = uuids + &lines((0..46).map(|k| A + k % 45 * 4_194_304_000));
+    for arguments in ["verify in", "verify", "verify --scheme text"] {
+        assert!(expect(arguments, &mixed, 1, "duplicates  1 id").contains("line 136"));
+    }
+    expect("verify", "ORD-2024-0001\nORD-2024-0002\nORD-2024-0001\n", 1, "duplicates  1 id");
+    let dated = lines((1..4).map(|n| format!("202401011200000000000{n}")));
+    assert!(!expect("verify --html out.html", dated, 0, "<title>3 ids").contains("timeflake"));
+}
+
+#[test]
+fn the_databases_of_a_dump_stay_apart() {
+    for switch in ["USE `d#`;", "\\connect d#", "USE [d#]\nGO"] {
+        let part =
+            format!("{switch}\nCREATE TABLE t (id bigint);\nINSERT INTO t VALUES (@),(%);\n");
+        let dump = part.replace('#', "1") + &part.replace('#', "2");
+        reads_both("--column d1.t.id", &dump);
+        expect("verify --column t.id", dump, 1, "both d1.t and d2.t");
+    }
+}
+
+#[test]
+fn what_stands_around_sql_drops_no_row() {
+    for (above, before) in [
+        ("mysqldump: [Warning] it's a client's warning, isn't it\n", ""),
+        ("REM rows of T\nSET DEFINE OFF;\n", ""),
+        ("$ cat dump.sql\nEnter password: \n", ""),
+        ("", "mysql> "),
+        ("", "shop=# "),
+        ("", "\u{a0}"),
+        ("", "\x1b[01;31m\x1b[K"),
+    ] {
+        let rows = lines(["@", "%"].map(|id| format!("{before}INSERT INTO t (id) VALUES ({id});")));
+        reads_both("--column id", &format!("{above}{rows}"));
+    }
+}
+
+#[test]
+fn the_columns_of_a_table_are_those_of_its_rows() {
+    for table in [
+        "PRAGMA foreign_keys=OFF;\nCREATE TABLE t(n int, g int as (n+1), m int, id int)",
+        "CREATE TABLE t (n int, g int GENERATED ALWAYS AS (n) STORED, id bigint)",
+        "CREATE TABLE t (key text, index integer, id bigint)",
+        "CREATE TABLE t (key varchar(9), n int, id bigint, KEY by_n (n), INDEX (id), UNIQUE (n))",
+    ] {
+        reads_both("--column id", &format!("{table}; INSERT INTO t VALUES (1,1,@),(2,2,%);"));
+    }
+}
+
+#[test]
+fn exports_are_read_as_their_tools_write_them() {
+    reads_both("--column 1", "@\ta\n%\ta\n\\.\n\n");
+    reads_both("--column 1", "id,name,is_over_age_21\n@,a,1\n%,b,2\n");
+    reads_both("--column 1", "id2,name\n@,a\n%,b\n");
+    let tweets = r#"[{"tweet":{"user":{"id":"77"},"id":"@"}},{"tweet":{"id":"%"}}]"#;
+    reads_both("--key tweet.id", &format!("window.YTD.tweets.part0 = {tweets}"));
+    let video = "https://www.tiktok.com/x/video/7300000000000000005?comment_id=";
+    reads_both("in", &format!("{video}@\n{video}%\n"));
+    expect("inspect", format!("insert failed for '{A}' in orders\n"), 0, "2023-11-14");
+    expect("inspect", format!("cannot move {A} below {B}\n"), 1, "several values");
+    let rows = [("a", (A >> 22) + 1_288_834_974_657), ("b", 1_600_000_000)];
+    let dump = lines(rows.map(|(to, at)| format!("INSERT INTO {to} (id,at) VALUES ({A},{at});")));
+    expect("inspect --column a.id --time-column at", dump, 0, "twitter");
+}
+
+#[test]
+fn a_repeated_export_is_not_blamed_on_a_generator() {
+    let links = ["CxAbCdEfGAB", "CxAbCdEfGAB", "CyAbCdEfHAC"];
+    let links = lines(links.map(|code| format!("https://www.instagram.com/p/{code}/")));
+    for input in [links, lines((A..A + 2_000).chain(A..A + 100))] {
+        assert!(
+            !expect("verify", input, 1, "probably rows exported twice").contains("two generators")
+        );
+    }
+}
+
+#[test]
+fn seconds_in_the_upper_half_are_recognised() {
+    for k in 0..30_u64 {
+        let id = (32_260_076 + k * 400_009) << 32 | (k % 7);
+        assert!(
+            !expect(&format!("inspect {id} --json"), "", 0, "seconds-like")
+                .starts_with(r#"{"scheme":"discord""#)
+        );
+    }
+    let video = |k: u64| {
+        let bits = (k * k + 1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+        (1_516_000_000 + bits % 204_000_000) << 32
+            | (bits >> 42) << 10
+            | [5, 6, 1, 2][usize::try_from(k % 4).unwrap()]
+    };
+    expect("verify", lines((0..200).map(video)), 0, "200 tiktok ids");
+}
+
+#[test]
+fn what_people_type_is_understood() {
+    let bytes = "00112233445566778899aabbccddeeff";
+    expect("convert hex uuid --from-bytes java", bytes, 0, "77665544-3322-1100-ffee-ddccbbaa9988");
+    expect("plan --rate 400w/s", "", 0, "4,000,000 ids a second");
+    expect("plan --rate 1.000/s", "", 2, "ambiguous; write 1000 or 1");
+    expect("range twitter --from 2024-01-01 --to now", "", 0, "1741610183685046272");
+    expect("generate guid --json", "", 0, "uuid-v4");
+    expect(
+        "validate in",
+        "[limits]\nmax-batch = 50\n",
+        i32::from(!cfg!(feature = "serve")),
+        "serve",
+    );
+}
+
+/// The headers announce windows of 128 and 64 MiB.
+#[cfg(target_os = "linux")]
+#[test]
+fn a_window_above_the_memory_limit_is_refused() {
+    let zstd = b"\x28\xB5\x2F\xFD\x00\x88\x11\x00\x007\n";
+    let xz = b"\xFD\x37\x7A\x58\x5A\x00\x00\x00\xFF\x12\xD9\x41\x02\x00\x21\x01\x1C\x00\x00\x00\
+        \x10\xCF\x58\xCC\x01\x00\x01\x37\x0A\x00\x00\x00\x00\x01\x12\x02\xD4\xA4\x7C\xB6\
+        \x06\x72\x9E\x7A\x01\x00\x00\x00\x00\x00\x59\x5A";
+    for file in [&zstd[..], xz] {
+        expect("verify", file, 0, "distinct    1");
+        let mut shell = assert_cmd::Command::new("sh");
+        shell.args(["-c", "ulimit -d 100000; exec \"$0\" verify", env!("CARGO_BIN_EXE_idgen")]);
+        let refusal = shell.write_stdin(file).assert().code(1);
+        assert!(String::from_utf8_lossy(&refusal.get_output().stderr).contains("memory limit"));
+    }
+}

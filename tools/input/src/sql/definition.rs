@@ -1,0 +1,43 @@
+//! Tells whether an item of `CREATE TABLE` has a value in the rows of a dump.
+
+use super::lexer::{Dialect, Lexer, Token};
+
+/// Words that begin a constraint in every database.
+const CONSTRAINTS: [&str; 5] = ["primary", "unique", "constraint", "foreign", "check"];
+
+/// Words that begin an index in one database, and can name a column in another.
+const INDEXES: [&str; 4] = ["key", "index", "fulltext", "spatial"];
+
+/// What is known of the present item.
+#[derive(Debug, Default)]
+pub(super) struct Definition {
+    tokens: usize,
+    may_be_index: bool,
+    is_after_as: bool,
+    pub(super) is_constraint: bool,
+    pub(super) is_generated: bool,
+}
+
+impl Definition {
+    /// `depth` counts the open brackets before the token, with that of the whole list.
+    pub(super) fn see(&mut self, token: Token, lexer: &Lexer, depth: usize) {
+        let is = |keyword: &str| token == Token::Word && lexer.is(keyword);
+        let opens = token == Token::Symbol(b'(');
+        self.is_constraint |= match self.tokens {
+            0 => {
+                let is_index = INDEXES.into_iter().any(is);
+                self.may_be_index =
+                    is("exclude") || (is_index && lexer.dialect != Dialect::Standard);
+                CONSTRAINTS.into_iter().any(is) || (is_index && lexer.dialect == Dialect::MySql)
+            }
+            _ if !self.may_be_index => false,
+            1 => opens || ["key", "index", "using"].into_iter().any(is),
+            2 => is("using"),
+            // `KEY by_name (name)`, but not `key varchar(20)`.
+            3 => depth > 1 && !is("max") && !lexer.text.iter().all(u8::is_ascii_digit),
+            _ => false,
+        };
+        self.is_generated |= self.is_after_as && opens && depth == 1;
+        (self.is_after_as, self.tokens) = (is("as"), self.tokens + 1);
+    }
+}

@@ -14,6 +14,7 @@ pub mod codecs;
 pub mod goals;
 pub mod leased;
 pub mod nano;
+pub mod public;
 pub mod snowflake;
 pub mod texts;
 pub mod ulids;
@@ -30,13 +31,14 @@ pub struct ComparedPage;
 pub type Family = (&'static str, fn() -> Vec<Case>);
 
 /// All families.
-pub const FAMILIES: [Family; 7] = [
+pub const FAMILIES: [Family; 8] = [
     ("snowflake", snowflake::cases),
     ("leased", leased::cases),
     ("uuids", uuids::cases),
     ("ulids", ulids::cases),
     ("nano", nano::cases),
     ("texts", texts::cases),
+    ("public", public::cases),
     ("codecs", codecs::cases),
 ];
 

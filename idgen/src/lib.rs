@@ -259,6 +259,8 @@ mod open_error;
 #[cfg(feature = "lease")]
 mod place;
 pub mod prelude;
+#[cfg(feature = "public")]
+pub mod public;
 mod recipe;
 mod schemes;
 #[cfg(feature = "sql")]
@@ -347,3 +349,7 @@ pub struct Readme;
 #[cfg(all(doctest, feature = "default"))]
 #[doc = include_str!("../../docs/ids.md")]
 pub struct IdsPage;
+
+#[cfg(all(doctest, feature = "default", feature = "public", feature = "serde"))]
+#[doc = include_str!("../../docs/public-ids.md")]
+pub struct PublicIdsManual;

@@ -23,6 +23,8 @@ pub use idgen_core::typed::{Entity, TypedId};
 #[doc(no_inline)]
 pub use idgen_core::{Id, IdScheme};
 
+#[cfg(feature = "public")]
+pub use crate::public::PublicIds;
 #[cfg(feature = "lease")]
 #[doc(no_inline)]
 pub use crate::{AnyIds, Ids, leased_in};

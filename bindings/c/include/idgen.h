@@ -225,6 +225,24 @@ idgen_status idgen_sequence_close(const idgen_sequence *sequence, idgen_error *e
 /* Closes the sequence, and frees it. */
 void idgen_sequence_free(idgen_sequence *sequence);
 
+/* ---- public ids: encrypted texts of ids, for use in URLs ---- */
+
+#define IDGEN_PUBLIC_TEXT_SIZE 98
+
+typedef struct idgen_public idgen_public;
+
+/* `scheme` may also be "number" or "uuid". If `keys` is NULL, they come from IDGEN_PUBLIC_KEYS. */
+idgen_status idgen_public_open(const char *prefix, const char *scheme, const char *keys, idgen_public **ids,
+                               idgen_error *error);
+
+idgen_status idgen_public_encode(const idgen_public *ids, idgen_id id, char text[IDGEN_PUBLIC_TEXT_SIZE],
+                                 idgen_error *error);
+
+/* Any wrong text gives IDGEN_INVALID, with the same message. */
+idgen_status idgen_public_decode(const idgen_public *ids, const char *text, idgen_id *id, idgen_error *error);
+
+void idgen_public_free(idgen_public *ids);
+
 /* ---- logging ---- */
 
 typedef enum idgen_level { IDGEN_DEBUG = 1, IDGEN_INFO = 2, IDGEN_WARNING = 3, IDGEN_ERROR = 4 } idgen_level;

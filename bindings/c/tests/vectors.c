@@ -93,6 +93,19 @@ static void invalid(const char *name, const char *text) {
     idgen_scheme_free(scheme);
 }
 
+static void public(const char *keys, const char *prefix, const char *scheme, const char *own, const char *text) {
+    idgen_public *ids;
+    idgen_id id;
+    char again[IDGEN_PUBLIC_TEXT_SIZE];
+    OK(idgen_public_open(prefix, scheme, keys, &ids, &error));
+    OK(idgen_public_decode(ids, text, &id, &error));
+    CHECK(id.high == 0 ? id.low == strtoull(own, NULL, 10) : id.high >> 32 == strtoull(own, NULL, 16));
+    OK(idgen_public_encode(ids, id, again, &error));
+    CHECK(strcmp(again, text) == 0);
+    FAILS(IDGEN_INVALID, "not a valid public id", idgen_public_decode(ids, text + 1, &id, &error));
+    idgen_public_free(ids);
+}
+
 int main(void) {
 #include "vectors.inc"
     puts("the vectors agree");

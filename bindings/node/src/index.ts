@@ -1,6 +1,7 @@
 export { type ErrorCode, type IdgenError, type Integer, isIdgenError } from "./arguments.js";
 export { type Health, Ids, type IdsOptions } from "./ids.js";
 export { afterRestore, shared } from "./process.js";
+export { PublicIds, type PublicIdsOptions } from "./public.js";
 export { ulid, uuid4, uuid7, uuidOfName } from "./random.js";
 export { type Form, type Inspection, type Range, Scheme } from "./scheme.js";
 export { Sequence, type SequenceOptions } from "./sequence.js";

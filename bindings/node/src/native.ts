@@ -48,6 +48,11 @@ export interface NativeSequence {
   close(): Promise<void>;
 }
 
+export interface NativePublicIds {
+  encode(id: string | bigint): string;
+  decode(text: string, isBigint: boolean): string | bigint;
+}
+
 interface Settings {
   store: string | undefined;
   node: bigint | undefined;
@@ -71,6 +76,12 @@ interface Native {
   randomIds(scheme: string): NativeIds;
   idsForTest(scheme: string, seed: bigint, isBigint: boolean): NativeIds;
   findScheme(scheme: string): NativeScheme;
+  publicIds(
+    prefix: string,
+    scheme: string,
+    keys: string | undefined,
+    variables: Variables,
+  ): NativePublicIds;
   schemeNames(): string[];
   uuidOfName(version: number, namespace: string, name: Uint8Array): string;
   typeid(prefix: string, uuid: string): string;

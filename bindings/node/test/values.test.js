@@ -1,6 +1,7 @@
 // The calls that users of the packages uuid and ulid know.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import test from "node:test";
 import idgen from "idgen";
 import { code, newFolder } from "./support.js";
@@ -47,4 +48,15 @@ test("a restore drops buffered numbers", async () => {
   await numbers.next();
   idgen.afterRestore();
   assert.ok(Number(await numbers.next()) > 2);
+});
+
+test("the reference texts of public ids", () => {
+  for (const { keys, prefix, scheme, id, text } of JSON.parse(
+    readFileSync(process.env.IDGEN_TEST_VECTORS),
+  ).public) {
+    const ids = new idgen.PublicIds(prefix, { scheme, keys });
+    assert.deepEqual([ids.encode(id), ids.decode(text)], [text, id]);
+    assert.throws(() => ids.decode(`${text}0`), { message: "not a valid public id" });
+  }
+  assert.throws(() => new idgen.PublicIds("order"), /IDGEN_PUBLIC_KEYS/);
 });

@@ -8,6 +8,7 @@ mod call;
 mod fast;
 mod ids;
 mod process;
+mod public;
 mod scheme;
 mod sequence;
 mod value;
@@ -47,6 +48,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add("__version__", idgen_binding::VERSION)?;
     module.add_class::<call::Call>()?;
     module.add_class::<ids::Ids>()?;
+    module.add_class::<public::PublicIds>()?;
     module.add_class::<scheme::Scheme>()?;
     module.add_class::<sequence::Sequence>()?;
     module.add_function(wrap_pyfunction!(process::close_all, module)?)?;

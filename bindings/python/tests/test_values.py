@@ -1,7 +1,10 @@
 """The calls that users of uuid-utils and python-ulid know, and the source of settings."""
 
+import json
 import os
+import pickle
 from datetime import datetime, timezone
+from pathlib import Path
 from uuid import UUID
 
 import idgen
@@ -56,3 +59,15 @@ def test_a_replaced_environ_counts_and_an_unusable_folder_has_a_remedy(open, mon
     monkeypatch.setattr(os, "environ", {"IDGEN_STATE": "/sys/idgen"})
     with pytest.raises(idgen.Error, match=r"/sys/idgen.*set IDGEN_STATE"):
         open()
+
+
+@pytest.mark.parametrize("case", json.loads((Path(__file__).parents[2] / "vectors.json").read_bytes())["public"])
+def test_reference_public_ids(case, monkeypatch):
+    monkeypatch.setenv("IDGEN_PUBLIC_KEYS", case["keys"])
+    public = idgen.PublicIds(case["prefix"], case["scheme"])
+    id = public.decode(case["text"])
+    assert (str(id), public.encode(id)) == (case["id"], case["text"])
+    with pytest.raises(idgen.InvalidError, match=r"^not a valid public id$"):
+        public.decode(case["text"][:-1])
+    with pytest.raises(TypeError):
+        pickle.dumps(public)

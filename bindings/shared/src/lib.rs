@@ -41,6 +41,7 @@ mod exit;
 mod ids;
 pub mod log;
 mod pending;
+mod public;
 mod scheme;
 mod sequence;
 
@@ -52,6 +53,7 @@ pub use idgen::sequence::Run;
 pub use idgen::text::{Form, TextBuf};
 pub use ids::{Health, Ids, Options, State};
 pub use pending::{Pending, SLICE};
+pub use public::PublicIds;
 pub use scheme::{Inspection, Scheme, form, parse_typeid, typeid, uuid_of_name};
 pub use sequence::Sequence;
 

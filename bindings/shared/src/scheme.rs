@@ -193,7 +193,7 @@ impl Scheme {
     }
 
     /// The scheme that decodes this id.
-    fn of(&self, id: u128) -> Result<idgen::Scheme, Error> {
+    pub(crate) fn of(&self, id: u128) -> Result<idgen::Scheme, Error> {
         let scheme = self.succession.and_then(|both| both.scheme_of(id)).unwrap_or(self.scheme);
         scheme.layout.check(id).map(|()| scheme).map_err(Error::invalid)
     }

@@ -114,8 +114,9 @@ impl RemoteStore {
     /// If the file cannot be created.
     pub fn create_file(&self) -> Result<(), StoreError> {
         #[cfg(feature = "sqlite")]
-        if let url = self.connection.address.url()
-            && let Some(file) = crate::examination::sqlite_file(url)
+        let url = self.connection.address.url();
+        #[cfg(feature = "sqlite")]
+        if let Some(file) = crate::examination::sqlite_file(url)
             && !(file.exists() || url.contains("mode=") || url.contains(":memory:"))
             && self.fleet_id().is_none()
         {

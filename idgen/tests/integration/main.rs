@@ -12,6 +12,8 @@ mod first_tries;
 mod fork;
 mod ids;
 mod postgres;
+#[cfg(feature = "public")]
+mod public;
 mod ranges;
 #[cfg(all(feature = "arbitrary", feature = "proptest"))]
 mod test_data;

@@ -100,15 +100,15 @@ pub(crate) fn with_aliases(
 }
 
 /// Reads a time, `now`, or a duration with `ago`.
-pub(crate) fn instant(text: &str) -> Result<idgen::UnixTime, String> {
+pub(crate) fn instant(text: &str) -> Result<UnixTime, String> {
     let words = text.trim().to_lowercase();
     let ago = match words.strip_suffix("ago") {
-        Some(length) => idgen::config::parse_duration(length.trim())?.as_nanos(),
+        Some(length) => parse_duration(length.trim())?.as_nanos(),
         None if words == "now" => 0,
         None => return idgen::config::parse_instant(text),
     };
-    let now = idgen::clock::Clock::wall(&idgen::clock::SystemClock);
-    Ok(idgen::UnixTime::from_nanos(now.as_nanos().saturating_sub_unsigned(ago)))
+    let now = SystemClock.wall();
+    Ok(UnixTime::from_nanos(now.as_nanos().saturating_sub_unsigned(ago)))
 }
 
 fn value(entry: &'static Entry, fits: fn(&Entry) -> bool) -> PossibleValue {

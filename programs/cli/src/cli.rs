@@ -94,6 +94,9 @@ pub(crate) enum Command {
     /// Convert ids to another scheme or text form
     #[command(after_help = convert::EXAMPLES)]
     Convert(convert::Arguments),
+    /// Encrypt ids for use in URLs, and decrypt them
+    #[command(after_help = crate::public::EXAMPLES)]
+    Public(crate::public::Arguments),
     /// List, show or release node ids
     #[command(after_help = nodes::EXAMPLES)]
     Node(Box<nodes::Arguments>),

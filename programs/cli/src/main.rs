@@ -26,6 +26,7 @@ mod paint;
 mod plan;
 mod plausible;
 mod progress;
+mod public;
 mod range;
 mod schemes;
 #[cfg(feature = "stores")]
@@ -76,6 +77,7 @@ fn main() -> ExitCode {
         #[cfg(unix)]
         Command::TortureWorker(arguments) => torture::run_worker(arguments),
         Command::Plan(arguments) => plan::run(arguments),
+        Command::Public(action) => public::run(action),
         Command::Range(arguments) => range::run(arguments),
         Command::Schemes(arguments) => schemes::run(arguments),
         #[cfg(feature = "migrate")]

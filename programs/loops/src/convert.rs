@@ -16,8 +16,10 @@ pub struct Side {
     /// Their notation, if it is not that text form.
     pub codec: Option<Codec>,
     /// If their bytes have another order: the functions from the standard order, and back to it.
-    pub swap: Option<[fn(u128) -> u128; 2]>,
+    pub swap: Option<[Reorder; 2]>,
 }
+
+type Reorder = fn(u128) -> u128;
 
 /// What happens to the bits.
 #[derive(Debug)]

@@ -1,6 +1,6 @@
 //! What a Java object owns in native memory.
 
-use idgen_binding::{Error, Ids, Kind, Scheme, Sequence};
+use idgen_binding::{Error, Ids, Kind, PublicIds, Scheme, Sequence};
 use jni::objects::{JClass, JString};
 use jni::sys::jlong;
 use jni::{EnvUnowned, jni_mangle};
@@ -10,6 +10,7 @@ use crate::slot::Slot;
 
 pub(crate) enum Handle {
     Ids(Slot<Ids>),
+    Public(Box<PublicIds>),
     Scheme(Box<Scheme>),
     Sequence(Slot<Sequence>),
 }
@@ -56,9 +57,15 @@ impl Address {
         }
     }
 
+    pub(crate) fn public(&self) -> Result<&PublicIds, Error> {
+        let Handle::Public(ids) = self.handle() else { return Err(wrong_type()) };
+        Ok(ids)
+    }
+
     pub(crate) fn scheme(&self) -> Result<Scheme, Error> {
         match self.handle() {
             Handle::Scheme(scheme) => Ok(**scheme),
+            Handle::Public(ids) => Ok(ids.scheme),
             _ => Ok(self.ids()?.get()?.scheme()),
         }
     }
@@ -75,7 +82,7 @@ pub fn close(env: EnvUnowned<'_>, _: JClass<'_>, address: Address) {
     run(env, |_| match address.handle() {
         Handle::Ids(ids) => Ok(ids.take().map_or(Ok(()), |ids| ids.close())?),
         Handle::Sequence(sequence) => Ok(sequence.take().map_or(Ok(()), |it| it.close())?),
-        Handle::Scheme(_) => Ok(()),
+        Handle::Public(_) | Handle::Scheme(_) => Ok(()),
     });
 }
 

@@ -1,6 +1,6 @@
-//! The methods behind the classes `Scheme` and `Uuids`.
+//! The methods behind the classes `Scheme`, `PublicIds` and `Uuids`.
 
-use idgen_binding::{Form, Scheme};
+use idgen_binding::{Form, PublicIds, Scheme};
 use jni::objects::{JByteArray, JClass, JLongArray, JString};
 use jni::sys::{jint, jlong};
 use jni::{Env, EnvUnowned, jni_mangle};
@@ -113,6 +113,45 @@ pub fn uuid_of_name<'local>(
             env,
             &halves(idgen_binding::uuid_of_name(version.cast_unsigned(), &namespace, &name)?),
         )
+    })
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn public_ids(
+    env: EnvUnowned<'_>,
+    _: JClass<'_>,
+    prefix: JString<'_>,
+    scheme: JString<'_>,
+    keys: JString<'_>,
+) -> Address {
+    run(env, |env| {
+        let keys = optional_text(env, &keys)?;
+        let ids = PublicIds::open(&text(env, &prefix)?, &text(env, &scheme)?, keys.as_deref())?;
+        Ok(Address::of(Handle::Public(ids.into())))
+    })
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn encode<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    ids: Address,
+    high: jlong,
+    low: jlong,
+) -> JString<'local> {
+    run(env, |env| Ok(env.new_string(ids.public()?.encode(whole(high, low))?)?))
+}
+
+#[jni_mangle("idgen.Native")]
+pub fn decode<'local>(
+    env: EnvUnowned<'local>,
+    _: JClass<'local>,
+    ids: Address,
+    shown: JString<'local>,
+) -> JLongArray<'local> {
+    run(env, |env| {
+        let id = ids.public()?.decode(&text(env, &shown)?)?;
+        longs(env, &halves(id))
     })
 }
 

@@ -1,6 +1,5 @@
 //! The methods behind the class `Sequence`.
 
-use std::sync::OnceLock;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::atomic::{AtomicBool, AtomicI64};
 use std::thread::{self, Thread};
@@ -11,6 +10,7 @@ use idgen_binding::{Run, Sequence, batch_size, guard};
 use jni::objects::{JByteBuffer, JClass, JLongArray, JString};
 use jni::sys::{jint, jlong};
 use jni::{Env, EnvUnowned, jni_mangle};
+use once_cell::race::OnceBox;
 
 use crate::call::{Failure, Strings, longs, optional_text, run, strings, text, wait};
 use crate::handle::{Address, Handle};
@@ -107,7 +107,7 @@ pub fn after_restore(env: EnvUnowned<'_>, _: JClass<'_>) {
 /// Returns false if no thread starts.
 fn end_epoch_soon() -> bool {
     static IS_DUE: AtomicBool = AtomicBool::new(false);
-    static THREAD: OnceLock<Option<Thread>> = OnceLock::new();
+    static THREAD: OnceBox<Option<Thread>> = OnceBox::new();
     let count = || loop {
         thread::park();
         SystemClock.wait(Duration::from_millis(1));
@@ -116,7 +116,10 @@ fn end_epoch_soon() -> bool {
         EPOCH.fetch_add(1, SeqCst);
     };
     let start = || thread::Builder::new().name("idgen-epoch".into()).spawn::<_, ()>(count).ok();
-    let Some(thread) = THREAD.get_or_init(|| Some(start()?.thread().clone())) else { return false };
+    let Some(thread) = THREAD.get_or_init(|| Box::new(start().map(|it| it.thread().clone())))
+    else {
+        return false;
+    };
     if !IS_DUE.swap(true, SeqCst) {
         thread.unpark();
     }

@@ -66,6 +66,12 @@ final class Native {
 
     static native long[] uuidOfName(int version, String namespace, byte[] name);
 
+    static native long publicIds(String prefix, String scheme, String keys);
+
+    static native String encode(long ids, long high, long low);
+
+    static native long[] decode(long ids, String text);
+
     static native long openSequence(String name, String store, long createAt);
 
     static native long tryNumber(long sequence);

@@ -10,6 +10,7 @@ mod background;
 mod ids;
 mod log;
 mod next;
+mod public;
 mod scheme;
 mod sequence;
 mod slot;

@@ -8,7 +8,19 @@
 7
 """
 
-from idgen._native import Ids, Scheme, Sequence, __version__, after_restore, close_all, ulid, uuid4, uuid7, uuid_of_name
+from idgen._native import (
+    Ids,
+    PublicIds,
+    Scheme,
+    Sequence,
+    __version__,
+    after_restore,
+    close_all,
+    ulid,
+    uuid4,
+    uuid7,
+    uuid_of_name,
+)
 from idgen._shared import install, shared
 from idgen._types import ClosedError, Error, Health, Inspection, InvalidError, RefusedError, UnavailableError
 from idgen._values import is_valid, parse_typeid, time_of, typeid, ulid_at, uuid7_at
@@ -20,6 +32,7 @@ __all__ = [
     "Ids",
     "Inspection",
     "InvalidError",
+    "PublicIds",
     "RefusedError",
     "Scheme",
     "Sequence",

@@ -13,6 +13,7 @@ from idgen._types import Health, Inspection
 __all__ = [
     "Call",
     "Ids",
+    "PublicIds",
     "Scheme",
     "Sequence",
     "__version__",
@@ -268,6 +269,12 @@ class Sequence:
     def __getnewargs_ex__(self) -> tuple[tuple[str, str | None], dict[str, Any]]: ...
     def __copy__(self) -> Self: ...
     def __deepcopy__(self, _memo: object) -> Self: ...
+
+@final
+class PublicIds:
+    def __new__(cls, prefix: str, scheme: _Source = ..., *, keys: str | None = None) -> Self: ...
+    def encode(self, id: _AnyId) -> str: ...
+    def decode(self, text: str) -> Any: ...
 
 @final
 class Call:

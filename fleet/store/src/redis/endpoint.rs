@@ -199,9 +199,8 @@ impl Endpoint {
 
     fn client(&self, host: ConnectionInfo) -> RedisResult<Client> {
         #[cfg(feature = "tls")]
-        if let Certificates { authority, own } = self.certificates.clone()
-            && (authority.is_some() || own.is_some())
-        {
+        if self.certificates.authority.is_some() || self.certificates.own.is_some() {
+            let Certificates { authority, own } = self.certificates.clone();
             let client_tls = own.map(|(client_cert, client_key)| redis::ClientTlsConfig {
                 client_cert,
                 client_key,

@@ -17,6 +17,7 @@ mod namespaces;
 #[cfg(unix)]
 mod never_twice;
 mod plan;
+mod public;
 mod range;
 mod refusals;
 mod released;

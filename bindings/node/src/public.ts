@@ -1,0 +1,35 @@
+import { checkOptions, type Integer, integer, optional, text } from "./arguments.js";
+import { type NativePublicIds, native, variables } from "./native.js";
+
+export interface PublicIdsOptions<IsBigint> {
+  /** The scheme of the ids, or `uuid` for any version. The default is `number`: up to 64 bits. */
+  scheme?: string | undefined;
+  /** Hexadecimal, separated by commas, the newest first. The default is `IDGEN_PUBLIC_KEYS`. */
+  keys?: string | undefined;
+  /** Makes `decode` return `bigint`s instead of strings. */
+  bigint?: IsBigint;
+}
+
+/** Encrypts the ids of one entity, for use in URLs. */
+export class PublicIds<IsBigint extends boolean = false> {
+  readonly #native: NativePublicIds;
+  readonly #isBigint: boolean;
+
+  constructor(prefix: string, options: PublicIdsOptions<IsBigint> = {}) {
+    this.#isBigint = checkOptions(options, "scheme", "keys");
+    const scheme = text("the scheme", options.scheme ?? "number");
+    const keys = optional(text, "keys", options.keys);
+    this.#native = native().publicIds(text("the prefix", prefix), scheme, keys, variables());
+  }
+
+  /** The public text of an id. */
+  encode(id: Integer): string {
+    return this.#native.encode(typeof id === "string" ? id : integer("the id", id));
+  }
+
+  /** The id in a text. Any wrong text throws the same `ERR_IDGEN_INVALID`. */
+  decode(shown: string): IsBigint extends true ? bigint : string;
+  decode(shown: string): bigint | string {
+    return this.#native.decode(text("the text", shown), this.#isBigint);
+  }
+}

@@ -1,0 +1,38 @@
+//! The class `PublicIds`.
+
+use std::path::PathBuf;
+
+use pyo3::prelude::*;
+
+use crate::call::Result;
+use crate::scheme::path_text;
+use crate::value::{self, IdType};
+
+/// Encrypts the ids of one entity, for use in URLs. It holds keys, and so cannot be pickled.
+///
+/// `scheme` may also be "number" or "uuid". The default of `keys` is IDGEN_PUBLIC_KEYS.
+#[pyclass(frozen, module = "idgen")]
+pub(crate) struct PublicIds(idgen_binding::PublicIds);
+
+#[pymethods]
+impl PublicIds {
+    #[new]
+    #[pyo3(signature = (prefix, scheme = "number".into(), *, keys = None))]
+    fn new(py: Python<'_>, prefix: &str, scheme: PathBuf, keys: Option<&str>) -> Result<Self> {
+        let variable = py.import("os")?.call_method1("getenv", ("IDGEN_PUBLIC_KEYS",))?;
+        let keys = keys.or_else(|| variable.extract().ok());
+        Ok(Self(idgen_binding::PublicIds::open(prefix, &path_text(scheme)?, keys)?))
+    }
+
+    /// Returns the public text of an id.
+    fn encode(&self, id: &Bound<'_, PyAny>) -> Result<String> {
+        Ok(self.0.encode(value::read(id, &self.0.scheme)?)?)
+    }
+
+    /// Returns the id in a text, or raises InvalidError.
+    fn decode<'py>(&self, text: &Bound<'py, pyo3::types::PyString>) -> Result<Bound<'py, PyAny>> {
+        let (id, scheme) = (self.0.decode(&text.to_string_lossy())?, &self.0.scheme);
+        let own_text = scheme.format(id, None)?;
+        Ok(IdType::default_of(scheme).make(text.py(), id, || own_text)?)
+    }
+}

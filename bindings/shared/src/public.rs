@@ -1,0 +1,59 @@
+//! `PublicIds`: encrypted texts of the ids of one entity.
+
+use idgen::public::{self, Numbers};
+
+use crate::{Error, Scheme};
+
+/// [`idgen::public::PublicIds`] for a scheme that is chosen at run time.
+#[derive(Debug)]
+pub struct PublicIds {
+    ids: public::PublicIds<Numbers>,
+    /// The scheme of the ids.
+    pub scheme: Scheme,
+}
+
+impl PublicIds {
+    /// The scheme may also be `number` or `uuid`. Without keys, reads `IDGEN_PUBLIC_KEYS`.
+    ///
+    /// # Errors
+    /// If the prefix, the scheme or a key is wrong.
+    pub fn open(prefix: &str, scheme: &str, keys: Option<&str>) -> Result<Self, Error> {
+        let ids = keys.map_or_else(
+            || public::PublicIds::from_env(prefix),
+            |keys| public::PublicIds::new(prefix, keys),
+        );
+        let ids = ids.map_err(Error::invalid)?;
+        let scheme = match scheme {
+            "number" => Scheme::new(Numbers::SCHEME, None),
+            "uuid" => Scheme::new(idgen::Scheme::of::<idgen::uuid::AnyUuid>(), None),
+            // The usual error would quote a key that was passed in the wrong place.
+            _ if public::PublicIds::<Numbers>::new(prefix, scheme).is_ok() => {
+                return Err(Error::invalid("the scheme looks like a key; swap the arguments"));
+            }
+            _ => Scheme::find(scheme)?,
+        };
+        Ok(Self { ids, scheme })
+    }
+
+    /// The text of an id.
+    ///
+    /// # Errors
+    /// If the number is no id of the scheme.
+    pub fn encode(&self, id: u128) -> Result<String, Error> {
+        Ok(self.ids.encode_as(&self.scheme.of(id)?, id))
+    }
+
+    /// The id in a text. It may be one of the scheme's predecessor.
+    ///
+    /// # Errors
+    /// Always the same one.
+    pub fn decode(&self, text: &str) -> Result<u128, Error> {
+        let id = match self.scheme.bits() {
+            64 => self.ids.decode::<u64>(text).map(u128::from),
+            _ => self.ids.decode(text),
+        };
+        id.ok()
+            .filter(|&id| self.scheme.of(id).is_ok())
+            .ok_or_else(|| Error::invalid(public::Error::Text))
+    }
+}

@@ -1,0 +1,309 @@
+//! Public ids: encrypted texts of ids, which reveal neither their time nor their order.
+//!
+//! # Format
+//!
+//! Links hold these texts for years, so this format never changes.
+//!
+//! 1. An entity's key is 16 bytes of HKDF-SHA256 (RFC 5869) over the master key, without a salt, and
+//!    with the info `idgen public id 1 ` followed by the prefix.
+//! 2. AES key wrap with padding (RFC 5649) turns the id's 8 or 16 bytes, the highest first, into 16
+//!    or 24. It detects a forgery by 64 bits.
+//! 3. After the prefix and `_` come the first 8 of 24 bytes as 11 digits of [`Form::Base62`], and then
+//!    the last 16 bytes as 22 digits.
+
+use std::fmt;
+use std::marker::PhantomData;
+
+use aes_kw::{KeyInit, KwpAes128, KwpAes192};
+use hkdf::Hkdf;
+use idgen_core::environment::Environment;
+use idgen_core::layout::{Field, Kind, Layout};
+use idgen_core::text::Form;
+use idgen_core::typed::Prefix;
+use idgen_core::{Id, IdScheme, Name, Scheme, Word};
+use sha2::Sha256;
+
+#[cfg(feature = "serde")]
+pub use self::typed::Public;
+
+/// The environment variable for the keys: hexadecimal, separated by commas, the newest first.
+pub const KEYS_VARIABLE: &str = "IDGEN_PUBLIC_KEYS";
+
+const LEAST_KEY_BYTES: usize = 16;
+const HEAD_DIGITS: usize = 11;
+const TAIL_DIGITS: usize = 22;
+
+/// Encrypts the ids of one kind of entity. `S` is a scheme, or [`Numbers`].
+///
+/// # Example
+/// ```
+/// use idgen::public::{Numbers, PublicIds};
+///
+/// let invoices = PublicIds::<Numbers>::new("invoice", "000102030405060708090a0b0c0d0e0f")?;
+/// assert_eq!(invoices.decode(&invoices.encode(42_u64)), Ok(42_u64));
+/// # Ok::<(), idgen::public::Error>(())
+/// ```
+pub struct PublicIds<S> {
+    prefix: String,
+    /// At least one, the newest first.
+    keys: Vec<KwpAes128>,
+    scheme: PhantomData<fn() -> S>,
+}
+
+/// Stands for a plain `u64` or `u128` in place of a scheme.
+#[derive(Debug)]
+pub enum Numbers {}
+
+/// Why a setting or a text was refused. No error has a key or a text in it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Error {
+    /// The key with this number, from 1 on, is missing, short or not hexadecimal.
+    Key(usize),
+    /// The prefix is not one of a typed id.
+    Prefix,
+    /// The text was altered, guessed, or made with another prefix or key.
+    Text,
+}
+
+impl<S> PublicIds<S> {
+    /// Takes the keys from [`KEYS_VARIABLE`].
+    ///
+    /// # Errors
+    /// As for [`new`](Self::new).
+    pub fn from_env(prefix: &str) -> Result<Self, Error> {
+        Self::new(prefix, &Environment::current().text(KEYS_VARIABLE).unwrap_or_default())
+    }
+
+    /// Takes keys in the form of [`KEYS_VARIABLE`]. The first encodes, and all decode.
+    ///
+    /// # Errors
+    /// If the prefix or a key is wrong.
+    ///
+    /// # Panics
+    /// If the cipher's code for this processor fails the test vectors of RFC 5649.
+    pub fn new(prefix: &str, keys: &str) -> Result<Self, Error> {
+        assert!(passes_rfc_5649(), "AES gives wrong results on this processor");
+        Prefix::try_new(prefix).ok().filter(|_| !prefix.is_empty()).ok_or(Error::Prefix)?;
+        let derive = |text: &str| {
+            let master = hex(text.trim()).filter(|key| key.len() >= LEAST_KEY_BYTES)?;
+            let (info, mut key) = (format!("idgen public id 1 {prefix}"), [0; 16]);
+            Hkdf::<Sha256>::new(None, &master).expand(info.as_bytes(), &mut key).ok()?;
+            Some(KwpAes128::new(&key.into()))
+        };
+        let keys = keys.split(',').zip(1..).map(|(key, at)| derive(key).ok_or(Error::Key(at)));
+        Ok(Self {
+            prefix: prefix.into(),
+            keys: keys.collect::<Result<_, _>>()?,
+            scheme: PhantomData,
+        })
+    }
+
+    fn encrypt<W: Word>(&self, word: W) -> String {
+        let (mut buffer, mut text) = ([0; 24], String::with_capacity(self.prefix.len() + 34));
+        // This fails only if the buffer is too short.
+        let wrapped = self.keys[0].wrap_key(word.to_big_endian().as_ref(), &mut buffer);
+        let (head, tail) =
+            wrapped.ok().and_then(<[u8]>::split_last_chunk).unwrap_or((&[], &[0; 16]));
+        text.extend([&self.prefix, "_"]);
+        if let Ok(head) = head.try_into() {
+            text += &Form::Base62.encode(u64::from_be_bytes(head));
+        }
+        text + &Form::Base62.encode(u128::from_be_bytes(*tail))
+    }
+
+    fn decrypt<W: Word>(&self, text: &str) -> Option<W> {
+        let digits = text.strip_prefix(&self.prefix)?.strip_prefix('_')?;
+        let (head, tail) = digits.split_at_checked(digits.len().checked_sub(TAIL_DIGITS)?)?;
+        let (mut all, mut plain) = ([0; 24], W::Bytes::default());
+        all[8..].copy_from_slice(&Form::Base62.decode::<u128>(tail).ok()?.to_be_bytes());
+        let wrapped = match (W::BITS, head.len()) {
+            (64, 0) => &all[8..],
+            (128, HEAD_DIGITS) => {
+                all[..8].copy_from_slice(&Form::Base62.decode::<u64>(head).ok()?.to_be_bytes());
+                &all
+            }
+            _ => return None,
+        };
+        // A shorter id with padding would be a second text for the same number.
+        let opens = |key: &KwpAes128| {
+            key.unwrap_key(wrapped, plain.as_mut()).is_ok_and(|id| id.len() == size_of::<W>())
+        };
+        self.keys.iter().any(opens).then(|| W::from_big_endian(plain))
+    }
+
+    fn for_scheme<T>(&self) -> PublicIds<T> {
+        PublicIds { prefix: self.prefix.clone(), keys: self.keys.clone(), scheme: PhantomData }
+    }
+}
+
+impl<S: IdScheme> PublicIds<S> {
+    /// The text of an id, or of a typed id.
+    pub fn encode(&self, id: impl Into<Id<S>>) -> String {
+        self.encrypt(id.into().word())
+    }
+
+    /// The id in a text.
+    ///
+    /// # Errors
+    /// [`Error::Text`], whatever is wrong.
+    pub fn decode(&self, text: &str) -> Result<Id<S>, Error> {
+        self.decrypt(text).and_then(|word| Id::from_word(word).ok()).ok_or(Error::Text)
+    }
+}
+
+impl PublicIds<Numbers> {
+    /// The text of a `u64` or a `u128`.
+    pub fn encode<W: Word>(&self, number: W) -> String {
+        self.encrypt(number)
+    }
+
+    /// The number in a text.
+    ///
+    /// # Errors
+    /// [`Error::Text`], whatever is wrong.
+    pub fn decode<W: Word>(&self, text: &str) -> Result<W, Error> {
+        self.decrypt(text).ok_or(Error::Text)
+    }
+
+    /// The text of an id whose scheme is chosen at run time.
+    #[must_use]
+    pub fn encode_as(&self, scheme: &Scheme, id: u128) -> String {
+        let narrow = u64::try_from(id).ok().filter(|_| scheme.layout.width() == 64);
+        narrow.map_or_else(|| self.encrypt(id), |id| self.encrypt(id))
+    }
+
+    /// The id in a text, for a scheme that is chosen at run time.
+    ///
+    /// # Errors
+    /// [`Error::Text`], whatever is wrong.
+    pub fn decode_as(&self, scheme: &Scheme, text: &str) -> Result<u128, Error> {
+        let id = match scheme.layout.width() {
+            64 => self.decrypt::<u64>(text).map(u128::from),
+            _ => self.decrypt(text),
+        };
+        id.filter(|&id| scheme.layout.check(id).is_ok()).ok_or(Error::Text)
+    }
+}
+
+impl Numbers {
+    /// Decimal numbers of 64 bits, where a scheme is chosen at run time.
+    pub const SCHEME: Scheme = Scheme {
+        name: Name::new("number"),
+        layout: Layout::new(64, &[Field::new(Kind::Data, 64)]),
+        timebase: None,
+        text: Form::Decimal,
+    };
+}
+
+impl<S> Clone for PublicIds<S> {
+    fn clone(&self) -> Self {
+        self.for_scheme()
+    }
+}
+
+impl<S> fmt::Debug for PublicIds<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PublicIds").field("prefix", &self.prefix).finish_non_exhaustive()
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Key(number) => write!(
+                f,
+                "key {number} is missing, or is not 16 or more bytes in hexadecimal; set \
+                 {KEYS_VARIABLE} to the output of `idgen public key`"
+            ),
+            Self::Prefix => f.write_str("a prefix has 1 to 63 of a-z, and may have _ between them"),
+            Self::Text => f.write_str("not a valid public id"),
+        }
+    }
+}
+
+impl std::error::Error for Error {}
+
+fn hex(text: &str) -> Option<Vec<u8>> {
+    let digit = |pair: &[u8], at: usize| char::from(*pair.get(at)?).to_digit(16);
+    text.as_bytes()
+        .chunks(2)
+        .map(|it| u8::try_from(digit(it, 0)? * 16 + digit(it, 1)?).ok())
+        .collect()
+}
+
+/// The examples of section 6. We ship for processors on which no test has run, and a wrong text could
+/// not be corrected later.
+fn passes_rfc_5649() -> bool {
+    let examples = [
+        ("466f7250617369", "afbeb0f07dfbf5419200f2ccb50bb24f"),
+        (
+            "c37b7e6492584340bed12207808941155068f738",
+            "138bdeaa9b8fa7fc61f97742e72248ee5ae6ae5360d1ae6a5f54f373fa543b6a",
+        ),
+    ];
+    let wrap = |plain| {
+        let key = hex("5840df6e29b02af1ab493b705bf16ea1ae8338f4dcc176a8")?;
+        Some(
+            KwpAes192::new_from_slice(&key)
+                .ok()?
+                .wrap_key(&hex(plain)?, &mut [0; 32])
+                .ok()?
+                .to_vec(),
+        )
+    };
+    examples
+        .into_iter()
+        .all(|(plain, wrapped)| wrap(plain).is_some_and(|it| Some(it) == hex(wrapped)))
+}
+
+#[cfg(feature = "serde")]
+mod typed {
+    use std::sync::{PoisonError, RwLock};
+
+    use idgen_core::typed::{Entity, TypedId};
+    use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
+
+    use super::{Error, Id, IdScheme, Numbers, PublicIds};
+
+    static INSTALLED: RwLock<Vec<PublicIds<Numbers>>> = RwLock::new(Vec::new());
+
+    /// A typed id that serde writes and reads as its public text, after [`PublicIds::install`].
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+    pub struct Public<T>(pub T);
+
+    impl<S> PublicIds<S> {
+        /// Makes [`Public`] use these keys for the entity with this prefix, in place of earlier ones.
+        pub fn install(&self) {
+            let mut all = INSTALLED.write().unwrap_or_else(PoisonError::into_inner);
+            all.retain(|other| other.prefix != self.prefix);
+            all.push(self.for_scheme());
+        }
+    }
+
+    fn with_keys<T>(
+        prefix: &str,
+        call: impl FnOnce(&PublicIds<Numbers>) -> T,
+    ) -> Result<T, String> {
+        let all = INSTALLED.read().unwrap_or_else(PoisonError::into_inner);
+        let found = all.iter().find(|ids| ids.prefix == prefix).map(call);
+        found.ok_or_else(|| format!("'{prefix}' has no keys; call PublicIds::install at the start"))
+    }
+
+    impl<E: Entity, S: IdScheme> Serialize for Public<TypedId<E, S>> {
+        fn serialize<To: Serializer>(&self, to: To) -> Result<To::Ok, To::Error> {
+            let text = with_keys(E::PREFIX, |ids| ids.encode(self.0.id().word()));
+            to.serialize_str(&text.map_err(ser::Error::custom)?)
+        }
+    }
+
+    impl<'de, E: Entity, S: IdScheme> Deserialize<'de> for Public<TypedId<E, S>> {
+        fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+            let text = String::deserialize(from)?;
+            let id = with_keys(E::PREFIX, |ids| Id::from_word(ids.decrypt(&text)?).ok());
+            let id =
+                id.map_err(de::Error::custom)?.ok_or_else(|| de::Error::custom(Error::Text))?;
+            Ok(Self(TypedId::new(id)))
+        }
+    }
+}

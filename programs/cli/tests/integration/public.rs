@@ -1,0 +1,37 @@
+//! `idgen public`.
+
+use assert_cmd::Command;
+use assert_cmd::assert::Assert;
+
+fn public(keys: &str, arguments: &str, input: &str) -> Assert {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_idgen"));
+    command.env("IDGEN_PUBLIC_KEYS", keys).arg("public").args(arguments.split(' '));
+    command.write_stdin(input).assert()
+}
+
+fn printed(done: Assert) -> String {
+    String::from_utf8(done.success().get_output().stdout.clone()).unwrap()
+}
+
+#[test]
+fn a_new_key_converts_a_file_and_back() {
+    let [key, other] = [(); 2].map(|()| printed(public("", "key", "")));
+    let texts = printed(public(&key, "encode order --column id", "item,id\ntea,1\nmilk,2\n"));
+    public(&format!("{other},{key}"), "decode order", &texts).success().stdout("1\n2\n");
+    public(&other, "decode order", &texts).code(1).stdout("");
+    public("", "encode order 1", "").code(2);
+}
+
+#[test]
+fn reference_texts() {
+    let file = std::fs::read("../../bindings/vectors.json").unwrap();
+    let vectors: serde_json::Value = serde_json::from_slice(&file).unwrap();
+    for case in vectors["public"].as_array().unwrap() {
+        let [keys, prefix, scheme, id, text] =
+            ["keys", "prefix", "scheme", "id", "text"].map(|name| case[name].as_str().unwrap());
+        for (verb, from, to) in [("encode", id, text), ("decode", text, id)] {
+            public(keys, &format!("{verb} {prefix} --scheme {scheme}"), from)
+                .stdout(format!("{to}\n"));
+        }
+    }
+}

@@ -270,8 +270,14 @@ mod state;
 #[cfg(feature = "wide")]
 pub mod ulid;
 
-#[doc(inline)]
+// The engine's own types have their pages in idgen-core.
+#[doc(no_inline)]
 pub use idgen_core::*;
+#[doc(inline)]
+pub use idgen_core::{
+    FillError, GenerateError, Id, IdScheme, ParseIdError, Scheme, Timebase, UnixTime,
+    after_restore, generator, layout, text, typed,
+};
 pub use recipe::Recipe;
 pub use schemes::{catalog, find, presets};
 

@@ -45,13 +45,10 @@ install_wheel() {
     run pip install --quiet --disable-pip-version-check --force-reinstall "$wheel"
 }
 
-# python_page PYTHON: runs the first programs of the README and of the manual, outside the checkout.
+# python_page PYTHON: runs the first program of the manual, outside the checkout.
 python_page() {
-    local page
-    for page in README.md docs/bindings/python.md; do
-        first_block python "$page" >"$scratch/first.py"
-        (cd "$scratch" && run "$1" first.py) | grep -E '[0-9]{18}' || fail "the program of $page printed no id"
-    done
+    first_block python docs/bindings/python.md >"$scratch/first.py"
+    (cd "$scratch" && run "$1" first.py) | grep -E '[0-9]{18}' || fail "the program of the manual printed no id"
 }
 
 step_python() {

@@ -63,36 +63,30 @@ try_on_linux() {
         linux-arm64-musl) once unpack_arm && trial "emulator=qemu-aarch64-static -L $root" ;;
         linux-arm64)
             once unpack_arm
-            from_conda_for linux-aarch64 python=3.12 nodejs=20
-            trial "emulator=qemu-aarch64-static -L $root" "python=$programs/bin/python" "node=$programs/bin/node" \
+            trial "emulator=qemu-aarch64-static -L $root" "python=$root/usr/bin/python3" "node=$root/usr/bin/node" \
                 "java=$(echo "$root"/usr/lib/jvm/java-[1-9][0-9]-*/bin/java) -Xshare:off -XX:TieredStopAtLevel=1" \
                 "pip=--platform ${wheel_tag%%.*}" npm=--force
             ;;
     esac
 }
 
-# Unpacks both libraries for C, and Java, from Debian for Arm.
+# Unpacks both libraries for C, and the three runtimes, from Debian for Arm.
 unpack_arm() {
     local link root=$common/arm
     need_debian qemu-user-static qemu-aarch64-static
     need_debian mmdebstrap mmdebstrap
-    run mmdebstrap --quiet --variant=extract --architectures=arm64 --include=musl,default-jre-headless \
+    run mmdebstrap --quiet --variant=extract --architectures=arm64 --include=musl,python3,nodejs,default-jre-headless \
         "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$root"
     find "$root" -lname '/*' | while read -r link; do
         ln -sfn "$root$(readlink "$link")" "$link"
     done
 }
 
-# from_conda_for PLATFORM PACKAGE...: unpacks packages of another platform, and sets `programs`.
-from_conda_for() {
-    programs=$scratch/$1
-    CONDA_OVERRIDE_GLIBC=2.36 run micromamba create -q -y --no-pyc --platform "$1" -p "$programs" -c conda-forge "${@:2}"
-}
-
 try_on_win32() (
     local wine=/usr/lib/wine/wine64
     need_debian wine64 "$wine"
-    from_conda_for win-64 python=3.11 nodejs=20 openjdk=17
+    programs=$scratch/windows
+    run micromamba create -q -y --no-pyc --platform win-64 -p "$programs" -c conda-forge python=3.11 nodejs=20 openjdk=17
     export WINEPREFIX=$scratch/wine WINEDEBUG=-all WINEDLLOVERRIDES='mscoree,mshtml=' WINEPATH=$programs
     at_exit '/usr/lib/wine/wineserver64 --kill || true'
     mkdir "$WINEPREFIX"

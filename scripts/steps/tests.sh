@@ -107,9 +107,10 @@ step_lease() {
     done
 }
 
-# Builds the command without `migrate`, as `cargo idgen` does.
+# Builds the command without `migrate`, by running the README's first command.
 light_command() {
-    run cargo build --locked --profile light -p idgen-command --no-default-features
+    [[ $(run sh -c "$(grep -m 1 '^cargo idgen' README.md)" | sort -u | wc -l) == 5 ]] ||
+        fail "the README's first command did not print five ids"
 }
 
 step_readers() {

@@ -2,7 +2,7 @@
 
 use std::env;
 
-use clap::{Parser, Subcommand, ValueEnum};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use idgen::input::{escaped, excerpt};
 
 #[cfg(unix)]
@@ -25,7 +25,9 @@ pub(crate) struct Cli {
 impl Cli {
     /// Parses the arguments of the process, or exits with clap's error.
     pub(crate) fn from_arguments() -> Self {
-        Self::try_parse_from(crate::arguments::command_line()).unwrap_or_else(|error| {
+        let matches = crate::help::grouped(Self::command())
+            .try_get_matches_from(crate::arguments::command_line());
+        matches.and_then(|matches| Self::from_arg_matches(&matches)).unwrap_or_else(|error| {
             // clap's error quotes the argument as it was typed, so it may be very long, or contain
             // a password or control characters. Hide the password, and shorten and escape the rest.
             let rendered = error.render().ansi().to_string();

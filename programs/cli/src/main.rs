@@ -12,6 +12,7 @@ mod file;
 #[cfg(feature = "stores")]
 mod fleet;
 mod generate;
+mod help;
 mod input;
 mod inspect;
 #[cfg(feature = "man")]

@@ -257,6 +257,10 @@ impl<'f> Reading<'f> {
         evidence.prior += spelling_cost + cost;
         evidence.node = judge(nodes, parts.node, layout.node_bits());
         evidence.sequence = judge(sequences, parts.sequence, layout.sequence_bits());
+        // A logical clock would need nine years at a million ids a second to count this far.
+        if time.is_none() && habits.ticks.is_empty() && layout.node_bits() > 0 && value >> 48 > 0 {
+            evidence.rest += 16.0;
+        }
         if looks_rounded {
             let any = probability(&[], 0, layout.sequence_bits());
             evidence.sequence.1 = evidence.sequence.1.midpoint(any);

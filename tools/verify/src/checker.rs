@@ -151,14 +151,14 @@ impl Checker {
         Ok(())
     }
 
-    /// Ends the check and returns its results. Equal texts are duplicates, also if they are invalid.
+    /// Ends the check and returns its results.
     ///
     /// # Errors
     /// If the temporary files, or a file with a duplicate, cannot be read again.
     pub fn finish(mut self) -> Result<Report, Error> {
         let watch = &mut *self.watch;
         let mut report = self.work.finish(&mut self.sources, watch)?;
-        if report.bad.records > 1 {
+        if self.options.compares_invalid && report.bad.records > 1 {
             add_duplicates(&mut report, self.scheme, self.options, self.sources, watch)?;
         }
         Ok(report)

@@ -35,6 +35,9 @@ pub struct Options {
     pub uses_threads: bool,
     /// How ids are written in text files, if not in a text form. By default there is none.
     pub notation: Option<Arc<dyn Notation>>,
+    /// Whether equal invalid texts count as duplicates too. That takes a further pass. Their
+    /// [`word`](crate::Duplicate::word) is a hash.
+    pub compares_invalid: bool,
 }
 
 impl Options {
@@ -61,6 +64,7 @@ impl Default for Options {
             profile: false,
             uses_threads: true,
             notation: None,
+            compares_invalid: false,
         }
     }
 }

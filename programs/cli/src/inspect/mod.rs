@@ -159,6 +159,16 @@ impl Inspector {
             let guessed = ranked.get(i).filter(|found| !found.is_empty());
             match (&self.format, &set[i].scheme, guessed) {
                 (None, Some(name), _) => self.recorded(name, texts[i], set[i].is_from_link),
+                (None, _, Some(found))
+                    if !self.json
+                        && Certainty::of(found).probability < 0.01
+                        && Certainty::of(found).unknown > 0.99 =>
+                {
+                    let (id, name) = (excerpt(texts[i].id), found[0].format.name());
+                    Ok(format!(
+                        "unknown {id}\n\n  No known format is likely. To read it all the same, add --scheme {name}\n"
+                    ))
+                }
                 (.., Some(found)) => Ok(self.show(texts[i], found, Some(Certainty::of(found)))),
                 (Some(format), ..) => {
                     Ok(self.show(texts[i], &[self.read(format, texts[i])?], None))

@@ -235,6 +235,7 @@ fn check_both(arguments: &Arguments, both: &Succession) -> Result<Outcome, Failu
 fn options(arguments: &Arguments) -> Options {
     let mut options = Options::default();
     options.fit_memory(arguments.memory);
+    options.compares_invalid = true;
     options.listed = arguments.list;
     options.folder = arguments.temp.clone().unwrap_or(options.folder);
     options.input = arguments.source.applied_to(idgen::input::Options::ids());

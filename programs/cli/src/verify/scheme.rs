@@ -3,7 +3,7 @@
 
 use idgen::Scheme;
 use idgen::clock::{Clock, SystemClock};
-use idgen::input::Value;
+use idgen::input::{Value, excerpt};
 use idgen::text::Form;
 use idgen::uuid::AnyUuid;
 use idgen_verify::{Sample, id_of_line};
@@ -100,8 +100,15 @@ pub(super) fn first_guess(inputs: &[Input], form: Option<Form>) -> Result<Guess,
         guess.as_ref().filter(|it| it.scheme.is_none()).and_then(|it| notation(it.name, inputs));
     let first = inputs.iter().find_map(|input| Some((&input.name, input.first.first()?)));
     let guess = guess.and_then(|guess| Guess::from_set(guess, notation));
-    guess.or_else(|| (!ids.is_empty()).then(Guess::of_texts)).ok_or_else(|| {
+    // An error message in place of an export must not pass for a clean set.
+    let is_code = |(text, _): &&Text| text.contains(char::is_numeric) && !text.contains(' ');
+    guess.or_else(|| (2 * ids.iter().filter(is_code).count() > ids.len()).then(Guess::of_texts)).ok_or_else(|| {
         Failure::Data(match first {
+            Some((_, Ok(id))) => format!(
+                "no scheme fits the first lines, such as '{}'; give --scheme (see idgen schemes), or \
+                 --scheme text to compare any texts",
+                excerpt(&id.text)
+            ),
             Some((file, Err(invalid))) => {
                 format!("{file} does not begin with an id: {invalid}{}", advice(&invalid.fault))
             }

@@ -27,6 +27,7 @@ fn a_duplicate_is_found_whether_or_not_a_scheme_fits() {
         assert!(expect(arguments, &mixed, 1, "duplicates  1 id").contains("line 136"));
     }
     expect("verify", "ORD-2024-0001\nORD-2024-0002\nORD-2024-0001\n", 1, "duplicates  1 id");
+    expect("inspect 2024010112000000000001", "", 0, "No known format");
     let dated = lines((1..4).map(|n| format!("202401011200000000000{n}")));
     assert!(!expect("verify --html out.html", dated, 0, "<title>3 ids").contains("timeflake"));
 }
@@ -83,7 +84,7 @@ fn exports_are_read_as_their_tools_write_them() {
     expect("inspect", format!("cannot move {A} below {B}\n"), 1, "several values");
     let rows = [("a", (A >> 22) + 1_288_834_974_657), ("b", 1_600_000_000)];
     let dump = lines(rows.map(|(to, at)| format!("INSERT INTO {to} (id,at) VALUES ({A},{at});")));
-    expect("inspect --column a.id --time-column at", dump, 0, "twitter");
+    expect("inspect --column a.id --time-column at", dump, 0, "gives the recorded time");
 }
 
 #[test]

@@ -58,7 +58,7 @@ fn help_texts_wrap_to_the_width() {
             }
             if columns == 80 {
                 let list = lines.iter().skip_while(|line| **line != "Commands:").skip(1);
-                let list = list.take_while(|line| !line.is_empty());
+                let list = list.take_while(|line| !["Arguments:", "Options:"].contains(line));
                 let names = list.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
                 let names = names.filter(|name| !name.is_empty() && *name != "help");
                 commands.extend(names.map(|name| format!("{command} {name}")));

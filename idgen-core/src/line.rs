@@ -8,6 +8,31 @@
 //! Comparing with the horizon handles every case in which no id may be issued: the sequence is
 //! exhausted, the clock has stepped back, the window ended while the process was paused, the
 //! process has forked, or the layout's last tick is over.
+//!
+//! # Design
+//!
+//! - *A call claims its position first, and checks it afterwards.* A check before the atomic
+//!   addition would delay the addition. If the position may not be issued, the call undoes its
+//!   addition with a compare-exchange, and marks the line as stalled. While the line is marked,
+//!   calls do check before they claim, so polling a stalled line does not use up positions. If
+//!   several threads reach the horizon at the same instant, each may waste one position.
+//! - *The usual path returns early and shares no variables with the slow path.* If both paths
+//!   return through one result variable, the compiler may write it with instructions of one width
+//!   and read it back with another. The processor then loses as much time as it needs for ten ids.
+//! - *Each comparison has its own branch.* An id then takes 1.0 to 1.2 times as long as a bare
+//!   atomic addition. With one condition, it takes 1.4 to 1.6 times as long.
+//! - *The window's end and the drift limit are two separate comparisons.* Storing only the smaller
+//!   of the two values would save a comparison. But the stored value would have to be recomputed
+//!   whenever a window is revoked, or lost in a fork. Worse, a slow thread could store an outdated
+//!   value afterwards, and so make the revoked window usable again.
+//! - *Positions have 64 bits.* Threads may push the counter past the horizon before they notice,
+//!   and the counter must not wrap when they do. So if a layout's tick and sequence need all 64
+//!   bits, its last 2^32 positions are not used.
+//! - *If a window starts in the future, the line waits.* Moving the clock forward to the start of
+//!   the window would avoid the wait. But usually the clock is right: the previous holder of the
+//!   node id has crashed, and left most of its own window unused. Skipping those ticks would make
+//!   the clock wrong for the whole process. A caller that knows the real time of the last id can
+//!   move the clock there with `Disciplined::go_on_from`.
 
 use crate::clock::Ticks;
 use crate::held::Held;

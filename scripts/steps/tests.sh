@@ -94,7 +94,7 @@ step_lease() {
     IDGEN_TEST_LEASE_IDS=${IDGEN_TEST_LEASE_IDS:-$(form 100000 5000000)} \
         IDGEN_TEST_LEASE_KILLS=${IDGEN_TEST_LEASE_KILLS:-$(form 16 100)} \
         tests programs/cli never_twice:: "$(form --ignored --include-ignored)" --nocapture --test-threads 1
-    # docs/testing.md uses a patch that adds a bug on purpose, to prove that `idgen torture`
+    # CONTRIBUTING.md uses a patch that adds a bug on purpose, to prove that `idgen torture`
     # finds duplicates. Check that this patch still applies.
     need_debian git git
     run git apply --check scripts/without-window-check.patch

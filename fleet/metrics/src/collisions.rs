@@ -8,6 +8,11 @@
 //! of the repeats fall into the sample.
 //!
 //! Invariant: whole ids are compared, so every reported collision is real.
+//!
+//! For each namespace, the detector has two tables of 8,192 ids:
+//!
+//! - One table samples one id in 256, chosen by hash, and so covers about the last two million ids.
+//! - The other table keeps the latest ids of small calls: calls that asked for at most 64 ids.
 
 use core::fmt;
 

@@ -1,5 +1,28 @@
 //! The disciplined clock: it wraps another clock and smooths out its jumps. Any number of threads
 //! can share it.
+//!
+//! # Design
+//!
+//! - *The disciplined clock computes its time from monotonic time, with a linear formula.* The
+//!   formula has an offset and one of three speeds (normal, faster or slower), and fits in one
+//!   `u64`. One function, `Discipline::step`, updates the formula from monotonic time, wall time
+//!   and the last issued tick. It also yields the clock's new state and the events to report. The
+//!   state takes ten words of memory.
+//! - *The disciplined clock is as cheap to read as the wall clock.* A reader loads the formula and
+//!   reads monotonic time. Every 10 ms, one reader takes a lock with a compare-exchange and calls
+//!   `step`; no other thread waits for that reader. At high rates, a generator does not even read
+//!   the clock: the ticker thread does, and the generator loads the cached tick.
+//! - *Replacing the formula must not by itself move time back.* Other threads keep using the old
+//!   formula while `step` runs. So each formula is valid for at most 10 ms, which bounds the time
+//!   that they can compute from it. `step` starts the new formula at or after that bound. If the
+//!   thread in `step` is paused, the clock stops when the old formula expires, until that thread is
+//!   done.
+//! - *The formula is double-buffered.* A reader loads two words, the formula and its start time,
+//!   and both must come from the same call of `step`. So there are two copies of the pair. `step`
+//!   writes the copy that is not in use, and then switches readers over to it.
+//! - *If wall time steps back a little, the disciplined clock steps back too.* Generators continue
+//!   as far as their drift allows and then wait, as they would on the plain wall clock. Only after
+//!   a large step back does the clock add an offset to wall time, which hides the step.
 
 mod track;
 

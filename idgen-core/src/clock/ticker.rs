@@ -1,4 +1,15 @@
 //! Ticker threads. They keep the current tick in memory, so that reading it takes one load.
+//!
+//! - *While no ticker thread is awake, the cached tick is `u64::MAX`.* This value matches no real
+//!   tick, so each call takes the slow path and reads the clock itself. The slow path also counts
+//!   these readings, and starts or wakes the ticker. The usual path therefore needs no code to tell
+//!   the ticker that ids are being made.
+//! - *The thread falls asleep after 16 ticks*, to find out whether it is still needed. Each time
+//!   that it is woken again at once, it doubles that span, up to 256 ticks. Waking a thread for
+//!   each tick costs as much as several hundred readings of the clock.
+//! - *One ticker serves all generators of a process*, so that their times agree. It follows the
+//!   disciplined clock. To use a different clock, pass it to `Builder::clock`, `Ticker::on` or the
+//!   like.
 
 mod alarm;
 pub(super) mod countdown;

@@ -1,4 +1,7 @@
 //! How a new generator gets its first window.
+//!
+//! A generator with a static node id starts at now + drift + 1 tick, and the builder waits until
+//! then. The previous process with that node id may have issued ids for ticks up to now + drift.
 
 use crate::Window;
 

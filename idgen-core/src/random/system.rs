@@ -7,7 +7,39 @@
 //!   part of its own keystream. Reading the memory later therefore does not reveal earlier words.
 //! - A buffer that was filled before a fork or a snapshot is discarded in the copy.
 //!
-//! `docs/random.md` explains why the construction is secure, and what it does not protect.
+//! `docs/random.md` says what the construction does not protect.
+//!
+//! # Construction
+//!
+//! Each thread has a key of 128 bits and a buffer of 256 words. A word has 128 bits and serves one
+//! id.
+//!
+//! ```text
+//! seed:   key = key xor 16 bytes from the operating system
+//! step:   word[i] = AES(key, i)    for i from 0 to n - 1, with n at most 1,024
+//!         key     = AES(key, 2^128 - 1)
+//! ```
+//!
+//! The key is seeded at a thread's first id, after every 2 MiB, and after a fork or a restore. A
+//! step fills the empty buffer, or writes multiples of 256 words straight into a caller's batch.
+//! After each step, the vector registers and the cipher's part of the stack are overwritten.
+//!
+//! # Why it is sound
+//!
+//! The argument assumes that seeds are secret and uniform, and that AES with a secret key cannot be
+//! distinguished from a random permutation.
+//!
+//! - **Ids do not reveal other ids.** A key encrypts at most 1,025 different blocks: 1,024 for
+//!   words and one for the next key. Unlike truly random words, the results can never be equal to
+//!   each other, but that is the only difference. It is negligible, because 1,025 random words
+//!   contain an equal pair with a probability below 2^-108. The result that becomes the next key is
+//!   never issued. So the next key is secret too, and the same argument holds for the next step.
+//! - **Forward secrecy.** Reading the generator's memory does not reveal earlier ids. A key is
+//!   overwritten before any of its words reaches the caller, so an attacker finds only the next key
+//!   and the unissued words. If those were enough to compute an issued word, the attacker could
+//!   also distinguish AES from a random permutation. We assume that this is impossible.
+//! - **Recovery.** An attacker with a copy of the key can predict the thread's words, but only
+//!   until the thread is seeded again. The new seed makes the key unpredictable again.
 //!
 //! # Source
 //! D. J. Bernstein, *Fast-key-erasure random-number generators*, 2017. AES: FIPS 197; counter mode:

@@ -31,6 +31,9 @@
 //! signed = false                    # whether ids from 2^63 on are stored as negative numbers
 //! change = "2027-01-01T00:00:00Z"   # generators issue no id from before this time
 //! ```
+//!
+//! The two ids are unsigned. After an overflow, the old scheme's tick includes the bits that it
+//! took. If the old scheme is a successor too, the key `since` says when it began.
 
 mod error;
 mod predecessor;

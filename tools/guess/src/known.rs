@@ -2,7 +2,7 @@
 //!
 //! Each format has a weight, which says how common it is. Each range of field values has a share,
 //! which is the fraction of ids in that range. These numbers are estimates. For Twitter, Discord
-//! and LinkedIn, they come from ids in public URLs; docs/inspect.md says how well they work.
+//! and LinkedIn, they come from ids in public URLs; the README says how well they work.
 
 use idgen_128::{Nano128, Ulid};
 use idgen_core::layout::{Field, Kind, Layout};

@@ -2,6 +2,8 @@
 //!
 //! The counter only decides when to read the clock. If it is wrong, an id can get an old time, but
 //! it is still unique.
+//!
+//! The counter is used on Linux on x86-64, if the kernel trusts it.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;

@@ -1,5 +1,5 @@
 //! Measures how often the first answer is right, and whether its confidence means what it says. The
-//! thorough test prints the tables of docs/inspect.md.
+//! thorough test prints the tables of the crate's README.
 
 use idgen_guess::{Certainty, Guesser, Reading, find, read};
 

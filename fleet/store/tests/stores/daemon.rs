@@ -70,7 +70,13 @@ impl Daemon {
 
     /// Suspends all processes of the server while `meanwhile` runs.
     pub(crate) fn frozen(&self, meanwhile: impl FnOnce()) {
-        let family = family(self.child.as_ref().unwrap().id());
+        // A server that still runs could start a child that the list lacks.
+        let server = self.child.as_ref().unwrap().id();
+        signal(server, Signal::STOP);
+        while !fs::read_to_string(format!("/proc/{server}/status")).unwrap().contains("(stopped)") {
+            std::thread::yield_now();
+        }
+        let family = family(server);
         family.iter().for_each(|&process| signal(process, Signal::STOP));
         meanwhile();
         family.iter().for_each(|&process| signal(process, Signal::CONT));

@@ -110,6 +110,7 @@ try_deb() {
         >"$scratch/debootstrap.log" || fail "$(tail -n 5 "$scratch/debootstrap.log")"
     cp "$deb" "$system/idgen.deb"
     # That Debian has no compiler, so the program of the manual is built here.
+    # shellcheck disable=SC2016 # these are fences of Markdown
     sed -n '/^```c$/,/^```$/{/^```$/q; /^```/!p}' docs/bindings/c.md |
         cc -x c - -I "$stage/c/include" -L "$stage/c/lib" -lidgen -o "$system/first"
     cat >"$system/try" <<'SHELL'

@@ -21,7 +21,9 @@ enter_cross() {
         micromamba create -q -y -p "$cross/rust" -c conda-forge \
             rust{,-src,-std-aarch64-unknown-linux-gnu,-std-{aarch64,x86_64}-apple-darwin}="$conda_rust" >&2
     fi
-    PATH=$cross/rust/bin:$PATH
+    # Some targets must compile the standard library. If this changed between targets, Cargo would
+    # compile all macros again.
+    export PATH=$cross/rust/bin:$PATH RUSTC_BOOTSTRAP=1
 }
 
 has_target() {
@@ -45,10 +47,7 @@ compile() (
             rust_flags+=" -Lframework=$cross/frameworks"
             ;;
     esac
-    if ! has_target; then
-        export RUSTC_BOOTSTRAP=1
-        flags+=('-Zbuild-std=std,panic_unwind')
-    fi
+    has_target || flags+=('-Zbuild-std=std,panic_unwind')
     RUSTFLAGS=$rust_flags PYO3_NO_PYTHON=1 cargo zigbuild --locked --profile "$IDGEN_PROFILE" "${flags[@]}" \
         --target-dir "$cross" -p idgen-command -p idgen-c -p idgen-python -p idgen-node -p idgen-java \
         --features idgen-command/man
@@ -67,7 +66,8 @@ names_in() {
     local version
     cargo fetch --quiet --locked --target "$triple"
     version=$(cargo pkgid --locked "$1")
-    grep -rhoP '^ +pub (fn|static( mut)?) \K\w+' "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/"$1-${version##*@}"/src |
+    grep -rhoP '^ +pub (fn|static( mut)?) \K\w+|=> \KkSec\w+' \
+        "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/"$1-${version##*@}"/src |
         sort -u | sed 's/^/_/' | paste -sd ,
 }
 

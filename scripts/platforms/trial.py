@@ -123,7 +123,7 @@ def try_all() -> None:
     idgen = members["command"][:-2]
     os.environ["IDGEN_STATE"] = "./state"
     # This needs a database of time zones.
-    run(*idgen, "sequence", "create", "days", "--per", "day", "--zone", "Europe/Berlin")
+    run(*idgen, "sequence", "create", "days", "--format", "{date}-{n}", "--zone", "Europe/Berlin")
     for name, command in members.items():
         print(f"{PLATFORM}, {name}, folder: {try_member(command)} ids, none twice", flush=True)
     if redis := os.environ.get("IDGEN_TEST_REDIS"):

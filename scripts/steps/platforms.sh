@@ -94,7 +94,8 @@ try_on_win32() (
     run "$wine" winecfg -v win10
     run python -m ziglang cc -target x86_64-windows-gnu -shared scripts/platforms/bcryptprimitives.c \
         -ladvapi32 -o "$programs/bcryptprimitives.dll"
-    trial "emulator=$wine" "python=$programs/python.exe" "node=$programs/node.exe" \
+    # Under Wine, Node cannot write a warning to a pipe.
+    trial "emulator=$wine" "python=$programs/python.exe" "node=$programs/node.exe --no-warnings" \
         "java=$programs/Library/lib/jvm/bin/java.exe" "pip=--platform $wheel_tag" npm=--force
 )
 

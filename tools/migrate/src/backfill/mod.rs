@@ -169,7 +169,7 @@ pub(crate) fn missing_ids_check(plan: &Plan, number: usize, missing: i64, advice
     let advice = match number {
         // If a row of the migrated table has no new id, it was written without firing the triggers.
         // No id was planned for it, so the backfill must be planned again.
-        0 if !plan.widens() => {
+        _ if !copies(plan, number) => {
             "such rows bypassed the triggers; roll back to planned, and advance again"
         }
         _ => advice,
@@ -265,7 +265,7 @@ pub(crate) async fn missing(
 
 /// Whether the backfill copies existing ids into the column `plan.carriers[number]`. Otherwise it
 /// makes the ids.
-fn copies(plan: &Plan, number: usize) -> bool {
+pub(crate) fn copies(plan: &Plan, number: usize) -> bool {
     number > 0 || plan.widens()
 }
 

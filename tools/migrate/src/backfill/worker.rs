@@ -142,7 +142,7 @@ fn may_retry(error: &Error) -> bool {
 /// they wait for each other.
 async fn read_triggers(pass: &Pass, session: &mut Option<Session>) -> Result<(), Error> {
     let Some(session) = session else { return Ok(()) };
-    let steps = dialect(pass.plan.engine).read_triggers(&pass.plan, &pass.lanes)?;
+    let steps = pass.plan.method().read_triggers(&pass.plan, &pass.lanes)?;
     runner::carry_out(session, &steps, &pass.options).await.map(drop)
 }
 

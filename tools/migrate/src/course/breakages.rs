@@ -10,7 +10,7 @@ impl Plan {
     #[must_use]
     pub fn breakages(&self) -> Vec<Breakage> {
         if self.widens() {
-            return dialect(self.engine).breakages(self);
+            return self.method().breakages(self);
         }
         let name = |carrier: &Carrier| {
             format!("{}.{}", self.tables[carrier.table].name, carrier.column.name)
@@ -20,7 +20,7 @@ impl Plan {
             let others = columns.split_off(3).len();
             columns.push(format!("or one of {others} other columns"));
         }
-        let mut all = dialect(self.engine).breakages(self);
+        let mut all = self.method().breakages(self);
         all.push(Breakage {
             name: "old-columns",
             from: Phase::Contracted,
@@ -42,7 +42,7 @@ impl Plan {
                 ),
             });
         }
-        all.retain(|breakage| self.phases().any(|phase| phase == breakage.from));
+        all.retain(|breakage| self.has_phase(breakage.from));
         all
     }
 }

@@ -73,10 +73,11 @@ impl Plan {
             steps.into_iter().map(|step| Planned::new(self, &estimate, step)).collect()
         };
         let leg = |phase: Phase| {
-            let mut steps = sql.enter(self, &lanes, phase)?;
+            let mut steps = self.method().enter(self, &lanes, phase)?;
             steps.extend(work(self, phase));
             let on = planned(steps);
-            let back = phase.previous().map(|_| sql.leave(self, &lanes, phase)).transpose()?;
+            let back =
+                phase.previous().map(|_| self.method().leave(self, &lanes, phase)).transpose()?;
             let seconds = on.iter().map(|step| step.seconds).sum();
             let bytes = on.iter().map(|step| step.bytes).sum();
             let risk = hazard(phase, sql.facts(), self);

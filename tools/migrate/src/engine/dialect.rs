@@ -1,19 +1,26 @@
 //! The trait that hides the differences between the SQL of the database engines.
 
+use super::method::Method;
 use super::numbers::Numbers;
 use super::reader::{Answer, Reader};
 use super::step::Step;
-use super::table_copies::TableCopies;
 use super::tokens::Syntax;
 use crate::schema::{Carrier, Column, Kind, Plan, Reference};
 use crate::session::Session;
 use crate::target::{Lanes, Target};
-use crate::{Error, Phase};
 
-/// The SQL that differs between database engines, including the steps of each phase.
+/// The SQL that differs between database engines.
 pub(crate) trait Dialect: Reader + Numbers + Sync {
     /// The engine's flags and SQL fragments.
     fn facts(&self) -> &'static Facts;
+
+    /// How the engine gives a table new ids.
+    fn new_ids(&self) -> &'static dyn Method;
+
+    /// How the engine widens a key. `None` if all its integers have 64 bits.
+    fn wider_key(&self) -> Option<&'static dyn Method> {
+        None
+    }
 
     /// Quotes an identifier, such as the name of a table or a column.
     fn quote(&self, name: &str) -> String;
@@ -129,37 +136,18 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         None
     }
 
-    /// Returns steps that make the server reload the migration's triggers, by recreating them.
-    ///
-    /// The backfill needs this on MariaDB. If a connection is killed while it loads the triggers, a
-    /// broken trigger can stay in the server's cache.
-    fn read_triggers(&self, _plan: &Plan, _lanes: &Lanes) -> Result<Vec<Step>, Error> {
-        Ok(Vec::new())
-    }
-
     /// Runs a statement of a step.
     fn run<'a>(&self, session: &'a mut Session, sql: &'a str) -> Answer<'a, ()> {
         Box::pin(session.run(sql))
-    }
-
-    /// Returns the SQL for copies of whole tables, if the engine widens a key that way.
-    fn table_copies(&self) -> Option<&'static dyn TableCopies> {
-        None
     }
 
     /// Whether the new key has a default that makes ids, once the last phase has dropped the
     /// triggers. This matters only if the old key has a default.
     fn generates_keys(&self, plan: &Plan) -> bool;
 
-    /// Returns the steps that advance the migration into the phase `to`.
-    fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error>;
-
     /// Returns the steps that give the new columns, indexes and foreign keys the names of the old
     /// ones, after the last phase.
     fn rename(&self, plan: &Plan) -> Vec<Step>;
-
-    /// Returns the steps that roll the phase `from` back.
-    fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error>;
 
     /// Returns the quoted name of `plan.tables[table]`, with its schema.
     fn table(&self, plan: &Plan, table: usize) -> String {
@@ -234,8 +222,6 @@ pub(crate) struct Facts {
     pub(crate) references_are_named_by_table: bool,
     /// Whether renaming a column also renames it in the text of triggers and views.
     pub(crate) renames_in_programs: bool,
-    /// Whether the engine can widen a key while clients write.
-    pub(crate) widens: bool,
     /// Whether the phase `swapped` drops the index that foreign keys to the old ids need.
     pub(crate) swap_drops_index: bool,
     /// Describes the constraints that the phase `constrained` adds to the new columns.

@@ -14,6 +14,14 @@ pub(super) struct Fired {
     pub(super) each_row: bool,
 }
 
+/// A trigger that the backfill would fire.
+pub(crate) struct Firing {
+    /// Its kind, its name and its table.
+    pub(crate) trigger: String,
+    /// The message for the operator.
+    pub(crate) what: String,
+}
+
 impl Fired {
     /// Whether the trigger fires for an update that sets only new columns.
     fn is_for(&self, plan: &Plan) -> bool {
@@ -30,45 +38,19 @@ impl Fired {
 ///
 /// - `how` tells the user how to limit a trigger to certain columns, such as "UPDATE OF, or WHEN".
 /// - `also` names any other writes of the migration that fire the trigger. It may be empty.
-pub(super) fn findings(plan: &Plan, found: &[Fired], how: &str, also: &str) -> Vec<String> {
+pub(super) fn findings(plan: &Plan, found: &[Fired], how: &str, also: &str) -> Vec<Firing> {
     let fired = found.iter().filter(|fired| fired.is_for(plan));
     let findings = fired.map(|fired| {
         let Fired { table, what, each_row, .. } = fired;
         let table = &plan.tables[*table].name;
         let each = if *each_row { "every row" } else { "every chunk" };
-        format!(
-            "{what} of {table}{FIRES}{each} that the backfill fills{also}, as if the app had made \
+        let trigger = format!("{what} of {table}");
+        let what = format!(
+            "{trigger} fires for {each} that the backfill fills{also}, as if the app had made \
              the update: limit it to the app's columns ({how}), or drop it until the backfill is \
              done"
-        )
+        );
+        Firing { trigger, what }
     });
     findings.collect()
-}
-
-const FIRES: &str = " fires for ";
-
-/// Returns the start of a finding's text, which names the trigger and its table.
-///
-/// Use this to check whether two findings are about the same trigger. Comparing whole texts would
-/// not work, because a stored plan may come from a release that worded the rest differently.
-pub(crate) fn trigger_of(finding: &str) -> &str {
-    finding.split(FIRES).next().unwrap_or(finding)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::schema::example;
-
-    #[test]
-    fn a_finding_names_its_trigger_in_every_release() {
-        let what = "trigger stamped".to_owned();
-        let fired = [Fired { table: 1, what, columns: Vec::new(), each_row: true }];
-        let findings = findings(&example(), &fired, "UPDATE OF", "");
-        let earlier =
-            "trigger stamped of orders fires for every row that the backfill fills: what it stamps";
-        assert_eq!(findings.len(), 1);
-        assert_eq!(trigger_of(&findings[0]), "trigger stamped of orders");
-        assert_eq!(trigger_of(earlier), trigger_of(&findings[0]));
-    }
 }

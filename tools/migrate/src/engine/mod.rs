@@ -15,6 +15,7 @@ mod ids;
 pub(crate) mod mapping;
 #[cfg(feature = "mysql")]
 mod mariadb;
+mod method;
 mod numbers;
 #[cfg(any(feature = "postgres", feature = "sqlite"))]
 mod on_update;
@@ -32,8 +33,8 @@ mod tokens;
 pub(crate) use bounds::between;
 pub(crate) use conditions::{and_refers, passes, type_constant};
 pub(crate) use dialect::{Dialect, Facts, Link};
-pub(crate) use fired::trigger_of;
 pub(crate) use ids::made_by_trigger;
+use method::Method;
 pub(crate) use numbers::Grant;
 pub(crate) use reader::SAFEGUARD;
 pub(crate) use shape::Twin;
@@ -45,9 +46,15 @@ use crate::schema::Plan;
 use crate::session::Engine;
 
 impl Plan {
+    /// Returns the code for this plan's kind of migration on its engine.
+    pub(crate) fn method(&self) -> &'static dyn Method {
+        let sql = dialect(self.engine);
+        sql.wider_key().filter(|_| self.widens()).unwrap_or(sql.new_ids())
+    }
+
     /// Returns the SQL for the copies, if this plan is a widening that copies whole tables.
     pub(crate) fn table_copies(&self) -> Option<&'static dyn TableCopies> {
-        dialect(self.engine).table_copies().filter(|_| self.widens())
+        self.method().table_copies()
     }
 }
 

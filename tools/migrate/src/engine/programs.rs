@@ -42,7 +42,7 @@ impl Word {
 }
 
 /// Finds the programs that read old ids, and returns them as
-/// [dependents](super::reader::Reader::dependents).
+/// [dependents](super::method::Method::dependents).
 ///
 /// `query` must return one row for each program, with these fields:
 ///

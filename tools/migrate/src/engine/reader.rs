@@ -3,10 +3,10 @@
 use futures_util::future::BoxFuture;
 
 use crate::Error;
-use crate::schema::{Breakage, Catalog, Finding, Plan};
+use crate::schema::{Catalog, Plan};
 use crate::session::Session;
 
-/// Marks an object among [`Reader::dependents`] that must be replaced, because dropping it would
+/// Marks an object among `Method::dependents` that must be replaced, because dropping it would
 /// reveal rows or allow duplicates. Its description includes the way out.
 pub(crate) const SAFEGUARD: &str = "safeguard";
 
@@ -17,35 +17,6 @@ pub(crate) type Answer<'a, T> = BoxFuture<'a, Result<T, Error>>;
 pub(crate) trait Reader {
     /// Reads all tables that a session sees.
     fn catalog<'a>(&self, session: &'a mut Session) -> Answer<'a, Catalog>;
-
-    /// Returns the engine-specific findings that follow from the plan alone, without a query.
-    fn findings(&self, _plan: &Plan) -> Vec<Finding> {
-        Vec::new()
-    }
-
-    /// Lists the kinds of queries that stop working before the last phase, unless the app is
-    /// changed. The list is sorted by the phase in which they start to fail.
-    fn breakages(&self, plan: &Plan) -> Vec<Breakage>;
-
-    /// Completes the plan with the engine-specific facts and findings that need a query.
-    ///
-    /// # Errors
-    /// If this engine cannot carry the plan out.
-    fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()>;
-
-    /// Updates the parts of the plan that can change during a migration, so that the next steps are
-    /// built from current facts.
-    fn refresh<'a>(&self, _session: &'a mut Session, _plan: &'a mut Plan) -> Answer<'a, ()> {
-        Box::pin(async { Ok(()) })
-    }
-
-    /// Lists the app's objects that depend on the old columns. Each item is a pair: the name of the
-    /// migration check that reports the object, and a description of the object.
-    fn dependents<'a>(
-        &self,
-        session: &'a mut Session,
-        plan: &'a Plan,
-    ) -> Answer<'a, Vec<(String, String)>>;
 
     /// Lists the app's objects that depend on the primary key constraints, which the migration
     /// replaces. `new` selects the constraints: those on the new columns if true, and those on the
@@ -76,12 +47,9 @@ pub(crate) trait Reader {
     ) -> Answer<'a, Vec<String>> {
         Box::pin(async { Ok(Vec::new()) })
     }
-
-    /// A message for each of the app's triggers that the backfill would fire.
-    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<String>>;
 }
 
-/// Runs a query that lists objects for [`Reader::dependents`], and removes duplicates from the
+/// Runs a query that lists objects for `Method::dependents`, and removes duplicates from the
 /// result.
 #[cfg(any(feature = "postgres", feature = "mysql"))]
 pub(super) async fn dependents(

@@ -10,12 +10,12 @@ pub(crate) use verdict::{accepted, check_accepted_names, is_closed, pass, requir
 
 use idgen_core::UnixTime;
 
-use crate::backfill::{missing, missing_ids_check};
+use crate::backfill::{copies, missing, missing_ids_check};
 use crate::check::{
     Check, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES, SCHEMA, SHADOW,
     UNLINKED,
 };
-use crate::engine::{dialect, made_by_trigger, trigger_of};
+use crate::engine::{dialect, made_by_trigger};
 use crate::options::Options;
 use crate::schema::{self, Catalog, Plan};
 use crate::session::Session;
@@ -43,7 +43,7 @@ pub(crate) async fn before(
     }
     // An app instance must never be more than one phase behind the database. So every instance must
     // have reached the current phase before the next one begins.
-    if to > Phase::Expanded && !state.plan.widens() {
+    if to > Phase::Expanded && state.plan.has_phase(Phase::DualWrite) {
         checks.push(apps::instances(session, state, options).await?);
     }
     if to <= Phase::Backfilled {
@@ -64,7 +64,7 @@ pub(crate) async fn before(
             // If an interrupted `contracted` phase is being resumed, do not look for clients that
             // write only old ids. It is too late for a rollback, and the triggers that detect those
             // clients may already have been dropped.
-            if !state.is_contracting() && !state.plan.widens() {
+            if !state.is_contracting() && state.plan.has_phase(Phase::OldWritesStopped) {
                 checks.push(old_writers(session, state, options).await?);
                 checks.extend(key_default(session, &state.plan).await?);
             }
@@ -119,16 +119,11 @@ pub(crate) async fn rows(
         if asks(MISSING) {
             checks.push(filled(session, state, number).await?);
         }
-        if asks(REFERENCES) && (number > 0 || state.plan.widens()) {
+        if asks(REFERENCES) && copies(&state.plan, number) {
             let found = verify::referring(session, &state.plan, number).await?;
             let mismatched = found.mismatched();
-            let (count, fault) = match state.plan.widens() {
-                true => (plural::rows(mismatched), "a wide copy that differs"),
-                false => (
-                    plural::counted_as(mismatched, "reference", "references"),
-                    "ids of two different rows",
-                ),
-            };
+            let [one, many, fault] = state.plan.goal().mismatch;
+            let count = plural::counted_as(mismatched, one, many);
             let has = plural::form(mismatched, "has", "have");
             let found = format!("{count} of {} {has} {fault}", found.column);
             checks.push(Check::new(REFERENCES, mismatched == 0, found));
@@ -152,12 +147,9 @@ pub(crate) async fn rows(
 /// Checks that the backfill's updates will fire none of the app's triggers, except for those that
 /// the operator accepted with the plan.
 async fn fired(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
-    let is_known = |what: &String| {
-        let mut known = plan.findings.iter().filter(|finding| finding.name == ON_UPDATE);
-        known.any(|finding| trigger_of(&finding.what) == trigger_of(what))
-    };
-    let mut added = dialect(plan.engine).fired(session, plan).await?;
-    added.retain(|what| !is_known(what));
+    let fired = plan.method().fired(session, plan).await?.into_iter();
+    let added: Vec<_> =
+        fired.filter(|it| !plan.stops_at(ON_UPDATE, &it.trigger)).map(|it| it.what).collect();
     Ok(match added.is_empty() {
         true => Check::new(ON_UPDATE, true, "the backfill fires no trigger that was not accepted"),
         false => Check::new(ON_UPDATE, false, added.join("; ")),
@@ -173,7 +165,7 @@ pub(crate) async fn back(
 ) -> Result<Vec<Check>, Error> {
     let gone = gone(state, &dialect(session.engine()).catalog(session).await?);
     let mut checks = vec![schema_check(&gone, RECREATE_ADVICE)];
-    if !state.plan.widens() {
+    if state.plan.has_phase(Phase::DualWrite) {
         checks.push(apps::instances(session, state, options).await?);
     }
     if state.phase == Phase::Swapped || state.under_way == Some(Phase::Swapped) {

@@ -12,24 +12,15 @@ use crate::{Error, plural, survey};
 /// - objects that would be dropped with the columns,
 /// - views, triggers and routines that would break.
 pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec<Check>, Error> {
-    // The operator has accepted the loss of an object if the plan has a finding about it. Such
-    // findings begin with the object's description, whichever idgen release made the plan. Append a
-    // space, so that "constraint c on table t" does not match a finding about table t2.
-    let accepted = |what: &str| {
-        let description = format!("{what} ");
-        plan.findings.iter().any(|found| found.name == LOST && found.what.starts_with(&description))
-    };
     let mut checks = Vec::new();
-    let found = dialect(plan.engine).dependents(session, plan).await?;
-    let change =
-        if plan.widens() { "make it name its columns" } else { "change it to use new ids" };
+    let found = plan.method().dependents(session, plan).await?;
     for (name, none, advice) in [
         (DEPENDENTS, "no object has to be dropped", "drop it"),
         (LOST, &accepted_losses(plan), "recreate it on the new ids by hand, or accept the loss"),
-        (READERS, "no view, trigger or routine uses old ids", change),
+        (READERS, plan.goal().no_readers, plan.goal().reader_advice),
     ] {
         let objects =
-            found.iter().filter(|(kind, what)| kind == name && !(name == LOST && accepted(what)));
+            found.iter().filter(|(kind, what)| kind == name && !plan.stops_at(name, what));
         let names: Vec<_> = objects.map(|(_, what)| what.as_str()).collect();
         checks.push(match names.is_empty() {
             true => Check::new(name, true, none),
@@ -119,8 +110,7 @@ pub(super) async fn unlinked(session: &mut Session, plan: &Plan) -> Result<Check
     let (mut closing, mut others) = (Vec::new(), Vec::new());
     for suspect in survey::suspects(session, &catalog, plan).await? {
         let start = format!("{} ", suspect.name);
-        let mut findings = plan.findings.iter().filter(|finding| finding.name == UNLINKED);
-        match suspect.is_likely && !findings.any(|finding| finding.what.starts_with(&start)) {
+        match suspect.is_likely && !plan.stops_at(UNLINKED, &suspect.name) {
             true => closing.push(start + &suspect.why),
             false => others.push(start + &suspect.why),
         }
@@ -128,16 +118,11 @@ pub(super) async fn unlinked(session: &mut Session, plan: &Plan) -> Result<Check
     let found = match (&closing[..], &others[..]) {
         ([], []) => "a sample of each column without a foreign key shows no reference".into(),
         ([], _) => format!("these columns keep their values: {}", others.join("; ")),
-        _ if plan.widens() => format!(
-            "{}: no foreign key leads to such a column, so it would stay too narrow; widen it \
-             yourself, or exclude it with --dismiss",
-            closing.join(", ")
-        ),
         _ => format!(
-            "{}: no foreign key leads to such a column, so it would keep the old ids; roll back to \
-             planned and start again with --reference, or exclude it with --dismiss and, if it is a \
-             reference, replace its ids from the mapping after the last phase",
-            closing.join(", ")
+            "{}: no foreign key leads to such a column, so it would {}; {}",
+            closing.join(", "),
+            plan.goal().unlinked_harm,
+            plan.goal().unlinked_advice
         ),
     };
     Ok(Check::new(UNLINKED, closing.is_empty(), found))
@@ -168,7 +153,7 @@ pub(crate) async fn new_names(session: &mut Session, plan: &Plan) -> Result<Chec
     }
     let found = match sql.facts().renames_in_programs {
         true => Vec::new(),
-        false => sql.dependents(session, &renamed).await?,
+        false => plan.method().dependents(session, &renamed).await?,
     };
     let names: Vec<_> =
         found.into_iter().filter(|(kind, _)| kind == READERS).map(|it| it.1).collect();

@@ -266,7 +266,7 @@ impl Migration {
     /// # Errors
     /// If the new columns do not exist, or the database refuses.
     pub async fn verify(&mut self) -> Result<Report, Error> {
-        if self.state.plan.widens() {
+        if !self.state.plan.has_phase(Phase::Verified) {
             let what = "a widening makes no ids to verify; `check` compares the columns";
             return Err(Error::Schema(what.into()));
         }
@@ -302,7 +302,7 @@ impl Migration {
     async fn work(&mut self, to: Phase, evidence: &mut Evidence) -> Result<(), Error> {
         let plan = self.state.plan.clone();
         match to {
-            Phase::Backfilling if !plan.widens() => {
+            Phase::Backfilling if !backfill::copies(&plan, 0) => {
                 backfill::plan_key(&mut self.session, &plan, &self.options).await?;
                 self.options.pass("key planned")?;
             }
@@ -353,7 +353,7 @@ impl Migration {
 /// Rereads the facts that may change during a migration, such as server settings and replication,
 /// and updates the plan with them.
 async fn refresh(session: &mut Session, state: &mut State) -> Result<(), Error> {
-    dialect(session.engine()).refresh(session, &mut state.plan).await
+    state.plan.method().refresh(session, &mut state.plan).await
 }
 
 /// Stores a new migration, unless another migration changes the same columns. No other migration

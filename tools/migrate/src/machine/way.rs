@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Migration;
-use crate::engine::{Step, dialect};
+use crate::engine::Step;
 use crate::schema::{Order, Plan};
 use crate::{Error, Phase, course, millis, slot};
 
@@ -19,7 +19,7 @@ impl Migration {
     pub fn steps_on(&self) -> Result<(Phase, Vec<Step>), Error> {
         let to = self.next()?;
         let plan = self.plan_with_fence(to)?;
-        Ok((to, dialect(plan.engine).enter(&plan, &plan.target.lanes()?, to)?))
+        Ok((to, plan.method().enter(&plan, &plan.target.lanes()?, to)?))
     }
 
     /// Returns the statements that will fill or compare rows when the migration enters the next
@@ -44,7 +44,7 @@ impl Migration {
     pub fn steps_back(&self) -> Result<(Phase, Vec<Step>), Error> {
         let plan = &self.state.plan;
         let (from, to) = self.way_back()?;
-        Ok((to, dialect(plan.engine).leave(plan, &plan.target.lanes()?, from)?))
+        Ok((to, plan.method().leave(plan, &plan.target.lanes()?, from)?))
     }
 
     pub(super) fn next(&self) -> Result<Phase, Error> {

@@ -10,10 +10,12 @@ mod declared;
 mod example;
 mod finding;
 mod fingerprint;
+mod goal;
 mod name;
 mod plan;
 mod property;
 mod source;
+mod subjects;
 mod table;
 
 pub use breakage::Breakage;

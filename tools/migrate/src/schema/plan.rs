@@ -5,6 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::goal::{Goal, NEW_IDS, WIDER_KEY};
 use super::{Carrier, Column, Definition, Finding, Fingerprint, Index, Property, Reference, Table};
 use crate::Phase;
 use crate::session::Engine;
@@ -98,13 +99,15 @@ impl Plan {
     /// `reading-new`, in which the app writes both ids.
     pub fn phases(&self) -> impl Iterator<Item = Phase> {
         let last = if self.keep_key { Phase::ReadingNew } else { Phase::Contracted };
-        let widens = self.widens();
-        let is_skipped = move |phase: Phase| {
-            widens
-                && (phase == Phase::DualWrite
-                    || (Phase::Verified..Phase::Contracted).contains(&phase))
-        };
-        Phase::ALL.into_iter().filter(move |phase| *phase <= last && !is_skipped(*phase))
+        self.goal().phases.iter().copied().filter(move |phase| *phase <= last)
+    }
+
+    pub(crate) fn has_phase(&self, phase: Phase) -> bool {
+        self.phases().any(|own| own == phase)
+    }
+
+    pub(crate) fn goal(&self) -> &'static Goal {
+        if self.widens() { &WIDER_KEY } else { &NEW_IDS }
     }
 
     /// The migrated table.

@@ -76,6 +76,10 @@ pub(crate) enum Property<'a> {
     Wraps,
     /// Nine tenths of the numbers of the key's AUTO_INCREMENT are used.
     NearlyFull,
+    /// The plan has a finding of this name about this object.
+    Subject(&'a str, &'a str),
+    /// The plan records the subjects of its findings.
+    HasSubjects,
 }
 
 impl Property<'_> {
@@ -106,6 +110,8 @@ impl Property<'_> {
             Self::Dismissed(column) => format!("dismissed {column}"),
             Self::Checks(table) => format!("checks {table}"),
             Self::NarrowSequence => "narrow-sequence".into(),
+            Self::Subject(name, subject) => format!("subject {name} {subject}"),
+            Self::HasSubjects => "has-subjects".into(),
             Self::Wraps => "wraps".into(),
             Self::NearlyFull => "nearly-full".into(),
         }

@@ -31,7 +31,6 @@ pub(super) fn graph(
     }
     let carriers = graph.carriers(&wish.suffix)?;
     let holds = |table: usize, columns: &[String]| graph.holds(table, columns);
-    findings.extend(without_twin(catalog, &holds, &carriers, &tables, engine, wish));
     let mut plan = Plan {
         name: wish.name.clone().unwrap_or_else(|| tables[0].name.clone()),
         engine,
@@ -48,10 +47,11 @@ pub(super) fn graph(
         keep_key: wish.keep_key,
         definitions: graph.definitions(),
     };
+    plan.findings.extend(without_twin(catalog, &holds, &plan));
     graph.add_indexes(&mut plan);
     let outside = outside_partitioned(&plan, catalog);
     plan.findings.extend(outside.into_iter().map(|what| Finding::stop(OUTSIDE, what)));
-    plan.findings.extend(dialect(engine).findings(&plan));
+    plan.findings.extend(plan.method().findings(&plan));
     let room = super::losses::room(&plan);
     plan.findings.extend(room);
     let rewritten: Vec<_> = rewritten(&plan).collect();
@@ -145,6 +145,7 @@ impl<'a> Graph<'a> {
                     plan.set_text(Property::Shape(table, &index.name), Some(shape));
                     plan.indexes.push(index);
                 }
+                (_, Some(_)) if plan.table_copies().is_some() => {}
                 (twin, Some(odd)) => plan.findings.push(untwinned(plan, &index, odd, twin)),
                 // An ordinary index that could not be copied exactly. For example, its old column
                 // may have an operator class or a collation, which would not suit the type of the

@@ -1,32 +1,30 @@
 //! Reports objects that would be lost with the old ids, because the migration cannot give them a
 //! *twin* (a copy on the new columns).
 
-use super::Wish;
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ON_UPDATE, ROOM};
 use crate::engine::{SAFEGUARD, Twin, dialect};
-use crate::schema::{Carrier, Catalog, Column, Finding, Index, Plan, Reference, Table};
-use crate::session::{Engine, Session};
-use crate::target::Target;
+use crate::schema::{Catalog, Column, Finding, Index, Plan, Reference};
+use crate::session::Session;
 
 /// Returns findings about constraints and defaults that depend on old ids and cannot be copied to
 /// the new columns.
 pub(super) fn without_twin(
     catalog: &Catalog,
     holds: &dyn Fn(usize, &[String]) -> bool,
-    carriers: &[Carrier],
-    tables: &[Table],
-    engine: Engine,
-    wish: &Wish,
+    plan: &Plan,
 ) -> Vec<Finding> {
+    let Plan { carriers, tables, .. } = plan;
     let odd = catalog.odd.iter().filter(|odd| holds(odd.table, &odd.columns));
+    // The copy of a table has every index, however unusual.
+    let odd = odd.filter(|odd| odd.name != LOST || plan.table_copies().is_none());
     let mut findings: Vec<_> = odd.map(|odd| Finding::stop(odd.name, odd.what.as_str())).collect();
     let defaults = carriers.iter().skip(1).filter_map(|carrier| {
         let default = carrier.column.default.as_deref()?;
         Some((carrier, default)).filter(|_| !default.eq_ignore_ascii_case("null"))
     });
     // A widening moves each default to the new column.
-    let widens = wish.target == Target::bigint();
+    let widens = plan.widens();
     let defaults: Vec<_> = defaults.filter(|_| !widens).collect();
     for (carrier, default) in &defaults {
         // To tell whether the app wrote an id, triggers compare the column's value with its
@@ -42,7 +40,7 @@ pub(super) fn without_twin(
             findings.push(Finding::stop(DEFAULTS, what));
         }
     }
-    if wish.keep_key {
+    if plan.keep_key {
         findings.retain(|finding| finding.name != LOST);
         return findings;
     }
@@ -66,7 +64,7 @@ pub(super) fn without_twin(
         );
         findings.push(Finding::stop(DEFAULTS, what));
     }
-    let counts_implicitly = dialect(engine).facts().integer_keys_count;
+    let counts_implicitly = dialect(plan.engine).facts().integer_keys_count;
     let lost =
         defaults.into_iter().filter(|(_, default)| !(counts_implicitly && *default == "identity"));
     findings.extend(lost.map(|(carrier, default)| {
@@ -156,25 +154,26 @@ pub(super) fn compares_differently(plan: &Plan, index: &Index) -> Finding {
 pub(super) async fn find_dependents(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let found = match plan.keep_key {
         true => Vec::new(),
-        false => dialect(plan.engine).dependents(session, plan).await?,
+        false => plan.method().dependents(session, plan).await?,
     };
     for (kind, what) in found {
-        plan.findings.push(match kind.as_str() {
-            LOST => Finding::stop(
-                LOST,
-                format!("{what} is dropped with the old ids and is not recreated on the new ids"),
-            ),
+        let finding = match kind.as_str() {
+            LOST => {
+                let fate = "is dropped with the old ids and is not recreated on the new ids";
+                plan.stop_at(LOST, &what, format!("{what} {fate}"));
+                continue;
+            }
             SAFEGUARD => Finding::care(what),
             DEPENDENTS => {
                 Finding::care(format!("{what} depends on old ids: drop it before the last phase"))
             }
-            _ if plan.widens() => Finding::care(format!(
-                "{what} relies on the order of columns: name the columns before the last phase"
-            )),
             _ => Finding::care(format!(
-                "{what} uses old ids: change it to use the new ids before the last phase"
+                "{what} {}: {} before the last phase",
+                plan.goal().reader_fault,
+                plan.goal().reader_advice
             )),
-        });
+        };
+        plan.findings.push(finding);
     }
     if plan.widens() {
         return Ok(());
@@ -200,8 +199,9 @@ pub(super) async fn find_column_counts(
 
 /// Adds findings about the app's own triggers that the backfill would fire.
 pub(super) async fn find_fired(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    let fired = dialect(plan.engine).fired(session, plan).await?;
-    plan.findings.extend(fired.into_iter().map(|what| Finding::stop(ON_UPDATE, what)));
+    for fired in plan.method().fired(session, plan).await? {
+        plan.stop_at(ON_UPDATE, &fired.trigger, fired.what);
+    }
     Ok(())
 }
 

@@ -137,7 +137,7 @@ pub async fn survey_with(
         passed_over.extend(findings);
     }
     running::check_conflict(running, &key, check_names_unused(&plan, &catalog))?;
-    dialect(plan.engine).complete(session, &mut plan).await?;
+    plan.method().complete(session, &mut plan).await?;
     links::record(session, &catalog, links, &mut plan).await?;
     losses::find_column_counts(session, &mut plan).await?;
     find_dependents(session, &mut plan).await?;
@@ -147,8 +147,8 @@ pub async fn survey_with(
     plan.findings.extend(passed_over);
     let left = rows::numbers_left(session, &plan).await?;
     let cheaper = rows::cheaper_way(session, &plan).await?;
-    let unlinked = unlinked::findings(session, &catalog, &plan).await?;
-    plan.findings.extend(left.into_iter().chain(cheaper).chain(unlinked));
+    plan.findings.extend(left.into_iter().chain(cheaper));
+    unlinked::find(session, &catalog, &mut plan).await?;
     Ok(plan)
 }
 

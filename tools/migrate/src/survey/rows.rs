@@ -78,7 +78,6 @@ pub(super) async fn numbers_left(
     let Some((last, greatest)) = sql.counted(session, root, key).await? else { return Ok(None) };
     let left = i64::try_from((greatest - last).max(0)).unwrap_or(i64::MAX);
     let then = match () {
-        () if plan.widens() => "inserts fail if it runs out before the last phase",
         () if plan.has(Property::NarrowSequence) => {
             "from the phase expanded on, its sequence then continues with negative numbers"
         }
@@ -86,7 +85,7 @@ pub(super) async fn numbers_left(
             "inserts fail if it runs out before the phase swapped; from then on, a row that is \
              written with its new id gets a negative old id"
         }
-        () => "inserts fail when it runs out, even those that have a new id",
+        () => plan.goal().running_out,
     };
     Ok((last > greatest / 2).then(|| {
         let left = plural::counted_as(left, "number", "numbers");

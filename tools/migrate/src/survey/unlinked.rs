@@ -57,25 +57,26 @@ impl Evidence {
     }
 }
 
-/// Returns a finding for each likely reference without a foreign key, and a note for each doubtful one.
-pub(super) async fn findings(
+/// Adds a finding for each likely reference without a foreign key, and a note for each doubtful one.
+pub(super) async fn find(
     session: &mut Session,
     catalog: &Catalog,
-    plan: &Plan,
-) -> Result<Vec<Finding>, Error> {
-    let harm = if plan.widens() { "stay too narrow" } else { "keep the old ids" };
-    let finding = |Suspect { name, is_likely, why, advice }| match is_likely {
-        true => Finding::stop(
-            UNLINKED,
-            format!(
-                "{name} {why}: no foreign key leads to it, so it would {harm}; if it is a reference to {}, \
-             {advice}; otherwise exclude it with --dismiss",
-                plan.root().name
-            ),
-        ),
-        false => Finding::note(format!("{name} {why}: if it is a reference, {advice}")),
-    };
-    Ok(suspects(session, catalog, plan).await?.into_iter().map(finding).collect())
+    plan: &mut Plan,
+) -> Result<(), Error> {
+    for Suspect { name, is_likely, why, advice } in suspects(session, catalog, plan).await? {
+        if is_likely {
+            let (harm, root) = (plan.goal().unlinked_harm, &plan.root().name);
+            let what = format!(
+                "{name} {why}: no foreign key leads to it, so it would {harm}; if it is a reference \
+                 to {root}, {advice}; otherwise exclude it with --dismiss"
+            );
+            plan.stop_at(UNLINKED, &name, what);
+        } else {
+            plan.findings
+                .push(Finding::note(format!("{name} {why}: if it is a reference, {advice}")));
+        }
+    }
+    Ok(())
 }
 
 /// Examines every column and type that has no foreign key, and that the operator has neither

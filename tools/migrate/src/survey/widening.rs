@@ -16,10 +16,8 @@ pub(super) fn check(plan: &Plan, wish: &Wish) -> Result<(), Error> {
             "{} of {} is of type {}, but only built-in integers can be widened; choose another --to",
             column.name, plan.tables[*table].name, column.sql_type
         )
-    } else if plan.carriers.iter().all(is_wide) {
+    } else if plan.carriers.iter().all(is_wide) || sql.wider_key().is_none() {
         format!("the key of {} and its references have 64 bits already", plan.root().name)
-    } else if !sql.facts().widens {
-        "this database cannot widen a key while clients write; choose another --to".into()
     } else if wish.keep_key || wish.source.is_some() || wish.created.is_some() {
         "--to bigint keeps every id; leave out --keep-key, --from, --created and --key-order".into()
     } else {

@@ -4,7 +4,7 @@
 //! blocks other clients. The only exception is a table that cannot be changed online. The operator
 //! must accept the lock for such a table when the migration is planned.
 
-use super::{Dialect, MariaDb, is_mysql};
+use super::{Dialect, MariaDb, flavor};
 use crate::engine::{Lock, Step, Work};
 use crate::schema::{Plan, Property};
 
@@ -45,7 +45,7 @@ pub(super) fn columns(
     mut changes: Vec<String>,
     quick: &str,
 ) -> Step {
-    if plan.tables[table].rewritten || quick == ONLINE && is_mysql(plan) {
+    if plan.tables[table].rewritten || quick == ONLINE && flavor(plan).copies_if_allowed {
         changes.push(ONLINE.into());
         return rewritten(table, title, alter(plan, table, &changes));
     }
@@ -65,9 +65,8 @@ pub(super) fn alter(plan: &Plan, table: usize, changes: &[String]) -> String {
     if let Some(way) = changes.last_mut().filter(|_| plan.has(Property::Locked(table))) {
         *way = SERVER_CHOICE.into();
     }
-    // MySQL refuses any LOCK clause beside INSTANT.
-    if let Some(way) = changes.last_mut().filter(|way| is_mysql(plan) && *way == INSTANT) {
-        *way = "ALGORITHM=INSTANT".into();
+    if let Some(way) = changes.last_mut().filter(|way| *way == INSTANT) {
+        *way = flavor(plan).instant.into();
     }
     format!("ALTER TABLE {} {}", MariaDb.table(plan, table), changes.join(", "))
 }
@@ -75,13 +74,13 @@ pub(super) fn alter(plan: &Plan, table: usize, changes: &[String]) -> String {
 /// Returns `clause`, such as `IF EXISTS `, on MariaDB. MySQL's ALTER TABLE lacks these clauses, so
 /// a step that uses one also needs [`on_mysql_unless`].
 pub(super) fn on_mariadb(plan: &Plan, clause: &'static str) -> &'static str {
-    if is_mysql(plan) { "" } else { clause }
+    if flavor(plan).has_if_exists { clause } else { "" }
 }
 
 /// On MySQL, skips a step if the query `done` yields 1. An ALTER TABLE is atomic there, so the
 /// query needs to test only one of its changes.
 pub(super) fn on_mysql_unless(plan: &Plan, step: Step, done: String) -> Step {
-    if is_mysql(plan) { step.unless(done) } else { step }
+    if flavor(plan).has_if_exists { step } else { step.unless(done) }
 }
 
 /// A query that yields 1 if `query` yields no row.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::alter::{ONLINE, SERVER_CHOICE, alter, moment, none_of, rewritten, titled};
 use super::constraints::has_column;
-use super::{Dialect, MariaDb, catalog, is_mysql};
+use super::{Dialect, MariaDb, flavor};
 use crate::Error;
 use crate::check::{DEPENDENTS, LOCKED};
 use crate::engine::Step;
@@ -52,26 +52,16 @@ impl Check {
 /// A query for the name, the condition and `is_plain` of each check of a table.
 fn query(plan: &Plan, table: usize) -> String {
     let name = MariaDb.literal(&plan.tables[table].name);
-    let (is_plain, joined) = match is_mysql(plan) {
-        true => (
-            "enforced = 'YES'",
-            " JOIN information_schema.table_constraints USING (constraint_schema, constraint_name)",
-        ),
-        false => ("level = 'Table'", ""),
-    };
-    let only_checks = if is_mysql(plan) { " AND constraint_type = 'CHECK'" } else { "" };
     format!(
-        "SELECT constraint_name, check_clause, {is_plain} FROM information_schema.check_constraints{joined} \
-         WHERE constraint_schema = DATABASE() AND table_name = {name}{only_checks}"
+        "SELECT constraint_name, check_clause, {} AND constraint_schema = DATABASE() AND table_name = {name}",
+        flavor(plan).checks
     )
 }
 
 async fn read(session: &mut Session, plan: &Plan, table: usize) -> Result<Vec<Check>, Error> {
     let mut checks = Vec::new();
     for row in session.rows(&(query(plan, table) + " ORDER BY 1"), &[]).await? {
-        let sql = if is_mysql(plan) { catalog::unescaped(&row.text(1)?) } else { row.text(1)? };
-        // MariaDB shows no parentheses around the condition.
-        let sql = if is_mysql(plan) { sql } else { format!("({sql})") };
+        let sql = (flavor(plan).condition)(&row.text(1)?);
         checks.push(Check { name: row.text(0)?, sql, is_plain: row.integer(2)? == 1 });
     }
     Ok(checks)
@@ -140,7 +130,7 @@ fn findings(plan: &Plan) -> Vec<Finding> {
     each.collect()
 }
 
-/// Lists the checks that name old ids and cannot move, for `Reader::dependents`.
+/// Lists the checks that name old ids and cannot move, for `Method::dependents`.
 pub(super) async fn dependents(
     session: &mut Session,
     plan: &Plan,
@@ -190,7 +180,7 @@ pub(super) fn replace(plan: &Plan, table: usize) -> Option<Step> {
 /// that a check names, so the checks are dropped and added again.
 pub(super) fn around_rename(plan: &Plan, table: usize) -> (Option<Step>, Option<Step>) {
     let checks = moving(plan, table);
-    if checks.is_empty() || !is_mysql(plan) {
+    if checks.is_empty() || flavor(plan).keeps_checks {
         return (None, None);
     }
     let exists = any_of(plan, table, &checks);

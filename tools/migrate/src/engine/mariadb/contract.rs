@@ -6,7 +6,7 @@ use super::alter::{
 };
 use super::constraints::{drop_reference, has_column, nullable};
 use super::indexes::drop_named;
-use super::{Dialect, MariaDb, checks, defaults, is_mysql, triggers};
+use super::{Dialect, MariaDb, checks, defaults, flavor, triggers};
 use crate::Error;
 use crate::engine::{Step, Work, mapping};
 use crate::schema::{Carrier, Index, Plan, Property};
@@ -19,7 +19,7 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     // The triggers that fill in old ids are about to be dropped, so first allow NULL in the old
     // columns. An AUTO_INCREMENT column fills itself, unless it is about to run out. MySQL
     // cannot remove an AUTO_INCREMENT in place.
-    let keeps_counting = !plan.has(Property::NearlyFull) || is_mysql(plan);
+    let keeps_counting = !plan.has(Property::NearlyFull) || !flavor(plan).drops_in_place;
     let counts = |carrier: &Carrier| is_auto_increment(carrier) && keeps_counting;
     let filled =
         plan.carriers.iter().filter(|carrier| !carrier.column.nullable && !counts(carrier));
@@ -37,9 +37,9 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     }
     steps.push(keep_mapping(plan));
     for table in (0..plan.tables.len()).rev() {
-        steps.extend(match is_mysql(plan) {
-            true => drop_on_mysql(plan, table),
-            false => drop_on_mariadb(plan, table),
+        steps.extend(match flavor(plan).drops_in_place {
+            false => drop_on_mysql(plan, table),
+            true => drop_on_mariadb(plan, table),
         });
     }
     steps.push(Step::beside("drop the triggers' counters", triggers::drop_counters(plan)));

@@ -1,7 +1,7 @@
 //! Finds the tables that the server must copy in order to change them, and decides whether writers
 //! must wait during the copy.
 
-use super::{Dialect, MariaDb, is_mysql};
+use super::{Dialect, MariaDb, flavor};
 use crate::Error;
 use crate::check::{DEPENDENTS, LOCKED};
 use crate::schema::{Finding, Order, Plan, Property};
@@ -13,7 +13,7 @@ const ACCESS_DENIED: &str = "1227";
 /// Adds a finding for each table that needs a lock or a copy, and marks the table in the plan.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
-        if is_mysql(plan) {
+        if flavor(plan).needs_innodb {
             let other = other_engine(session, plan, table).await?;
             plan.findings.extend(other);
         }
@@ -102,7 +102,7 @@ async fn of_generated(
             let what = "holds ids and is generated, so triggers cannot fill it in: make it an \
                 ordinary column";
             plan.findings.push(Finding::stop(DEPENDENTS, format!("{named} {what}")));
-        } else if is_mysql(plan) {
+        } else if flavor(plan).alters_generated_online {
             // MySQL needs a lock only to drop an AUTO_INCREMENT column before a virtual one.
             let counts =
                 plan.carriers_of(table).any(|it| it.column.default.as_deref() == Some("identity"));
@@ -128,23 +128,8 @@ async fn find_hidden_column(
     plan: &mut Plan,
     table: usize,
 ) -> Result<(), Error> {
-    // InnoDB's catalog identifies a table by its file name, so convert the names to that encoding.
-    let query = "SELECT count(*) FROM information_schema.innodb_sys_tables t \
-        JOIN information_schema.innodb_sys_columns c USING (table_id) WHERE c.name = 'FTS_DOC_ID' \
-        AND BINARY t.name = CONCAT(BINARY CONVERT(DATABASE() USING filename), '/', BINARY CONVERT(? USING filename))";
     let name = plan.tables[table].name.clone();
-    let found = if is_mysql(plan) {
-        // MySQL offers no such conversion, so any text may stand for an encoded character. It does
-        // not list the column either, but keeps a table with the settings of the index.
-        let query = "SELECT count(*) FROM information_schema.innodb_tables t \
-            JOIN information_schema.innodb_tables f \
-            ON f.name = CONCAT(SUBSTRING_INDEX(t.name, '/', 1), '/fts_', lower(lpad(hex(t.table_id), 16, '0')), '_config') \
-            WHERE t.name LIKE REGEXP_REPLACE(CONCAT(DATABASE(), '/', ?), '[^0-9A-Za-z_/]', '%')";
-        session.number(query, &[name.as_str().into()]).await
-    } else {
-        session.number(query, &[name.as_str().into()]).await
-    };
-    match found {
+    match session.number(flavor(plan).hidden_column, &[name.as_str().into()]).await {
         Ok(0) => {}
         Ok(_) => {
             plan.tables[table].rewritten = true;
@@ -156,7 +141,7 @@ async fn find_hidden_column(
         Err(error) if error.has_code(&[ACCESS_DENIED]) => {
             plan.set(Property::CopiesUnknown, true);
             // If MySQL may copy a table to add or drop a column, it always does.
-            plan.tables[table].rewritten |= is_mysql(plan);
+            plan.tables[table].rewritten |= flavor(plan).copies_if_allowed;
         }
         Err(error) => return Err(error),
     }

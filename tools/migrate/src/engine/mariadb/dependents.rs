@@ -1,7 +1,7 @@
 //! Finds the app's objects whose definitions name the old columns.
 
 use super::triggers::PREFIX;
-use super::{Dialect, MariaDb, is_mysql};
+use super::{Dialect, MariaDb, flavor};
 use crate::check::DEPENDENTS;
 use crate::schema::Plan;
 
@@ -15,7 +15,7 @@ pub(super) fn query(plan: &Plan) -> String {
         let (table, column) = (&plan.tables[carrier.table].name, &carrier.column.name);
         let named = MariaDb.literal(&MariaDb.quote(column));
         let on = MariaDb.literal(table);
-        let or_computed = match is_mysql(plan) {
+        let or_computed = match flavor(plan).indexes_expressions {
             true => format!(" OR max(INSTR(expression, {named}) > 0)"),
             false => String::new(),
         };

@@ -3,7 +3,7 @@
 use super::triggers::PREFIX;
 use super::{Dialect, MariaDb};
 use crate::Error;
-use crate::engine::fired::{self, Fired};
+use crate::engine::fired::{self, Fired, Firing};
 use crate::schema::Plan;
 use crate::session::Session;
 
@@ -17,11 +17,7 @@ fn triggers(table: &str) -> String {
     )
 }
 
-pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<String>, Error> {
-    // A widening updates no row of the app's tables.
-    if plan.widens() {
-        return Ok(Vec::new());
-    }
+pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<Firing>, Error> {
     let mut found = Vec::new();
     for (number, table) in plan.tables.iter().enumerate() {
         for row in session.rows(&triggers(&table.name), &[]).await? {

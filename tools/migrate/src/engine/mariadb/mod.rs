@@ -1,6 +1,6 @@
 //! The SQL and the migration steps for MariaDB and MySQL.
 //!
-//! Both servers take the same steps. Where their SQL differs, the code asks [`is_mysql`].
+//! Both servers take the same steps. `flavor.rs` lists their differences.
 
 mod alter;
 mod blanks;
@@ -14,6 +14,7 @@ mod copies;
 mod defaults;
 mod dependents;
 mod fired;
+mod flavor;
 mod indexes;
 mod names;
 mod numbers;
@@ -26,14 +27,14 @@ mod triggers;
 mod widening;
 
 use super::dialect::{Dialect, Facts, Link, millis_of_number};
+use super::method::Method;
 use super::reader::Answer;
 use super::step::Step;
-use super::table_copies::TableCopies;
 use super::tokens::Syntax;
-use crate::schema::{Column, Kind, Plan, Property, suffixed};
+use crate::schema::{Column, Kind, Plan, suffixed};
 use crate::session::Session;
 use crate::target::{Lanes, Target};
-use crate::{Error, Phase};
+use flavor::flavor;
 
 /// MariaDB's SQL.
 pub(super) struct MariaDb;
@@ -64,7 +65,6 @@ static FACTS: Facts = Facts {
     indexes_are_named_by_table: true,
     references_are_named_by_table: false,
     renames_in_programs: false,
-    widens: true,
     swap_drops_index: false,
     constraints: "new ids: unique, NOT NULL, foreign keys",
     old_transactions: None,
@@ -73,6 +73,14 @@ static FACTS: Facts = Facts {
 impl Dialect for MariaDb {
     fn facts(&self) -> &'static Facts {
         &FACTS
+    }
+
+    fn new_ids(&self) -> &'static dyn Method {
+        &reader::NewIds
+    }
+
+    fn wider_key(&self) -> Option<&'static dyn Method> {
+        Some(&reader::WiderKey)
     }
 
     fn quote(&self, name: &str) -> String {
@@ -196,11 +204,12 @@ impl Dialect for MariaDb {
     /// MySQL allows no LIMIT in an UPDATE with a join.
     fn sweep(&self, plan: &Plan, link: &Link<'_>, rows: i64) -> String {
         let Link { child, reference, new, touched, root, root_old, root_new, .. } = link;
-        if is_mysql(plan) && child == root {
+        let limits_joins = flavor(plan).limits_joins;
+        if !limits_joins && child == root {
             let keys = link.open_rows(root_old, rows);
             return self.follow(link, &format!("c.{root_old} IN (SELECT * FROM ({keys}) k)"));
         }
-        if !is_mysql(plan) || link.mixed("c").is_some() {
+        if limits_joins || link.mixed("c").is_some() {
             return self.follow(link, &self.at_most(link, rows));
         }
         let value =
@@ -240,23 +249,8 @@ impl Dialect for MariaDb {
         )
     }
 
-    fn read_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-        // MySQL lacks that fault, and two workers must not replace a trigger there at once.
-        if is_mysql(plan) {
-            return Ok(Vec::new());
-        }
-        if plan.widens() {
-            return Ok(vec![widening::read_triggers(plan)?]);
-        }
-        steps::read_triggers(plan, lanes)
-    }
-
     fn run<'a>(&self, session: &'a mut Session, sql: &'a str) -> Answer<'a, ()> {
         Box::pin(widening::run(session, sql))
-    }
-
-    fn table_copies(&self) -> Option<&'static dyn TableCopies> {
-        Some(&Self)
     }
 
     /// A default cannot call a stored function, so it can make UUIDs, but no ids that need a
@@ -265,16 +259,8 @@ impl Dialect for MariaDb {
         plan.target.is_uuid() || defaults::operator_gave_one(plan)
     }
 
-    fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
-        if plan.widens() { widening::enter(plan, to) } else { steps::enter(plan, lanes, to) }
-    }
-
     fn rename(&self, plan: &Plan) -> Vec<Step> {
         names::rename(plan)
-    }
-
-    fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
-        if plan.widens() { widening::leave(plan, from) } else { steps::leave(plan, lanes, from) }
     }
 }
 
@@ -285,11 +271,6 @@ impl Dialect for MariaDb {
 fn untouched(table: &str, columns: &[String]) -> String {
     let each = columns.iter().map(|column| MariaDb.quote(column));
     each.map(|column| format!(", {table}.{column} = {table}.{column}")).collect()
-}
-
-/// Whether the plan is for MySQL.
-fn is_mysql(plan: &Plan) -> bool {
-    plan.has(Property::MySql)
 }
 
 /// Whether a type has no negative numbers.

@@ -3,7 +3,7 @@
 use super::alter::{ONLINE, alter, moment, none_of, titled, with_locks};
 use super::constraints::{has_column, reference_exists};
 use super::indexes::has_index;
-use super::{Dialect, MariaDb, checks, is_mysql};
+use super::{Dialect, MariaDb, checks, flavor};
 use crate::engine::Step;
 use crate::schema::{Index, Plan, Reference};
 
@@ -12,7 +12,7 @@ pub(super) fn rename(plan: &Plan) -> Vec<Step> {
         let (before, after) = checks::around_rename(plan, table);
         before.into_iter().chain([rename_columns(plan, table)]).chain(after)
     });
-    let indexes = plan.indexes.iter().filter(|index| is_mysql(plan) && !index.primary);
+    let indexes = plan.indexes.iter().filter(|index| !flavor(plan).has_if_exists && !index.primary);
     let tables = tables.chain(indexes.map(|index| rename_index(plan, index)));
     let references = plan.references.iter().map(|reference| rename_reference(plan, reference));
     with_locks(tables.chain(references).collect())
@@ -21,7 +21,7 @@ pub(super) fn rename(plan: &Plan) -> Vec<Step> {
 fn rename_columns(plan: &Plan, table: usize) -> Step {
     let mut changes: Vec<_> = plan.carriers_of(table).map(|it| MariaDb.rename_column(it)).collect();
     let indexes = plan.indexes.iter().filter(|index| index.table == table && !index.primary);
-    for index in indexes.filter(|_| !is_mysql(plan)) {
+    for index in indexes.filter(|_| flavor(plan).has_if_exists) {
         let [twin, name] = [&plan.twin_name(&index.name), &index.name].map(|it| MariaDb.quote(it));
         changes.push(format!("RENAME INDEX IF EXISTS {twin} TO {name}"));
     }

@@ -1,7 +1,7 @@
 //! Builds the SQL with which triggers generate old ids, once the app has stopped writing them.
 
 use super::positions::Uuid;
-use super::{Dialect, MariaDb, is_mysql, own_name};
+use super::{Dialect, MariaDb, flavor, own_name};
 use crate::engine::ids::{self, Pieces};
 use crate::schema::{Kind, Plan, Property, suffixed};
 
@@ -25,7 +25,7 @@ fn first(plan: &Plan) -> i64 {
 /// MySQL has no sequences. An AUTO_INCREMENT stands in, because it too locks no row that other
 /// writers need.
 pub(super) fn create_sequence(plan: &Plan) -> String {
-    if is_mysql(plan) {
+    if !flavor(plan).has_sequences {
         return format!(
             "CREATE TABLE IF NOT EXISTS {} (n BIGINT AUTO_INCREMENT PRIMARY KEY) ENGINE = InnoDB",
             sequence(plan)
@@ -44,14 +44,14 @@ pub(super) fn create_sequence(plan: &Plan) -> String {
 
 /// The statement that drops the sequence.
 pub(super) fn drop_sequence(plan: &Plan) -> String {
-    let kind = if is_mysql(plan) { "TABLE" } else { "SEQUENCE" };
+    let kind = if flavor(plan).has_sequences { "SEQUENCE" } else { "TABLE" };
     format!("DROP {kind} IF EXISTS {}", sequence(plan))
 }
 
 /// Returns trigger code that gives the row the next number of the sequence as its old id.
 fn take_number(plan: &Plan) -> String {
     let (old, sequence) = (MariaDb.quote(&plan.key().column.name), sequence(plan));
-    if !is_mysql(plan) {
+    if flavor(plan).has_sequences {
         return format!("SET NEW.{old} = NEXTVAL({sequence})");
     }
     // The server restores the client's `LAST_INSERT_ID()` when the trigger ends.

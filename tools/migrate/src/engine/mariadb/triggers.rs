@@ -6,7 +6,7 @@
 //! foreign key on the old id.
 
 use super::defaults::omitted;
-use super::{Dialect, MariaDb, blanks, is_mysql, old_ids, positions};
+use super::{Dialect, MariaDb, blanks, flavor, old_ids, positions};
 use crate::Error;
 use crate::engine::conditions::{self, Stage};
 use crate::schema::{Carrier, Plan, Property, suffixed};
@@ -39,7 +39,7 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
     let blanks = plan.has(Property::FirstTrigger(table)).then_some("blanks");
     let mut names = Vec::new();
     for event in ["insert", "update"].into_iter().chain(blanks) {
-        names.extend(is_mysql(plan).then(|| stand_in(plan, table, event)));
+        names.extend((!flavor(plan).replaces_triggers).then(|| stand_in(plan, table, event)));
         names.push(name(plan, table, event));
     }
     names.iter().map(|name| drop(name)).collect()
@@ -61,7 +61,7 @@ fn replace(plan: &Plan, table: usize, event: &str, definition: &str) -> Vec<Stri
     let (name, stand_in) = (name(plan, table, event), stand_in(plan, table, event));
     let create =
         |how: &str, name: &str| format!("CREATE {how} {} {definition}", MariaDb.quote(name));
-    if !is_mysql(plan) {
+    if flavor(plan).replaces_triggers {
         return vec![create("OR REPLACE TRIGGER", &name)];
     }
     vec![

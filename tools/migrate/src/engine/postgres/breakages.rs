@@ -4,16 +4,10 @@
 use crate::Phase;
 use crate::schema::{Breakage, Plan};
 
-pub(super) fn breakages(plan: &Plan) -> Vec<Breakage> {
+pub(super) fn of_new_ids(plan: &Plan) -> Vec<Breakage> {
     let (table, key) = (&plan.root().name, &plan.key().column.name);
-    let mut all = vec![
-        Breakage {
-            name: "prepared-star",
-            from: Phase::Expanded,
-            what: "a prepared `SELECT *` of these tables fails until it is prepared again \
-                   (error 0A000): name the columns, or reconnect"
-                .into(),
-        },
+    vec![
+        prepared_star(),
         Breakage {
             name: "group-by-key",
             from: Phase::Swapped,
@@ -23,9 +17,13 @@ pub(super) fn breakages(plan: &Plan) -> Vec<Breakage> {
                  columns in GROUP BY"
             ),
         },
-    ];
-    if plan.widens() {
-        all[1] = Breakage {
+    ]
+}
+
+pub(super) fn of_wider_key() -> Vec<Breakage> {
+    vec![
+        prepared_star(),
+        Breakage {
             name: "racing-upserts",
             from: Phase::Constrained,
             what:
@@ -33,15 +31,15 @@ pub(super) fn breakages(plan: &Plan) -> Vec<Breakage> {
                    may fail on the copy's index (error 23505): retry it, and go on to the last \
                    phase soon"
                     .into(),
-        };
-        all.push(Breakage {
+        },
+        Breakage {
             name: "column-order",
             from: Phase::Contracted,
             what: "the widened columns come last, so an INSERT or COPY without column names puts \
                    values into the wrong columns: name the columns"
                 .into(),
-        });
-        all.push(Breakage {
+        },
+        Breakage {
             name: "column-type",
             from: Phase::Contracted,
             what:
@@ -49,7 +47,16 @@ pub(super) fn breakages(plan: &Plan) -> Vec<Breakage> {
                    0A000), and an app that treats ids as 32-bit numbers fails once they pass 2^31: \
                    reconnect, and declare the ids as 64-bit numbers"
                     .into(),
-        });
+        },
+    ]
+}
+
+fn prepared_star() -> Breakage {
+    Breakage {
+        name: "prepared-star",
+        from: Phase::Expanded,
+        what: "a prepared `SELECT *` of these tables fails until it is prepared again \
+                   (error 0A000): name the columns, or reconnect"
+            .into(),
     }
-    all
 }

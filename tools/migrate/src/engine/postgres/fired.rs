@@ -2,7 +2,7 @@
 
 use super::{Dialect, Postgres, dependents, partitions};
 use crate::Error;
-use crate::engine::fired::{self, Fired};
+use crate::engine::fired::{self, Fired, Firing};
 use crate::schema::Plan;
 use crate::session::Session;
 
@@ -37,7 +37,7 @@ fn query(plan: &Plan) -> String {
     format!("{} ORDER BY 1, 2", each.collect::<Vec<_>>().join(" UNION ALL "))
 }
 
-pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<String>, Error> {
+pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<Firing>, Error> {
     let mut found = Vec::new();
     for row in session.rows(&query(plan), &[]).await? {
         found.push(Fired {
@@ -48,5 +48,5 @@ pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<S
         });
     }
     let findings = fired::findings(plan, &found, "UPDATE OF, or WHEN", "").into_iter();
-    Ok(findings.map(|what| format!("{what}; {SEARCH_PATH}")).collect())
+    Ok(findings.map(|it| Firing { what: format!("{}; {SEARCH_PATH}", it.what), ..it }).collect())
 }

@@ -34,11 +34,11 @@ mod widening;
 mod wrapping;
 
 use super::dialect::{Dialect, Facts, Link, OldTransactions, millis_of_number};
+use super::method::Method;
 use super::step::Step;
 use super::tokens::Syntax;
 use crate::schema::{Column, Kind, Plan, Reference};
 use crate::target::{Lanes, Target};
-use crate::{Error, Phase};
 
 /// PostgreSQL's SQL.
 pub(super) struct Postgres;
@@ -65,7 +65,6 @@ static FACTS: Facts = Facts {
     indexes_are_named_by_table: false,
     references_are_named_by_table: true,
     renames_in_programs: false,
-    widens: true,
     swap_drops_index: true,
     constraints: "new ids: unique, NOT NULL, foreign keys",
     old_transactions: Some(OldTransactions {
@@ -87,6 +86,14 @@ static FACTS: Facts = Facts {
 impl Dialect for Postgres {
     fn facts(&self) -> &'static Facts {
         &FACTS
+    }
+
+    fn new_ids(&self) -> &'static dyn Method {
+        &reader::NewIds
+    }
+
+    fn wider_key(&self) -> Option<&'static dyn Method> {
+        Some(&reader::WiderKey)
     }
 
     fn quote(&self, name: &str) -> String {
@@ -220,22 +227,8 @@ impl Dialect for Postgres {
         true
     }
 
-    fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
-        if plan.widens() {
-            return Ok(widening::enter(plan, to));
-        }
-        steps::enter(plan, lanes, to)
-    }
-
     fn rename(&self, plan: &Plan) -> Vec<Step> {
         steps::rename(plan)
-    }
-
-    fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
-        if plan.widens() {
-            return Ok(widening::leave(plan, from));
-        }
-        steps::leave(plan, lanes, from)
     }
 }
 

@@ -65,7 +65,7 @@ pub(super) fn inspect(plan: &mut Plan) {
             && index.columns[0] == *key
             && !shape.is_some_and(|it| it.contains(" WHERE "))
     });
-    if plan.is_partitioned(0) && !plan.widens() && !is_indexed {
+    if plan.is_partitioned(0) && !is_indexed {
         let what = format!(
             "no index of {} begins with {key}, so the triggers would read the whole table for each \
              reference: create an index on {key} first",

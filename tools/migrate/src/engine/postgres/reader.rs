@@ -1,39 +1,72 @@
-//! How PostgreSQL's schema is read.
+//! How PostgreSQL's schema is read, and which code serves each kind of migration.
 
 use super::{
     Postgres, catalog, checks, dependents, domains, fired, generated, late, logical, partitions,
-    policies, replicas, server, wrapping,
+    policies, replicas, server, steps, widening, wrapping,
 };
+use crate::engine::Step;
+use crate::engine::fired::Firing;
+use crate::engine::method::Method;
 use crate::engine::programs;
 use crate::engine::reader::{self, Answer, Reader};
 use crate::schema::{Breakage, Catalog, Finding, Plan};
 use crate::session::Session;
+use crate::target::Lanes;
+use crate::{Error, Phase};
 
 impl Reader for Postgres {
     fn catalog<'a>(&self, session: &'a mut Session) -> Answer<'a, Catalog> {
         Box::pin(catalog::read(session))
     }
 
+    fn key_dependents<'a>(
+        &self,
+        session: &'a mut Session,
+        plan: &'a Plan,
+        new: bool,
+    ) -> Answer<'a, Vec<String>> {
+        Box::pin(dependents::of_keys(session, plan, new))
+    }
+
+    fn new_dependents<'a>(
+        &self,
+        session: &'a mut Session,
+        plan: &'a Plan,
+    ) -> Answer<'a, Vec<String>> {
+        Box::pin(dependents::of_new_columns(session, plan))
+    }
+
+    fn column_counts<'a>(
+        &self,
+        session: &'a mut Session,
+        plan: &'a Plan,
+    ) -> Answer<'a, Vec<String>> {
+        Box::pin(async { programs::column_counts(session, plan, &dependents::programs()).await })
+    }
+}
+
+/// Gives a table new ids, in new columns.
+pub(super) struct NewIds;
+
+impl Method for NewIds {
     fn findings(&self, plan: &Plan) -> Vec<Finding> {
-        if plan.widens() { Vec::new() } else { late::findings(plan) }
+        late::findings(plan)
     }
 
     fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
-        super::breakages::breakages(plan)
+        super::breakages::of_new_ids(plan)
     }
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
         Box::pin(async {
             replicas::inspect(session, plan).await?;
             server::inspect(session, plan).await?;
-            if !plan.widens() {
-                logical::inspect(session, plan).await?;
-            }
+            server::find_unenforced(plan);
+            logical::inspect(session, plan).await?;
             generated::inspect(session, plan).await?;
             domains::inspect(session, plan).await?;
             Self.refresh(session, plan).await?;
             partitions::inspect(plan);
-            plan.findings.extend(super::widening::findings(plan));
             Ok(())
         })
     }
@@ -61,32 +94,63 @@ impl Reader for Postgres {
         })
     }
 
-    fn key_dependents<'a>(
-        &self,
-        session: &'a mut Session,
-        plan: &'a Plan,
-        new: bool,
-    ) -> Answer<'a, Vec<String>> {
-        Box::pin(dependents::of_keys(session, plan, new))
-    }
-
-    fn new_dependents<'a>(
-        &self,
-        session: &'a mut Session,
-        plan: &'a Plan,
-    ) -> Answer<'a, Vec<String>> {
-        Box::pin(dependents::of_new_columns(session, plan))
-    }
-
-    fn column_counts<'a>(
-        &self,
-        session: &'a mut Session,
-        plan: &'a Plan,
-    ) -> Answer<'a, Vec<String>> {
-        Box::pin(async { programs::column_counts(session, plan, &dependents::programs()).await })
-    }
-
-    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<String>> {
+    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {
         Box::pin(fired::findings(session, plan))
+    }
+
+    fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
+        steps::enter(plan, lanes, to)
+    }
+
+    fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
+        steps::leave(plan, lanes, from)
+    }
+}
+
+/// Widens a key through a 64-bit copy of each column.
+pub(super) struct WiderKey;
+
+impl Method for WiderKey {
+    fn breakages(&self, _: &Plan) -> Vec<Breakage> {
+        super::breakages::of_wider_key()
+    }
+
+    fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            replicas::inspect(session, plan).await?;
+            server::inspect(session, plan).await?;
+            generated::inspect(session, plan).await?;
+            Self.refresh(session, plan).await?;
+            plan.findings.extend(widening::findings(plan));
+            Ok(())
+        })
+    }
+
+    fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            partitions::refresh(session, plan).await?;
+            logical::refresh(session, plan).await?;
+            checks::refresh(session, plan).await
+        })
+    }
+
+    fn dependents<'a>(
+        &self,
+        session: &'a mut Session,
+        plan: &'a Plan,
+    ) -> Answer<'a, Vec<(String, String)>> {
+        NewIds.dependents(session, plan)
+    }
+
+    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {
+        Box::pin(fired::findings(session, plan))
+    }
+
+    fn enter(&self, plan: &Plan, _: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
+        Ok(widening::enter(plan, to))
+    }
+
+    fn leave(&self, plan: &Plan, _: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
+        Ok(widening::leave(plan, from))
     }
 }

@@ -34,8 +34,12 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
             )));
         }
     }
-    let widens = plan.widens();
-    for reference in plan.references.iter().filter(|reference| !is_enforced(reference) && !widens) {
+    Ok(())
+}
+
+/// Adds a finding for each foreign key that is NOT ENFORCED.
+pub(super) fn find_unenforced(plan: &mut Plan) {
+    for reference in plan.references.iter().filter(|reference| !is_enforced(reference)) {
         let what = format!(
             "{} of {} is NOT ENFORCED, like its copy on the new ids, but a reference to a missing \
              row cannot get a new id: from the phase constrained until the old ids are dropped, \
@@ -44,5 +48,4 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
         );
         plan.findings.push(Finding::stop(LATE, what));
     }
-    Ok(())
 }

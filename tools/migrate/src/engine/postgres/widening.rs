@@ -27,7 +27,7 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
             widening cannot keep: undo that until the migration has ended";
         Finding::stop(DEPENDENTS, format!("{} {what}", plan.tables[table].name))
     };
-    tables.filter(|_| plan.widens()).map(finding).collect()
+    tables.map(finding).collect()
 }
 
 pub(super) fn enter(plan: &Plan, to: Phase) -> Vec<Step> {

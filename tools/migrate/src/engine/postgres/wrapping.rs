@@ -34,7 +34,7 @@ fn greatest(plan: &Plan) -> i64 {
 
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let key = &plan.key().column;
-    if plan.keep_key || plan.widens() || key.kind != Kind::Integer || greatest(plan) == i64::MAX {
+    if plan.keep_key || key.kind != Kind::Integer || greatest(plan) == i64::MAX {
         return Ok(());
     }
     let values = [Postgres.table(plan, 0).into(), key.name.as_str().into(), greatest(plan).into()];

@@ -2,7 +2,7 @@
 
 use super::tokens::tokens;
 use crate::Error;
-use crate::engine::fired::{self, Fired};
+use crate::engine::fired::{self, Fired, Firing};
 use crate::engine::tokens::Token;
 use crate::schema::Plan;
 use crate::session::Session;
@@ -33,7 +33,7 @@ fn updated(sql: &str) -> Option<Vec<String>> {
 /// each new row.
 const ALSO: &str = ", and for every new row in which the migration's triggers fill in an id";
 
-pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<String>, Error> {
+pub(super) async fn findings(session: &mut Session, plan: &Plan) -> Result<Vec<Firing>, Error> {
     let mut found = Vec::new();
     for row in session.rows(TRIGGERS, &[]).await? {
         let (on, name, sql) = (row.text(0)?, row.text(1)?, row.text(2)?);

@@ -21,11 +21,11 @@ mod triggers;
 mod words;
 
 use super::dialect::{Dialect, Facts, Link, millis_of_number};
+use super::method::Method;
 use super::step::Step;
 use super::tokens::Syntax;
 use crate::schema::{Column, Kind, Plan};
 use crate::target::{Lanes, Target};
-use crate::{Error, Phase};
 
 /// SQLite's SQL.
 pub(super) struct Sqlite;
@@ -52,7 +52,6 @@ static FACTS: Facts = Facts {
     indexes_are_named_by_table: false,
     references_are_named_by_table: true,
     renames_in_programs: true,
-    widens: false,
     swap_drops_index: false,
     constraints: "unique indexes on the new ids",
     old_transactions: None,
@@ -65,6 +64,10 @@ impl Dialect for Sqlite {
 
     /// Leaves a name unquoted if possible, and otherwise uses backticks. Double quotes are unsafe:
     /// if the name matches no column, SQLite treats it as a string.
+    fn new_ids(&self) -> &'static dyn Method {
+        &reader::NewIds
+    }
+
     fn quote(&self, name: &str) -> String {
         let plain = name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
             && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
@@ -186,16 +189,8 @@ impl Dialect for Sqlite {
         false
     }
 
-    fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
-        steps::enter(plan, lanes, to)
-    }
-
     fn rename(&self, plan: &Plan) -> Vec<Step> {
         steps::rename(plan)
-    }
-
-    fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
-        steps::leave(plan, lanes, from)
     }
 }
 

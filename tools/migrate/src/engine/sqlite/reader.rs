@@ -1,10 +1,15 @@
-//! How SQLite's schema is read.
+//! How SQLite's schema is read, and which code serves each kind of migration.
 
-use super::{Sqlite, catalog, contents, fired, late, losses};
+use super::{Sqlite, catalog, contents, fired, late, losses, steps};
+use crate::engine::Step;
+use crate::engine::fired::Firing;
+use crate::engine::method::Method;
 use crate::engine::programs;
 use crate::engine::reader::{Answer, Reader};
 use crate::schema::{Breakage, Catalog, Finding, Plan};
 use crate::session::Session;
+use crate::target::Lanes;
+use crate::{Error, Phase};
 
 /// The app's triggers and views, for [`programs::readers`].
 const PROGRAMS: &str = "
@@ -16,6 +21,19 @@ impl Reader for Sqlite {
         Box::pin(catalog::read(session))
     }
 
+    fn column_counts<'a>(
+        &self,
+        session: &'a mut Session,
+        plan: &'a Plan,
+    ) -> Answer<'a, Vec<String>> {
+        Box::pin(programs::column_counts(session, plan, PROGRAMS))
+    }
+}
+
+/// Gives a table new ids, in new columns.
+pub(super) struct NewIds;
+
+impl Method for NewIds {
     fn findings(&self, plan: &Plan) -> Vec<Finding> {
         late::findings(plan)
     }
@@ -46,15 +64,15 @@ impl Reader for Sqlite {
         Box::pin(programs::readers(session, plan, PROGRAMS))
     }
 
-    fn column_counts<'a>(
-        &self,
-        session: &'a mut Session,
-        plan: &'a Plan,
-    ) -> Answer<'a, Vec<String>> {
-        Box::pin(programs::column_counts(session, plan, PROGRAMS))
+    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {
+        Box::pin(fired::findings(session, plan))
     }
 
-    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<String>> {
-        Box::pin(fired::findings(session, plan))
+    fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
+        steps::enter(plan, lanes, to)
+    }
+
+    fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
+        steps::leave(plan, lanes, from)
     }
 }

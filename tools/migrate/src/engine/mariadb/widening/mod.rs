@@ -17,7 +17,7 @@ use originals::{ForeignKey, Originals};
 use rows::Mode;
 
 use super::alter::{ONLINE, none_of};
-use super::{Dialect, MariaDb, is_mysql};
+use super::{Dialect, MariaDb, flavor};
 use crate::engine::Step;
 use crate::schema::Plan;
 use crate::{Error, Phase, fnv};
@@ -161,7 +161,7 @@ impl<'a> Widening<'a> {
     fn contract(&self) -> Vec<Step> {
         let is_exchanged = none_of(&has_table(&copy(self.plan, 0)));
         let (mut sql, title) = (self.hand_over(), "replace the tables with their 64-bit copies");
-        let mut steps = if is_mysql(self.plan) {
+        let mut steps = if flavor(self.plan).renames_under_lock {
             sql.push(self.exchange());
             vec![self.locked(title, copy, sql).unless(is_exchanged)]
         } else {

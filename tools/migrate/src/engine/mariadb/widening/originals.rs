@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::super::copies::{is_about, other_engine};
-use super::super::{Dialect, FACTS, MariaDb, is_mysql};
+use super::super::{Dialect, FACTS, MariaDb, flavor};
 use super::PREFIX;
 use crate::Error;
 use crate::check::DEPENDENTS;
@@ -93,8 +93,6 @@ pub(in super::super) async fn inspect(session: &mut Session, plan: &mut Plan) ->
     let originals = Originals::read(session, plan).await?;
     let text = serde_json::to_string(&originals).map_err(|error| Error::Kept(error.to_string()))?;
     plan.set_text(Property::Originals, Some(text));
-    // A copy has every index of its table, however unusual.
-    plan.findings.retain(|finding| !finding.what.starts_with("index "));
     for table in 0..plan.tables.len() {
         let other = other_engine(session, plan, table).await?;
         plan.findings.extend(other);
@@ -106,7 +104,7 @@ pub(in super::super) async fn inspect(session: &mut Session, plan: &mut Plan) ->
         }
         let is_named =
             |line: &str| line.contains("` CHECK (") && !line.contains(&format!("`{name}_chk_"));
-        if is_mysql(plan) && originals.tables[table].definition.lines().any(is_named) {
+        if !flavor(plan).keeps_checks && originals.tables[table].definition.lines().any(is_named) {
             plan.findings.push(Finding::care(format!(
                 "the checks of {name} keep their conditions, but get the names {name}_chk_1 and so \
                  on, because MySQL cannot rename a check"
@@ -208,7 +206,7 @@ fn without_counter(shown: &str) -> String {
 
 async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignKey>, Error> {
     let names = table_names(plan);
-    let usual = if is_mysql(plan) { "NO ACTION" } else { "RESTRICT" };
+    let usual = flavor(plan).usual_action;
     let query = format!(
         "SELECT k.table_name, k.constraint_name, max(k.referenced_table_name), \
          CONCAT('[', group_concat(JSON_QUOTE(k.column_name) ORDER BY k.ordinal_position), ']'), \

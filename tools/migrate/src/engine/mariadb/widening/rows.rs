@@ -2,7 +2,7 @@
 //!
 //! In this SQL, `c` is the original, and `w` is its wide copy.
 
-use super::super::{Dialect, MariaDb, is_mysql};
+use super::super::{Dialect, MariaDb, flavor};
 use super::locks::{LOOSEN, RESTORE};
 use super::originals::{self, Originals};
 use super::{PREFIX, copy, own};
@@ -104,15 +104,7 @@ impl TableCopies for MariaDb {
         let pair = Pair::new(plan, table);
         let keys = format!("(SELECT {} {} AND {condition})", of("c", &pair.key), pair.lacking());
         let (replace, mode) = (pair.replace(&keys), "sql_mode = 'NO_AUTO_VALUE_ON_ZERO'");
-        match is_mysql(plan) {
-            true => format!(
-                "REPLACE /*+ SET_VAR({mode}) */{} FOR SHARE OF c SKIP LOCKED",
-                &replace["REPLACE".len()..]
-            ),
-            false => format!(
-                "SET STATEMENT {mode}, innodb_lock_wait_timeout = 0 FOR {replace} LOCK IN SHARE MODE SKIP LOCKED"
-            ),
-        }
+        (flavor(plan).replace_unlocked)(mode, &replace["REPLACE".len()..])
     }
 
     fn missing(&self, plan: &Plan, table: usize) -> String {
@@ -174,7 +166,8 @@ pub(super) fn triggers(plan: &Plan, table: usize, mode: Mode) -> Vec<String> {
         format!("INTO {copy} ({}) VALUES ({})", columns.join(", "), of("NEW", columns)),
     ];
     // Replacing a trigger makes MariaDB read it again, which the backfill may need.
-    let how = if is_mysql(plan) { "TRIGGER IF NOT EXISTS" } else { "OR REPLACE TRIGGER" };
+    let how =
+        if flavor(plan).replaces_triggers { "OR REPLACE TRIGGER" } else { "TRIGGER IF NOT EXISTS" };
     let mut sql = Vec::new();
     for (event, body) in EVENTS.into_iter().zip(bodies) {
         let [lenient, strict] =

@@ -1,0 +1,64 @@
+//! How one engine carries out one kind of migration: new ids, or a wider key.
+
+use super::fired::Firing;
+use super::reader::Answer;
+use super::step::Step;
+use super::table_copies::TableCopies;
+use crate::schema::{Breakage, Finding, Plan};
+use crate::session::Session;
+use crate::target::Lanes;
+use crate::{Error, Phase};
+
+/// The findings and the steps of one kind of migration on one engine. [`Plan::method`] chooses it.
+pub(crate) trait Method: Sync {
+    /// Returns the engine-specific findings that follow from the plan alone, without a query.
+    fn findings(&self, _plan: &Plan) -> Vec<Finding> {
+        Vec::new()
+    }
+
+    /// Lists the kinds of queries that stop working before the last phase, unless the app is
+    /// changed. The list is sorted by the phase in which they start to fail.
+    fn breakages(&self, plan: &Plan) -> Vec<Breakage>;
+
+    /// Completes the plan with the engine-specific facts and findings that need a query.
+    ///
+    /// # Errors
+    /// If this engine cannot carry the plan out.
+    fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()>;
+
+    /// Updates the parts of the plan that can change during a migration, so that the next steps are
+    /// built from current facts.
+    fn refresh<'a>(&self, _session: &'a mut Session, _plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Lists the app's objects that depend on the old columns. Each item is a pair: the name of the
+    /// migration check that reports the object, and a description of the object.
+    fn dependents<'a>(
+        &self,
+        session: &'a mut Session,
+        plan: &'a Plan,
+    ) -> Answer<'a, Vec<(String, String)>>;
+
+    /// Lists the app's triggers that the backfill would fire.
+    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>>;
+
+    /// Returns the steps that advance the migration into the phase `to`.
+    fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error>;
+
+    /// Returns the steps that roll the phase `from` back.
+    fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error>;
+
+    /// Returns steps that make the server reload the migration's triggers, by recreating them.
+    ///
+    /// The backfill needs this on MariaDB. If a connection is killed while it loads the triggers, a
+    /// broken trigger can stay in the server's cache.
+    fn read_triggers(&self, _plan: &Plan, _lanes: &Lanes) -> Result<Vec<Step>, Error> {
+        Ok(Vec::new())
+    }
+
+    /// Returns the SQL for copies of whole tables, if the engine widens a key that way.
+    fn table_copies(&self) -> Option<&'static dyn TableCopies> {
+        None
+    }
+}

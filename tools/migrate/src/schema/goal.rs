@@ -1,0 +1,51 @@
+//! The two kinds of migration, as far as they differ on all engines alike.
+
+use crate::Phase;
+
+/// The phases and the advice of one kind of migration.
+pub(crate) struct Goal {
+    pub(super) phases: &'static [Phase],
+    /// What is wrong with a program that the check `readers` names.
+    pub(crate) reader_fault: &'static str,
+    pub(crate) reader_advice: &'static str,
+    /// The result of that check if it names none.
+    pub(crate) no_readers: &'static str,
+    /// What happens to a reference that the plan does not know.
+    pub(crate) unlinked_harm: &'static str,
+    /// The way out if the last gate finds such a reference.
+    pub(crate) unlinked_advice: &'static str,
+    /// What the check `references` counts, in singular and plural, and what is wrong with each.
+    pub(crate) mismatch: [&'static str; 3],
+    /// What happens if the old key has no number left.
+    pub(crate) running_out: &'static str,
+}
+
+pub(super) static NEW_IDS: Goal = Goal {
+    phases: &Phase::ALL,
+    reader_fault: "uses old ids",
+    reader_advice: "change it to use the new ids",
+    no_readers: "no view, trigger or routine uses old ids",
+    unlinked_harm: "keep the old ids",
+    unlinked_advice: "roll back to planned and start again with --reference, or exclude it with \
+        --dismiss and, if it is a reference, replace its ids from the mapping after the last phase",
+    mismatch: ["reference", "references", "ids of two different rows"],
+    running_out: "inserts fail when it runs out, even those that have a new id",
+};
+
+pub(super) static WIDER_KEY: Goal = Goal {
+    phases: &[
+        Phase::Planned,
+        Phase::Expanded,
+        Phase::Backfilling,
+        Phase::Backfilled,
+        Phase::Constrained,
+        Phase::Contracted,
+    ],
+    reader_fault: "may break with the wide columns",
+    reader_advice: "make it use bigint for ids and name its columns",
+    no_readers: "no trigger, routine or counter was found to rely on the narrow columns",
+    unlinked_harm: "stay too narrow",
+    unlinked_advice: "widen it yourself, or exclude it with --dismiss",
+    mismatch: ["row", "rows", "a wide copy that differs"],
+    running_out: "inserts fail if it runs out before the last phase",
+};

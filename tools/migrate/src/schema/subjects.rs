@@ -1,0 +1,41 @@
+//! The objects that a plan's findings are about. A gate lets such an object pass, because the
+//! operator has accepted its finding to start the migration.
+
+use super::{Finding, Plan, Property};
+
+impl Plan {
+    /// Adds a finding about `subject` that stops the migration until the operator accepts `name`.
+    pub(crate) fn stop_at(&mut self, name: &str, subject: &str, what: String) {
+        self.set(Property::HasSubjects, true);
+        self.set(Property::Subject(name, subject), true);
+        self.findings.push(Finding::stop(name, what));
+    }
+
+    /// Whether the plan has a finding of this name about `subject`.
+    pub(crate) fn stops_at(&self, name: &str, subject: &str) -> bool {
+        if self.has(Property::HasSubjects) {
+            return self.has(Property::Subject(name, subject));
+        }
+        // Releases up to ec6ade7 stored a subject only as the first words of its finding.
+        let start = format!("{subject} ");
+        self.findings.iter().any(|found| found.name == name && found.what.starts_with(&start))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::check::ON_UPDATE;
+    use crate::schema::example;
+
+    #[test]
+    fn a_subject_is_found_in_the_plans_of_every_release() {
+        let (mut released, mut plan) = (example(), example());
+        released.findings.push(Finding::stop(ON_UPDATE, "trigger t of orders fires for every row"));
+        plan.stop_at(ON_UPDATE, "trigger t of orders", "any text".into());
+        for plan in [released, plan] {
+            assert!(plan.stops_at(ON_UPDATE, "trigger t of orders"));
+            assert!(!plan.stops_at(ON_UPDATE, "trigger t of order"));
+        }
+    }
+}

@@ -28,11 +28,12 @@ step_migrate() {
     local shop=$target_dir/debug/examples/shop
     need_debian postgresql-client pg_dump
     need_debian sqlite3 sqlite3
+    need_debian pgbouncer /usr/sbin/pgbouncer
     start_standby
     start_publisher
     start_logging_mariadb
     # Run eight tests at a time: each has its own database, and mostly waits for the server. The
-    # tests on SQLite need no server, so they are part of the step `test`.
+    # tests on SQLite need no server, so all but the slow ones are part of the step `test`.
     # shellcheck disable=SC2046 # words
     IDGEN_TEST_MIGRATE_ROWS=${IDGEN_TEST_MIGRATE_ROWS:-$(form 500 2000)} \
         tests tools/migrate --ignored --test-threads 8 --skip postgres_18 --skip only_mysql \

@@ -113,9 +113,9 @@ async fn key(
     };
     let mut indexes = catalog.indexes.iter().map(|found| &found.index);
     let is_primary = indexes.any(|index| index.primary && is_it(index.table, &index.columns));
-    let counted = match column.default {
-        Some(_) => sql.counted(session, table, column).await?,
-        None => None,
+    let counted = match is_primary || column.default.is_some() {
+        true => sql.counted(session, table, column).await?,
+        false => None,
     };
     if !is_primary || catalog.references.iter().any(|it| is_it(it.table, &it.columns)) {
         return Ok(counted.map(|(last, greatest)| (Some(last), greatest)));

@@ -13,6 +13,7 @@
 //! | to | see |
 //! |---|---|
 //! | see what a migration would do | [`plan`] |
+//! | try it on a copy, and see what differs afterwards | [`Rehearsal`] |
 //! | carry it out | [`Migration`], [`Options`] |
 //! | make an app write both the old and the new id, and read by either | [`app`] |
 //! | keep the existing ids, but let the app assign new ones from reserved ranges | [`segment`] |
@@ -53,6 +54,7 @@ mod pace;
 mod phase;
 pub mod plan;
 mod plural;
+mod rehearsal;
 mod runner;
 mod schema;
 pub mod segment;
@@ -76,6 +78,7 @@ pub use machine::Migration;
 pub use options::{Ladder, Options, Unwatched, Watch};
 pub use pace::Pace;
 pub use phase::{Phase, Reads, UnknownPhase, Writes};
+pub use rehearsal::{Difference, Rehearsal};
 pub use runner::Done;
 pub use status::{Filling, Progress, Status, Unasked};
 pub use store::{Chunk, Entry, Instance, State};

@@ -6,6 +6,7 @@ mod export;
 mod headroom;
 mod overview;
 mod plan;
+mod rehearse;
 mod segments;
 mod show;
 mod watch;
@@ -61,6 +62,8 @@ enum Action {
     /// Print whether a migration can start, its findings, and the time and space of each phase,
     /// without changing anything
     Plan(plan::Arguments),
+    /// Run all phases on a throwaway copy of the database, and report what differs afterwards
+    Rehearse(rehearse::Arguments),
     /// Begin a migration: store its plan in the database, and change nothing else
     Start(plan::Start),
     /// Enter the next phase, or advance to a later one
@@ -236,6 +239,7 @@ async fn act(address: &str, action: &Action) -> Result<(), Failure> {
         Action::Headroom(arguments) => headroom::run(address, arguments).await,
         Action::Rename(arguments) => ending::rename(address, arguments).await,
         Action::Plan(arguments) => plan::show(address, arguments).await,
+        Action::Rehearse(arguments) => rehearse::run(address, arguments).await,
         Action::Start(arguments) => plan::start(address, arguments).await,
         Action::Advance(arguments) => advance(address, arguments).await,
         Action::Rollback(arguments) => roll_back(address, arguments).await,

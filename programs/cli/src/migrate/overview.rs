@@ -101,7 +101,7 @@ fn cost(plan: &Plan, course: &[Leg]) -> String {
             span(leg.seconds)
         );
     }
-    text
+    text + "Try it on a copy first: `idgen migrate rehearse` shows what a plan cannot see.\n"
 }
 
 /// Lists the tables, each with its size and the columns that get new ids.
@@ -176,7 +176,7 @@ fn findings(all: &[Finding], most: usize) -> String {
 
 /// Formats findings as a list. Findings with the same advice are grouped, and share one copy of it.
 /// The list has at most `most` groups, and a group at most `most` findings.
-fn listed(findings: &[&str], most: usize) -> String {
+pub(super) fn listed(findings: &[&str], most: usize) -> String {
     let mut groups: Vec<(&str, Vec<_>)> = Vec::new();
     for finding in findings {
         let (what, advice) = finding.split_once(": ").unwrap_or((finding, ""));

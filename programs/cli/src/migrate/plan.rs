@@ -19,7 +19,7 @@ use crate::exit::Failure;
 use crate::file;
 
 #[derive(Args, Debug)]
-pub(super) struct Arguments {
+pub(super) struct Request {
     /// The table whose key changes, such as customers or app.customers
     table: String,
     /// Scheme of the new ids, or bigint to keep the ids and widen their columns
@@ -58,6 +58,12 @@ pub(super) struct Arguments {
     /// seems to; can be given several times
     #[arg(long, value_name = "COLUMN")]
     dismiss: Vec<String>,
+}
+
+#[derive(Args, Debug)]
+pub(super) struct Arguments {
+    #[command(flatten)]
+    request: Request,
     /// Print the whole plan: every finding, and each step with its locks, risk and rollback
     #[arg(long)]
     steps: bool,
@@ -121,7 +127,7 @@ fn target(name: &str) -> Result<Target, Failure> {
     target_of(choice::entry(name)?).map_err(|error| Failure::Usage(error.to_string()))
 }
 
-async fn plan(address: &str, arguments: &Arguments) -> Result<Plan, Failure> {
+pub(super) fn wish(arguments: &Request) -> Result<Wish, Failure> {
     let widens = arguments.to == BIGINT;
     if !widens && has_ended(&choice::entry(&arguments.to)?.scheme) {
         return Err(Failure::Usage(format!(
@@ -139,12 +145,18 @@ async fn plan(address: &str, arguments: &Arguments) -> Result<Plan, Failure> {
         suffix: arguments.suffix.clone(),
         keep_key: arguments.keep_key,
     };
-    let wish = if arguments.key_order { wish.in_key_order() } else { wish };
-    let mut session = Session::connect(address).await.map_err(failure)?;
-    survey_with(&mut session, &wish, &links(arguments), &SystemClock).await.map_err(failure)
+    Ok(if arguments.key_order { wish.in_key_order() } else { wish })
 }
 
-fn links(arguments: &Arguments) -> Links {
+async fn plan(address: &str, arguments: &Arguments) -> Result<Plan, Failure> {
+    let wish = wish(&arguments.request)?;
+    let mut session = Session::connect(address).await.map_err(failure)?;
+    survey_with(&mut session, &wish, &links(&arguments.request), &SystemClock)
+        .await
+        .map_err(failure)
+}
+
+pub(super) fn links(arguments: &Request) -> Links {
     let declare = |links: Links, text: &String| {
         let polymorphic =
             text.split_once('=').and_then(|(left, value)| Some((left.rsplit_once(':')?, value)));

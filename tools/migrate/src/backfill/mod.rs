@@ -20,6 +20,7 @@ mod worker;
 pub use lag::Lag;
 pub(crate) use lag::worst_lag;
 pub(crate) use planning::plan_key;
+pub(crate) use snapshots::wait_for_exchange;
 pub(crate) use statements::{to_fill, to_plan};
 
 use std::collections::VecDeque;
@@ -142,6 +143,10 @@ pub(crate) async fn fill(
         options.pass("swept")?;
         let advice = match plan.table_copies() {
             Some(_) => "other clients have locked these rows; advance again",
+            None if plan.declared(&plan.carriers[number]).is_some_and(|it| it.when.is_none()) => {
+                "advance again; any rows that remain refer to a missing row: clear these \
+                 references, unless the column is polymorphic (docs/migration/references.md)"
+            }
             None => {
                 "advance again; any rows that remain refer to a missing row: clear these \
             references, or delete the rows"

@@ -6,19 +6,47 @@ use std::time::Duration;
 use crate::Error;
 use crate::engine::dialect;
 use crate::options::Options;
-use crate::session::Session;
+use crate::session::{Session, Value};
+use crate::store::State;
 
-/// The interval at which the open transactions are polled.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The interval at which the open transactions are polled. InnoDB renews its list of them only
+/// after 100 ms without a reader.
+const POLL_INTERVAL: Duration = Duration::from_millis(150);
 
 /// Waits until every transaction that is open now has ended.
 pub(super) async fn wait_for_open(session: &mut Session, options: &Options) -> Result<(), Error> {
     let Some(queries) = &dialect(session.engine()).facts().old_transactions else { return Ok(()) };
     let Some(mark) = session.row(queries.mark, &[]).await? else { return Ok(()) };
-    let mark = mark.text(0)?;
+    wait(session, queries.older, mark.text(0)?.into(), options).await
+}
+
+/// Waits for the transactions that began before the copies of tables were complete. After the
+/// exchange, they would read the copies as they were then.
+pub(crate) async fn wait_for_exchange(
+    session: &mut Session,
+    state: &State,
+    options: &Options,
+) -> Result<(), Error> {
+    let Some(copies) = state.plan.table_copies().filter(|_| !state.is_contracting()) else {
+        return Ok(());
+    };
+    match wait(session, copies.older_snapshots(), state.steps_millis.1.into(), options).await {
+        // The user lacks the privilege PROCESS, and the plan has warned of that.
+        #[cfg(feature = "mysql")]
+        Err(error) if error.has_code(&["1227"]) => Ok(()),
+        waited => waited,
+    }
+}
+
+async fn wait(
+    session: &mut Session,
+    older: &str,
+    mark: Value,
+    options: &Options,
+) -> Result<(), Error> {
     let began = options.clock.monotonic();
     loop {
-        let rows = session.rows(queries.older, &[mark.as_str().into()]).await?;
+        let rows = session.rows(older, std::slice::from_ref(&mark)).await?;
         if rows.is_empty() {
             return Ok(());
         }

@@ -3,6 +3,7 @@
 use super::method::Method;
 use super::numbers::Numbers;
 use super::reader::{Answer, Reader};
+use super::rehearsing::Rehearsing;
 use super::step::Step;
 use super::tokens::Syntax;
 use crate::schema::{Carrier, Column, Kind, Plan, Reference};
@@ -182,6 +183,8 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
 pub(crate) struct Facts {
     /// How the engine's SQL is split into tokens.
     pub(crate) syntax: Syntax,
+    /// The queries of a rehearsal.
+    pub(crate) rehearsing: Rehearsing,
     /// Begins a transaction that is going to write.
     pub(crate) begin: &'static str,
     /// SQL for the current time in Unix milliseconds.

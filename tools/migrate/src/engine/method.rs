@@ -43,6 +43,11 @@ pub(crate) trait Method: Sync {
     /// Lists the app's triggers that the backfill would fire.
     fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>>;
 
+    /// Names the sequences that a wider key needs to be wide too.
+    fn counters<'a>(&self, _session: &'a mut Session, _plan: &'a Plan) -> Answer<'a, Vec<String>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
     /// Returns the steps that advance the migration into the phase `to`.
     fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error>;
 

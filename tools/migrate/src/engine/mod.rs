@@ -23,6 +23,7 @@ mod on_update;
 mod postgres;
 mod programs;
 mod reader;
+mod rehearsing;
 mod shape;
 #[cfg(feature = "sqlite")]
 mod sqlite;
@@ -37,6 +38,7 @@ pub(crate) use ids::made_by_trigger;
 use method::Method;
 pub(crate) use numbers::Grant;
 pub(crate) use reader::SAFEGUARD;
+pub(crate) use rehearsing::statements;
 pub(crate) use shape::Twin;
 pub use step::{Lock, Step, Work};
 

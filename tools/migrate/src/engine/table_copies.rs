@@ -16,6 +16,10 @@ pub(crate) trait TableCopies: Sync {
     /// Returns SQL that counts the rows in which a table and its copy differ.
     fn differing(&self, plan: &Plan, table: usize) -> String;
 
+    /// Returns SQL that describes each transaction whose snapshot may be older than its parameter, a
+    /// time in Unix milliseconds.
+    fn older_snapshots(&self) -> &'static str;
+
     /// Describes each change since the plan was made that the copies would lose.
     fn changes<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<String>>;
 }

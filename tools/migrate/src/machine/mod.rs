@@ -121,6 +121,9 @@ impl Migration {
         let from = self.state.phase;
         let checks = self.gate(from, to).await?;
         gate::pass(to.name(), &checks, &self.options)?;
+        if to.is_destructive() {
+            backfill::wait_for_exchange(&mut self.session, &self.state, &self.options).await?;
+        }
         // Choose the fence (the first tick that apps may use) now. The steps depend on it, so it
         // must be stored before they run.
         self.state.plan = self.plan_with_fence(to)?;

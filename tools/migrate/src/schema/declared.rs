@@ -24,6 +24,12 @@ impl Plan {
         serde_json::from_str(text).ok()
     }
 
+    /// Whether a column has the default 0, which stands for no row and so stays.
+    pub(crate) fn keeps_zero_default(&self, carrier: &Carrier) -> bool {
+        matches!(carrier.column.constant_default(), Some("0" | "'0'"))
+            && self.declared(carrier).is_some_and(|declared| declared.zero)
+    }
+
     /// Whether the operator has declared any reference.
     pub(crate) fn has_declared(&self) -> bool {
         self.carriers.iter().any(|carrier| self.declared(carrier).is_some())

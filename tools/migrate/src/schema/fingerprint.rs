@@ -111,7 +111,7 @@ pub(super) fn reference_fact(name: &str, table: &Table) -> String {
     format!("reference {name} of {}", full_name(table))
 }
 
-pub(super) fn full_name(table: &Table) -> String {
+pub(crate) fn full_name(table: &Table) -> String {
     match &table.schema {
         Some(schema) => format!("{schema}.{}", table.name),
         None => table.name.clone(),

@@ -14,6 +14,8 @@ pub(crate) struct Goal {
     pub(crate) unlinked_harm: &'static str,
     /// The way out if the last gate finds such a reference.
     pub(crate) unlinked_advice: &'static str,
+    /// The way out for a list of ids, which cannot be declared.
+    pub(crate) list_advice: &'static str,
     /// What the check `references` counts, in singular and plural, and what is wrong with each.
     pub(crate) mismatch: [&'static str; 3],
     /// What happens if the old key has no number left.
@@ -28,6 +30,7 @@ pub(super) static NEW_IDS: Goal = Goal {
     unlinked_harm: "keep the old ids",
     unlinked_advice: "roll back to planned and start again with --reference, or exclude it with \
         --dismiss and, if it is a reference, replace its ids from the mapping after the last phase",
+    list_advice: "dismiss the list, and replace its ids from the mapping after the last phase",
     mismatch: ["reference", "references", "ids of two different rows"],
     running_out: "inserts fail when it runs out, even those that have a new id",
 };
@@ -46,6 +49,7 @@ pub(super) static WIDER_KEY: Goal = Goal {
     no_readers: "no trigger, routine or counter was found to rely on the narrow columns",
     unlinked_harm: "stay too narrow",
     unlinked_advice: "widen it yourself, or exclude it with --dismiss",
+    list_advice: "change its type to bigint[] yourself",
     mismatch: ["row", "rows", "a wide copy that differs"],
     running_out: "inserts fail if it runs out before the last phase",
 };

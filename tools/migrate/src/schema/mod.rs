@@ -28,6 +28,7 @@ pub(crate) use declared::Declared;
 pub(crate) use example::example;
 pub use finding::{Finding, Risk};
 pub use fingerprint::Fingerprint;
+pub(crate) use fingerprint::full_name;
 pub(crate) use name::{check_name, words_of};
 pub(crate) use plan::{LONGEST_SUFFIX, suffixed};
 pub use plan::{Order, Plan};

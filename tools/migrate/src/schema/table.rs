@@ -52,6 +52,11 @@ pub struct Column {
 }
 
 impl Column {
+    /// Whether an identity, an AUTO_INCREMENT or a sequence fills the column.
+    pub(crate) fn is_counted(&self) -> bool {
+        self.default.as_ref().is_some_and(|it| it == "identity" || it.contains("nextval("))
+    }
+
     /// The type of the stored values. For a domain, this is the underlying type.
     #[must_use]
     pub fn stored_type(&self) -> &str {

@@ -19,6 +19,18 @@ pub fn engine_of(address: &str) -> Option<Engine> {
     }
 }
 
+/// The path of a database that is a file.
+pub(crate) fn file_of(address: &str) -> Option<std::path::PathBuf> {
+    match engine_of(address)? {
+        #[cfg(feature = "sqlite")]
+        Engine::Sqlite => {
+            let options: sqlx::sqlite::SqliteConnectOptions = address.parse().ok()?;
+            Some(options.get_filename().into())
+        }
+        _ => None,
+    }
+}
+
 /// An address that `Debug` shows without its password.
 pub(crate) struct Address(String);
 

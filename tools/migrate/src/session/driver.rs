@@ -182,7 +182,8 @@ macro_rules! driver {
             ) -> BoxFuture<'a, Result<(), Error>> {
                 Box::pin(async move {
                     let text = statement(sql);
-                    drain(sql, bound(&text, parameters).fetch(&mut self.connection), each).await
+                    drain(sql, bound(&text, parameters).fetch(&mut self.connection), value, each)
+                        .await
                 })
             }
 
@@ -191,7 +192,12 @@ macro_rules! driver {
                 sql: &'a str,
                 each: &'a mut super::driver::Each<'a>,
             ) -> BoxFuture<'a, Result<(), Error>> {
-                Box::pin(drain(sql, sqlx::raw_sql(sql).fetch(&mut self.connection), each))
+                Box::pin(drain(
+                    sql,
+                    sqlx::raw_sql(sql).fetch(&mut self.connection),
+                    value_or_hex,
+                    each,
+                ))
             }
 
             fn try_lock<'a>(
@@ -202,12 +208,20 @@ macro_rules! driver {
             }
         }
 
+        type Fetched = <$database as sqlx::Database>::Row;
+
+        /// Reads bytes that are no text as hexadecimal digits.
+        fn value_or_hex(row: &Fetched, index: usize, kind: &str) -> sqlx::Result<Value> {
+            value(row, index, kind).or_else(|_| {
+                let bytes: Vec<u8> = row.try_get_unchecked(index)?;
+                Ok(Value::Text(bytes.iter().map(|byte| format!("{byte:02x}")).collect()))
+            })
+        }
+
         async fn drain(
             sql: &str,
-            mut rows: futures_util::stream::BoxStream<
-                '_,
-                sqlx::Result<<$database as sqlx::Database>::Row>,
-            >,
+            mut rows: futures_util::stream::BoxStream<'_, sqlx::Result<Fetched>>,
+            value: fn(&Fetched, usize, &str) -> sqlx::Result<Value>,
             each: &mut super::driver::Each<'_>,
         ) -> Result<(), Error> {
             use futures_util::TryStreamExt as _;

@@ -20,8 +20,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use address::Address;
 pub use address::engine_of;
+pub(crate) use address::{Address, file_of};
 pub use idgen_lease::password::without_password;
 pub use row::{Row, Value};
 
@@ -185,12 +185,17 @@ impl Session {
     pub(crate) async fn hold(&mut self, name: &str) -> Result<Option<String>, Error> {
         let begun = tokio::time::Instant::now();
         loop {
-            let holder = in_time(self.patience.clone(), self.connection.try_lock(name)).await?;
+            let holder = self.try_hold(name).await?;
             if holder.is_none() || begun.elapsed() >= OPERATOR_LOCK_TIMEOUT {
                 return Ok(holder);
             }
             tokio::time::sleep(LOCK_RETRY_PAUSE).await;
         }
+    }
+
+    /// Like `hold`, without waiting.
+    pub(crate) async fn try_hold(&mut self, name: &str) -> Result<Option<String>, Error> {
+        in_time(self.patience.clone(), self.connection.try_lock(name)).await
     }
 
     /// How many milliseconds the slowest replica lags behind, and the replica's name. None if no
@@ -225,22 +230,27 @@ impl Session {
 
     /// Runs several statements without parameters in one round trip, and returns their rows. If a
     /// statement fails, runs the SQL `after` to clean up.
-    #[cfg_attr(
-        not(any(feature = "mysql", feature = "sqlite")),
-        allow(dead_code, reason = "PostgreSQL needs one statement")
-    )]
     pub(crate) async fn batch(&mut self, sql: &str, after: &str) -> Result<Vec<Row>, Error> {
         let mut rows = Vec::new();
         let mut keep = |row| {
             rows.push(row);
             Ok(())
         };
-        let ended = in_time(self.patience.clone(), self.connection.batch(sql, &mut keep)).await;
+        let ended = self.stream_batch(sql, &mut keep).await;
         if ended.is_err() && !after.is_empty() {
             // Report the original error, even if the cleanup fails too.
             let _ = self.run(after).await;
         }
         ended.map(|()| rows)
+    }
+
+    /// Like `stream`, but sends the SQL as it is, without preparing it.
+    pub(crate) async fn stream_batch(
+        &mut self,
+        sql: &str,
+        each: &mut (dyn FnMut(Row) -> Result<(), Error> + Send),
+    ) -> Result<(), Error> {
+        in_time(self.patience.clone(), self.connection.batch(sql, each)).await
     }
 
     /// The rows of a query.
@@ -279,7 +289,7 @@ impl Session {
 }
 
 /// The beginning of a statement, for errors.
-fn shortened(sql: &str) -> String {
+pub(crate) fn shortened(sql: &str) -> String {
     let line = sql.split_whitespace().collect::<Vec<_>>().join(" ");
     match line.char_indices().nth(100) {
         Some((end, _)) => format!("{}…", &line[..end]),

@@ -66,7 +66,8 @@ pub(super) async fn connect(address: &str) -> Result<Session, Error> {
     //   the server ended the session;
     // - use UTC;
     // - let each statement see what other sessions have committed;
-    // - remove the SQL modes that change the meaning of string literals;
+    // - remove the SQL modes that change the meaning of string literals, or that refuse to alter a
+    //   table with zero dates;
     // - on MySQL, read current counters from the catalog, and never cut a list of names short.
     let own = if is_mysql {
         "max_execution_time = 0, transaction_isolation = 'READ-COMMITTED', \
@@ -79,7 +80,8 @@ pub(super) async fn connect(address: &str) -> Result<Session, Error> {
         "SET lock_wait_timeout = 5, innodb_lock_wait_timeout = 5, time_zone = '+00:00', \
         wait_timeout = 31536000, net_read_timeout = 3600, net_write_timeout = 3600, \
         {own}, sql_mode = CONCAT(REGEXP_REPLACE(@@sql_mode, \
-        'NO_BACKSLASH_ESCAPES|EMPTY_STRING_IS_NULL', 'STRICT_ALL_TABLES'), ',STRICT_ALL_TABLES')"
+        'NO_BACKSLASH_ESCAPES|EMPTY_STRING_IS_NULL|NO_ZERO_DATE|NO_ZERO_IN_DATE|TRADITIONAL', \
+         'STRICT_ALL_TABLES'), ',STRICT_ALL_TABLES')"
     );
     connection.execute(settings.as_str()).await.map_err(failed())?;
     Ok(Session { is_mysql, ..Session::new(Box::new(Connected { connection, is_mysql })) })

@@ -1,6 +1,7 @@
 //! Sessions with PostgreSQL.
 
 use std::borrow::Cow;
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use sqlx::error::DatabaseError;
@@ -52,6 +53,11 @@ pub(super) async fn connect(address: &str) -> Result<Box<dyn Driver>, Error> {
 
 async fn open_connection(address: &str) -> sqlx::Result<PgConnection> {
     let mut connection = PgConnection::connect(address).await?;
+    if is_shared(&mut connection, address).await? {
+        let what = "a pooler shares this session with other clients, which would get idgen's settings; \
+                    connect to the server itself, or use PgBouncer's session mode";
+        return Err(sqlx::Error::Configuration(what.into()));
+    }
     // These settings:
     //
     // - limit how long a statement waits for a lock, but not how long it runs, since it may read a
@@ -71,6 +77,31 @@ async fn open_connection(address: &str) -> sqlx::Result<PgConnection> {
         'transaction_timeout', 'tcp_keepalives_idle', 'tcp_keepalives_interval')";
     connection.execute(keep_alive).await?;
     Ok(connection)
+}
+
+/// Whether a pooler lends the server's session to other clients between transactions. The test
+/// sets nothing and prepares nothing.
+async fn is_shared(connection: &mut PgConnection, address: &str) -> sqlx::Result<bool> {
+    const PROCESS: &str = "SELECT pg_backend_pid()";
+    // The driver names a time zone when it connects. A pooler passes that on only with SET.
+    let is_direct = "SELECT source = 'client' FROM pg_settings WHERE name = 'TimeZone'";
+    if connection.fetch_one(is_direct).await?.try_get(0)? {
+        return Ok(false);
+    }
+    let own: i32 = connection.fetch_one(PROCESS).await?.try_get(0)?;
+    let reaches_own = async {
+        let mut other = PgConnection::connect(address).await?;
+        let process: i32 = other.fetch_one(PROCESS).await?.try_get(0)?;
+        other.close().await.map(|()| process == own)
+    };
+    // A full pool of sessions refuses a second client, or lets it wait.
+    let mut is_shared =
+        matches!(tokio::time::timeout(Duration::from_secs(1), reaches_own).await, Ok(Ok(true)));
+    // In a busy pool, this client soon gets another process.
+    for _ in 0..20 {
+        is_shared = is_shared || connection.fetch_one(PROCESS).await?.try_get::<i32, _>(0)? != own;
+    }
+    Ok(is_shared)
 }
 
 /// Tries to take the operator's lock, which keeps two commands from changing one migration at the

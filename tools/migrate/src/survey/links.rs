@@ -329,9 +329,15 @@ async fn findings(
          are dropped, triggers refuse a reference to a missing row, so write the row of {root} first"
     ))];
     if count > 0 {
+        let advice = match plan.declared(carrier).and_then(|it| it.when) {
+            Some(_) => "clear these references, or delete the rows,",
+            None => {
+                "the column may be polymorphic; if these rows refer to other tables, declare its type \
+                 or split it (docs/migration/references.md); otherwise clear these references"
+            }
+        };
         findings.push(Finding::care(format!(
-            "{} of {table} {} to no row of {root} through {column}: clear these references, or \
-             delete the rows, before the phase backfilled",
+            "{} of {table} {} to no row of {root} through {column}: {advice} before the phase backfilled",
             plural::rows(count),
             plural::form(count, "refers", "refer")
         )));

@@ -4,7 +4,7 @@
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ON_UPDATE, ROOM};
 use crate::engine::{SAFEGUARD, Twin, dialect};
-use crate::schema::{Catalog, Column, Finding, Index, Plan, Reference};
+use crate::schema::{Carrier, Catalog, Column, Finding, Index, Plan, Reference};
 use crate::session::Session;
 
 /// Returns findings about constraints and defaults that depend on old ids and cannot be copied to
@@ -19,18 +19,11 @@ pub(super) fn without_twin(
     // The copy of a table has every index, however unusual.
     let odd = odd.filter(|odd| odd.name != LOST || plan.table_copies().is_none());
     let mut findings: Vec<_> = odd.map(|odd| Finding::stop(odd.name, odd.what.as_str())).collect();
-    let defaults = carriers.iter().skip(1).filter_map(|carrier| {
-        let default = carrier.column.default.as_deref()?;
-        Some((carrier, default)).filter(|_| !default.eq_ignore_ascii_case("null"))
-    });
-    // A widening moves each default to the new column.
-    let widens = plan.widens();
-    let defaults: Vec<_> = defaults.filter(|_| !widens).collect();
-    for (carrier, default) in &defaults {
+    for (carrier, default) in defaults(plan) {
         // To tell whether the app wrote an id, triggers compare the column's value with its
         // default. That works only if the default is a constant. `identity` is exempt: it is not a
         // real default, but marks an auto-incremented column.
-        if carrier.column.constant_default().is_none() && *default != "identity" {
+        if carrier.column.constant_default().is_none() && default != "identity" {
             let (table, column) = (&tables[carrier.table].name, &carrier.column.name);
             let what = format!(
                 "{column} of {table} has the default {default}, which triggers cannot distinguish \
@@ -55,7 +48,7 @@ pub(super) fn without_twin(
         Finding::stop(LOST, what)
     }));
     let key = &carriers[0].column;
-    if let Some(default) = key.constant_default().filter(|_| !widens) {
+    if let Some(default) = key.constant_default().filter(|_| !plan.widens()) {
         let (name, table) = (&key.name, &tables[0].name);
         let what = format!(
             "the key {name} of {table} has the default {default}, which gives every row the same \
@@ -64,15 +57,31 @@ pub(super) fn without_twin(
         );
         findings.push(Finding::stop(DEFAULTS, what));
     }
-    let counts_implicitly = dialect(plan.engine).facts().integer_keys_count;
-    let lost =
-        defaults.into_iter().filter(|(_, default)| !(counts_implicitly && *default == "identity"));
-    findings.extend(lost.map(|(carrier, default)| {
-        let (table, column) = (&tables[carrier.table].name, &carrier.column.name);
-        let what = format!("{column} of {table} has the default {default}, which is an old id");
-        Finding::stop(LOST, what)
-    }));
     findings
+}
+
+/// The references whose defaults do not move to the new columns. A widening moves them all.
+fn defaults(plan: &Plan) -> impl Iterator<Item = (&Carrier, &str)> {
+    let references =
+        plan.carriers.iter().skip(1).filter(|it| !plan.widens() && !plan.keeps_zero_default(it));
+    references
+        .filter_map(|carrier| Some((carrier, carrier.column.default.as_deref()?)))
+        .filter(|(_, default)| !default.eq_ignore_ascii_case("null"))
+}
+
+/// Adds a finding for each default that is lost with the old ids.
+pub(super) fn find_defaults(plan: &mut Plan) {
+    let counts_implicitly = dialect(plan.engine).facts().integer_keys_count;
+    let lost = defaults(plan)
+        .filter(|(_, default)| !(plan.keep_key || counts_implicitly && *default == "identity"));
+    let found = Vec::from_iter(lost.map(|(carrier, default)| {
+        let (table, column) = (&plan.tables[carrier.table].name, &carrier.column.name);
+        Finding::stop(
+            LOST,
+            format!("{column} of {table} has the default {default}, which is an old id"),
+        )
+    }));
+    plan.findings.extend(found);
 }
 
 /// The minimum number of random hexadecimal digits in an old id that a trigger generates.

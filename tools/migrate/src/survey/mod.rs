@@ -129,7 +129,7 @@ pub async fn survey_with(
     check_name(&plan.name)?;
     let mut passed_over = Vec::new();
     if plan.widens() {
-        widening::check(&plan, wish)?;
+        widening::check(session, &plan, wish).await?;
     } else {
         let columns: Vec<_> = columns_of(&catalog, root).collect();
         let (order, findings) = find_order(session, &columns, wish, &plan, clock).await?;
@@ -139,6 +139,7 @@ pub async fn survey_with(
     running::check_conflict(running, &key, check_names_unused(&plan, &catalog))?;
     plan.method().complete(session, &mut plan).await?;
     links::record(session, &catalog, links, &mut plan).await?;
+    losses::find_defaults(&mut plan);
     losses::find_column_counts(session, &mut plan).await?;
     find_dependents(session, &mut plan).await?;
     find_fired(session, &mut plan).await?;

@@ -19,15 +19,35 @@ fn reference_names(table: &str, key: &str) -> Vec<String> {
 /// Whether a column is named like a reference to this key, as `last_post_id` is for `posts.id`.
 pub(super) fn is_named_after(column: &str, table: &str, key: &str) -> bool {
     let names = reference_names(table, key);
-    endings(column).iter().any(|ending| names.contains(ending))
+    endings(column).iter().any(|ending| {
+        names
+            .iter()
+            .any(|name| name == ending.strip_suffix('s').unwrap_or(ending) || name == ending)
+    })
 }
 
-/// Whether the table holds users and the column names one, as `created_by` and `author_id` do.
+/// Whether the table holds users and the column names one, as `created_by` and `reviewer_ids` do.
 pub(super) fn is_named_after_user(column: &str, table: &str) -> bool {
+    const ROLES: &str =
+        "by author owner creator assignee editor reviewer approver sender recipient manager member";
     let noun = words_of(table).pop().unwrap_or_default();
-    let role = words_of(column).into_iter().rfind(|word| word != "id").unwrap_or_default();
     singulars(&noun).any(|noun| ["user", "person"].contains(&&*noun))
-        && ["by", "author", "owner", "creator", "assignee"].contains(&&*role)
+        && ROLES.split(' ').any(|it| it == role(column))
+}
+
+/// Whether a name would fit a reference to this table, as `last_post` and `object_id` fit `posts`.
+pub(super) fn may_name_a_row(column: &str, table: &str) -> bool {
+    let (noun, role) = (words_of(table).pop().unwrap_or_default(), role(column));
+    // `total_posts` is a count, and `sort_order` is a position.
+    singulars(&noun).any(|noun| noun == role) && !role.ends_with('s') && role != "order"
+        || ["objectid", "entityid"].contains(&&*words_of(column).concat())
+}
+
+/// The last word of a column's name, apart from `id`. It is empty for a flag such as `is_owner`.
+pub(super) fn role(column: &str) -> String {
+    let words = words_of(column);
+    let is_flag = words.first().is_some_and(|word| word == "is" || word == "has");
+    words.into_iter().rfind(|word| !is_flag && word != "id" && word != "ids").unwrap_or_default()
 }
 
 /// Returns the tables whose names fit a class best. `Forum::Post` gives `forum_posts` if that table

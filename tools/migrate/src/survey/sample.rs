@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::Error;
 use crate::engine::dialect;
-use crate::schema::{Column, Kind, Plan, Table};
+use crate::schema::{Column, Kind, Plan, Table, words_of};
 use crate::session::Session;
 
 /// How many rows of a column are read.
@@ -24,6 +24,13 @@ pub(super) struct Sample {
     pub(super) ids: Vec<String>,
 }
 
+/// Whether a column is an array, or is a text or JSON whose name ends in `ids`.
+pub(super) fn is_list(column: &Column) -> bool {
+    column.stored_type().ends_with("[]")
+        || matches!(column.kind, Kind::Text | Kind::Other)
+            && words_of(&column.name).last().is_some_and(|it| it == "ids")
+}
+
 /// Samples a column in the rows that meet the SQL condition `among`. The table has the alias `c`.
 pub(super) async fn sample(
     session: &mut Session,
@@ -34,12 +41,13 @@ pub(super) async fn sample(
 ) -> Result<Sample, Error> {
     let (sql, key) = (dialect(plan.engine), &plan.key().column);
     let kind = match key.kind {
+        _ if is_list(column) => Kind::Other,
         _ if sql.facts().enforces_types => column.kind,
         Kind::Bytes => Kind::Bytes,
         _ => Kind::Text,
     };
     let value = sql.read("s.v", kind);
-    let short = if kind == Kind::Integer {
+    let short = if kind == Kind::Integer || is_list(column) {
         "1 = 1".into()
     } else {
         format!("length({value}) <= {LONGEST}")
@@ -51,8 +59,17 @@ pub(super) async fn sample(
         name = sql.quote(&column.name),
     );
     let rows = session.rows(&query, &[]).await?;
-    let read: Vec<_> =
-        rows.iter().filter_map(|row| row.optional(0)).filter(|it| it != "0").collect();
+    let mut read: Vec<_> = rows.iter().filter_map(|row| row.optional(0)).collect();
+    if is_list(column) {
+        let items = read
+            .iter()
+            .flat_map(|list| list.split(|c: char| !c.is_alphanumeric() && !"-_".contains(c)));
+        let items: BTreeSet<_> = items
+            .filter(|it| it.len() <= LONGEST && !["", "-", "---", "NULL"].contains(it))
+            .collect();
+        read = items.into_iter().take(VALUES).map(String::from).collect();
+    }
+    read.retain(|it| it != "0");
     let known = old_ids(session, plan, read.iter().map(String::as_str)).await?;
     let values = read.len();
     Ok(Sample { values, ids: read.into_iter().filter(|it| known.contains(&plain(it))).collect() })

@@ -9,9 +9,9 @@
 use idgen_core::shell::quoted;
 
 use super::links::{full_name, misfit};
-use super::naming::{is_named_after, is_named_after_user};
+use super::naming::{is_named_after, is_named_after_user, may_name_a_row, role};
 use super::polymorphic::{Meaning, Type, guess_type_column, type_column, types};
-use super::sample::{Sample, follows_key, sample};
+use super::sample::{Sample, follows_key, is_list, sample};
 use crate::Error;
 use crate::check::UNLINKED;
 use crate::engine::{dialect, passes};
@@ -29,7 +29,7 @@ const SEVERAL: usize = 5;
 const MANY: usize = 20;
 
 /// The last words of names that refer to some row, as in `author_id` and `created_by`.
-const REFERRING: [&str; 7] = ["id", "by", "ref", "fk", "key", "uuid", "guid"];
+const REFERRING: [&str; 8] = ["id", "ids", "by", "ref", "fk", "key", "uuid", "guid"];
 
 /// A column, or one type of a polymorphic column, that may hold old ids.
 pub(crate) struct Suspect {
@@ -134,7 +134,9 @@ fn is_candidate(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) 
     let fits = match column.kind {
         kind if plan.widens() => {
             kind == Kind::Integer && dialect(plan.engine).greatest(column) < i64::MAX.into()
+                || ["integer[]", "smallint[]"].contains(&column.stored_type())
         }
+        _ if is_list(column) => !["real[]", "double precision[]"].contains(&column.stored_type()),
         Kind::Time => false,
         Kind::Text => true,
         // MariaDB's TEXT cannot be a key, so it has no kind of its own.
@@ -176,15 +178,15 @@ enum Hint {
 
 fn hint(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> Hint {
     let (words, root) = (words_of(&column.name), plan.root());
-    let is_parent = words.concat() == "parentid";
     if is_named_after(&column.name, &root.name, &plan.key().column.name)
-        || is_parent && table.is_same(root)
+        || role(&column.name) == "parent" && table.is_same(root)
+        || is_list(column) && words.last() == words_of(&root.name).last()
     {
         Hint::Root
     } else if let Some(types) = type_column(catalog, table, column) {
         Hint::Polymorphic { types: types.clone(), among: "1 = 1".into() }
-    } else if is_parent
-        || column.default.as_ref().is_some_and(|it| it == "identity" || it.starts_with("nextval("))
+    } else if words.concat() == "parentid"
+        || column.is_counted()
         || catalog.tables.iter().any(|other| is_named_after(&column.name, &other.name, "id"))
     {
         Hint::Other
@@ -249,13 +251,21 @@ impl Candidate<'_> {
             _ if is_distinctive(&sample) => true,
             Hint::Root => true,
             Hint::Other => return Ok(None),
+            // No foreign key has removed the references to deleted rows, so half is enough.
+            _ if ids * 2 >= sample.values
+                && is_named_after_user(&column.name, &plan.root().name) =>
+            {
+                true
+            }
             _ if ids * 10 < sample.values * 9 => return Ok(None),
-            _ if is_named_after_user(&column.name, &plan.root().name) => true,
+            _ if self.is_indexed() && may_name_a_row(&column.name, &plan.root().name) => true,
             Hint::Nothing if ids < SEVERAL => return Ok(None),
             Hint::Key if ids < MANY => return Ok(None),
             _ if sample.ids.iter().any(|id| id.parse::<i64>().is_err()) => true,
             Hint::Nothing
                 if ids < MANY
+                    && !is_list(column)
+                    && !self.is_indexed()
                     && plan.key().column.kind == Kind::Integer
                     && !follows_key(session, plan, table, column).await? =>
             {
@@ -296,6 +306,14 @@ impl Candidate<'_> {
         }))
     }
 
+    /// Whether an index begins with the column, as it does for most references.
+    fn is_indexed(self) -> bool {
+        self.catalog.indexes.iter().map(|found| &found.index).any(|index| {
+            index.columns.first() == Some(&self.column.name)
+                && self.catalog.tables[index.table].is_same(self.table)
+        })
+    }
+
     fn why(self, is_certain: bool, Sample { values, ids }: &Sample) -> String {
         let holds = if is_certain { "holds" } else { "may hold" };
         format!("{holds} ids of {} ({} of {values} sampled)", self.plan.root().name, ids.len())
@@ -312,6 +330,7 @@ impl Candidate<'_> {
             name = quoted(&format!("{name}{of_type}")).to_string();
         }
         let advice = match misfit(plan, column, !of_type.is_empty()) {
+            _ if is_list(column) => plan.goal().list_advice.into(),
             Some((_, advice)) => advice,
             None => "migrate it with --reference".into(),
         };

@@ -194,8 +194,12 @@ async fn uuid_to_snowflake_with_the_old_key_kept(engine: Engine) {
 }
 
 crate::every_engine!(
+    #[ignore = "slow: scripts/test migrate"]
     uuid_to_snowflake,
+    #[ignore = "slow: scripts/test migrate"]
     sequence_to_snowflake,
+    #[ignore = "slow: scripts/test migrate"]
     snowflake_to_uuid,
+    #[ignore = "slow: scripts/test migrate"]
     uuid_to_snowflake_with_the_old_key_kept
 );

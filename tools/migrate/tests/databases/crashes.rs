@@ -201,7 +201,9 @@ async fn killed_on_the_way_from_snowflakes(engine: Engine) {
 }
 
 every_engine!(
+    #[ignore = "slow: scripts/test migrate"]
     killed_at_every_step,
+    #[ignore = "slow: scripts/test migrate"]
     killed_at_random_in_the_backfill,
     a_worker_of_an_earlier_attempt_writes_nothing
 );

@@ -176,6 +176,7 @@ async fn a_gate_waits_for_instances_and_the_fence_with_a_limit(engine: Engine) {
 /// On SQLite, a step that copies tables blocks all writes, including the instances' reports. An
 /// instance can still read the phase, and must keep working.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: scripts/test migrate"]
 async fn sqlite_an_instance_keeps_working_while_steps_block_its_report() {
     let database = shop(Engine::Sqlite).await;
     run(&mut database.session().await, "PRAGMA journal_mode = WAL").await;

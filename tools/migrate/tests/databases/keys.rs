@@ -56,6 +56,7 @@ async fn chunks(database: &Database, plan: &Plan) -> usize {
 const CHUNKS: usize = 7;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: scripts/test migrate"]
 async fn sqlite_chunk_bounds_follow_the_stored_values_not_the_declared_type() {
     for (key, made) in [
         // Binary keys that are not valid text, and some that are.
@@ -81,6 +82,7 @@ async fn sqlite_chunk_bounds_follow_the_stored_values_not_the_declared_type() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: scripts/test migrate"]
 async fn sqlite_rows_are_ordered_by_times_of_any_column() {
     for (created, made, kinds) in [
         ("", "1700000000 + n", 1),
@@ -233,4 +235,7 @@ async fn made_up_old_ids_fit_their_column(engine: Engine) {
     }
 }
 
-crate::every_engine!(made_up_old_ids_fit_their_column);
+crate::every_engine!(
+    #[ignore = "slow: scripts/test migrate"]
+    made_up_old_ids_fit_their_column
+);

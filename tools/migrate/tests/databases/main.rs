@@ -9,6 +9,7 @@
 
 mod acting;
 mod actor;
+mod afterwards;
 mod clocks;
 mod connections;
 mod copied;
@@ -50,10 +51,13 @@ mod odd_sqlite;
 mod outlying;
 mod partitions;
 mod polymorphic;
+#[cfg(unix)]
+mod pooled;
 mod programs;
 mod races;
 mod record;
 mod references;
+mod rehearsal;
 mod rekeyed;
 mod released;
 mod renamed;
@@ -111,9 +115,10 @@ macro_rules! thorough {
 }
 
 /// Makes a test of each function for each engine. Tests that need a server are ignored by default.
+/// An attribute before a name applies to its test on SQLite.
 #[macro_export]
 macro_rules! every_engine {
-    ($($check:ident),+) => {
+    ($($(#[$on_sqlite:meta])? $check:ident),+) => {
         mod postgres {
             $(#[tokio::test(flavor = "multi_thread")]
             #[ignore = "needs a PostgreSQL: scripts/test migrate"]
@@ -132,6 +137,7 @@ macro_rules! every_engine {
 
         mod sqlite {
             $(#[tokio::test(flavor = "multi_thread")]
+            $(#[$on_sqlite])?
             async fn $check() {
                 super::$check(idgen_migrate::session::Engine::Sqlite).await;
             })+

@@ -267,6 +267,7 @@ async fn a_pause_holds_the_backfill(engine: Engine) {
 }
 
 every_engine!(
+    #[ignore = "slow: scripts/test migrate"]
     two_operators_at_once,
     outlying_times_are_found_and_edited_ones_keep_their_place,
     rows_edited_after_the_backfill_keep_their_new_id,

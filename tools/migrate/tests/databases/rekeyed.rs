@@ -148,6 +148,7 @@ async fn a_referenced_old_id_cannot_change_without_a_cascade(engine: Engine) {
 }
 
 every_engine!(
+    #[ignore = "slow: scripts/test migrate"]
     references_follow_an_old_id_if_their_foreign_key_cascades,
     a_referenced_old_id_cannot_change_without_a_cascade
 );

@@ -187,5 +187,9 @@ async fn a_rollback_restores_all_objects_of_the_app(engine: Engine) {
     }
 }
 
-every_engine!(a_rollback_restores_the_schema, a_rollback_restores_all_objects_of_the_app);
+every_engine!(
+    #[ignore = "slow: scripts/test migrate"]
+    a_rollback_restores_the_schema,
+    a_rollback_restores_all_objects_of_the_app
+);
 thorough!(a_migration_from_a_sequence_is_rolled_back, a_migration_from_snowflakes_is_rolled_back);

@@ -2,6 +2,7 @@
 
 use idgen_migrate::plan::{Plan, Wish};
 use idgen_migrate::session::{Engine, Session};
+use idgen_migrate::target::Target;
 use idgen_migrate::{Migration, Options};
 
 use crate::hurry::hurried;
@@ -24,6 +25,11 @@ pub(crate) struct Trial {
 impl Trial {
     pub(crate) async fn new(engine: Engine, schema: &str) -> Self {
         Self::within(Database::new(engine).await, schema).await
+    }
+
+    /// Like `new`, for another table or target.
+    pub(crate) async fn of(engine: Engine, schema: &str, table: &str, target: Target) -> Self {
+        Self { wish: Wish::new(table, target), ..Self::new(engine, schema).await }
     }
 
     pub(crate) async fn within(database: Database, schema: &str) -> Self {

@@ -257,11 +257,13 @@ every_engine!(
 );
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: scripts/test migrate"]
 async fn sqlite_every_interrupted_advance_can_be_rolled_back() {
     interrupt_every_advance(Engine::Sqlite, Path::UuidToFlake).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: scripts/test migrate"]
 async fn sqlite_every_interrupted_rollback_can_be_finished() {
     interrupt_every_rollback(Engine::Sqlite, Path::UuidToFlake).await;
 }

@@ -9,7 +9,7 @@ use crate::obstacles::closed;
 use crate::trial::{PAIR, Trial, accepting};
 
 /// Returns the columns that stop the plan.
-async fn stopping(trial: &Trial) -> Vec<String> {
+pub(crate) async fn stopping(trial: &Trial) -> Vec<String> {
     let findings = trial.plan().await.findings.into_iter();
     let found = findings.filter(|finding| finding.name == "unlinked");
     let mut columns: Vec<_> =
@@ -66,6 +66,13 @@ async fn small_numbers_stop_the_plan_only_under_a_telling_name(engine: Engine) {
     }
 }
 
+async fn flags_and_counts_are_no_references(engine: Engine) {
+    let schema = "CREATE TABLE users (id INT PRIMARY KEY, is_owner INT, has_parent INT, total_users INT UNIQUE, \
+        last_user INT UNIQUE, friend_user_ids TEXT); INSERT INTO users VALUES (1, 1, 1, 1, 1, '1,2')";
+    let trial = Trial::of(engine, schema, "users", crate::shop::flakes()).await;
+    assert_eq!(stopping(&trial).await, ["users.friend_user_ids", "users.last_user"]);
+}
+
 async fn a_reference_that_appears_later_closes_the_last_gate(engine: Engine) {
     let mut trial = Trial::new(engine, PAIR).await;
     let mut migration = trial.begin(&[]).await;
@@ -81,6 +88,7 @@ async fn a_reference_that_appears_later_closes_the_last_gate(engine: Engine) {
 }
 
 every_engine!(
+    flags_and_counts_are_no_references,
     uuids_give_a_reference_away_whatever_its_name,
     small_numbers_need_more_evidence,
     small_numbers_stop_the_plan_only_under_a_telling_name,

@@ -179,3 +179,18 @@ fn the_names_come_back_after_a_confirmation() {
     database.output("rename p --yes", 0);
     database.run("SELECT id FROM p");
 }
+
+#[test]
+fn a_rehearsal_changes_only_the_copy_and_fails_if_an_answer_differs() {
+    let schema = "CREATE TABLE p (id INT PRIMARY KEY); INSERT INTO p VALUES (1)";
+    let (real, copy) = (Database::with(schema), Database::with(schema));
+    let probe = real.folder.path().join("probe.sql");
+    std::fs::write(&probe, "SELECT id FROM p; SELECT count(*) FROM p WHERE id < 9").unwrap();
+    let on = |it: &Database| {
+        format!("rehearse p --to snowflake --on {} --probe {}", it.address, probe.display())
+    };
+    real.assert_output("plan p --to snowflake", 0, &["idgen migrate rehearse"]);
+    real.assert_output(&on(&real), 1, &["names the real database"]);
+    real.assert_output(&on(&copy), 1, &["1 difference", "1 answer stayed", "after: 1 row, with 0"]);
+    real.assert_output("status --json", 0, &["[]"]);
+}

@@ -142,7 +142,13 @@ fn reveal(plan: &Plan, table: usize, key_default: &str) -> Step {
     let modify = |carrier: &Carrier| {
         let null = if carrier.column.nullable { "NULL" } else { "NOT NULL" };
         let added = plan.text_of(Property::Added(table, &carrier.new)).unwrap_or_default();
-        let default = if carrier == plan.key() { key_default } else { "" };
+        let default = if carrier == plan.key() {
+            key_default
+        } else if plan.keeps_zero_default(carrier) && !added.starts_with(" DEFAULT ") {
+            " DEFAULT 0"
+        } else {
+            ""
+        };
         format!("MODIFY {} {kind} {null}{default}{added}", MariaDb.quote(&carrier.new))
     };
     let changes: Vec<_> = plan.carriers_of(table).map(modify).chain([INSTANT.into()]).collect();

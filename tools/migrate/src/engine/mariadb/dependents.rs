@@ -39,13 +39,15 @@ pub(super) fn query(plan: &Plan) -> String {
 /// [`readers`](crate::engine::programs::readers).
 pub(super) fn programs() -> String {
     format!(
-        "SELECT CONCAT('view ', table_name), nullif(view_definition, ''), NULL \
+        "SELECT CONCAT('view ', table_name), nullif(view_definition, ''), NULL, NULL, NULL, NULL \
          FROM information_schema.views WHERE table_schema = DATABASE() \
-         UNION ALL SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table), action_statement, event_object_table \
+         UNION ALL SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table), action_statement, event_object_table, NULL, NULL, NULL \
          FROM information_schema.triggers WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, {}) <> '{PREFIX}' \
-         UNION ALL SELECT CONCAT(lower(routine_type), ' ', routine_name), routine_definition, NULL \
-         FROM information_schema.routines WHERE routine_schema = DATABASE() \
-         UNION ALL SELECT CONCAT('event ', event_name), event_definition, NULL \
+         UNION ALL SELECT CONCAT(lower(routine_type), ' ', routine_name), CONCAT(coalesce(narrow, ''), routine_definition), \
+         NULL, NULL, NULL, IF(narrow IS NULL, NULL, routine_name) FROM information_schema.routines \
+         LEFT JOIN (SELECT DISTINCT specific_name, 'int; ' AS narrow FROM information_schema.parameters \
+         WHERE specific_schema = DATABASE() AND data_type IN ('int', 'mediumint', 'smallint')) p USING (specific_name) WHERE routine_schema = DATABASE() \
+         UNION ALL SELECT CONCAT('event ', event_name), event_definition, NULL, NULL, NULL, NULL \
          FROM information_schema.events WHERE event_schema = DATABASE()",
         PREFIX.len()
     )

@@ -21,6 +21,7 @@ mod numbers;
 mod old_ids;
 mod positions;
 mod reader;
+mod rehearsing;
 mod server;
 mod steps;
 mod triggers;
@@ -41,6 +42,7 @@ pub(super) struct MariaDb;
 
 static FACTS: Facts = Facts {
     syntax: Syntax { brackets_quote: false, quotes_of_code: &['\'', '"'] },
+    rehearsing: rehearsing::QUERIES,
     begin: "START TRANSACTION",
     now: "(TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) DIV 1000)",
     long_text: "LONGTEXT",

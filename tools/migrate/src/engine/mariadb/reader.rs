@@ -76,7 +76,7 @@ impl Method for NewIds {
         Box::pin(async {
             let mut found = reader::dependents(session, &dependents::query(plan)).await?;
             found.extend(checks::dependents(session, plan).await?);
-            found.extend(programs::readers(session, plan, &dependents::programs()).await?);
+            found.extend(programs::readers(session, plan, &dependents::programs(), &[]).await?);
             Ok(found)
         })
     }
@@ -118,8 +118,14 @@ impl Method for WiderKey {
         })
     }
 
-    fn dependents<'a>(&self, _: &'a mut Session, _: &'a Plan) -> Answer<'a, Vec<(String, String)>> {
-        Box::pin(async { Ok(Vec::new()) })
+    fn dependents<'a>(
+        &self,
+        session: &'a mut Session,
+        plan: &'a Plan,
+    ) -> Answer<'a, Vec<(String, String)>> {
+        Box::pin(async {
+            programs::narrow_readers(session, plan, &dependents::programs(), &[], false).await
+        })
     }
 
     fn fired<'a>(&self, _: &'a mut Session, _: &'a Plan) -> Answer<'a, Vec<Firing>> {

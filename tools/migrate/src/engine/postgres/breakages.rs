@@ -6,7 +6,7 @@ use crate::schema::{Breakage, Plan};
 
 pub(super) fn of_new_ids(plan: &Plan) -> Vec<Breakage> {
     let (table, key) = (&plan.root().name, &plan.key().column.name);
-    vec![
+    let mut all = vec![
         prepared_star(),
         Breakage {
             name: "group-by-key",
@@ -17,7 +17,13 @@ pub(super) fn of_new_ids(plan: &Plan) -> Vec<Breakage> {
                  columns in GROUP BY"
             ),
         },
-    ]
+    ];
+    if plan.key().column.is_counted() {
+        all.push(Breakage { name: "last-value", from: Phase::Contracted,
+what: format!("lastval() and currval() no longer give the id of a new row of {table}, and lastval() \
+                 may give another number without an error: use RETURNING") });
+    }
+    all
 }
 
 pub(super) fn of_wider_key() -> Vec<Breakage> {

@@ -18,7 +18,7 @@ use crate::session::Session;
 pub(super) struct Twin {
     pub(super) name: String,
     /// The definition, without NOT VALID.
-    sql: String,
+    pub(super) sql: String,
     is_valid: bool,
     comment: Option<String>,
 }

@@ -8,6 +8,9 @@ use crate::engine::SAFEGUARD;
 use crate::schema::Plan;
 use crate::session::Session;
 
+/// The object ids of the integer types with fewer than 64 bits, and of their arrays.
+const NARROW: &str = "'{int2,int4,_int2,_int4}'::regtype[]::oid[]";
+
 /// Returns an SQL condition that is true if the trigger with the alias `g` belongs to a migration.
 pub(super) fn is_ours() -> String {
     let ours = [names::LAST, names::FIRST].map(|prefix| {
@@ -101,15 +104,21 @@ fn of_partitions(tree: &str, column: &str) -> String {
 pub(super) fn programs() -> String {
     format!(
         "SELECT 'trigger ' || g.tgname || ' on table ' || g.tgrelid::regclass::text, \
-         replace(encode(g.tgargs, 'escape'), '\\000', ' ') || p.prosrc, c.relname::text, NULL \
+         replace(encode(g.tgargs, 'escape'), '\\000', ' ') || p.prosrc, c.relname::text, NULL, NULL, NULL \
          FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid JOIN pg_class c ON c.oid = coalesce(pg_partition_root(g.tgrelid), g.tgrelid) \
          WHERE NOT g.tgisinternal AND g.tgparentid = 0 AND NOT {} \
          UNION ALL SELECT CASE p.prokind WHEN 'p' THEN 'procedure ' ELSE 'function ' END || p.oid::regprocedure::text, \
-         oidvectortypes(p.proargtypes) || ' ' || p.prosrc, NULL, p.proname::text \
+         oidvectortypes(p.proargtypes) || ' ' || p.prosrc, NULL, p.proname::text, \
+         CASE WHEN p.prorettype = 'record'::regtype AND p.proallargtypes IS NOT NULL OR p.prokind = 'p' \
+         THEN '(' || array_to_string(p.proallargtypes::regtype[], ', ') || ')' ELSE pg_get_function_result(p.oid) END, \
+         CASE WHEN p.proargtypes::oid[] && {NARROW} THEN p.proname::text END \
          FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace \
          WHERE n.nspname NOT IN ('pg_catalog', 'information_schema') AND p.prorettype <> 'trigger'::regtype \
          AND n.nspname <> '{SCHEMA}' AND NOT EXISTS (SELECT FROM pg_depend d \
-         WHERE d.classid = 'pg_proc'::regclass AND d.objid = p.oid AND d.deptype = 'e')",
+         WHERE d.classid = 'pg_proc'::regclass AND d.objid = p.oid AND d.deptype = 'e') \
+         UNION ALL SELECT 'type ' || t.oid::regtype::text, '', NULL, NULL, NULL, t.typname::text FROM pg_type t \
+         WHERE t.typbasetype = ANY ({NARROW}) OR t.typrelid IN (SELECT attrelid FROM pg_attribute \
+         JOIN pg_class c ON c.oid = attrelid AND relkind = 'c' WHERE atttypid = ANY ({NARROW}))",
         is_ours()
     )
 }

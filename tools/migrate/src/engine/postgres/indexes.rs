@@ -1,6 +1,7 @@
 //! Steps that create and drop indexes concurrently, without blocking other clients.
 
 use super::locks::lock;
+use super::names::for_each;
 use super::{Dialect, Postgres, partition_indexes};
 use crate::engine::{Step, Work};
 use crate::schema::{Index, Plan};
@@ -102,4 +103,28 @@ pub(super) fn succeed(plan: &Plan, original: &Index) -> Option<String> {
         if original.primary { "PRIMARY KEY" } else { "UNIQUE" },
         Postgres.quote(&new)
     ))
+}
+
+/// Returns SQL that gives the index `heir` the comment and the `CLUSTER ON` of its original.
+pub(super) fn bequeath(plan: &Plan, original: &Index, heir: &str) -> String {
+    let [from, to] = [&original.name, heir]
+        .map(|name| Postgres.literal(&partition_indexes::full_name(plan, original.table, name)));
+    let query = format!(
+        "SELECT sql FROM pg_index, pg_class h, obj_description(indexrelid, 'pg_class') AS said, LATERAL (VALUES \
+         (indisclustered, format('ALTER TABLE %s CLUSTER ON %I', indrelid::regclass, h.relname)), \
+         (said IS NOT NULL AND obj_description(h.oid, 'pg_class') IS NULL, \
+         format('COMMENT ON INDEX %s IS %L', h.oid::regclass, said))) AS v (applies, sql) \
+         WHERE indexrelid = to_regclass({from}) AND h.oid = to_regclass({to}) AND applies"
+    );
+    for_each(&query, "it.sql")
+}
+
+/// Returns the step that gathers statistics, without which the planner may avoid the new indexes.
+pub(super) fn analyze(plan: &Plan) -> Step {
+    let tables: Vec<_> = (0..plan.tables.len()).map(|table| Postgres.table(plan, table)).collect();
+    Step::beside(
+        "gather statistics of the new columns",
+        vec![format!("ANALYZE {}", tables.join(", "))],
+    )
+    .on(0..tables.len())
 }

@@ -45,3 +45,11 @@ END",
         Postgres.quote(&key.new)
     ))])
 }
+
+/// Returns the statements that keep each default of 0 that stands for no row.
+pub(super) fn zeros(plan: &Plan) -> impl Iterator<Item = String> {
+    plan.carriers.iter().filter(|carrier| plan.keeps_zero_default(carrier)).map(|carrier| {
+let (table, new) = (Postgres.table(plan, carrier.table), Postgres.quote(&carrier.new));
+block(&format!("BEGIN IF NOT (SELECT atthasdef FROM pg_attribute WHERE attrelid = {}::regclass AND attname = {}) \
+             THEN ALTER TABLE {table} ALTER COLUMN {new} SET DEFAULT 0; END IF; END", Postgres.literal(&table), Postgres.literal(&carrier.new))) })
+}

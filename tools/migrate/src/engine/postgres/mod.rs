@@ -5,6 +5,7 @@ mod catalog;
 mod checks;
 mod comparisons;
 mod constraints;
+mod counters;
 mod dependents;
 mod domains;
 mod fired;
@@ -23,12 +24,15 @@ mod partitions;
 mod policies;
 mod reader;
 mod references;
+mod rehearsing;
 mod rekey;
 mod replicas;
 mod rights;
+mod routines;
 mod server;
 mod settle;
 mod steps;
+mod trial;
 mod triggers;
 mod widening;
 mod wrapping;
@@ -48,6 +52,7 @@ const SCHEMA: &str = "idgen_migrate";
 
 static FACTS: Facts = Facts {
     syntax: Syntax { brackets_quote: false, quotes_of_code: &['\''] },
+    rehearsing: rehearsing::QUERIES,
     begin: "BEGIN",
     now: "floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint",
     long_text: "TEXT",

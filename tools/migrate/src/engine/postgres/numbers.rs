@@ -1,6 +1,6 @@
 //! Takes numbers from PostgreSQL's sequences.
 
-use super::{Dialect, Postgres};
+use super::{Dialect, Postgres, counters};
 use crate::Error;
 use crate::engine::numbers::{Cache, Grant, Numbers, check_increment, unsupported_counter};
 use crate::engine::reader::Answer;
@@ -26,11 +26,7 @@ const SETTINGS: &str =
 const COUNTED: &str = "\
     SELECT coalesce(pg_sequence_last_value(s.seqrelid), 0), s.seqmax FROM pg_attribute a, pg_sequence s \
     WHERE a.attrelid = to_regclass(?::text) AND a.attname = ?::text AND s.seqincrement > 0 \
-    AND has_sequence_privilege(s.seqrelid, 'SELECT, USAGE') AND s.seqrelid IN ( \
-    SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND refclassid = classid AND deptype = 'i' \
-    AND refobjid = a.attrelid AND refobjsubid = a.attnum UNION ALL \
-    SELECT d.refobjid FROM pg_attrdef f JOIN pg_depend d ON d.classid = 'pg_attrdef'::regclass AND d.objid = f.oid \
-    WHERE f.adrelid = a.attrelid AND f.adnum = a.attnum AND d.refclassid = 'pg_class'::regclass)";
+    AND has_sequence_privilege(s.seqrelid, 'SELECT, USAGE') AND s.seqrelid IN";
 
 impl Numbers for Postgres {
     fn counted<'a>(
@@ -41,7 +37,8 @@ impl Numbers for Postgres {
     ) -> Answer<'a, Option<(i128, i128)>> {
         Box::pin(async {
             let table = Self.full_name(table.schema.as_deref(), &table.name);
-            let row = session.row(COUNTED, &[table.into(), column.name.as_str().into()]).await?;
+            let query = format!("{COUNTED} {} ORDER BY 2", counters::feeding());
+            let row = session.row(&query, &[table.into(), column.name.as_str().into()]).await?;
             let Some(row) = row else { return Ok(None) };
             Ok(Some((row.integer(0)?.into(), Self.greatest(column).min(row.integer(1)?.into()))))
         })

@@ -1,8 +1,8 @@
 //! How PostgreSQL's schema is read, and which code serves each kind of migration.
 
 use super::{
-    Postgres, catalog, checks, dependents, domains, fired, generated, late, logical, partitions,
-    policies, replicas, server, steps, widening, wrapping,
+    Postgres, catalog, checks, counters, dependents, domains, fired, generated, late, logical,
+    partitions, policies, replicas, routines, server, steps, trial, widening, wrapping,
 };
 use crate::engine::Step;
 use crate::engine::fired::Firing;
@@ -88,7 +88,10 @@ impl Method for NewIds {
     ) -> Answer<'a, Vec<(String, String)>> {
         Box::pin(async {
             let mut found = reader::dependents(session, &dependents::query(plan)).await?;
-            found.extend(programs::readers(session, plan, &dependents::programs()).await?);
+            let counters = counters::owned(session, plan).await?;
+            found.extend(
+                programs::readers(session, plan, &dependents::programs(), &counters).await?,
+            );
             found.extend(policies::describe(session, plan).await?);
             Ok(found)
         })
@@ -111,6 +114,10 @@ impl Method for NewIds {
 pub(super) struct WiderKey;
 
 impl Method for WiderKey {
+    fn counters<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<String>> {
+        Box::pin(counters::names(session, plan))
+    }
+
     fn breakages(&self, _: &Plan) -> Vec<Breakage> {
         super::breakages::of_wider_key()
     }
@@ -122,6 +129,8 @@ impl Method for WiderKey {
             generated::inspect(session, plan).await?;
             Self.refresh(session, plan).await?;
             plan.findings.extend(widening::findings(plan));
+            trial::indexes(session, plan).await?;
+            routines::inspect(session, plan).await?;
             Ok(())
         })
     }
@@ -139,7 +148,15 @@ impl Method for WiderKey {
         session: &'a mut Session,
         plan: &'a Plan,
     ) -> Answer<'a, Vec<(String, String)>> {
-        NewIds.dependents(session, plan)
+        Box::pin(async {
+            let mut found = reader::dependents(session, &dependents::query(plan)).await?;
+            let (query, counters) = (dependents::programs(), counters::names(session, plan).await?);
+            found.extend(programs::narrow_readers(session, plan, &query, &counters, true).await?);
+            found.extend(reader::dependents(session, &counters::staying_narrow(plan)).await?);
+            found.extend(trial::checks(session, plan).await?);
+            found.extend(policies::describe(session, plan).await?);
+            Ok(found)
+        })
     }
 
     fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {

@@ -23,7 +23,7 @@ END"
     ))
 }
 
-/// The statement that copies the comment and the statistics target.
+/// The statement that copies the comment, the statistics target and options such as `n_distinct`.
 pub(super) fn copy_comment_and_statistics(plan: &Plan, carrier: &Carrier) -> String {
     let table = Postgres.table(plan, carrier.table);
     let (on, new) = (Postgres.literal(&table), Postgres.literal(&carrier.new));
@@ -32,10 +32,14 @@ pub(super) fn copy_comment_and_statistics(plan: &Plan, carrier: &Carrier) -> Str
         "DECLARE
     found record;
 BEGIN
-    SELECT col_description(attrelid, attnum) AS said, attstattarget AS target INTO found
+    SELECT col_description(attrelid, attnum) AS said, attstattarget AS target,
+        array_to_string(attoptions, ', ') AS options INTO found
         FROM pg_attribute WHERE attrelid = {on}::regclass AND attname = {old};
     IF found.said IS NOT NULL THEN
         EXECUTE format('COMMENT ON COLUMN %s.%I IS %L', {on}, {new}, found.said);
+    END IF;
+    IF found.options <> '' THEN
+        EXECUTE format('ALTER TABLE %s ALTER COLUMN %I SET (%s)', {on}, {new}, found.options);
     END IF;
     IF found.target >= 0 THEN
         EXECUTE format('ALTER TABLE %s ALTER COLUMN %I SET STATISTICS %s', {on}, {new}, found.target);

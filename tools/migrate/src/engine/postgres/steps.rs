@@ -4,12 +4,12 @@ use super::constraints::{
     allow_null, constraint_exists, drop_not_null, keep_comments, not_null, rename_not_null,
     restore_comments,
 };
-use super::indexes::{drop_index, index, keep_index, succeed};
+use super::indexes::{analyze, bequeath, drop_index, index, keep_index, succeed};
 use super::locks::{lock_all, lock_both};
 use super::references::{act_after, add_reference, drop_reference, rename_twin, validation};
 use super::{
     Dialect, Postgres, checks, key_default, logical, names, partition_indexes, partitions, rekey,
-    rights, settle, triggers, wrapping,
+    rights, routines, settle, triggers, wrapping,
 };
 use crate::engine::conditions::Stage;
 use crate::engine::{Lock, Step, Work, mapping};
@@ -141,6 +141,7 @@ fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         );
         steps.extend(validation(plan, reference, true, true));
     }
+    steps.push(analyze(plan));
     Ok(steps)
 }
 
@@ -274,11 +275,14 @@ fn move_primary(plan: &Plan, primary: &Index, new: bool) -> Vec<String> {
         ];
     }
     let name = Postgres.quote(&primary.name);
-    vec![format!(
-        "ALTER TABLE {} DROP CONSTRAINT {name}, ADD CONSTRAINT {name} PRIMARY KEY USING INDEX {}",
-        Postgres.table(plan, primary.table),
-        Postgres.quote(&index)
-    )]
+    vec![
+        bequeath(plan, primary, &index),
+        format!(
+            "ALTER TABLE {} DROP CONSTRAINT {name}, ADD CONSTRAINT {name} PRIMARY KEY USING INDEX {}",
+            Postgres.table(plan, primary.table),
+            Postgres.quote(&index)
+        ),
+    ]
 }
 
 /// A query that yields 1 if the primary key is on the new columns. If `new` is false, it tests for
@@ -310,6 +314,7 @@ fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     off.extend(plan.carriers.iter().filter_map(free));
     off.extend((0..plan.tables.len()).flat_map(|table| triggers::drop_triggers(plan, table)));
     off.extend((0..plan.tables.len()).flat_map(|table| checks::replace(plan, table)));
+    off.extend(key_default::zeros(plan));
     off.extend(key_default::statements(plan, lanes)?);
     let title = "drop the triggers, and allow NULL in old ids";
     let trigger = format!(
@@ -328,8 +333,9 @@ fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
             })
             .collect();
         let mut sql = partition_indexes::pass_names(plan, table);
-        sql.push(format!("ALTER TABLE {name} {}", columns.join(", ")));
         let twins = plan.indexes.iter().filter(|index| index.table == table && !index.primary);
+        sql.extend(twins.clone().map(|it| bequeath(plan, it, &plan.twin_name(&it.name))));
+        sql.push(format!("ALTER TABLE {name} {}", columns.join(", ")));
         sql.extend(twins.filter_map(|original| succeed(plan, original)));
         let references = plan.references.iter().filter(|reference| reference.table == table);
         sql.extend(references.map(|reference| rename_twin(plan, reference)));
@@ -389,6 +395,7 @@ pub(super) fn rename(plan: &Plan) -> Vec<Step> {
         )
     }));
     sql.extend(plan.carriers.iter().map(|carrier| rename_not_null(plan, carrier)));
+    sql.push(routines::recompile());
     let step = Step::moment("give the new columns the old names", sql).on(0..plan.tables.len());
     vec![step.unless(lacks(plan, 0, &plan.key().new))]
 }

@@ -7,12 +7,12 @@
 //! has just arrived.
 
 use super::constraints::{allow_null, keep_comments, not_null, rename_not_null, restore_comments};
-use super::indexes::{drop_index, index, succeed};
+use super::indexes::{analyze, bequeath, drop_index, index, succeed};
 use super::locks::lock_all;
 use super::names::{block, create_function, function, trigger};
 use super::partition_indexes::{pass_names, prepare_key, primaries, replace_key, unprepare_key};
 use super::references::{add_reference, drop_reference, validation};
-use super::{Dialect, Postgres, checks, partitions, steps, triggers};
+use super::{Dialect, Postgres, checks, partitions, rights, routines, steps, triggers};
 use crate::Phase;
 use crate::check::DEPENDENTS;
 use crate::engine::Step;
@@ -45,6 +45,7 @@ pub(super) fn enter(plan: &Plan, to: Phase) -> Vec<Step> {
             indexes
                 .chain(keys)
                 .chain(required.flat_map(|carrier| not_null(plan, carrier)))
+                .chain([analyze(plan)])
                 .collect()
         }
         Phase::Contracted => {
@@ -52,7 +53,11 @@ pub(super) fn enter(plan: &Plan, to: Phase) -> Vec<Step> {
                 plan.references.iter().flat_map(|it| validation(plan, it, false, false));
             let checks = tables.flat_map(|table| checks::validations(plan, table));
             let keys = keys.map(|step| step.unless(is_replaced(plan)));
-            keys.chain([replace(plan)]).chain(references).chain(checks).collect()
+            // An earlier release has not analyzed the copies.
+            keys.chain([replace(plan), analyze(plan).unless(has_statistics(plan))])
+                .chain(references)
+                .chain(checks)
+                .collect()
         }
         _ => Vec::new(),
     }
@@ -88,6 +93,15 @@ fn is_replaced(plan: &Plan) -> String {
     steps::lacks(plan, 0, &plan.key().new)
 }
 
+fn has_statistics(plan: &Plan) -> String {
+    let (root, key) = (plan.root(), &plan.key().column);
+    let names = [root.schema.as_deref().unwrap_or("public"), &root.name, &key.name];
+    format!(
+        "SELECT 1 FROM pg_stats WHERE (schemaname, tablename, attname) = ({})",
+        names.map(|name| Postgres.literal(name)).join(", ")
+    )
+}
+
 fn expand(plan: &Plan, table: usize) -> Step {
     let on = Postgres.table(plan, table);
     let mut sql = steps::add_columns(plan, table);
@@ -112,6 +126,7 @@ fn replace(plan: &Plan) -> Step {
     let mut sql = lock_all(plan);
     sql.extend(partitions::check_latecomers(plan));
     sql.extend(keep_comments(plan));
+    sql.extend(plan.indexes.iter().map(|it| bequeath(plan, it, &plan.twin_name(&it.name))));
     sql.extend(tables().flat_map(|table| triggers::drop_triggers(plan, table)));
     sql.extend(triggers::drop_functions(plan));
     sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, false)));
@@ -120,6 +135,7 @@ fn replace(plan: &Plan) -> Step {
     for carrier in &plan.carriers {
         let table = Postgres.table(plan, carrier.table);
         let (old, new) = (Postgres.quote(&carrier.column.name), Postgres.quote(&carrier.new));
+        sql.push(rights::copy_comment_and_statistics(plan, carrier));
         sql.push(move_default(plan, carrier));
         sql.push(format!("ALTER TABLE {table} DROP COLUMN {old}"));
         sql.push(format!("ALTER TABLE {table} RENAME COLUMN {new} TO {old}"));
@@ -129,6 +145,7 @@ fn replace(plan: &Plan) -> Step {
     sql.extend(plan.references.iter().map(|reference| add_reference(plan, reference, false)));
     sql.extend(tables().flat_map(|table| checks::replace(plan, table)));
     sql.extend(restore_comments(plan, false));
+    sql.push(routines::recompile());
     let title = "replace the columns with their 64-bit copies";
     Step::moment(title, sql).on(tables()).unless(is_replaced(plan))
 }

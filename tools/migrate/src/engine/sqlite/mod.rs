@@ -13,6 +13,7 @@ mod parser;
 mod reader;
 #[cfg(test)]
 mod real;
+mod rehearsing;
 mod rekey;
 mod steps;
 mod table;
@@ -34,6 +35,7 @@ static FACTS: Facts = Facts {
     syntax: Syntax { brackets_quote: true, quotes_of_code: &[] },
     // IMMEDIATE takes the write lock at the start. Otherwise, a transaction that reads and then
     // writes would fail if another transaction wrote in between.
+    rehearsing: rehearsing::QUERIES,
     begin: "BEGIN IMMEDIATE",
     now: "CAST(strftime('%s', 'now') AS INTEGER) * 1000 + CAST(substr(strftime('%f', 'now'), 4) AS INTEGER)",
     long_text: "TEXT",

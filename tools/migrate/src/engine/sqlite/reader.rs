@@ -61,7 +61,7 @@ impl Method for NewIds {
         session: &'a mut Session,
         plan: &'a Plan,
     ) -> Answer<'a, Vec<(String, String)>> {
-        Box::pin(programs::readers(session, plan, PROGRAMS))
+        Box::pin(programs::readers(session, plan, PROGRAMS, &[]))
     }
 
     fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {

@@ -165,6 +165,7 @@ fn carrier_column(plan: &Plan, carrier: &Carrier, column: &Column, form: Form) -
         return new_column(plan, carrier)
             + null
             + &asked.next().map(conflict_clause).unwrap_or_default()
+            + if plan.keeps_zero_default(carrier) { " DEFAULT 0" } else { "" }
             + &spaced(column.clauses.iter().filter_map(moved));
     }
     let stays =

@@ -21,7 +21,7 @@ pub(super) struct Originals {
     pub(super) keys: Vec<ForeignKey>,
 }
 
-#[derive(PartialEq, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub(super) struct Original {
     /// The result of SHOW CREATE TABLE, without the counter.
     definition: String,
@@ -111,6 +111,10 @@ pub(in super::super) async fn inspect(session: &mut Session, plan: &mut Plan) ->
             )));
         }
     }
+    if session.run("SELECT count(*) FROM information_schema.innodb_trx").await.is_err() {
+        plan.findings.push(Finding::care("this user cannot see open transactions, and one that is older than the phase constrained \
+             would miss rows after the last phase: grant PROCESS, or end such transactions yourself"));
+    }
     for what in obstacles(session, plan).await? {
         let what = format!(
             "{what} cannot move to the copy of a table: drop it until the migration has ended"
@@ -124,7 +128,7 @@ pub(in super::super) async fn inspect(session: &mut Session, plan: &mut Plan) ->
 pub(super) async fn changes(session: &mut Session, plan: &Plan) -> Result<Vec<String>, Error> {
     let (before, now) = (Originals::of(plan)?, Originals::read(session, plan).await?);
     let tables = plan.tables.iter().zip(before.tables.iter().zip(&now.tables));
-    let altered = tables.filter(|(_, (before, now))| before != now);
+    let altered = tables.filter(|(_, (before, now))| before.definition != now.definition);
     let mut found: Vec<_> =
         altered.map(|(table, _)| format!("table {} was altered", table.name)).collect();
     for (these, others, how) in
@@ -193,8 +197,10 @@ fn widened(line: &str, name: &str) -> Option<String> {
     let tokens = tokens_of(FACTS.syntax, line);
     let name = Some(MariaDb.quote(name))
         .filter(|name| tokens.first().is_some_and(|it| it.text == name))?;
-    // Skip the type, and its display width.
-    let last = if tokens.get(2).is_some_and(|token| token.is_word("(")) { 4 } else { 1 };
+    // Skip the type, and its display width unless ZEROFILL shows it.
+    let is_padded = tokens.iter().any(|token| token.is_word("zerofill"));
+    let last =
+        if !is_padded && tokens.get(2).is_some_and(|token| token.is_word("(")) { 4 } else { 1 };
     Some(format!("{name} BIGINT{}", line[tokens.get(last)?.end()..].trim_end_matches(',')))
 }
 

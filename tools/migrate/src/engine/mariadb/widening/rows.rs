@@ -116,6 +116,14 @@ impl TableCopies for MariaDb {
         format!("SELECT (SELECT count(*) {}) + (SELECT count(*) {})", pair.lacking(), pair.stale())
     }
 
+    /// InnoDB shows the start in the system's time zone, rounded down to a second.
+    fn older_snapshots(&self) -> &'static str {
+        "SELECT CONCAT('connection ', p.id, ', in a transaction since ', t.trx_started) \
+         FROM information_schema.innodb_trx t JOIN information_schema.processlist p ON p.id = t.trx_mysql_thread_id \
+         WHERE coalesce(p.db = DATABASE(), TRUE) AND t.trx_isolation_level = 'REPEATABLE READ' \
+         AND TIMESTAMPDIFF(SECOND, '1970-01-01', CONVERT_TZ(t.trx_started, 'SYSTEM', '+00:00')) * 1000 <= ?"
+    }
+
     fn changes<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<String>> {
         Box::pin(originals::changes(session, plan))
     }

@@ -5,6 +5,8 @@
 //! column clearly belongs to another table. Doubtful cases are reported too, because the operator
 //! can accept a false alarm.
 
+mod positions;
+
 use super::tokens::{Syntax, Token, tokens_of};
 use crate::Error;
 use crate::check::READERS;
@@ -14,10 +16,15 @@ use crate::session::Session;
 /// The keywords that come before a table's name.
 const BEFORE_TABLE: [&str; 3] = ["FROM", "JOIN", "UPDATE"];
 
-/// The words before parentheses in which a `*` may stand for any number of columns.
-const ANY_WIDTH: [&str; 7] = ["FROM", "JOIN", "AS", "count", "row_to_json", "to_json", "to_jsonb"];
+/// The integer types that have fewer than 64 bits.
+#[cfg(any(feature = "postgres", feature = "mysql"))]
+const NARROW: [&str; 7] = ["int", "integer", "int4", "int2", "smallint", "mediumint", "serial"];
+
+/// The functions that reach a counter without its name.
+const COUNTING: [&str; 2] = ["lastval", "pg_get_serial_sequence"];
 
 /// A trigger, a routine or a view.
+#[derive(Default)]
 struct Program {
     /// The program's kind and name, for messages.
     what: String,
@@ -28,12 +35,24 @@ struct Program {
     /// `v.id` reads `orders.id`. So we treat `v` as another name for the table.
     exposed_as: Option<String>,
     words: Vec<Word>,
+    /// The type that a routine returns, or the types of its OUT parameters.
+    result: Vec<Word>,
+    /// The name of a routine or a type that takes an integer of fewer than 64 bits.
+    #[cfg_attr(
+        not(any(feature = "postgres", feature = "mysql")),
+        allow(dead_code, reason = "SQLite widens no key")
+    )]
+    narrow_name: Option<String>,
 }
 
 /// A token of SQL in lower case: a name without its quotes, a keyword, a literal or punctuation.
 struct Word(String);
 
 impl Word {
+    fn is_any(&self, names: &[&str]) -> bool {
+        names.iter().any(|name| self.spells(name))
+    }
+
     /// Whether this token is `name`, ignoring case and any attached dollar quote such as `$q$`.
     fn spells(&self, name: &str) -> bool {
         let matches_name = |word: &str| word.chars().eq(lower(name));
@@ -50,24 +69,65 @@ impl Word {
 /// 2. Its SQL text, or NULL if the operator may not read it.
 /// 3. For a trigger, its table.
 /// 4. For a view or a function, its name.
+/// 5. For a routine, the type of its result.
+/// 6. For a routine or a type that takes an integer of fewer than 64 bits, its name.
+///
+/// `counters` names the sequences that make the old ids.
 pub(super) async fn readers(
     session: &mut Session,
     plan: &Plan,
     query: &str,
+    counters: &[String],
 ) -> Result<Vec<(String, String)>, Error> {
     let (programs, mut found) = read(session, plan, query).await?;
     for carrier in &plan.carriers {
         let tables = sources(plan, carrier, &programs);
-        let reads = |program: &&Program| match plan.widens() {
-            // A widening keeps the names, and changes only the order of the columns.
-            true => program.inserts_unnamed(&tables) || program.copies_rows(&tables),
-            false => program.reads(&tables, &carrier.column.name),
+        let reads = |program: &&Program| {
+            program.reads(&tables, &carrier.column.name) || program.counts(plan, counters)
         };
         found.extend(programs.iter().filter(reads).map(|program| program.what.clone()));
     }
+    Ok(as_readers(found))
+}
+
+/// Like [`readers`], for a widening: finds the programs that may put an id into a narrow integer. If
+/// `moves_columns` is true, also finds those that rely on the order of the columns.
+#[cfg(any(feature = "postgres", feature = "mysql"))]
+pub(super) async fn narrow_readers(
+    session: &mut Session,
+    plan: &Plan,
+    query: &str,
+    counters: &[String],
+    moves_columns: bool,
+) -> Result<Vec<(String, String)>, Error> {
+    let (programs, mut found) = (read(session, plan, query).await?.0, Vec::new());
+    for carrier in &plan.carriers {
+        let tables = sources(plan, carrier, &programs);
+        for program in &programs {
+            if !program.reads(&tables, &carrier.column.name) && !program.counts(plan, counters) {
+                continue;
+            }
+            let what = &program.what;
+            if moves_columns && program.relies_on_order(&tables) {
+                found.push(format!("{what} (relies on the order of columns)"));
+            }
+            if program.names(&NARROW) || program.result.iter().any(|word| word.is_any(&NARROW)) {
+                found.push(format!("{what} (has ids and narrow integers)"));
+            }
+            let is_used = |name: &str| {
+                program.names(&[name]) || program.result.iter().any(|word| word.spells(name))
+            };
+            let used = programs.iter().filter(|it| it.narrow_name.as_deref().is_some_and(is_used));
+            found.extend(used.map(|it| format!("{what} (may pass an id to {})", it.what)));
+        }
+    }
+    Ok(as_readers(found))
+}
+
+fn as_readers(mut found: Vec<String>) -> Vec<(String, String)> {
     found.sort();
     found.dedup();
-    Ok(found.into_iter().map(|what| (READERS.to_owned(), what)).collect())
+    found.into_iter().map(|what| (READERS.to_owned(), what)).collect()
 }
 
 /// Describes the programs that may fail when the migration adds its columns.
@@ -87,6 +147,7 @@ pub(super) async fn column_counts(
                 () if inserts_need_names && program.inserts_unnamed(&[table]) => {
                     "inserts without column names into"
                 }
+                () if program.fixes_width(&[table]) => "relies on the number of columns of",
                 () => continue,
             };
             found.push(format!(
@@ -112,10 +173,19 @@ async fn read(
             hidden.push(format!("{what} (possibly; this user may not read its definition)"));
             continue;
         };
-        let words = words(super::dialect(plan.engine).facts().syntax, &text);
+        let syntax = super::dialect(plan.engine).facts().syntax;
+        let result = words(syntax, &row.optional(4).unwrap_or_default());
+        let words = words(syntax, &text);
         let is_star = |pair: &[Word]| pair[1].spells("*") && !pair[0].spells("(");
         let exposed_as = row.optional(3).filter(|_| words.windows(2).any(is_star));
-        programs.push(Program { what, table: row.optional(2), exposed_as, words });
+        programs.push(Program {
+            what,
+            table: row.optional(2),
+            exposed_as,
+            words,
+            result,
+            narrow_name: row.optional(5),
+        });
     }
     Ok((programs, hidden))
 }
@@ -151,29 +221,13 @@ fn words(syntax: Syntax, text: &str) -> Vec<Word> {
     words
 }
 
-/// Leaves out each pair of parentheses that follows one of `openers`, with its contents.
-fn without_groups<'a>(words: impl Iterator<Item = &'a Word>, openers: &[&str]) -> Vec<&'a Word> {
-    let (mut kept, mut depth) = (Vec::new(), 0);
-    let opens = |word: &&Word| openers.iter().any(|opener| word.spells(opener));
-    for word in words {
-        if word.spells("(") && (depth > 0 || kept.last().is_some_and(opens)) {
-            depth += 1;
-        } else if depth == 0 {
-            kept.push(word);
-        } else if word.spells(")") {
-            depth -= 1;
-        }
-    }
-    kept
-}
-
 fn lower(text: &str) -> impl Iterator<Item = char> {
     text.chars().flat_map(char::to_lowercase)
 }
 
 impl Program {
     fn is_at(&self, place: usize, names: &[&str]) -> bool {
-        self.words.get(place).is_some_and(|word| names.iter().any(|name| word.spells(name)))
+        self.words.get(place).is_some_and(|word| word.is_any(names))
     }
 
     fn follows(&self, place: usize, names: &[&str]) -> bool {
@@ -188,46 +242,21 @@ impl Program {
         self.table.iter().any(|own| tables.iter().any(|table| table.eq_ignore_ascii_case(own)))
     }
 
-    /// Whether the program inserts into one of these tables without a list of columns.
-    fn inserts_unnamed(&self, tables: &[&str]) -> bool {
-        (0..self.words.len()).filter(|place| self.follows(*place, &["INTO", "INSERT"])).any(
-            |place| {
-                let table = if self.is_at(place + 1, &["."]) { place + 2 } else { place };
-                let next = table + 1 + usize::from(self.is_at(table + 1, &["("]));
-                self.is_at(table, tables)
-                    && (self.is_at(table + 1, &["VALUES", "VALUE"])
-                        || self.is_at(next, &["SELECT", "WITH"]))
-            },
-        )
-    }
-
-    /// Whether the program has an INSERT that copies `*` from one of these tables.
-    fn copies_rows(&self, tables: &[&str]) -> bool {
-        self.words.split(|word| word.spells(";")).any(|statement| {
-            let Some(start) = statement.iter().position(|word| word.spells("INTO")) else {
-                return false;
-            };
-            let rest = without_groups(statement[start..].iter(), &["EXISTS"]);
-            let has =
-                |names: &[&str]| rest.iter().any(|word| names.iter().any(|name| word.spells(name)));
-            let is_star = |pair: &[&Word]| {
-                pair[1].spells("*")
-                    && ["SELECT", "DISTINCT", ".", ","].iter().any(|word| pair[0].spells(word))
-            };
-            without_groups(rest.iter().copied(), &ANY_WIDTH).windows(2).any(is_star)
-                && (has(tables) || self.is_trigger_of(tables) && has(&["NEW", "OLD"]))
+    /// Whether the program uses one of the key's sequences.
+    fn counts(&self, plan: &Plan, counters: &[String]) -> bool {
+        counters.iter().any(|name| {
+            self.names(&[name]) || self.names(&COUNTING) && self.names(&[&plan.root().name])
         })
     }
 
     /// Whether the program might read `column` from one of `tables`.
     fn reads(&self, tables: &[&str], column: &str) -> bool {
         let is_own = self.is_trigger_of(tables);
-        if !is_own && !self.names(tables) {
+        if !is_own && !self.names(tables) && !self.returns_row(tables) {
             return false;
         }
-        // An INSERT without column names, or with `SELECT *`, relies on the order of the columns.
-        // That order changes when the old columns are dropped, so report the program.
-        if self.inserts_unnamed(tables) || self.copies_rows(tables) {
+        // The order of the columns changes when the old ones are dropped.
+        if self.relies_on_order(tables) {
             return true;
         }
         let mut places = (0..self.words.len()).filter(|place| self.is_at(*place, &[column]));
@@ -324,7 +353,7 @@ mod tests {
         ] {
             let syntax = Syntax { brackets_quote: false, quotes_of_code: &['\''] };
             let (words, table) = (words(syntax, text), Some("other".into()));
-            let program = Program { what: String::new(), table, exposed_as: None, words };
+            let program = Program { table, words, ..Program::default() };
             assert_eq!(program.reads(&["p"], "id"), reads, "{text}");
         }
     }

@@ -1,0 +1,87 @@
+//! `idgen migrate rehearse`: runs a migration on a copy, and prints what differs afterwards.
+
+use std::fmt::Write as _;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use clap::Args;
+use idgen::input::escaped;
+use idgen_input::prose::counted;
+use idgen_migrate::{Options, Rehearsal};
+
+use super::watch::Progress;
+use super::{failure, overview, plan, show, with_operator};
+use crate::exit::Failure;
+
+#[derive(Args, Debug)]
+pub(super) struct Arguments {
+    #[command(flatten)]
+    request: plan::Request,
+    /// Address of a throwaway copy of the database. The rehearsal changes it permanently
+    #[arg(long, value_name = "COPY")]
+    on: String,
+    /// Also compare the answers of the SQL statements in this file, which are rolled back
+    #[arg(long, value_name = "FILE")]
+    probe: Option<PathBuf>,
+    /// Print the report as a JSON object
+    #[arg(long)]
+    json: bool,
+}
+
+pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Failure> {
+    let (wish, links) = (plan::wish(&arguments.request)?, plan::links(&arguments.request));
+    let probes = match &arguments.probe {
+        Some(file) => std::fs::read_to_string(file)
+            .map_err(|error| Failure::Usage(format!("cannot read {}: {error}", file.display())))?,
+        None => String::new(),
+    };
+    let progress = Arc::<Progress>::default();
+    let options =
+        with_operator(Options { watch: progress.clone(), duty: Some(1.0), ..Options::default() });
+    let report = Rehearsal::run(
+        address,
+        &arguments.on,
+        &wish,
+        &links,
+        probes.trim_start_matches('\u{feff}'),
+        options,
+    )
+    .await;
+    progress.clear();
+    let report = report.map_err(failure)?;
+    if arguments.json {
+        show::object(&report)?;
+    } else {
+        show::prose(&text(&report))?;
+    }
+    if report.is_clean() { Ok(()) } else { Err(Failure::Reported) }
+}
+
+fn text(report: &Rehearsal) -> String {
+    let (planned, others): (Vec<_>, Vec<_>) = report.differences.iter().partition(|it| it.planned);
+    let mut text = format!(
+        "The rehearsal found {} and {}; {} stayed the same.\n",
+        counted(others.len(), "difference"),
+        counted(report.obstacles.len(), "obstacle"),
+        counted(report.same, "answer")
+    );
+    for it in others {
+        let [object, before, after] = [&it.object, &it.before, &it.after].map(|it| escaped(it));
+        let _ = write!(text, "\n  {object}\n  - before: {before}\n  - after: {after}\n");
+    }
+    let planned = planned
+        .iter()
+        .map(|it| format!("{} was {}, and is {}", it.object, it.before, it.after))
+        .collect();
+    for (heading, lines) in [
+        ("would stop the real migration", &report.obstacles),
+        ("not compared", &report.unchecked),
+        ("changed as planned", &planned),
+    ] {
+        if !lines.is_empty() {
+            let lines: Vec<_> = lines.iter().map(String::as_str).collect();
+            let _ = write!(text, "\n  {heading}:\n{}", overview::listed(&lines, usize::MAX));
+        }
+    }
+    text
+}

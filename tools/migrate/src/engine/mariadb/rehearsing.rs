@@ -1,0 +1,30 @@
+//! The queries of a rehearsal.
+
+use crate::engine::rehearsing::Rehearsing;
+
+pub(super) const QUERIES: Rehearsing = Rehearsing {
+    is_replica: "SELECT CONCAT(@@read_only) NOT IN ('0', 'OFF')",
+    objects: "
+SELECT CONCAT('trigger ', trigger_name), action_statement FROM information_schema.triggers
+    WHERE trigger_schema = DATABASE();
+SELECT CONCAT('check ', check_clause), 'exists' FROM information_schema.check_constraints
+    WHERE constraint_schema = DATABASE();
+SELECT CONCAT('index ', index_name, ' of ', table_name),
+    group_concat(concat_ws(' ', column_name, sub_part, collation) ORDER BY seq_in_index)
+    FROM information_schema.statistics WHERE table_schema = DATABASE() GROUP BY table_name, index_name;
+SELECT CONCAT('comment of ', table_name, '.', column_name), column_comment FROM information_schema.columns
+    WHERE table_schema = DATABASE() AND column_comment <> '';
+SELECT CONCAT('options of ', table_name), concat_ws(', ', engine, create_options, table_comment)
+    FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type <> 'VIEW'",
+    questions: "
+SELECT CONCAT('view ', table_name), CONCAT('SELECT * FROM `', replace(table_name, '`', '``'), '`'), 0
+    FROM information_schema.views WHERE table_schema = DATABASE() ORDER BY 1;
+SELECT CONCAT('routine ', routine_name), IF(routine_type = 'FUNCTION' AND integers = total
+    AND sql_data_access IN ('NO SQL', 'READS SQL DATA'),
+    CONCAT('SELECT `', replace(routine_name, '`', '``'), '`(', substr(repeat(',1', total), 2), ')'), NULL), coalesce(total, 0)
+    FROM information_schema.routines LEFT JOIN (SELECT specific_name, count(*) - 1 AS total,
+        sum(ordinal_position > 0 AND data_type LIKE '%int') AS integers FROM information_schema.parameters
+        WHERE specific_schema = DATABASE() AND routine_type = 'FUNCTION' GROUP BY specific_name) p USING (specific_name)
+    WHERE routine_schema = DATABASE() ORDER BY 1",
+    blocking: None,
+};

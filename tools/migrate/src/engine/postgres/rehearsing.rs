@@ -1,0 +1,47 @@
+//! The queries of a rehearsal.
+
+use crate::engine::rehearsing::Rehearsing;
+
+pub(super) const QUERIES: Rehearsing = Rehearsing {
+    is_replica: "SELECT pg_is_in_recovery()",
+    objects: "
+WITH n AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$|idgen_migrate$)'),
+t AS (SELECT oid, oid::regclass::text AS name FROM pg_class WHERE relkind IN ('r', 'p') AND relnamespace IN (TABLE n))
+SELECT 'index ' || indexrelid::regclass::text, concat_ws(', ', pg_get_indexdef(indexrelid),
+    CASE WHEN indisclustered THEN 'CLUSTER ON' END, CASE WHEN indisreplident THEN 'REPLICA IDENTITY' END,
+    obj_description(indexrelid, 'pg_class')) FROM pg_index JOIN t ON t.oid = indrelid
+UNION ALL SELECT format('constraint %s of %s', conname, name),
+    concat_ws(', ', pg_get_constraintdef(k.oid), obj_description(k.oid, 'pg_constraint'))
+    FROM pg_constraint k JOIN t ON t.oid = conrelid WHERE contype <> 'n' AND conparentid = 0
+UNION ALL SELECT format('settings of %s.%s', name, attname),
+    concat_ws(', ', attoptions, attacl, nullif(attstattarget, -1), col_description(attrelid, attnum))
+    FROM pg_attribute JOIN t ON t.oid = attrelid WHERE attnum > 0 AND NOT attisdropped
+UNION ALL SELECT format('trigger %s of %s', tgname, tgrelid::regclass), pg_get_triggerdef(oid)
+    FROM pg_trigger WHERE NOT tgisinternal
+UNION ALL SELECT format('policy %s of %s.%s', policyname, schemaname, tablename), concat_ws(', ', qual, with_check)
+    FROM pg_policies
+UNION ALL SELECT 'statistics ' || stxname, pg_get_statisticsobjdef(oid) FROM pg_statistic_ext",
+    questions: "
+WITH n AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$|idgen_migrate$)'),
+extensions AS (SELECT objid FROM pg_depend WHERE deptype = 'e')
+SELECT 'view ' || oid::regclass::text, 'SELECT * FROM ' || oid::regclass::text, 0 FROM pg_class
+    WHERE relkind IN ('v', 'm') AND relnamespace IN (TABLE n) AND oid NOT IN (TABLE extensions)
+UNION ALL SELECT 'routine ' || oid::regprocedure::text,
+    CASE WHEN prokind = 'f' AND provolatile <> 'v' AND proargtypes::oid[] <@ '{int2,int4,int8}'::regtype[]::oid[]
+    THEN format('SELECT to_jsonb(r) FROM %s.%I(%s) r', pronamespace::regnamespace, proname,
+        (SELECT string_agg('1::' || it::regtype::text, ', ') FROM unnest(proargtypes::oid[]) it)) END, pronargs
+    FROM pg_proc WHERE pronamespace IN (TABLE n) AND oid NOT IN (TABLE extensions) AND prorettype <> 'trigger'::regtype
+ORDER BY 1",
+    blocking: Some("
+WITH RECURSIVE used (oid, depth) AS (
+    SELECT tgrelid, 0 FROM pg_trigger WHERE starts_with(tgname, 'zz_idgen_')
+    UNION SELECT w.ev_class, depth + 1 FROM used JOIN pg_depend d ON d.refobjid = used.oid
+    JOIN pg_rewrite w ON d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid AND w.rulename = '_RETURN'
+    WHERE w.ev_class <> used.oid AND depth < 100)
+SELECT what, 'DROP ' || what, format('CREATE %s %s AS %s', what,
+    'WITH (' || array_to_string(reloptions, ', ') || ')', pg_get_viewdef(c.oid))
+    || array_to_string(ARRAY(SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgrelid = c.oid), '; ')
+FROM (SELECT oid, max(depth) AS depth FROM used GROUP BY oid) AS deepest JOIN pg_class c USING (oid),
+    concat(CASE relkind WHEN 'm' THEN 'materialized ' END, 'view ', c.oid::regclass) AS what
+WHERE depth > 0 ORDER BY depth, what"),
+};

@@ -1,0 +1,223 @@
+//! Runs a whole migration on a copy of the database, and reports what differs afterwards.
+//!
+//! **Invariant:** only `proof` gets a session with the real database.
+
+mod answers;
+mod objects;
+mod proof;
+
+use std::time::Duration;
+
+use serde::Serialize;
+
+use crate::check::{COLUMNS, INSTANCES, KEY_DEFAULT, OLD_WRITERS, READERS, SHADOW};
+use crate::engine::{dialect, statements};
+use crate::schema::{Finding, Plan, Risk};
+use crate::session::{Row, Session, shortened};
+use crate::survey::{Links, Wish, survey_with};
+use crate::{Error, Migration, Options, Phase};
+use answers::{Answer, MOST_ROWS, Question, ask};
+
+/// The checks that need a running app, which a copy does not have.
+const OF_APPS: [&str; 3] = [INSTANCES, SHADOW, OLD_WRITERS];
+
+/// The pause between the two first answers. It lets a clock of whole seconds move.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// What a migration did to a copy of the database.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Rehearsal {
+    /// The answers and the objects of the catalog that differ.
+    pub differences: Vec<Difference>,
+    /// What would have stopped the real migration. The rehearsal went on.
+    pub obstacles: Vec<String>,
+    /// What was not compared, or only in part, with the reason.
+    pub unchecked: Vec<String>,
+    /// How many views, routines and probes gave the same answer.
+    pub same: usize,
+}
+
+/// An answer or an object that a migration has changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Difference {
+    /// The view, the routine, the probe or the object of the catalog.
+    pub object: String,
+    /// Its answer or definition before the migration.
+    pub before: String,
+    /// Its answer or definition afterwards.
+    pub after: String,
+    /// Whether the migration means to make this change, as it does for the key's type.
+    pub planned: bool,
+}
+
+impl Rehearsal {
+    /// Runs all phases on the database `copy`, and gives the new columns the old names. That cannot
+    /// be undone. `real` serves only to prove that the copy is another database.
+    ///
+    /// `probes` holds statements of the app, separated by semicolons. One session runs them before
+    /// the migration and after each phase, and rolls them back.
+    ///
+    /// # Errors
+    /// If the copy may be the real database, or the migration stops at something that cannot be
+    /// accepted.
+    pub async fn run(
+        real: &str,
+        copy: &str,
+        wish: &Wish,
+        links: &Links,
+        probes: &str,
+        mut options: Options,
+    ) -> Result<Self, Error> {
+        proof::check_apart(real, copy).await?;
+        let mut app = Session::connect(copy).await?;
+        let probes = statements(dialect(app.engine()).facts().syntax, probes)?;
+        let mut session = Session::connect(copy).await?;
+        let plan = survey_with(&mut session, wish, links, &*options.clock).await?;
+        let stops = plan.findings.iter().filter(|it| it.risk == Risk::Stop);
+        let obstacles = stops.map(|it| format!("{} ({})", it.what, it.name)).collect();
+        let mut report = Self { obstacles, ..Self::default() };
+
+        let mut questions = report.questions(&mut session, &plan).await?;
+        let first_probe = questions.len();
+        questions.extend(probes.iter().map(|sql| Question {
+            object: format!("probe `{}`", shortened(sql)),
+            sql: (*sql).into(),
+        }));
+        let objects = objects::read(&mut session, &plan).await?;
+        let first = ask(&mut app, &questions).await?;
+        tokio::time::sleep(PAUSE).await;
+        let before = ask(&mut app, &questions).await?;
+
+        let accepted = [Finding::ACCEPTABLE, &OF_APPS, &[READERS, COLUMNS, KEY_DEFAULT]].concat();
+        options.accepted.extend(accepted.into_iter().map(String::from));
+        options.gate_patience = options.gate_patience.max(options.patience);
+        let mut migration = Migration::begin(copy, &plan, options).await?;
+        let mut set_aside = Vec::new();
+        let mut failures = vec![None; questions.len()];
+        for phase in plan.phases().skip(1) {
+            report.enter(&mut migration, &mut session, phase, &mut set_aside).await?;
+            if set_aside.is_empty() && !phase.is_destructive() {
+                let answers = ask(&mut app, &questions[first_probe..]).await?;
+                for (failure, answer) in failures[first_probe..].iter_mut().zip(answers) {
+                    *failure = failure
+                        .take()
+                        .or(answer.error.map(|it| format!("fails in the phase {phase}: {it}")));
+                }
+            }
+        }
+        let has_new_ids = plan.has_phase(Phase::Swapped);
+        if has_new_ids {
+            migration.rename().await?;
+        }
+        for row in set_aside {
+            if let Err(error) = session.run(&row.text(2)?).await {
+                report.differs(
+                    &row.text(0)?,
+                    "exists".into(),
+                    format!("cannot be created again: {error}"),
+                );
+            }
+        }
+
+        let mut after = ask(&mut app, &questions).await?;
+        if has_new_ids {
+            answers::restore_ids(&mut migration, &mut after).await?;
+        }
+        for (at, failure) in failures.into_iter().enumerate() {
+            report.judge(&questions[at].object, [&first[at], &before[at], &after[at]], failure);
+        }
+        report
+            .differences
+            .extend(objects::differences(objects, &objects::read(&mut session, &plan).await?));
+        Ok(report)
+    }
+
+    /// Whether nothing was in the way, and every difference is planned.
+    #[must_use]
+    pub fn is_clean(&self) -> bool {
+        self.obstacles.is_empty() && self.differences.iter().all(|it| it.planned)
+    }
+
+    async fn questions(
+        &mut self,
+        session: &mut Session,
+        plan: &Plan,
+    ) -> Result<Vec<Question>, Error> {
+        let mut questions = Vec::new();
+        for row in session.batch(dialect(plan.engine).facts().rehearsing.questions, "").await? {
+            // An argument may be an id, so it means the same afterwards only if the ids stay.
+            let (object, is_comparable) = (row.text(0)?, row.integer(2)? == 0 || plan.widens());
+            match row.optional(1).filter(|_| is_comparable) {
+                Some(sql) => questions.push(Question { object, sql }),
+                None => self.unchecked.push(format!(
+                    "{object} may have side effects, or needs arguments: call it in a probe"
+                )),
+            }
+        }
+        Ok(questions)
+    }
+
+    /// Enters a phase. If that fails, drops the views as the operator would, and tries once more.
+    async fn enter(
+        &mut self,
+        migration: &mut Migration,
+        session: &mut Session,
+        phase: Phase,
+        set_aside: &mut Vec<Row>,
+    ) -> Result<(), Error> {
+        let evidence = match (
+            migration.advance().await,
+            dialect(session.engine()).facts().rehearsing.blocking,
+        ) {
+            (Err(error), Some(query)) if phase >= Phase::Swapped && set_aside.is_empty() => {
+                *set_aside = session.batch(query, "").await?;
+                for row in set_aside.iter().rev() {
+                    session.run(&row.text(1)?).await?;
+                }
+                self.obstacles.push(error.to_string());
+                migration.advance().await?
+            }
+            (entered, _) => entered?,
+        };
+        let closed = evidence.checks.iter().filter(|it| !it.open && !OF_APPS.contains(&it.name));
+        self.obstacles.extend(closed.map(|it| format!("{} ({})", it.found, it.name)));
+        Ok(())
+    }
+
+    /// Compares an answer after the migration with two from before. `failure` happened in between.
+    fn judge(
+        &mut self,
+        object: &str,
+        [first, before, after]: [&Answer; 3],
+        failure: Option<String>,
+    ) {
+        if let Some(error) = &before.error {
+            let now = if after.error.is_some() { "and after" } else { "but not after" };
+            return self
+                .unchecked
+                .push(format!("{object} fails before {now} the migration: {error}"));
+        }
+        let varying = before.varying(first);
+        if before.count > MOST_ROWS {
+            self.unchecked.push(format!(
+                "{object} has more than {MOST_ROWS} rows: only their number was compared"
+            ));
+        } else if !varying.is_empty() {
+            self.unchecked
+                .push(format!("{object} varies by itself: only its steady columns were compared"));
+        }
+        match before.compare(after, &varying) {
+            Some([before, after]) => self.differs(object, before, after),
+            None => self.same += usize::from(failure.is_none()),
+        }
+        if let Some(failure) = failure {
+            self.differs(object, "works".into(), failure);
+        }
+    }
+
+    fn differs(&mut self, object: &str, before: String, after: String) {
+        self.differences.push(Difference { object: object.into(), before, after, planned: false });
+    }
+}

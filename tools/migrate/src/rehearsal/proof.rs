@@ -1,0 +1,69 @@
+//! Proves that a copy is not the real database under another address.
+
+use std::hash::{BuildHasher, RandomState};
+use std::path::Path;
+use std::time::Duration;
+
+use crate::Error;
+use crate::engine::dialect;
+use crate::session::{Session, file_of};
+
+/// How long a change may take to reach another writable node of a cluster.
+const REPLICATION: Duration = Duration::from_secs(1);
+
+/// Fails unless the addresses lead to different databases. Writes nothing through `real`.
+pub(super) async fn check_apart(real: &str, copy: &str) -> Result<(), Error> {
+    let refuse = |what: &str| Err(Error::Schema(what.into()));
+    // Merely opening a file under a second name can damage its write-ahead log.
+    let is_same = if let Some((real, copy)) = file_of(real).zip(file_of(copy)) {
+        identity(&real)? == identity(&copy)?
+    } else {
+        let (mut real, mut copy) = (Session::connect(real).await?, Session::connect(copy).await?);
+        if real.engine() != copy.engine() {
+            return refuse("the copy has another engine than the real database; make a copy of it");
+        }
+        let is_replica = dialect(real.engine()).facts().rehearsing.is_replica;
+        if real.number(is_replica, &[]).await? + copy.number(is_replica, &[]).await? > 0 {
+            return refuse(
+                "one of the databases is read-only, so it may be a replica of the other; name the \
+                 real database's primary, and a copy that follows no server",
+            );
+        }
+        is_same_on_servers(&mut real, &mut copy).await?
+    };
+    match is_same {
+        true => {
+            refuse("--on names the real database, and a rehearsal cannot be undone; make a copy")
+        }
+        false => Ok(()),
+    }
+}
+
+/// The operator's lock belongs to one database, so two sessions get it only in different ones. The
+/// nodes of a cluster share no locks, but an empty table that is created on one appears on all.
+async fn is_same_on_servers(real: &mut Session, copy: &mut Session) -> Result<bool, Error> {
+    let name = format!("idgen_migrate_rehearsal_{:x}", RandomState::new().hash_one(0));
+    if real.try_hold(&name).await?.is_some() || copy.try_hold(&name).await?.is_some() {
+        return Ok(true);
+    }
+    copy.run(&format!("CREATE TABLE {name} (n INT PRIMARY KEY)")).await?;
+    tokio::time::sleep(REPLICATION).await;
+    let seen = real.run(&format!("SELECT n FROM {name}")).await;
+    copy.run(&format!("DROP TABLE {name}")).await?;
+    match seen {
+        Err(error) if error.is_no_table() => Ok(false),
+        seen => seen.map(|()| true),
+    }
+}
+
+/// Returns a value that is equal for all links to a file.
+fn identity(path: &Path) -> Result<impl Eq, Error> {
+    #[cfg(unix)]
+    let found = std::fs::metadata(path).map(|file| {
+        use std::os::unix::fs::MetadataExt as _;
+        (file.dev(), file.ino())
+    });
+    #[cfg(not(unix))]
+    let found = std::fs::canonicalize(path);
+    found.map_err(|error| Error::database(format!("cannot read {}", path.display()))(error.into()))
+}

@@ -1,0 +1,192 @@
+//! Tests of rehearsals on a copy.
+
+use idgen_migrate::plan::Links;
+use idgen_migrate::session::Engine::{self, MariaDb, Postgres};
+use idgen_migrate::target::Target;
+use idgen_migrate::{Error, Options, Rehearsal};
+
+use crate::hurry::hurried;
+use crate::server::Database;
+use crate::shop::flakes;
+use crate::trial::{PAIR, Trial};
+use crate::unlinked::stopping;
+use crate::{dump, every_engine};
+
+async fn beside(real: &str, copy: &Trial, links: &Links, probes: &str) -> Result<Rehearsal, Error> {
+    Rehearsal::run(
+        real,
+        &copy.database.address,
+        &copy.wish,
+        links,
+        probes,
+        hurried(Options::default()),
+    )
+    .await
+}
+
+async fn rehearse(copy: &Trial, links: &Links, probes: &str) -> Rehearsal {
+    let real = Database::new(copy.database.engine).await;
+    beside(&real.address, copy, links, probes).await.unwrap()
+}
+
+fn unplanned(report: &Rehearsal) -> Vec<String> {
+    let found = report.differences.iter().filter(|it| !it.planned);
+    found.map(|it| format!("{}: {} -> {}", it.object, it.before, it.after)).collect()
+}
+
+async fn the_real_database_is_refused_under_another_address(engine: Engine) {
+    let trial = Trial::new(engine, PAIR).await;
+    let (address, before) = (&trial.database.address, dump::schema(&trial.database).await);
+    let other = match address.strip_prefix("sqlite:") {
+        Some(path) => {
+            std::fs::hard_link(path, format!("{path}2")).unwrap();
+            format!("{address}2")
+        }
+        None => address.replace("127.0.0.1", "localhost"),
+    };
+    let error = beside(&other, &trial, &Links::default(), "DROP TABLE a").await.unwrap_err();
+    assert!(error.to_string().contains("names the real database"), "{error}");
+    assert_eq!(dump::schema(&trial.database).await, before);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_a_standby_proves_nothing_about_its_primary() {
+    let standby = std::env::var("IDGEN_TEST_POSTGRES_STANDBY").unwrap();
+    let error = beside(&standby, &Trial::new(Postgres, PAIR).await, &Links::default(), "")
+        .await
+        .unwrap_err();
+    assert!(error.to_string().contains("replica"), "{error}");
+}
+
+async fn only_the_answers_that_change_are_reported(engine: Engine) {
+    let schema = format!(
+        "{PAIR}; CREATE VIEW linked AS SELECT p.id, a.x FROM a JOIN p ON p.id = a.p; \
+         CREATE VIEW hidden AS SELECT count(*) AS n FROM linked WHERE x = id"
+    );
+    let probes = "SELECT p, CURRENT_TIMESTAMP FROM a; SELECT nothing_here; DELETE FROM a";
+    let mut trial = Trial::new(engine, &schema).await;
+    let report = rehearse(&trial, &Links::default(), probes).await;
+    assert_eq!(unplanned(&report), ["view hidden: 1 row, with 1 -> 1 row, with 0"]);
+    assert_eq!((report.same, report.unchecked.len()), (3, 2), "{report:#?}");
+    assert_eq!(trial.count("a").await, 1);
+}
+
+async fn uuids_are_compared_through_the_mapping(engine: Engine) {
+    let trial = Trial::of(engine, PAIR, "p", Target::uuid()).await;
+    let report = rehearse(&trial, &Links::default(), "SELECT id, n FROM p").await;
+    assert!(report.is_clean() && report.same == 1, "{report:#?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_probes_show_what_an_accepted_finding_breaks() {
+    let joins = "SELECT count(*) FROM essays e JOIN users u ON u.id = e.essay_author; \
+        SELECT count(*) FROM circles c JOIN users u ON u.id = ANY (c.user_ids)";
+    for (schema, table, probes, shown) in [
+        (
+            include_str!("../schemas/integer-routines.sql"),
+            "shelves",
+            "INSERT INTO shelves DEFAULT VALUES RETURNING label; SELECT count(*) FROM shelf_numbers()",
+            &["sticker(bigint) does not exist", "51 -> fails"][..],
+        ),
+        (
+            include_str!("../schemas/column-order.sql"),
+            "shelves",
+            "SELECT shelf_id, grams FROM all_boxes() WHERE id = 1; SELECT weight_of(1)",
+            &["with 1001|1", "in the phase expanded", "with 1001 -> 1 row, with 1"],
+        ),
+        (
+            include_str!("../schemas/unmentioned-references.sql"),
+            "users",
+            joins,
+            &["600 -> 1 row, with 0", "80 -> 1 row, with 0"],
+        ),
+    ] {
+        let target = if table == "users" { flakes() } else { Target::bigint() };
+        let found = unplanned(
+            &rehearse(&Trial::of(Postgres, schema, table, target).await, &Links::default(), probes)
+                .await,
+        );
+        assert!(
+            found.len() == shown.len()
+                && found.iter().zip(shown).all(|(it, part)| it.contains(part)),
+            "{found:#?}"
+        );
+    }
+}
+
+/// The operator does not own the trigger's function, so the last phase cannot cure open sessions.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_a_probe_shows_what_breaks_only_in_an_open_session() {
+    let mut trial = Trial::of(
+        Postgres,
+        include_str!("../schemas/open-sessions.sql"),
+        "shelves",
+        Target::bigint(),
+    )
+    .await;
+    let name = trial.database.address.rsplit_once('/').unwrap().1.to_owned();
+    trial.run(&format!("CREATE ROLE {name} LOGIN; ALTER DATABASE {name} OWNER TO {name}")).await;
+    for table in ["shelves", "boxes", "diary"] {
+        trial.run(&format!("ALTER TABLE {table} OWNER TO {name}")).await;
+    }
+    trial.database.address += &format!("?user={name}");
+    trial.assert_finding("", "ALTER ROUTINE touch_shelf()").await;
+    let probe = "INSERT INTO boxes (shelf_id, grams) VALUES (1, 5) RETURNING 'written'";
+    let found = unplanned(&rehearse(&trial, &Links::default(), probe).await);
+    assert!(found.len() == 1 && found[0].contains("when preparing the plan"), "{found:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_stable_routines_and_the_catalog_need_no_probe() {
+    let trial = Trial::of(Postgres, &format!("{PAIR}; CREATE INDEX loose ON a (p) WITH (fillfactor = 50); \
+         CREATE FUNCTION f(bigint) RETURNS text STABLE LANGUAGE sql AS 'SELECT t::text FROM p t WHERE n > $1'; \
+         UPDATE p SET n = 9 WHERE id = 2"), "p", Target::bigint()).await;
+    let found = unplanned(&rehearse(&trial, &Links::default(), "").await);
+    assert!(
+        found.len() == 2 && found[0].contains("(9,2)") && found[1].contains("fillfactor"),
+        "{found:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+async fn mariadb_wordpress_keeps_its_answers_with_the_references_that_the_plan_names() {
+    let probes = "SELECT p.ID, user_login, post_parent FROM wp_posts p LEFT JOIN wp_users u ON u.ID = post_author; \
+        SELECT comment_ID, post_author, user_id FROM wp_comments JOIN wp_posts ON ID = comment_post_ID";
+    let function = "CREATE FUNCTION tagged() RETURNS BIGINT READS SQL DATA RETURN (SELECT count(*) FROM wp_term_relationships)";
+    for (table, references) in [
+        ("wp_users", &["wp_comments.user_id", "wp_posts.post_author"][..]),
+        (
+            "wp_posts",
+            &[
+                "wp_comments.comment_post_ID",
+                "wp_posts.post_parent",
+                "wp_term_relationships.object_id",
+            ],
+        ),
+    ] {
+        for target in [Target::bigint(), flakes()] {
+            let trial = Trial::of(
+                MariaDb,
+                &[include_str!("../schemas/wordpress.sql"), function].concat(),
+                table,
+                target,
+            )
+            .await;
+            assert_eq!(stopping(&trial).await, references);
+            let links = references.iter().fold(Links::default(), |links, it| links.reference(it));
+            let report = rehearse(&trial, &links, probes).await;
+            assert!(report.is_clean() && report.same == 3, "{report:#?}");
+        }
+    }
+}
+
+every_engine!(
+    the_real_database_is_refused_under_another_address,
+    only_the_answers_that_change_are_reported,
+    uuids_are_compared_through_the_mapping
+);

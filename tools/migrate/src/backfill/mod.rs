@@ -20,6 +20,7 @@ mod worker;
 pub use lag::Lag;
 pub(crate) use lag::worst_lag;
 pub(crate) use planning::plan_key;
+pub(crate) use snapshots::wait_for_exchange;
 pub(crate) use statements::{to_fill, to_plan};
 
 use std::collections::VecDeque;
@@ -142,6 +143,10 @@ pub(crate) async fn fill(
         options.pass("swept")?;
         let advice = match plan.table_copies() {
             Some(_) => "other clients have locked these rows; advance again",
+            None if plan.declared(&plan.carriers[number]).is_some_and(|it| it.when.is_none()) => {
+                "advance again; any rows that remain refer to a missing row: clear these \
+                 references, unless the column is polymorphic (docs/migration/references.md)"
+            }
             None => {
                 "advance again; any rows that remain refer to a missing row: clear these \
             references, or delete the rows"
@@ -169,7 +174,7 @@ pub(crate) fn missing_ids_check(plan: &Plan, number: usize, missing: i64, advice
     let advice = match number {
         // If a row of the migrated table has no new id, it was written without firing the triggers.
         // No id was planned for it, so the backfill must be planned again.
-        0 if !plan.widens() => {
+        _ if !copies(plan, number) => {
             "such rows bypassed the triggers; roll back to planned, and advance again"
         }
         _ => advice,
@@ -265,7 +270,7 @@ pub(crate) async fn missing(
 
 /// Whether the backfill copies existing ids into the column `plan.carriers[number]`. Otherwise it
 /// makes the ids.
-fn copies(plan: &Plan, number: usize) -> bool {
+pub(crate) fn copies(plan: &Plan, number: usize) -> bool {
     number > 0 || plan.widens()
 }
 

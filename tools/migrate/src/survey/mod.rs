@@ -129,7 +129,7 @@ pub async fn survey_with(
     check_name(&plan.name)?;
     let mut passed_over = Vec::new();
     if plan.widens() {
-        widening::check(&plan, wish)?;
+        widening::check(session, &plan, wish).await?;
     } else {
         let columns: Vec<_> = columns_of(&catalog, root).collect();
         let (order, findings) = find_order(session, &columns, wish, &plan, clock).await?;
@@ -137,8 +137,9 @@ pub async fn survey_with(
         passed_over.extend(findings);
     }
     running::check_conflict(running, &key, check_names_unused(&plan, &catalog))?;
-    dialect(plan.engine).complete(session, &mut plan).await?;
+    plan.method().complete(session, &mut plan).await?;
     links::record(session, &catalog, links, &mut plan).await?;
+    losses::find_defaults(&mut plan);
     losses::find_column_counts(session, &mut plan).await?;
     find_dependents(session, &mut plan).await?;
     find_fired(session, &mut plan).await?;
@@ -147,8 +148,8 @@ pub async fn survey_with(
     plan.findings.extend(passed_over);
     let left = rows::numbers_left(session, &plan).await?;
     let cheaper = rows::cheaper_way(session, &plan).await?;
-    let unlinked = unlinked::findings(session, &catalog, &plan).await?;
-    plan.findings.extend(left.into_iter().chain(cheaper).chain(unlinked));
+    plan.findings.extend(left.into_iter().chain(cheaper));
+    unlinked::find(session, &catalog, &mut plan).await?;
     Ok(plan)
 }
 

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::super::copies::{is_about, other_engine};
-use super::super::{Dialect, FACTS, MariaDb, is_mysql};
+use super::super::{Dialect, FACTS, MariaDb, flavor};
 use super::PREFIX;
 use crate::Error;
 use crate::check::DEPENDENTS;
@@ -21,7 +21,7 @@ pub(super) struct Originals {
     pub(super) keys: Vec<ForeignKey>,
 }
 
-#[derive(PartialEq, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub(super) struct Original {
     /// The result of SHOW CREATE TABLE, without the counter.
     definition: String,
@@ -93,8 +93,6 @@ pub(in super::super) async fn inspect(session: &mut Session, plan: &mut Plan) ->
     let originals = Originals::read(session, plan).await?;
     let text = serde_json::to_string(&originals).map_err(|error| Error::Kept(error.to_string()))?;
     plan.set_text(Property::Originals, Some(text));
-    // A copy has every index of its table, however unusual.
-    plan.findings.retain(|finding| !finding.what.starts_with("index "));
     for table in 0..plan.tables.len() {
         let other = other_engine(session, plan, table).await?;
         plan.findings.extend(other);
@@ -106,12 +104,16 @@ pub(in super::super) async fn inspect(session: &mut Session, plan: &mut Plan) ->
         }
         let is_named =
             |line: &str| line.contains("` CHECK (") && !line.contains(&format!("`{name}_chk_"));
-        if is_mysql(plan) && originals.tables[table].definition.lines().any(is_named) {
+        if !flavor(plan).keeps_checks && originals.tables[table].definition.lines().any(is_named) {
             plan.findings.push(Finding::care(format!(
                 "the checks of {name} keep their conditions, but get the names {name}_chk_1 and so \
                  on, because MySQL cannot rename a check"
             )));
         }
+    }
+    if session.run("SELECT count(*) FROM information_schema.innodb_trx").await.is_err() {
+        plan.findings.push(Finding::care("this user cannot see open transactions, and one that is older than the phase constrained \
+             would miss rows after the last phase: grant PROCESS, or end such transactions yourself"));
     }
     for what in obstacles(session, plan).await? {
         let what = format!(
@@ -126,7 +128,7 @@ pub(in super::super) async fn inspect(session: &mut Session, plan: &mut Plan) ->
 pub(super) async fn changes(session: &mut Session, plan: &Plan) -> Result<Vec<String>, Error> {
     let (before, now) = (Originals::of(plan)?, Originals::read(session, plan).await?);
     let tables = plan.tables.iter().zip(before.tables.iter().zip(&now.tables));
-    let altered = tables.filter(|(_, (before, now))| before != now);
+    let altered = tables.filter(|(_, (before, now))| before.definition != now.definition);
     let mut found: Vec<_> =
         altered.map(|(table, _)| format!("table {} was altered", table.name)).collect();
     for (these, others, how) in
@@ -195,8 +197,10 @@ fn widened(line: &str, name: &str) -> Option<String> {
     let tokens = tokens_of(FACTS.syntax, line);
     let name = Some(MariaDb.quote(name))
         .filter(|name| tokens.first().is_some_and(|it| it.text == name))?;
-    // Skip the type, and its display width.
-    let last = if tokens.get(2).is_some_and(|token| token.is_word("(")) { 4 } else { 1 };
+    // Skip the type, and its display width unless ZEROFILL shows it.
+    let is_padded = tokens.iter().any(|token| token.is_word("zerofill"));
+    let last =
+        if !is_padded && tokens.get(2).is_some_and(|token| token.is_word("(")) { 4 } else { 1 };
     Some(format!("{name} BIGINT{}", line[tokens.get(last)?.end()..].trim_end_matches(',')))
 }
 
@@ -208,7 +212,7 @@ fn without_counter(shown: &str) -> String {
 
 async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignKey>, Error> {
     let names = table_names(plan);
-    let usual = if is_mysql(plan) { "NO ACTION" } else { "RESTRICT" };
+    let usual = flavor(plan).usual_action;
     let query = format!(
         "SELECT k.table_name, k.constraint_name, max(k.referenced_table_name), \
          CONCAT('[', group_concat(JSON_QUOTE(k.column_name) ORDER BY k.ordinal_position), ']'), \

@@ -1,4 +1,4 @@
-# One server with its records in a volume. See docs/deploy.md.
+# One server with its records in a volume. See docs/guides/deploy.md.
 #
 # The volume is the only record of the numbers that were issued. After `docker compose down --volumes`,
 # every sequence begins at 1 again.

@@ -1,5 +1,5 @@
 # Three replicas that keep their records in Lease objects of their own namespace. They need the
-# Secret `idgen` with the key `token`. See docs/deploy.md.
+# Secret `idgen` with the key `token`. See docs/guides/deploy.md.
 
 apiVersion: v1
 kind: ServiceAccount

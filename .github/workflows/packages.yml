@@ -1,5 +1,5 @@
 # Builds all packages, tries them on the real systems, and makes a release for a tag.
-# This file was checked with actionlint, but never run: see docs/systems.md.
+# This file was checked with actionlint, but never run: see docs/reference/systems.md.
 name: packages
 
 on:

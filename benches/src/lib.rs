@@ -24,7 +24,7 @@ pub use case::Case;
 
 /// Runs the examples of the library comparison page as tests.
 #[cfg(doctest)]
-#[doc = include_str!("../../docs/compared.md")]
+#[doc = include_str!("../../docs/start/compared.md")]
 pub struct ComparedPage;
 
 /// The name of a set of related cases, such as `uuids`, and the function that makes them.

@@ -7,7 +7,7 @@
 //! - Wall time has jumped ahead of monotonic time, which stands still in a snapshot. [`era`] looks
 //!   for that. A corrected clock looks the same, so this sign drops only what idgen can replace.
 //!
-//! `docs/snapshots.md` says how soon each kind of generator notices a jump, and what remains.
+//! `docs/guides/snapshots.md` says how soon each kind of generator notices a jump, and what remains.
 
 use idgen_fork::Restore;
 

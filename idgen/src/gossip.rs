@@ -1,5 +1,5 @@
 //! Finds doubled node ids and wrong clocks, by gossip between the processes of a fleet.
-//! `docs/gossip.md` is the manual.
+//! `docs/guides/gossip.md` is the manual.
 //!
 //! ```
 //! # #[cfg(feature = "snowflake")] {

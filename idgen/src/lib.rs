@@ -230,13 +230,13 @@
 //!
 //! `sqlx-postgres`, `sqlx09-postgres` and `diesel-postgres`, and the same for `mysql` and `sqlite`:
 //! ids as values of sqlx 0.8, sqlx 0.9, and diesel 2.3 and 2.4. `tokio-postgres`, `rusqlite` and
-//! `sea-orm` do the same for these libraries. Their examples are in docs/databases.md.
+//! `sea-orm` do the same for these libraries. Their examples are in docs/guides/databases.md.
 //!
 //! `utoipa`: OpenAPI schemas of ids. `arbitrary` and `proptest`: ids as input of tests.
 //!
 //! `tracing`: leases log their waits and changes of health.
 //!
-//! `js`: in WebAssembly, takes the time and random bits from JavaScript. See docs/systems.md.
+//! `js`: in WebAssembly, takes the time and random bits from JavaScript. See docs/reference/systems.md.
 //!
 //! This crate re-exports all of `idgen-core` under the same names. `catalog` lists the schemes of
 //! the enabled features.
@@ -333,17 +333,17 @@ pub use idgen_uuid as uuid;
 
 /// Runs the example in the page on Lamport's clocks as a doctest.
 #[cfg(all(doctest, feature = "lamport"))]
-#[doc = include_str!("../../docs/schemes/lamport.md")]
+#[doc = include_str!("../../docs/reference/schemes/lamport.md")]
 pub struct LamportPage;
 
 /// Runs the example in the page on monitoring as a doctest.
 #[cfg(all(doctest, feature = "metrics", feature = "snowflake"))]
-#[doc = include_str!("../../docs/monitoring.md")]
+#[doc = include_str!("../../docs/guides/monitoring.md")]
 pub struct MonitoringPage;
 
 /// Compiles the example in the page on gossip as a doctest.
 #[cfg(all(doctest, feature = "gossip", feature = "snowflake"))]
-#[doc = include_str!("../../docs/gossip.md")]
+#[doc = include_str!("../../docs/guides/gossip.md")]
 pub struct GossipPage;
 
 /// Runs the examples in the README as doctests.
@@ -353,9 +353,9 @@ pub struct Readme;
 
 /// Runs the examples in the page on the handles as doctests.
 #[cfg(all(doctest, feature = "default"))]
-#[doc = include_str!("../../docs/ids.md")]
+#[doc = include_str!("../../docs/reference/ids.md")]
 pub struct IdsPage;
 
 #[cfg(all(doctest, feature = "default", feature = "public", feature = "serde"))]
-#[doc = include_str!("../../docs/public-ids.md")]
+#[doc = include_str!("../../docs/guides/public-ids.md")]
 pub struct PublicIdsManual;

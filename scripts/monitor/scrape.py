@@ -68,11 +68,11 @@ expect('absent(ALERTS{alertname=~"IdgenLeaseFailing|IdgenSequenceFailing|IdgenCo
 # promtool cannot detect that.
 for name in metrics_in(get(SERVER, "/alerts.yml")[1]):
     expect(name)
-documented = metrics_in(Path("docs/monitoring.md").read_text())
+documented = metrics_in(Path("docs/guides/monitoring.md").read_text())
 for name in documented:
     expect(f"{name} or {name}_bucket")
 for name in re.findall(r"# TYPE (\w+)", get(SERVER, "/metrics")[1]):
-    assert {name, f"{name}_total"} & documented, f"docs/monitoring.md lacks {name}"
+    assert {name, f"{name}_total"} & documented, f"docs/guides/monitoring.md lacks {name}"
 
 
 def state_is_a_file():

@@ -111,7 +111,7 @@ try_deb() {
     cp "$deb" "$system/idgen.deb"
     # That Debian has no compiler, so the program of the manual is built here.
     # shellcheck disable=SC2016 # these are fences of Markdown
-    sed -n '/^```c$/,/^```$/{/^```$/q; /^```/!p}' docs/bindings/c.md |
+    sed -n '/^```c$/,/^```$/{/^```$/q; /^```/!p}' docs/guides/c.md |
         cc -x c - -I "$stage/c/include" -L "$stage/c/lib" -lidgen -o "$system/first"
     cat >"$system/try" <<'SHELL'
 trap 'echo "this failed: $BASH_COMMAND" >&2' ERR

@@ -47,7 +47,7 @@ install_wheel() {
 
 # python_page PYTHON: runs the first program of the manual, outside the checkout.
 python_page() {
-    first_block python docs/bindings/python.md >"$scratch/first.py"
+    first_block python docs/guides/python.md >"$scratch/first.py"
     (cd "$scratch" && run "$1" first.py) | grep -E '[0-9]{18}' || fail "the program of the manual printed no id"
 }
 
@@ -115,7 +115,7 @@ step_c() {
     read -ra shared <<<"$(pkg-config --libs idgen)"
     read -ra static <<<"$(pkg-config --static --libs idgen | sed 's/-lidgen/-l:libidgen.a/')"
     python3 bindings/c/tests/vectors.py >"$scratch/vectors.inc"
-    first_block c docs/bindings/c.md >"$scratch/first.c"
+    first_block c docs/guides/c.md >"$scratch/first.c"
     run cppcheck --quiet --error-exitcode=1 --enable=warning,portability,performance \
         -I bindings/c/include -I "$scratch" bindings/c scripts/platforms "$scratch/first.c"
     run c++ -fsyntax-only -Wall -Wextra -Wpedantic -Werror -x c++ bindings/c/include/idgen.h
@@ -143,11 +143,11 @@ step_c() {
 c_from_go() (
     need_debian golang-go go
     mkdir "$scratch/go"
-    first_block go docs/bindings/c.md >"$scratch/go/main.go"
+    first_block go docs/guides/c.md >"$scratch/go/main.go"
     cp bindings/c/tests/main_test.go "$scratch/go"
     cd "$scratch/go"
     export GOCACHE=$scratch/go-cache GOPATH=$scratch/go-path GOPROXY=off
-    run sh -c "$(grep '^go mod init' "$OLDPWD/docs/bindings/c.md")" | grep -E '[0-9]{18}'
+    run sh -c "$(grep '^go mod init' "$OLDPWD/docs/guides/c.md")" | grep -E '[0-9]{18}'
     [[ -z $(gofmt -d . | tee /dev/stderr) ]] || fail "the Go code is not formatted"
     run go vet .
     run go test .

@@ -117,7 +117,7 @@ start_kubernetes() {
 }
 
 # in_a_pod FOLDER PORT: runs the command with a pod's files and variables, and with only the rights
-# that docs/stores.md asks for.
+# that docs/reference/stores.md asks for.
 in_a_pod() {
     local data=$1 port=$2 account=$1/account idgen=$target_dir/debug/idgen
     run "${kubectl[@]}" create namespace shop
@@ -133,7 +133,7 @@ in_a_pod() {
         exec "$@"' "$account")
     [[ $("${pod[@]}" "$idgen" generate 2>&1) == *"give the user the rights"* ]] ||
         fail "a pod without a Role was not told about its rights"
-    sed -n '/^apiVersion: rbac/,/^```$/{/^```/!p}' docs/stores.md | run "${kubectl[@]}" -n shop apply -f -
+    sed -n '/^apiVersion: rbac/,/^```$/{/^```/!p}' docs/reference/stores.md | run "${kubectl[@]}" -n shop apply -f -
     wait_for kubernetes "${pod[@]}" "$idgen" store init
     "${pod[@]}" "$idgen" generate -n 2
     "${pod[@]}" "$idgen" sequence create orders

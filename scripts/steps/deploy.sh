@@ -1,4 +1,4 @@
-# The step `deploy` checks the files of deploy/ and the lines of docs/deploy.md. The step `kubernetes`
+# The step `deploy` checks the files of deploy/ and the lines of docs/guides/deploy.md. The step `kubernetes`
 # calls the checks that need conda-forge. Sourced by scripts/test.
 # shellcheck shell=bash disable=SC2154 # scripts/test sets the other variables
 
@@ -99,7 +99,7 @@ check_containerfile() {
 
 # from_guide LANGUAGE PORT SERVER_PORT: prints the guide's block of this language, with these ports.
 from_guide() {
-    sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{/^\`\`\`/!p}" docs/deploy.md | sed -E "s/:?8080/127.0.0.1:$2/; s/7474/$3/"
+    sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{/^\`\`\`/!p}" docs/guides/deploy.md | sed -E "s/:?8080/127.0.0.1:$2/; s/7474/$3/"
 }
 
 check_proxies() {
@@ -146,13 +146,13 @@ through_proxy() {
     stop "${started[-1]}"
 }
 
-# Prepares a store for the generator of docs/server.md with that page's commands.
+# Prepares a store for the generator of docs/guides/server.md with that page's commands.
 check_store_setup() {
     local command line
     start_redis
-    sed -n '/^# orders.toml/,/^block-bits/p' docs/server.md >"$scratch/orders.toml"
-    command=$(grep -o "^idgen store setup .*orders.toml'" docs/server.md) ||
-        fail "docs/server.md prepares no store for orders.toml"
+    sed -n '/^# orders.toml/,/^block-bits/p' docs/guides/server.md >"$scratch/orders.toml"
+    command=$(grep -o "^idgen store setup .*orders.toml'" docs/guides/server.md) ||
+        fail "docs/guides/server.md prepares no store for orders.toml"
     line=$(cd "$scratch" && PATH=$scratch/bin:$PATH run sh -c "$command $IDGEN_TEST_REDIS")
     start orders env "${line//\'/}" "$scratch/bin/idgen" serve --listen 0 \
         --generator "$scratch/orders.toml" --generator leaf

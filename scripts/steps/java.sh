@@ -7,7 +7,7 @@ step_java() {
     need_debian checkstyle checkstyle
     start_redis
     build_jar
-    first_block java docs/bindings/java.md >"$scratch/First.java"
+    first_block java docs/guides/java.md >"$scratch/First.java"
     (cd "$scratch" && run java -cp "$jar" First.java) | grep -E '[0-9]{18}' ||
         fail "the program of the manual printed no id"
     run checkstyle -c bindings/java/checkstyle.xml bindings/java/{src/idgen,test,bench,{hibernate,starter,shop}/src} \
@@ -73,7 +73,7 @@ step_spring() {
     # The guide's line for a jar from a release.
     build_jar
     rm -rf "$target_dir/maven/idgen"
-    (cd "$scratch" && maven $(grep -oP 'mvn \K\S+install-file' "$OLDPWD/docs/bindings/java.md") -Dfile="$jar")
+    (cd "$scratch" && maven $(grep -oP 'mvn \K\S+install-file' "$OLDPWD/docs/guides/java.md") -Dfile="$jar")
     run cmp "$jar" "$target_dir"/maven/idgen/idgen-rs/*/*.jar
 }
 

@@ -117,7 +117,7 @@ step_powerset() {
         --group-features snowflake,sonyflake,instagram,uuid,ulid,wide,lamport \
         --exclude-features "default,private-ip,${foreign/ulid,uuid,/}" -- -D warnings
     # Run the doctests with each feature alone. The database features are only compiled here: their
-    # examples are in docs/databases.md, which the step `databases` runs.
+    # examples are in docs/guides/databases.md, which the step `databases` runs.
     local feature features
     features=$(facade_features)
     [[ $features == *snowflake* ]] || fail "no features were found in idgen/Cargo.toml"

@@ -42,7 +42,7 @@ npm_install() {
 
 # node_page FOLDER: runs the first program of the manual in this project.
 node_page() {
-    first_block js docs/bindings/node.md >"$1/first.mjs"
+    first_block js docs/guides/node.md >"$1/first.mjs"
     run node "$1/first.mjs" | grep -E '[0-9]{18}' || fail "the program of the manual printed no id"
 }
 

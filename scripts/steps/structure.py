@@ -14,7 +14,7 @@ Problems = Iterator[tuple[str, str]]
 
 MOST_WORDS = 4000
 INDEX = "docs/README.md"
-ARCHITECTURE = "docs/architecture.md"
+ARCHITECTURE = "docs/concepts/architecture.md"
 # The layers of the diagram in the architecture, lowest first. Each has a pattern for the folders of
 # each of its boxes.
 LAYERS = [
@@ -55,7 +55,7 @@ def untested_excerpts(pages: Mapping[str, str]) -> Problems:
     """The README's fragments must be lines of the programs that scripts/outside runs."""
     for block in re.findall(r"(?s)```rust,ignore\n(.*?)```", pages["README.md"]):
         for line in block.splitlines():
-            if line.strip() not in pages["docs/programs.md"]:
+            if line.strip() not in pages["docs/start/programs.md"]:
                 yield "README.md", f"no tested program has the line: {line}"
 
 

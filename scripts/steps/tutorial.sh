@@ -1,4 +1,4 @@
-# The step `tutorial`: the service of docs/tutorial.md, built outside the checkout with the newest
+# The step `tutorial`: the service of docs/start/tutorial.md, built outside the checkout with the newest
 # crates. Sourced by scripts/test.
 
 step_tutorial() {
@@ -42,7 +42,7 @@ step_tutorial() {
 
 # tutorial_block LANGUAGE: prints the tutorial's code in this language.
 tutorial_block() {
-    sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{/^\`\`\`/!p}" docs/tutorial.md
+    sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/{/^\`\`\`/!p}" docs/start/tutorial.md
 }
 
 # start_shop NAME PORT [VARIABLE=VALUE]: runs the service on one worker thread, so that a call that

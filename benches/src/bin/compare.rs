@@ -1,5 +1,5 @@
 //! Runs the benchmarks, and prints each of our times next to another library's time and our goal.
-//! The tables are for docs/benchmarks.md.
+//! The tables are for docs/reference/benchmarks.md.
 //!
 //!     cargo run --release --manifest-path benches/Cargo.toml --bin compare -- [FILTER] [--quick | --check]
 //!

@@ -2,7 +2,7 @@
 //!
 //! The processes of a fleet tell each other over UDP which node ids they hold, with their windows,
 //! rates and clocks. If two hold the same node id, the younger gives it up, and both report the
-//! range of ids that may have repeated. `docs/gossip.md` is the manual.
+//! range of ids that may have repeated. `docs/guides/gossip.md` is the manual.
 //!
 //! ```
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {

@@ -7,7 +7,7 @@
 //!   part of its own keystream. Reading the memory later therefore does not reveal earlier words.
 //! - A buffer that was filled before a fork or a snapshot is discarded in the copy.
 //!
-//! `docs/random.md` says what the construction does not protect.
+//! `docs/concepts/random.md` says what the construction does not protect.
 //!
 //! # Construction
 //!

@@ -73,7 +73,7 @@ fn reference_epochs() {
     }
 }
 
-/// The case study (see docs/case-study.md) gives an example id, and says that it
+/// The case study (see docs/reference/case-study.md) gives an example id, and says that it
 /// is from 2021-10-28, datacenter 1 and machine 5. The case study is wrong. The id decodes to
 /// another time, datacenter 30, machine 11 and sequence 0.
 #[test]

@@ -1,4 +1,4 @@
-//! Checks the tables of docs/choosing.md. `idgen::plan` computes each cell from the catalog, or
+//! Checks the tables of docs/start/choosing.md. `idgen::plan` computes each cell from the catalog, or
 //! from ids that this test generates.
 //!
 //! `IDGEN_WRITE_DOCS=1 cargo test -p idgen --features plan choosing` writes the tables again.
@@ -10,7 +10,7 @@ use idgen::plan::properties::{columns_table, schemes_table};
 
 use crate::every_scheme::generator;
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/choosing.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/start/choosing.md");
 
 /// How many ids of each scheme are generated, to check their order and whether the next id can be
 /// guessed.
@@ -30,7 +30,7 @@ fn the_tables_agree_with_the_catalog() {
     } else {
         assert_eq!(
             page, written,
-            "docs/choosing.md is out of date; run this test with IDGEN_WRITE_DOCS=1"
+            "docs/start/choosing.md is out of date; run this test with IDGEN_WRITE_DOCS=1"
         );
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Every id comes from a generator in memory, and every number from a buffer. The server uses the
 //! store only to reserve windows of time and ranges of numbers, so any number of replicas can share
-//! a store. `docs/server.md` is the manual.
+//! a store. `docs/guides/server.md` is the manual.
 //!
 //! A program can offer the server as one of its own subcommands:
 //!
@@ -24,7 +24,7 @@
 
 /// The examples of the client's manual, as tests. They need both `idgen-client` and `idgen`.
 #[cfg(doctest)]
-#[doc = include_str!("../../../docs/client.md")]
+#[doc = include_str!("../../../docs/guides/client.md")]
 pub struct ClientManual;
 
 mod access;

@@ -1,4 +1,4 @@
-//! Provides ids for tests on databases, and runs the examples of `docs/databases.md`.
+//! Provides ids for tests on databases, and runs the examples of `docs/guides/databases.md`.
 //!
 //! Each library has one module in `tests/`, which checks each scheme on each database. To add a
 //! scheme, add its name to [`each_narrow`], [`each_full`] or [`each_wide`].
@@ -10,7 +10,7 @@ use idgen_testkit::SplitMix64;
 
 /// The examples of the guide, as tests.
 #[cfg(doctest)]
-#[doc = include_str!("../../../docs/databases.md")]
+#[doc = include_str!("../../../docs/guides/databases.md")]
 pub struct Guide;
 
 /// Runs a check for each 64-bit scheme that leaves the sign bit 0.

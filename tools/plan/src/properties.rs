@@ -1,4 +1,4 @@
-//! Markdown tables of the schemes' properties that do not depend on a load. docs/choosing.md shows
+//! Markdown tables of the schemes' properties that do not depend on a load. docs/start/choosing.md shows
 //! them.
 
 use std::collections::{HashMap, HashSet};

@@ -296,7 +296,7 @@ fn method(report: &Report) -> String {
          a tick.</li>\n\
          <li>Compare only results of the same page. They differ between machines, and from day to \
          day. On more threads than the processor has, nothing gets faster.</li>\n\
-         <li>docs/benchmarks.md compares idgen with other libraries.</li>\n\
+         <li>docs/reference/benchmarks.md compares idgen with other libraries.</li>\n\
          {left_out}</ul>\n</section>\n"
     )
 }

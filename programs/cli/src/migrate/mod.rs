@@ -37,7 +37,7 @@ Examples:
 The phases, in order: planned, expanded, dual-write, backfilling, backfilled, constrained, \
 verified, reading-new, swapped, old-writes-stopped, contracted. The database keeps the state of \
 the migration, so any operator can continue it after a crash. Every phase except for the last one \
-can be rolled back. With --keep-key the migration ends with reading-new. docs/migration.md explains \
+can be rolled back. With --keep-key the migration ends with reading-new. docs/guides/migration.md explains \
 each phase.
 
 Exit codes:

@@ -72,13 +72,13 @@ fn each_layout_and_configuration_has_its_own_function() {
     assert_eq!(idgen(&words("sql snowflake --node 1 --layout 41:10:12")).0, Some(2));
 }
 
-/// Runs a script with the `psql` flags that the help and docs/sql.md show.
+/// Runs a script with the `psql` flags that the help and docs/guides/sql.md show.
 fn install(script: &str) -> (Option<i32>, String, String) {
     let help = stdout(&words("sql --help"));
     let (_, flags) = help.split_once("| psql ").unwrap();
     let flags = words(flags.lines().next().unwrap());
-    let page =
-        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/sql.md")).unwrap();
+    let page = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/guides/sql.md"))
+        .unwrap();
     assert!(page.contains(&format!("psql {} ", flags.join(" "))));
     let mut psql = Command::new("psql");
     psql.args(flags)

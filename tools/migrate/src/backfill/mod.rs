@@ -145,7 +145,7 @@ pub(crate) async fn fill(
             Some(_) => "other clients have locked these rows; advance again",
             None if plan.declared(&plan.carriers[number]).is_some_and(|it| it.when.is_none()) => {
                 "advance again; any rows that remain refer to a missing row: clear these \
-                 references, unless the column is polymorphic (docs/migration/references.md)"
+                 references, unless the column is polymorphic (docs/guides/migration/references.md)"
             }
             None => {
                 "advance again; any rows that remain refer to a missing row: clear these \

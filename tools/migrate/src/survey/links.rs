@@ -333,7 +333,7 @@ async fn findings(
             Some(_) => "clear these references, or delete the rows,",
             None => {
                 "the column may be polymorphic; if these rows refer to other tables, declare its type \
-                 or split it (docs/migration/references.md); otherwise clear these references"
+                 or split it (docs/guides/migration/references.md); otherwise clear these references"
             }
         };
         findings.push(Finding::care(format!(

@@ -9,7 +9,8 @@ use super::run::{idgen, stdout, text};
 #[test]
 fn the_manual_shows_what_the_command_prints() {
     let page =
-        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/plan.md")).unwrap();
+        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/guides/plan.md"))
+            .unwrap();
     let printed = text("--rate 200k/s --peak 5M/s --machines 300 --years 15 --javascript")
         + &text("--case-study");
     let samples: Vec<_> = page.split("```text\n").skip(1).collect();

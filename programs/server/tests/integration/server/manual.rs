@@ -1,4 +1,4 @@
-//! Runs the example configuration of `docs/server.md`.
+//! Runs the example configuration of `docs/guides/server.md`.
 
 use std::fs;
 
@@ -8,7 +8,7 @@ use super::running::Server;
 
 #[test]
 fn the_example_lets_leafs_clients_in_without_a_token() {
-    let manual = include_str!("../../../../../docs/server.md");
+    let manual = include_str!("../../../../../docs/guides/server.md");
     let (_, example) = manual.split_once("```toml\n# server.toml").unwrap();
     let (tables, _) = example.split_once("[tls]").unwrap();
     let folder = TempDir::new().unwrap();

@@ -173,10 +173,15 @@ impl Rehearsal {
         ) {
             (Err(error), Some(query)) if phase >= Phase::Swapped && set_aside.is_empty() => {
                 *set_aside = session.batch(query, "").await?;
+                if set_aside.is_empty() {
+                    return Err(error);
+                }
                 for row in set_aside.iter().rev() {
                     session.run(&row.text(1)?).await?;
                 }
-                self.obstacles.push(error.to_string());
+                let names: Vec<_> = set_aside.iter().filter_map(|row| row.optional(0)).collect();
+                self.obstacles
+                    .push(format!("{error}; the rehearsal set aside {}", names.join(", ")));
                 migration.advance().await?
             }
             (entered, _) => entered?,

@@ -42,8 +42,9 @@ async fn stopped_by(trial: &Trial, names: &[&str]) -> Migration {
 async fn postgres_an_open_session_keeps_working() {
     let mut trial = widening(Postgres, include_str!("../schemas/open-sessions.sql")).await;
     let insert = "INSERT INTO boxes (shelf_id, grams) VALUES (1, 5)";
+    let migration = trial.begin(&[]).await;
     trial.run(insert).await;
-    finish(trial.begin(&[]).await).await;
+    finish(migration).await;
     trial.run(insert).await;
     assert_eq!(trial.count("diary WHERE line = 'shelf 1'").await, 2);
 }

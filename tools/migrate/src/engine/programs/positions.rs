@@ -59,7 +59,8 @@ impl Program {
         let has_result = self.result.last().is_some_and(|it| !it.is_any(&["void", "record"]));
         let is_uneven = |statement: &Vec<&Word>| {
             let parts = || statement.split(|word| word.is_any(&["UNION", "EXCEPT", "INTERSECT"]));
-            parts().any(|part| self.selects_all(part, tables)) && parts().any(lists_columns)
+            parts().any(|part| self.selects_all(part, tables))
+                && parts().any(|part| lists_columns(part) && !self.selects_all(part, tables))
         };
         (0..self.words.len()).any(is_cast)
             || statements.iter().any(is_uneven)
@@ -193,6 +194,8 @@ mod tests {
             ("", "SELECT f((1, 2)::app.p)", true),
             ("", "SELECT * FROM p UNION ALL SELECT 1, 2", true),
             ("", "SELECT * FROM p INTO a, b", true),
+            ("", "SELECT p.*, 1 AS n FROM p", false),
+            ("", "SELECT *, 1 FROM p UNION SELECT *, 2 FROM p", false),
             ("", "DELETE FROM p RETURNING * INTO a, b", true),
             ("", "FOR a, b IN SELECT * FROM p LOOP", true),
             ("", "c CURSOR FOR SELECT * FROM p; FETCH c INTO a, b", true),

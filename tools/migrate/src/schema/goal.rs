@@ -25,7 +25,7 @@ pub(crate) struct Goal {
 pub(super) static NEW_IDS: Goal = Goal {
     phases: &Phase::ALL,
     reader_fault: "uses old ids",
-    reader_advice: "change it to use the new ids",
+    reader_advice: "change it to use new ids",
     no_readers: "no view, trigger or routine uses old ids",
     unlinked_harm: "keep the old ids",
     unlinked_advice: "roll back to planned and start again with --reference, or exclude it with \

@@ -54,15 +54,13 @@ pub(crate) fn wait_for_start<'a>(
     let early = base.filter(|_| is_at_fence).map_or(0, |base| base.ticks_in(lease.early));
     let lead = early.max(line.max_drift());
     let first = begins.saturating_sub(lead);
-    let time = move |ticks: u64| {
-        Duration::from_nanos(base.map_or(0, |base| ticks.saturating_mul(base.tick_nanos())))
-    };
+    let time = move |ticks| lease.realm.duration(ticks);
     let left = move || time(first.saturating_sub(line.now()));
     // A previous generator reached the tick `from`, and ran at most `max_drift` ticks ahead of its
     // clock. So its clock must have reached `from - max_drift`.
     let own = (from > 0).then(|| from.saturating_sub(line.max_drift()));
     let shown = hold.shown(from)?.max(own);
-    let (what, recorded) = (hold.block().describe(), shown.is_some());
+    let (what, recorded) = (hold.block().to_string(), shown.is_some());
     let early = move || LeaseError::Early {
         what: what.clone(),
         begins: base.map_or(UnixTime::EPOCH, |base| base.time_of(begins)),
@@ -96,10 +94,8 @@ pub(crate) fn wait_for_start<'a>(
     let most = bound.max(wait * 2);
     let ticks = LineTicks { line, max_pause: (most / 1_000).max(DROP_CHECK_PERIOD) };
     let patience = Patience::new(&ticks, most, lease.realm.scheme().name);
-    match patience.until(stall(line.now()), reached) {
-        Ok(()) => Ok(early),
-        Err(_) => Err(early()),
-    }
+    patience.until(stall(line.now()), reached).map_err(|_| early())?;
+    Ok(early)
 }
 
 /// Wraps a generator's clock, and splits a long wait into short pauses. Between the pauses, the

@@ -212,10 +212,9 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     /// of that, clamped to `PAUSES`. If all is calm, it begins only when a renewal can be due.
     fn pause(&self) -> Duration {
         let Some(link) = self.present().link() else { return PAUSES.1 };
-        let base = self.lease().realm.scheme().timebase;
-        let time = |ticks: u64| {
-            Duration::from_nanos(base.map_or(0, |base| ticks.saturating_mul(base.tick_nanos())))
-        };
+        let realm = &self.lease().realm;
+        let base = realm.scheme().timebase;
+        let time = |ticks| realm.duration(ticks);
         let (interval, line) = (time(link.interval()), self.line());
         let poll = (interval / 16).clamp(PAUSES.0, PAUSES.1);
         let is_calm = || {

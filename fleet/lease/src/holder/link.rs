@@ -200,7 +200,7 @@ impl Link {
     /// has no clock.
     pub(crate) fn activity(&self, lease: &Lease, line: &dyn Windowed) -> Activity {
         let now = match lease.realm.scheme().timebase {
-            Some(base) => Duration::from_nanos(line.now().saturating_mul(base.tick_nanos())),
+            Some(_) => lease.realm.duration(line.now()),
             None => SystemClock.monotonic(),
         };
         let moved_to = self.moved_to.load(Ordering::Relaxed);
@@ -342,8 +342,8 @@ pub(crate) fn intervals(
 ) -> Result<(u64, u64), LeaseError> {
     let (base, longest) = (lease.realm.scheme().timebase, reach.ticks());
     let drift = base.map_or(0, |_| line.max_drift());
-    if let Some(base) = base.filter(|_| drift > longest / 2 || drift + 2 > longest) {
-        let time = |ticks: u64| Duration::from_nanos(ticks.saturating_mul(base.tick_nanos()));
+    if base.is_some() && (drift > longest / 2 || drift + 2 > longest) {
+        let time = |ticks| lease.realm.duration(ticks);
         return Err(LeaseError::Drift { drift: time(drift), longest: time(longest) });
     }
     let most = longest - drift;

@@ -1,7 +1,5 @@
 //! Turns a blocking function into a future that works in any async runtime.
 
-use std::any::Any;
-use std::future::Future;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::pin::Pin;
@@ -54,7 +52,7 @@ struct Shared<T> {
 
 struct State<T> {
     /// What the function returned, or what it panicked with.
-    result: Option<Result<T, Box<dyn Any + Send>>>,
+    result: Option<thread::Result<T>>,
     waker: Option<Waker>,
 }
 

@@ -4,7 +4,9 @@
 //! uniqueness does not depend on anything here.
 
 use core::time::Duration;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, PoisonError};
+
+use crate::rules::process::lock;
 
 /// What a lease does while no ids are made.
 ///
@@ -74,14 +76,14 @@ pub(crate) enum Phase {
 
 impl Rest {
     pub(crate) fn phase(&self) -> Phase {
-        self.state().phase
+        lock(&self.state).phase
     }
 
     /// Decides whether the lease rests. The keeper thread calls this at the start of each round of
     /// its renewal loop. The lease begins to rest once no id has been made for the duration
     /// `after`.
     pub(crate) fn begin_round(&self, seen: Activity, after: Duration) -> Phase {
-        let mut state = self.state();
+        let mut state = lock(&self.state);
         match state.busy.filter(|busy| seen.used.is_none() || seen.used == busy.used) {
             None => {
                 state.end_rest();
@@ -102,32 +104,32 @@ impl Rest {
     /// that wait for one.
     pub(crate) fn end_round(&self, began: Phase) {
         if began == Phase::Waking {
-            self.state().phase = Phase::Awake;
+            lock(&self.state).phase = Phase::Awake;
             self.woken.notify_all();
         }
     }
 
     /// Stops resting, and restarts the idle timer. Returns the new phase.
     pub(crate) fn interrupt(&self) -> Phase {
-        let mut state = self.state();
+        let mut state = lock(&self.state);
         state.end_rest();
         state.phase
     }
 
     pub(crate) fn has_rested(&self) -> bool {
-        self.state().has_rested
+        lock(&self.state).has_rested
     }
 
     /// Ends a rest and forbids further rests.
     pub(crate) fn forbid(&self) {
-        let mut state = self.state();
+        let mut state = lock(&self.state);
         state.is_forbidden = true;
         state.end_rest();
     }
 
     /// Ends all rests and all waits for good, because the lease has ended.
     pub(crate) fn stop(&self) {
-        let mut state = self.state();
+        let mut state = lock(&self.state);
         (state.is_forbidden, state.phase) = (true, Phase::Awake);
         self.woken.notify_all();
     }
@@ -136,17 +138,13 @@ impl Rest {
     /// has passed.
     pub(crate) fn wait_until_awake(&self, at_most: Duration) {
         let is_waking = |state: &mut State| state.phase == Phase::Waking;
-        let waited = self.woken.wait_timeout_while(self.state(), at_most, is_waking);
+        let waited = self.woken.wait_timeout_while(lock(&self.state), at_most, is_waking);
         let (mut state, wait) = waited.unwrap_or_else(PoisonError::into_inner);
         if wait.timed_out() {
             // The store did not answer in time. Let the other waiting calls return too.
             state.phase = Phase::Awake;
             self.woken.notify_all();
         }
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -7,14 +7,14 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::{ptr, thread};
 
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_fork::generation;
 
-use crate::rules::process::PerProcess;
+use crate::rules::process::{PerProcess, lock};
 
 /// How long the timer thread stays without a sleeping task.
 const LINGER: Duration = Duration::from_secs(1);
@@ -59,7 +59,7 @@ impl Signal {
     pub(crate) fn raise(&self) {
         self.count.fetch_add(1, Ordering::Release);
         let mut woken = Vec::new();
-        TIMER.here().state().sleepers.retain(|_, sleeper| {
+        lock(&TIMER.here().state).sleepers.retain(|_, sleeper| {
             let is_woken = sleeper.signal == Some(self.address());
             woken.extend(is_woken.then(|| sleeper.waker.clone()));
             !is_woken
@@ -102,7 +102,7 @@ impl Future for Pause<'_> {
         }
         let signal = self.signal.map(|(signal, _)| signal.address());
         let (timer, sleeper) = (TIMER.here(), Sleeper { waker: context.waker().clone(), signal });
-        let mut state = timer.state();
+        let mut state = lock(&timer.state);
         if self.signal.is_some_and(|(signal, seen)| signal.count() != seen) {
             return Poll::Ready(());
         }
@@ -131,7 +131,7 @@ impl Future for Pause<'_> {
 impl Drop for Pause<'_> {
     fn drop(&mut self) {
         if let Some(key) = self.key() {
-            let removed = TIMER.here().state().sleepers.remove(&key);
+            let removed = lock(&TIMER.here().state).sleepers.remove(&key);
             drop(removed);
         }
     }
@@ -172,7 +172,7 @@ impl Timer {
 
     /// Blocks until a sleep ends, and returns its waker. Returns `None` if the thread should end.
     fn next_due(&self) -> Option<Waker> {
-        let (mut state, mut has_lingered) = (self.state(), false);
+        let (mut state, mut has_lingered) = (lock(&self.state), false);
         loop {
             let now = SystemClock.monotonic();
             let wait = match state.sleepers.first_entry() {
@@ -188,9 +188,5 @@ impl Timer {
             let waited = self.changed.wait_timeout(state, wait);
             state = waited.unwrap_or_else(PoisonError::into_inner).0;
         }
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

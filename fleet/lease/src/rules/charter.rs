@@ -85,15 +85,10 @@ pub(crate) fn stem<'a>(name: &'a str, mark: &str) -> Option<&'a str> {
     stem.strip_suffix(mark).filter(|_| end.bytes().all(|byte| byte.is_ascii_hexdigit()))
 }
 
-/// Whether such a text describes ids that contain a time.
-pub(crate) fn has_time_in(description: &str) -> bool {
-    time_in(description).is_some()
-}
-
 /// Whether such a text describes a counter that has too few bits to continue at the microseconds of
 /// `now`. It cannot skip what a store has forgotten.
 pub(crate) fn is_short_counter(description: &str, now: UnixTime) -> bool {
-    let layout = layout_in(description).filter(|_| !has_time_in(description));
+    let layout = layout_in(description).filter(|_| time_in(description).is_none());
     layout.is_some_and(|layout| counter_at(&layout, now) == 0)
 }
 

@@ -157,7 +157,7 @@ impl StoreError {
             }
             Refusal::Exhausted => None,
         };
-        Self::Refused { what: block.describe(), refusal, times }
+        Self::Refused { what: block.to_string(), refusal, times }
     }
 }
 

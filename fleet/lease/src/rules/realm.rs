@@ -1,6 +1,7 @@
 //! Defines `Realm`, a namespace with its scheme, and `Block`, a range of node ids.
 
 use core::fmt;
+use core::time::Duration;
 
 use idgen_core::layout::{LayoutError, Parts};
 use idgen_core::{Name, Scheme, UnixTime};
@@ -123,6 +124,12 @@ impl Realm {
         DatedTick { tick, time: self.scheme.timebase.map(|base| base.time_of(tick)) }
     }
 
+    /// How long this many ticks last; zero if the scheme's ids contain no time.
+    pub(crate) fn duration(&self, ticks: u64) -> Duration {
+        let tick_nanos = self.scheme.timebase.map_or(0, |base| base.tick_nanos());
+        Duration::from_nanos(ticks.saturating_mul(tick_nanos))
+    }
+
     /// The greatest node id.
     #[must_use]
     pub fn last_node(&self) -> u64 {
@@ -229,20 +236,15 @@ impl Block {
             bits => format!("{} --block {bits}", self.first()),
         }
     }
-
-    /// The block's node ids as text for messages: `node id 7`, or `a node id in 64..=127`.
-    pub(crate) fn describe(self) -> String {
-        match self.bits {
-            0 => format!("node id {}", self.first()),
-            _ => format!("a node id in {}..={}", self.first(), self.last()),
-        }
-    }
 }
 
 /// Formats the block for messages: `node id 7`, or `a node id in 64..=127`.
 impl fmt::Display for Block {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.describe())
+        match self.bits {
+            0 => write!(f, "node id {}", self.first()),
+            _ => write!(f, "a node id in {}..={}", self.first(), self.last()),
+        }
     }
 }
 

@@ -5,7 +5,7 @@ use core::time::Duration;
 use idgen_core::layout::Layout;
 use idgen_core::{Name, UnixTime};
 
-use super::charter::{has_time_in, layout_in};
+use super::charter::{layout_in, time_in};
 use super::configuration::Changes;
 use super::fleet_record::{Fleet, FleetId};
 use super::margins::Margins;
@@ -173,7 +173,7 @@ impl Contents {
     /// Whether the ids contain a time.
     #[must_use]
     pub fn has_time(&self) -> bool {
-        has_time_in(&self.realm)
+        time_in(&self.realm).is_some()
     }
 }
 

@@ -17,7 +17,7 @@ use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{Name, Scheme, Timebase, UnixTime, Window};
 
-use crate::{Ask, Block, Event, Hold, Realm, Store, StoreError, Wanted};
+use crate::{Ask, Block, Hold, Realm, Store, StoreError, Wanted};
 
 /// A small scheme: eight node ids.
 const SCHEME: Scheme = Scheme {
@@ -83,11 +83,9 @@ fn realm(name: &str) -> Realm {
     Realm::of(SCHEME).named(Name::new(name))
 }
 
-fn silent(_: Event) {}
-
 #[track_caller]
 fn take(store: &dyn Store, realm: &Realm, wanted: Wanted) -> Box<dyn Hold> {
-    match store.acquire(realm, wanted, &silent) {
+    match store.acquire(realm, wanted, &drop) {
         Ok(hold) => hold,
         Err(error) => panic!("a free node id was refused for {wanted:?}: {error}"),
     }
@@ -102,10 +100,7 @@ fn grant(hold: &mut dyn Hold, from: u64, length: u64) -> Window {
 }
 
 fn block(realm: &Realm, node: u64, bits: u32) -> Block {
-    match realm.block(node, bits) {
-        Ok(block) => block,
-        Err(error) => panic!("{error}"),
-    }
+    realm.block(node, bits).unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn holders_exclude_each_other<S: Store>(open: &impl Fn() -> S) {
@@ -113,7 +108,7 @@ fn holders_exclude_each_other<S: Store>(open: &impl Fn() -> S) {
     let seven = block(&realm, 7, 0);
     let hold = take(&one, &realm, Wanted::This(seven));
     assert_eq!(hold.block(), seven, "another block than the one asked for");
-    let refused = other.acquire(&realm, Wanted::This(seven), &silent);
+    let refused = other.acquire(&realm, Wanted::This(seven), &drop);
     assert!(
         matches!(refused, Err(StoreError::Held { .. })),
         "a node id with a holder was given to another: {refused:?}"
@@ -122,7 +117,7 @@ fn holders_exclude_each_other<S: Store>(open: &impl Fn() -> S) {
     let mut nodes: Vec<_> = all.iter().map(|hold| hold.block().first()).collect();
     nodes.sort_unstable();
     assert_eq!(nodes, (0..7).collect::<Vec<_>>(), "not every free node id was given, once");
-    let none = one.acquire(&realm, Wanted::Any { bits: 0 }, &silent);
+    let none = one.acquire(&realm, Wanted::Any { bits: 0 }, &drop);
     assert!(
         matches!(none, Err(StoreError::NoneFree { .. })),
         "eight ids have nine holders: {none:?}"
@@ -179,7 +174,7 @@ fn blocks_exclude_what_they_overlap<S: Store>(open: &impl Fn() -> S) {
     let (realm, store) = (realm("conformance-blocks"), open());
     let single = take(&store, &realm, Wanted::This(block(&realm, 5, 0)));
     for (node, bits) in [(4, 1), (4, 2), (0, 3)] {
-        let refused = store.acquire(&realm, Wanted::This(block(&realm, node, bits)), &silent);
+        let refused = store.acquire(&realm, Wanted::This(block(&realm, node, bits)), &drop);
         assert!(matches!(refused, Err(StoreError::Held { .. })), "{node}/{bits}: {refused:?}");
     }
     let mut half = take(&store, &realm, Wanted::Any { bits: 2 });
@@ -214,7 +209,7 @@ fn another_scheme_is_refused<S: Store>(open: &impl Fn() -> S) {
     let epoch = Timebase::new(UnixTime::from_seconds(1), core::time::Duration::from_millis(1));
     let other = Scheme { timebase: Some(epoch), ..SCHEME };
     let other = Realm::of(other).named(realm.namespace());
-    let refused = open().acquire(&other, Wanted::Any { bits: 0 }, &silent);
+    let refused = open().acquire(&other, Wanted::Any { bits: 0 }, &drop);
     assert!(
         matches!(refused, Err(StoreError::Foreign { .. })),
         "another epoch in the same namespace: {refused:?}"
@@ -233,7 +228,7 @@ fn clients_at_once_get_disjoint_windows<S: Store>(
             let mut windows = Vec::new();
             for round in 0..20 {
                 let store = open();
-                match store.acquire(&realm, Wanted::Any { bits: round % sizes }, &silent) {
+                match store.acquire(&realm, Wanted::Any { bits: round % sizes }, &drop) {
                     Ok(mut hold) => {
                         let window = grant(&mut *hold, 0, 10);
                         windows.push((hold.block(), window));

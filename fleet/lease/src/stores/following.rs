@@ -256,8 +256,7 @@ impl FollowingHold {
     /// lease is starting.
     fn wait_for_first_window(&self, now: u64) -> Result<(), StoreError> {
         let (to, begins) = (self.stores.store(self.is_next), self.hold.begins());
-        let tick_nanos = self.realm.scheme().timebase.map_or(0, |base| base.tick_nanos());
-        let left = Duration::from_nanos((begins - now).saturating_mul(tick_nanos));
+        let left = self.realm.duration(begins - now);
         if self.is_starting && left <= to.longest_start() {
             self.stores.0.to.server().clock().wait(left);
             return Ok(());

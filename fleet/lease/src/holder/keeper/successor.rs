@@ -3,7 +3,7 @@
 //!
 //! Nothing here keeps ids unique. The store's fence does that, also for a process that never follows.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -192,7 +192,5 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
 }
 
 fn fingerprint(value: impl Hash) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    value.hash(&mut hasher);
-    hasher.finish()
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(value)
 }

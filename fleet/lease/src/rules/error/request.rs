@@ -224,7 +224,12 @@ impl StoreError {
     /// case, trying another state folder would not help.
     #[must_use]
     pub fn is_limit_on_files(&self) -> bool {
-        matches!(self, Self::Io { source, .. } if is_limit_on_files(source))
+        #[cfg(unix)]
+        if let Self::Io { source, .. } = self {
+            use rustix::io::Errno;
+            return matches!(Errno::from_io_error(source), Some(Errno::MFILE | Errno::NFILE));
+        }
+        false
     }
 
     /// Returns advice for the operator if this is an I/O error. Returns `None` for all other
@@ -238,7 +243,7 @@ impl StoreError {
             }
             io::ErrorKind::ReadOnlyFilesystem => "make it writable",
             io::ErrorKind::PermissionDenied => "make it writable for this user",
-            _ if is_limit_on_files(source) => "raise the limit on open files (ulimit -n)",
+            _ if self.is_limit_on_files() => "raise the limit on open files (ulimit -n)",
             _ => "check the disk for faults",
         })
     }
@@ -260,7 +265,7 @@ impl StoreError {
                     "this user may not write to the state folder; make it writable, and ids will \
                      resume"
                 }
-                _ if is_limit_on_files(source) => {
+                _ if self.is_limit_on_files() => {
                     "windows cannot be recorded, because too many files are open; raise the limit \
                      (ulimit -n), and ids will resume"
                 }
@@ -310,20 +315,6 @@ impl StoreError {
 fn interned(text: &str) -> &'static str {
     static TEXTS: List<String> = List::new();
     TEXTS.iter().find(|it| *it == text).unwrap_or_else(|| TEXTS.get(TEXTS.push(text.into())))
-}
-
-/// Whether the process or the machine has reached its limit of open files.
-fn is_limit_on_files(error: &io::Error) -> bool {
-    #[cfg(unix)]
-    {
-        use rustix::io::Errno;
-        matches!(Errno::from_io_error(error), Some(Errno::MFILE | Errno::NFILE))
-    }
-    #[cfg(not(unix))]
-    {
-        let _ = error;
-        false
-    }
 }
 
 /// Returns the clause that the `NoneFree` message adds if some node ids have damaged records.

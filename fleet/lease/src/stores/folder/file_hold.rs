@@ -158,7 +158,7 @@ impl<D: Disk> FileHold<D> {
             return Ok(());
         }
         let folder = self.folders.all()[0].path().display();
-        let lost = |why: String| StoreError::Lost { what: self.block.describe(), why };
+        let lost = |why: String| StoreError::Lost { what: self.block.to_string(), why };
         let record = match self.folders.record(self.block, &|_| ()) {
             Err(error @ StoreError::Damaged { .. }) => return Err(lost(error.to_string())),
             read => read?,
@@ -197,7 +197,7 @@ impl<D: Disk> FileHold<D> {
         }
         let folder = self.folders.all()[index].path().display();
         let why = format!("its lock file in {folder} was removed or replaced");
-        Err(StoreError::Lost { what: self.block.describe(), why })
+        Err(StoreError::Lost { what: self.block.to_string(), why })
     }
 
     /// The window that would be granted at this moment.

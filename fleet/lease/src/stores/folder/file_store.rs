@@ -19,6 +19,7 @@ use crate::rules::configuration::{Changes, Known};
 use crate::rules::fleet_record::{FENCED, Fleet};
 use crate::rules::grant::{Reach, first_after};
 use crate::rules::granted::Granted;
+use crate::rules::margins::nanos;
 use crate::rules::records::Records;
 use crate::rules::shell::quoted;
 use crate::stores::guard::guarded;
@@ -426,10 +427,6 @@ fn state_of<D: Disk>(
 /// The folder's absolute path, because the process may change its working directory.
 fn absolute(folder: PathBuf) -> PathBuf {
     std::path::absolute(&folder).unwrap_or(folder)
-}
-
-fn nanos(duration: Duration) -> i128 {
-    i128::try_from(duration.as_nanos()).unwrap_or(i128::MAX / 2)
 }
 
 impl<D> std::fmt::Debug for FileStore<D> {

@@ -202,7 +202,7 @@ impl<D: Disk> Folders<D> {
         let folder = self.folder_of_lock(holder).unwrap_or(&self.all[0]);
         let lock = folder.path.join(lock_name(holder));
         StoreError::Held {
-            what: wanted.describe(),
+            what: wanted.to_string(),
             namespace: self.realm.namespace(),
             process: self.holder(holder).and_then(|holder| holder.process()),
             place: format!("lock file {}", lock.display()),

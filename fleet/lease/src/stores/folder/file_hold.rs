@@ -8,7 +8,6 @@ use std::sync::Arc;
 use idgen_core::clock::Clock;
 use idgen_core::{Timebase, UnixTime, Window, restore};
 
-use super::disk::Disk;
 use super::folders::Folders;
 use super::lock::Locks;
 use super::record::Record;
@@ -24,9 +23,9 @@ const MAX_STAMPS: usize = 1_024;
 const REST_PERIOD: Duration = Duration::from_secs(20);
 
 /// The right to a block of node ids, with the file locks that keep other processes from taking it.
-pub(super) struct FileHold<D> {
+pub(super) struct FileHold {
     clock: Arc<dyn Clock>,
-    folders: Folders<D>,
+    folders: Folders,
     block: Block,
     locks: Locks,
     /// How many times the block was taken before.
@@ -85,11 +84,11 @@ pub(super) struct Past {
     pub(super) created: Option<Created>,
 }
 
-impl<D: Disk> FileHold<D> {
+impl FileHold {
     pub(super) fn new(
         clock: &Arc<dyn Clock>,
         max_ahead: Duration,
-        folders: Folders<D>,
+        folders: Folders,
         block: Block,
         locks: Locks,
         Past { term: last_term, mark, recorded, longest, created }: Past,
@@ -285,7 +284,7 @@ fn whole_seconds(time: UnixTime) -> UnixTime {
     UnixTime::from_nanos(time.as_nanos().div_euclid(1_000_000_000) * 1_000_000_000)
 }
 
-impl<D: Disk> Hold for FileHold<D> {
+impl Hold for FileHold {
     fn block(&self) -> Block {
         self.block
     }
@@ -331,7 +330,7 @@ impl<D: Disk> Hold for FileHold<D> {
     }
 }
 
-impl<D> fmt::Debug for FileHold<D> {
+impl fmt::Debug for FileHold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut shown = f.debug_struct("FileHold");
         shown.field("block", &self.block).field("mark", &self.mark).finish_non_exhaustive()

@@ -86,10 +86,10 @@ pub struct FileStore<D = SystemDisk> {
     folder: PathBuf,
     second: Option<PathBuf>,
     longest: Duration,
-    max_ahead: Duration,
+    pub(super) max_ahead: Duration,
     /// The node id that is tried first in a new folder. If too large, only its low bits are used.
     pub(super) first_node: u64,
-    clock: Arc<dyn Clock>,
+    pub(super) clock: Arc<dyn Clock>,
     pub(super) disk: Arc<D>,
     pub(super) known: Arc<Known>,
 }
@@ -207,14 +207,6 @@ impl<D: Disk> FileStore<D> {
         &self.folder
     }
 
-    pub(super) const fn clock(&self) -> &Arc<dyn Clock> {
-        &self.clock
-    }
-
-    pub(super) const fn ahead(&self) -> Duration {
-        self.max_ahead
-    }
-
     /// The paths of a namespace's folders.
     pub(super) fn paths(&self, realm: &Realm) -> Vec<PathBuf> {
         self.roots().map(|folder| folder.join(realm.namespace().as_str())).collect()
@@ -250,7 +242,7 @@ impl<D: Disk> FileStore<D> {
 }
 
 /// A node id without a record, if there is one.
-fn unused<D: Disk>(folders: &Folders<D>, first: u64) -> Result<Option<Block>, StoreError> {
+fn unused(folders: &Folders, first: u64) -> Result<Option<Block>, StoreError> {
     let recorded = folders.recorded_blocks()?;
     let is_unused = |block: &Block| !recorded.iter().any(|other| other.overlaps(*block));
     Ok(Order::new(folders.realm(), 0, first).find(is_unused))
@@ -259,7 +251,7 @@ fn unused<D: Disk>(folders: &Folders<D>, first: u64) -> Result<Option<Block>, St
 /// Returns whether any readable record has a high-water mark at `tick` or later. A holder can
 /// reserve only a little ahead of its clock, so this proves that some holder's clock once came
 /// close to `tick`.
-fn was_reached<D: Disk>(folders: &Folders<D>, tick: u64) -> Result<bool, StoreError> {
+fn was_reached(folders: &Folders, tick: u64) -> Result<bool, StoreError> {
     let record = |block| folders.record(block, &|_| ()).ok().flatten();
     let blocks = folders.recorded_blocks()?;
     Ok(blocks.into_iter().filter_map(record).any(|record| record.mark >= tick))
@@ -272,7 +264,7 @@ impl<D: Disk> FileStore<D> {
         wanted: Wanted,
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, StoreError> {
-        let folders = Folders::create(&self.disk, realm, &self.paths(realm))?;
+        let folders = Folders::create(self.disk.clone(), realm, &self.paths(realm))?;
         let clock = &*self.clock;
         let (namespace, is_new) = folders.namespace_record(clock, self.first_node, events)?;
         let fleet = self.admit(realm, &namespace)?;
@@ -355,7 +347,7 @@ impl<D: Disk> Store for FileStore<D> {
     }
 
     fn nodes(&self, realm: &Realm) -> Result<Vec<NodeState>, StoreError> {
-        let folders = Folders::open_existing(&self.disk, realm, &self.paths(realm))?;
+        let folders = Folders::open_existing(self.disk.clone(), realm, &self.paths(realm))?;
         let held = folders.held_blocks()?;
         let mut nodes = Vec::new();
         for block in folders.recorded_blocks()? {
@@ -404,8 +396,8 @@ impl<D> Clone for FileStore<D> {
     }
 }
 
-fn state_of<D: Disk>(
-    folders: &Folders<D>,
+fn state_of(
+    folders: &Folders,
     block: Block,
     record: Option<&Record>,
     damaged: bool,

@@ -24,8 +24,8 @@ pub(super) fn lock_name(block: Block) -> String {
 }
 
 /// The namespace's folder, and the optional second folder with a copy of each record.
-pub(super) struct Folders<D> {
-    disk: Arc<D>,
+pub(super) struct Folders {
+    disk: Arc<dyn Disk>,
     realm: Realm,
     all: Vec<OpenFolder>,
 }
@@ -36,33 +36,33 @@ pub(super) struct OpenFolder {
     folder: Box<dyn Folder>,
 }
 
-impl<D: Disk> Folders<D> {
+impl Folders {
     /// Opens these folders, and creates those that do not exist.
     pub(super) fn create(
-        disk: &Arc<D>,
+        disk: Arc<dyn Disk>,
         realm: &Realm,
         paths: &[PathBuf],
     ) -> Result<Self, StoreError> {
-        let all = paths.iter().map(|path| OpenFolder::create(&**disk, path.clone()));
+        let all = paths.iter().map(|path| OpenFolder::create(&*disk, path.clone()));
         let all = all.collect::<Result<_, _>>()?;
         if let [first, second] = paths
             && disk.is_same(first, second).map_err(StoreError::io("inspect", second))?
         {
             return Err(StoreError::SameFolder { first: first.clone(), second: second.clone() });
         }
-        Ok(Self { disk: Arc::clone(disk), realm: *realm, all })
+        Ok(Self { disk, realm: *realm, all })
     }
 
     /// Opens the given folders, and skips any that do not exist.
     pub(super) fn open_existing(
-        disk: &Arc<D>,
+        disk: Arc<dyn Disk>,
         realm: &Realm,
         paths: &[PathBuf],
     ) -> Result<Self, StoreError> {
-        let opened = paths.iter().map(|path| OpenFolder::open(&**disk, path.clone()));
+        let opened = paths.iter().map(|path| OpenFolder::open(&*disk, path.clone()));
         let existing = opened.filter(|opened| !opened.as_ref().is_err_and(is_missing));
         let all = existing.collect::<Result<_, _>>()?;
-        Ok(Self { disk: Arc::clone(disk), realm: *realm, all })
+        Ok(Self { disk, realm: *realm, all })
     }
 
     pub(super) const fn realm(&self) -> &Realm {
@@ -76,7 +76,7 @@ impl<D: Disk> Folders<D> {
     /// Opens the folders that are at the same paths now. They may have replaced these.
     pub(super) fn at_present(&self) -> Result<Self, StoreError> {
         let paths: Vec<_> = self.all.iter().map(|folder| folder.path.clone()).collect();
-        Self::open_existing(&self.disk, &self.realm, &paths)
+        Self::open_existing(self.disk.clone(), &self.realm, &paths)
     }
 
     /// Reopens the folder with this index after it was removed. Creates the folder if it is still
@@ -236,14 +236,14 @@ impl<D: Disk> Folders<D> {
 }
 
 impl OpenFolder {
-    pub(super) fn open<D: Disk>(disk: &D, path: PathBuf) -> Result<Self, StoreError> {
+    pub(super) fn open(disk: &dyn Disk, path: PathBuf) -> Result<Self, StoreError> {
         match disk.open_folder(&path) {
             Ok(folder) => Ok(Self { path, folder }),
             Err(error) => Err(StoreError::io("open the folder", path)(error)),
         }
     }
 
-    pub(super) fn create<D: Disk>(disk: &D, path: PathBuf) -> Result<Self, StoreError> {
+    pub(super) fn create(disk: &dyn Disk, path: PathBuf) -> Result<Self, StoreError> {
         disk.create_folder(&path).map_err(StoreError::io(StoreError::MAKING_FOLDER, &path))?;
         Self::open(disk, path)
     }

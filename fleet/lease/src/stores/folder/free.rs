@@ -7,7 +7,6 @@ use std::sync::Arc;
 use idgen_core::UnixTime;
 use idgen_core::clock::Clock;
 
-use super::disk::Disk;
 use super::folders::{Folders, is_unreadable};
 use super::lock::{Blocked, LOCK_RETRY_PAUSE, Locks};
 use crate::rules::choice::{Order, take_any};
@@ -60,8 +59,8 @@ impl Times {
 }
 
 /// A search for a free block in the folders of a namespace.
-pub(super) struct Search<'a, D> {
-    pub(super) folders: &'a Folders<D>,
+pub(super) struct Search<'a> {
+    pub(super) folders: &'a Folders,
     pub(super) clock: &'a dyn Clock,
     pub(super) order: Order,
     pub(super) times: Times,
@@ -72,7 +71,7 @@ pub(super) struct Search<'a, D> {
 /// mark is `None` if the record is damaged, or if this user lacks permission to read it.
 type Marks = [(Block, Option<u64>)];
 
-impl<D: Disk> Search<'_, D> {
+impl Search<'_> {
     /// Locks any free block. Skips a block if this process cannot use its record or its lock file.
     pub(super) fn lock_any(&self, events: &dyn Fn(Event)) -> Result<(Block, Locks), StoreError> {
         let marks = self.read_marks(events)?;

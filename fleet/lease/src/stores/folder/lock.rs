@@ -30,7 +30,7 @@ use core::time::Duration;
 
 use idgen_core::clock::Clock;
 
-use super::disk::{Disk, Lock};
+use super::disk::Lock;
 use super::folders::{Folders, OpenFolder, affects_one_file, lock_name};
 use super::owner::Holder;
 use crate::{Block, Realm, StoreError};
@@ -50,7 +50,7 @@ pub(super) enum Blocked {
 impl Blocked {
     /// Converts the reason into an error. This is for callers that need exactly the block `wanted`,
     /// and so cannot try another block.
-    pub(super) fn into_error<D: Disk>(self, folders: &Folders<D>, wanted: Block) -> StoreError {
+    pub(super) fn into_error(self, folders: &Folders, wanted: Block) -> StoreError {
         match self {
             Self::Held(holder) => folders.held(wanted, holder),
             Self::Unusable(_, error) => error,
@@ -70,8 +70,8 @@ struct FolderLocks {
 
 impl Locks {
     /// Locks a block, or returns the reason why the block cannot be locked.
-    pub(super) fn take<D: Disk>(
-        folders: &Folders<D>,
+    pub(super) fn take(
+        folders: &Folders,
         block: Block,
     ) -> Result<Result<Self, Blocked>, StoreError> {
         let all = folders.all().iter();
@@ -80,8 +80,8 @@ impl Locks {
     }
 
     /// Locks exactly this block. If the first attempt is blocked, waits briefly and tries again.
-    pub(super) fn take_this<D: Disk>(
-        folders: &Folders<D>,
+    pub(super) fn take_this(
+        folders: &Folders,
         block: Block,
         clock: &dyn Clock,
     ) -> Result<Self, StoreError> {
@@ -95,11 +95,7 @@ impl Locks {
 
     /// Checks that the files that we locked in the folder `index` have not been removed or
     /// replaced. If they have, our locks do not keep other processes out.
-    pub(super) fn are_in_place<D: Disk>(
-        &self,
-        index: usize,
-        folders: &Folders<D>,
-    ) -> Result<bool, StoreError> {
+    pub(super) fn are_in_place(&self, index: usize, folders: &Folders) -> Result<bool, StoreError> {
         let path = folders.all()[index].path();
         self.0[index].are_in_place().map_err(StoreError::io("inspect", path))
     }
@@ -107,9 +103,9 @@ impl Locks {
     /// Repairs the second folder, which holds the copies of the records. If the folder or one of
     /// our lock files in it was removed, recreates what is missing and takes the locks again.
     /// Returns `Ok(Err(reason))` if the locks cannot be taken.
-    pub(super) fn restore<D: Disk>(
+    pub(super) fn restore(
         &mut self,
-        folders: &mut Folders<D>,
+        folders: &mut Folders,
         block: Block,
     ) -> Result<Result<(), Blocked>, StoreError> {
         for index in 1..self.0.len() {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use idgen_core::clock::Clock;
 
-use super::disk::{Disk, Lock};
+use super::disk::Lock;
 use super::folders::{Folders, OpenFolder, is_missing};
 use super::record::NamespaceRecord;
 use crate::rules::charter::Charter;
@@ -34,7 +34,7 @@ struct Copies(Vec<Option<NamespaceRecord>>);
 impl Copies {
     /// Reads the record in each folder. If one copy is damaged, the other copy suffices. Each copy
     /// must have the layout, epoch and tick length that this process uses.
-    fn read<D: Disk>(folders: &Folders<D>, events: &dyn Fn(Event)) -> Result<Self, StoreError> {
+    fn read(folders: &Folders, events: &dyn Fn(Event)) -> Result<Self, StoreError> {
         let (mut copies, mut damaged) = (Vec::new(), None);
         for folder in folders.all() {
             let record = match folder.read::<NamespaceRecord>(RECORD) {
@@ -76,7 +76,7 @@ impl Copies {
 
     /// The charter for new records: the recorded one, if there is one. Its names may differ from
     /// this process's, and earlier versions refuse a record with other names than their own.
-    fn charter<D: Disk>(&self, folders: &Folders<D>) -> Charter {
+    fn charter(&self, folders: &Folders) -> Charter {
         let recorded = self.0.iter().flatten().next();
         recorded.map_or_else(|| folders.realm().charter(), |copy| copy.charter.clone())
     }
@@ -98,7 +98,7 @@ impl Copies {
     }
 }
 
-impl<D: Disk> Folders<D> {
+impl Folders {
     /// Returns the namespace's record, and creates it in any folder that lacks it. The `bool` is
     /// true if a copy had to be created.
     ///

@@ -62,7 +62,7 @@ impl<D: Disk> FileStore<D> {
     fn write_format(&self, folders: &[OpenFolder], is_fenced: bool) -> Result<(), StoreError> {
         for folder in folders {
             if let Some(record) = folder.read::<NamespaceRecord>(RECORD)? {
-                folder.put_namespace(&record.fenced(is_fenced), &**self.clock())?;
+                folder.put_namespace(&record.fenced(is_fenced), &*self.clock)?;
             }
         }
         Ok(())
@@ -100,7 +100,7 @@ impl<D: Disk> Records for FileStore<D> {
     }
 
     fn wall(&self) -> UnixTime {
-        self.clock().wall()
+        self.clock.wall()
     }
 
     fn note(&self, key: &str) -> Result<Option<String>, StoreError> {
@@ -110,7 +110,7 @@ impl<D: Disk> Records for FileStore<D> {
     fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError> {
         let folders = self.roots().map(|root| OpenFolder::create(&*self.disk, root.join(NOTES)));
         let folders: Vec<_> = folders.collect::<Result<_, _>>()?;
-        let _lock = folders[0].wait_for_lock("notes.lock", &**self.clock())?;
+        let _lock = folders[0].wait_for_lock("notes.lock", &*self.clock)?;
         let present = self.latest_note(key)?;
         if present.as_ref().map(|note| &*note.text) != old {
             return Ok(false);
@@ -157,7 +157,7 @@ impl<D: Disk> Records for FileStore<D> {
         // Of a block's two copies, keep the one with the greater mark.
         nodes.sort_unstable_by_key(|node| (node.block(), core::cmp::Reverse(node.record.mark)));
         nodes.dedup_by_key(|node| node.block());
-        let (margins, now, last_loss) = (None, self.clock().wall(), None);
+        let (margins, now, last_loss) = (None, self.clock.wall(), None);
         Ok(realm.map(|realm| Contents { realm, margins, now, reach, last_loss, nodes }))
     }
 
@@ -165,7 +165,7 @@ impl<D: Disk> Records for FileStore<D> {
         let is_fenced = fleet.restricts() || notes::is_bound(self, namespace)?;
         let folders = self.existing(namespace.as_str())?;
         let Some(first) = folders.first() else { return Ok(()) };
-        let _lock = first.wait_for_lock(LOCK, &**self.clock())?;
+        let _lock = first.wait_for_lock(LOCK, &*self.clock)?;
         self.write_format(&folders, is_fenced)?;
         take_locks(&folders, &[])
     }
@@ -189,15 +189,15 @@ impl<D: Disk> Changes for FileStore<D> {
     }
 
     fn prepare(&self, realm: &Realm) -> Result<(), StoreError> {
-        let folders = Folders::create(&self.disk, realm, &self.paths(realm))?;
-        folders.namespace_record(&**self.clock(), self.first_node, &|_| ()).map(drop)
+        let folders = Folders::create(self.disk.clone(), realm, &self.paths(realm))?;
+        folders.namespace_record(&*self.clock, self.first_node, &|_| ()).map(drop)
     }
 
     /// A holder that has voted reads the notes after each grant, and then checks its record again.
     fn interrupt(&self, namespace: Name) -> Result<(), StoreError> {
         let folders = self.existing(namespace.as_str())?;
         let Some(first) = folders.first() else { return Ok(()) };
-        let _lock = first.wait_for_lock(LOCK, &**self.clock())?;
+        let _lock = first.wait_for_lock(LOCK, &*self.clock)?;
         take_locks(&folders, &notes::voters(self, namespace)?)
     }
 
@@ -208,7 +208,7 @@ impl<D: Disk> Changes for FileStore<D> {
             is_done &= record.is_none_or(|record| record.is_fenced() == is_fenced);
         }
         let Some(first) = folders.first().filter(|_| !is_done) else { return Ok(()) };
-        let _lock = first.wait_for_lock(LOCK, &**self.clock())?;
+        let _lock = first.wait_for_lock(LOCK, &*self.clock)?;
         if !is_fenced {
             return self.write_format(&folders, false);
         }

@@ -44,8 +44,8 @@ impl<D: Disk> FileStore<D> {
     }
 
     fn renew_record(&self, realm: &Realm, block: Block, forget: bool) -> Result<(), StoreError> {
-        let clock = &**self.clock();
-        let folders = Folders::create(&self.disk, realm, &self.paths(realm))?;
+        let clock = &*self.clock;
+        let folders = Folders::create(self.disk.clone(), realm, &self.paths(realm))?;
         let (namespace, _) = folders.namespace_record(clock, self.first_node, &|_| ())?;
         let longest = namespace.longest_window().max(self.longest_window());
         let now = clock.wall();
@@ -67,14 +67,14 @@ impl<D: Disk> FileStore<D> {
         let mark = if forget { begins } else { begins.max(mark) };
         let term = recorded.map_or(0, |record| record.term);
         let past = Past { term, mark, recorded: None, longest, created: None };
-        FileHold::new(self.clock(), self.ahead(), folders, block, locks, past).reset()
+        FileHold::new(&self.clock, self.max_ahead, folders, block, locks, past).reset()
     }
 }
 
 /// The record of a block, or `None` if it is missing or damaged. Fails if an overlapping block has
 /// a high-water mark that is unreadable or ahead of the clock.
-fn own_record<D: Disk>(
-    folders: &Folders<D>,
+fn own_record(
+    folders: &Folders,
     block: Block,
     arguments: &str,
     is_ahead: impl Fn(u64) -> bool,

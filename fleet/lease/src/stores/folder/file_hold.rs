@@ -238,9 +238,7 @@ impl FileHold {
     /// If the main state folder has been removed, the write fails. This is reported as the loss of
     /// the node id, rather than as an I/O error.
     fn record(&mut self, mark: u64) -> Result<(), StoreError> {
-        self.locks
-            .restore(&mut self.folders, self.block)?
-            .map_err(|blocked| blocked.into_error(&self.folders, self.block))?;
+        self.locks.restore(&mut self.folders, self.block)?;
         if let Some(longest) = self.longest {
             self.charter = self.folders.allow_windows_of(&*self.clock, longest)?;
             self.longest = None;

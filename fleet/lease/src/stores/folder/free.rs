@@ -1,6 +1,5 @@
 //! Finds and locks a free block of node ids, for a process that accepts any node id.
 
-use core::cell::RefCell;
 use core::time::Duration;
 use std::sync::Arc;
 
@@ -75,18 +74,18 @@ impl Search<'_> {
     /// Locks any free block. Skips a block if this process cannot use its record or its lock file.
     pub(super) fn lock_any(&self, events: &dyn Fn(Event)) -> Result<(Block, Locks), StoreError> {
         let marks = self.read_marks(events)?;
-        let unusable = RefCell::new(None);
-        let mut free = self.lock_free(&marks, &unusable)?;
+        let mut unusable = None;
+        let mut free = self.lock_free(&marks, &mut unusable)?;
         if free.is_none() {
             self.clock.wait(LOCK_RETRY_PAUSE);
-            free = self.lock_free(&marks, &unusable)?;
+            free = self.lock_free(&marks, &mut unusable)?;
         }
         let none_free = || {
             let damaged = marks.iter().filter(|(_, mark)| mark.is_none()).count();
             let place = format!("lock files in {}", self.folders.all()[0].path().display());
             self.granted.none_free(self.folders.realm(), self.order.bits(), damaged, &place)
         };
-        free.ok_or_else(|| unusable.take().unwrap_or_else(none_free))
+        free.ok_or_else(|| unusable.unwrap_or_else(none_free))
     }
 
     fn read_marks(&self, events: &dyn Fn(Event)) -> Result<Vec<(Block, Option<u64>)>, StoreError> {
@@ -115,17 +114,16 @@ impl Search<'_> {
     fn lock_free(
         &self,
         marks: &Marks,
-        unusable: &RefCell<Option<StoreError>>,
+        unusable: &mut Option<StoreError>,
     ) -> Result<Option<(Block, Locks)>, StoreError> {
-        let take = |block| {
-            Ok(match Locks::take(self.folders, block)? {
-                Ok(locks) => Ok((block, locks)),
-                Err(Blocked::Held(held)) => Err(held),
-                Err(Blocked::Unusable(block, error)) => {
-                    unusable.replace(Some(error));
-                    Err(block)
-                }
-            })
+        let mut take = |block| match Locks::take(self.folders, block) {
+            Ok(locks) => Ok(Ok((block, locks))),
+            Err(Blocked::Held(held)) => Ok(Err(held)),
+            Err(Blocked::Unusable(block, error)) => {
+                *unusable = Some(*error);
+                Ok(Err(block))
+            }
+            Err(Blocked::Failed(error)) => Err(error),
         };
         if self.times.is_set_back() {
             for block in self.recorded(marks) {

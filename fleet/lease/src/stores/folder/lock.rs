@@ -44,7 +44,15 @@ pub(super) enum Blocked {
     /// Another holder has a conflicting lock on this block.
     Held(Block),
     /// This process cannot use the lock file of this block.
-    Unusable(Block, StoreError),
+    Unusable(Block, Box<StoreError>),
+    /// The folder failed, so no other block is worth trying.
+    Failed(StoreError),
+}
+
+impl From<StoreError> for Blocked {
+    fn from(error: StoreError) -> Self {
+        Self::Failed(error)
+    }
 }
 
 impl Blocked {
@@ -53,7 +61,8 @@ impl Blocked {
     pub(super) fn into_error(self, folders: &Folders, wanted: Block) -> StoreError {
         match self {
             Self::Held(holder) => folders.held(wanted, holder),
-            Self::Unusable(_, error) => error,
+            Self::Unusable(_, error) => *error,
+            Self::Failed(error) => error,
         }
     }
 }
@@ -70,13 +79,10 @@ struct FolderLocks {
 
 impl Locks {
     /// Locks a block, or returns the reason why the block cannot be locked.
-    pub(super) fn take(
-        folders: &Folders,
-        block: Block,
-    ) -> Result<Result<Self, Blocked>, StoreError> {
+    pub(super) fn take(folders: &Folders, block: Block) -> Result<Self, Blocked> {
         let all = folders.all().iter();
         let taken = all.map(|folder| FolderLocks::take(folder, folders.realm(), block));
-        Ok(taken.collect::<Result<Result<_, _>, _>>()?.map(Self))
+        taken.collect::<Result<_, _>>().map(Self)
     }
 
     /// Locks exactly this block. If the first attempt is blocked, waits briefly and tries again.
@@ -85,10 +91,10 @@ impl Locks {
         block: Block,
         clock: &dyn Clock,
     ) -> Result<Self, StoreError> {
-        let mut tried = Self::take(folders, block)?;
-        if tried.is_err() {
+        let mut tried = Self::take(folders, block);
+        if matches!(tried, Err(Blocked::Held(_) | Blocked::Unusable(..))) {
             clock.wait(LOCK_RETRY_PAUSE);
-            tried = Self::take(folders, block)?;
+            tried = Self::take(folders, block);
         }
         tried.map_err(|blocked| blocked.into_error(folders, block))
     }
@@ -102,48 +108,33 @@ impl Locks {
 
     /// Repairs the second folder, which holds the copies of the records. If the folder or one of
     /// our lock files in it was removed, recreates what is missing and takes the locks again.
-    /// Returns `Ok(Err(reason))` if the locks cannot be taken.
     pub(super) fn restore(
         &mut self,
         folders: &mut Folders,
         block: Block,
-    ) -> Result<Result<(), Blocked>, StoreError> {
+    ) -> Result<(), StoreError> {
         for index in 1..self.0.len() {
             if self.are_in_place(index, folders)? {
                 continue;
             }
             folders.reopen(index)?;
-            match FolderLocks::take(&folders.all()[index], folders.realm(), block)? {
-                Ok(taken) => self.0[index] = taken,
-                Err(blocked) => return Ok(Err(blocked)),
-            }
+            self.0[index] = FolderLocks::take(&folders.all()[index], folders.realm(), block)
+                .map_err(|blocked| blocked.into_error(folders, block))?;
         }
-        Ok(Ok(()))
+        Ok(())
     }
 }
 
 impl FolderLocks {
-    fn take(
-        folder: &OpenFolder,
-        realm: &Realm,
-        block: Block,
-    ) -> Result<Result<Self, Blocked>, StoreError> {
-        let mut own = match Self::lock(folder, block, false)? {
-            Ok(lock) => lock,
-            Err(blocked) => return Ok(Err(blocked)),
-        };
-        let mut around = Vec::new();
-        for larger in block.around(realm.scheme().layout.node_bits()) {
-            match Self::lock(folder, larger, true)? {
-                Ok(lock) => around.push(lock),
-                Err(blocked) => return Ok(Err(blocked)),
-            }
-        }
+    fn take(folder: &OpenFolder, realm: &Realm, block: Block) -> Result<Self, Blocked> {
+        let mut own = Self::lock(folder, block, false)?;
+        let larger = block.around(realm.scheme().layout.node_bits());
+        let around = larger.map(|it| Self::lock(folder, it, true)).collect::<Result<_, _>>()?;
         // An earlier holder whose lock file was removed may still be writing its record. Move its
         // temporary file away, so that its write fails.
         match folder.void_drafts(|other| block.overlaps(other)) {
             Err(error) if affects_one_file(&error) => {
-                return Ok(Err(Blocked::Unusable(block, error)));
+                return Err(Blocked::Unusable(block, error.into()));
             }
             done => done?,
         }
@@ -151,25 +142,21 @@ impl FolderLocks {
         // whether the block is held.
         let path = folder.path().join(lock_name(block));
         own.note(&Holder::here().to_text()).map_err(StoreError::io("write", path))?;
-        Ok(Ok(Self { own, around }))
+        Ok(Self { own, around })
     }
 
     /// Locks the file of a block.
     ///
     /// "Permission denied" has two meanings here. If the file exists, only this block is unusable.
     /// Otherwise the user cannot create files in the folder, so no block is usable.
-    fn lock(
-        folder: &OpenFolder,
-        block: Block,
-        shared: bool,
-    ) -> Result<Result<Box<dyn Lock>, Blocked>, StoreError> {
+    fn lock(folder: &OpenFolder, block: Block, shared: bool) -> Result<Box<dyn Lock>, Blocked> {
         let name = lock_name(block);
         match folder.lock(&name, shared) {
-            Ok(lock) => Ok(lock.ok_or(Blocked::Held(block))),
+            Ok(lock) => lock.ok_or(Blocked::Held(block)),
             Err(error) if affects_one_file(&error) && folder.names()?.contains(&name) => {
-                Ok(Err(Blocked::Unusable(block, error)))
+                Err(Blocked::Unusable(block, error.into()))
             }
-            Err(error) => Err(error),
+            Err(error) => Err(Blocked::Failed(error)),
         }
     }
 

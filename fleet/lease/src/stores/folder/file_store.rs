@@ -11,7 +11,6 @@ use super::file_hold::{Created, FileHold, Past};
 use super::folders::{Folders, is_unreadable};
 use super::free::{Search, Times};
 use super::lock::Locks;
-use super::owner::Holder;
 use super::record::{NamespaceRecord, Record};
 use super::system::SystemDisk;
 use crate::rules::choice::{self, Order};
@@ -284,7 +283,7 @@ impl<D: Disk> FileStore<D> {
                 (block, Locks::take_this(&folders, block, clock)?)
             }
             Wanted::Any { bits } => {
-                let order = Order::within(realm, bits, namespace.first_node(), &granted.nodes);
+                let order = Order::within(realm, bits, namespace.first_node, &granted.nodes);
                 let times = Times::new(realm, now, fresh, reach, self.max_ahead);
                 Search { folders: &folders, clock, order, times, granted: &granted }
                     .lock_any(events)?
@@ -323,7 +322,7 @@ impl<D: Disk> FileStore<D> {
         let is_far = realm.tick_at(now).is_some_and(|now| mark > reach.end(now));
         let mut created = None;
         if is_far && recorded < Some(mark) {
-            created = unused(&folders, namespace.first_node())?.map(|unused| Created {
+            created = unused(&folders, namespace.first_node)?.map(|unused| Created {
                 time: namespace.created(),
                 release: realm.release_arguments(unused, &self.arguments()),
             });
@@ -359,13 +358,18 @@ impl<D: Disk> Store for FileStore<D> {
             };
             let overlapping = held.iter().copied().filter(|held| held.overlaps(block));
             let holder = overlapping.min_by_key(|&held| (held != block, held));
-            let damaged = record.is_none();
-            nodes.push(state_of(&folders, block, record.as_ref(), damaged, holder));
+            let state = state_of(&folders, block, holder);
+            nodes.push(match record {
+                Some(record @ Record { term, mark, .. }) => {
+                    NodeState { term, mark, written: Some(record.written()), ..state }
+                }
+                None => NodeState { damaged: true, ..state },
+            });
         }
         // A holder that waits for its first window has no record yet.
         let recorded: Vec<_> = nodes.iter().map(|node| node.block).collect();
         let waiting = held.into_iter().filter(|held| !recorded.contains(held));
-        nodes.extend(waiting.map(|block| state_of(&folders, block, None, false, Some(block))));
+        nodes.extend(waiting.map(|block| state_of(&folders, block, Some(block))));
         nodes.sort_unstable_by_key(|node| (node.block.first(), node.block.bits()));
         Ok(nodes)
     }
@@ -396,24 +400,11 @@ impl<D> Clone for FileStore<D> {
     }
 }
 
-fn state_of(
-    folders: &Folders,
-    block: Block,
-    record: Option<&Record>,
-    damaged: bool,
-    holder: Option<Block>,
-) -> NodeState {
-    let process = holder.and_then(|holder| folders.holder(holder));
-    NodeState {
-        block,
-        damaged,
-        term: record.map_or(0, |record| record.term),
-        mark: record.map_or(0, |record| record.mark),
-        written: record.map(Record::written),
-        holder,
-        process: process.as_ref().and_then(Holder::process),
-        host: process.as_ref().and_then(Holder::host),
-    }
+/// The state of a block with this holder, without what its record says.
+fn state_of(folders: &Folders, block: Block, holder: Option<Block>) -> NodeState {
+    let named = holder.and_then(|holder| folders.holder(holder));
+    let (process, host) = named.map_or((None, None), |it| (it.process(), it.host()));
+    NodeState { holder, process, host, ..NodeState::new(block) }
 }
 
 /// The folder's absolute path, because the process may change its working directory.

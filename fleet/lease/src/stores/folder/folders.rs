@@ -98,7 +98,7 @@ impl Folders {
         events: &dyn Fn(Event),
     ) -> Result<Option<Record>, StoreError> {
         let name = record_name(block);
-        let mut best: Option<Record> = None;
+        let mut copies = Vec::new();
         let mut damaged = None;
         for folder in &self.all {
             match folder.read::<Record>(&name) {
@@ -109,18 +109,15 @@ impl Folders {
                         damaged = Some(StoreError::Damaged { path: folder.path.join(&name), why });
                         continue;
                     }
-                    let is_higher = best
-                        .as_ref()
-                        .is_none_or(|best| (record.mark, record.term) > (best.mark, best.term));
-                    if is_higher {
-                        best = Some(record);
-                    }
+                    copies.push(record);
                 }
                 Ok(None) => {}
                 Err(error) if is_unreadable(&error) => damaged = Some(error),
                 Err(error) => return Err(error),
             }
         }
+        // Of equal copies, this takes the one in the first folder.
+        let best = copies.into_iter().rev().max_by_key(|copy| (copy.mark, copy.term));
         match damaged {
             Some(error) if best.is_none() => return Err(error),
             Some(error) => events(Event::Damaged { error: Arc::new(error) }),
@@ -237,10 +234,8 @@ impl Folders {
 
 impl OpenFolder {
     pub(super) fn open(disk: &dyn Disk, path: PathBuf) -> Result<Self, StoreError> {
-        match disk.open_folder(&path) {
-            Ok(folder) => Ok(Self { path, folder }),
-            Err(error) => Err(StoreError::io("open the folder", path)(error)),
-        }
+        let folder = disk.open_folder(&path).map_err(StoreError::io("open the folder", &path))?;
+        Ok(Self { path, folder })
     }
 
     pub(super) fn create(disk: &dyn Disk, path: PathBuf) -> Result<Self, StoreError> {

@@ -21,10 +21,9 @@ pub(super) struct Times {
     /// The tick at which a block's first window starts if the block has no record. It is the
     /// folder's creation time plus the longest window length. No other block starts earlier.
     fresh: u64,
-    /// The greatest value that `fresh` can plausibly have if the clock is right. It is `now` plus
-    /// the longest window or `MAX_START_WAIT`, whichever is longer. If `fresh` is greater, the
-    /// clock must have been set back.
-    latest: u64,
+    /// Whether the clock must have been set back. With a correct clock, `fresh` is at most `now` plus
+    /// the longest window or `MAX_START_WAIT`, whichever is longer.
+    is_set_back: bool,
     /// The latest tick at which a window may start. A block that begins later cannot be used.
     last: u64,
 }
@@ -42,18 +41,8 @@ impl Times {
         let now = realm.tick_at(now).unwrap_or(u64::MAX);
         let base = realm.scheme().timebase;
         let after = |time| now.saturating_add(base.map_or(0, |base| base.ticks_in(time)));
-        Self {
-            now,
-            fresh,
-            latest: reach.end(now).max(after(MAX_START_WAIT)),
-            last: after(max_ahead),
-        }
-    }
-
-    /// Whether the clock must have been set back, because the folder appears to have been created
-    /// in the future.
-    const fn is_set_back(self) -> bool {
-        self.fresh > self.latest
+        let is_set_back = fresh > reach.end(now).max(after(MAX_START_WAIT));
+        Self { now, fresh, is_set_back, last: after(max_ahead) }
     }
 }
 
@@ -125,7 +114,7 @@ impl Search<'_> {
             }
             Err(Blocked::Failed(error)) => Err(error),
         };
-        if self.times.is_set_back() {
+        if self.times.is_set_back {
             for block in self.recorded(marks) {
                 if let Ok(taken) = take(block)? {
                     return Ok(Some(taken));

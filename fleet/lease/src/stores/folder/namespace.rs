@@ -70,8 +70,9 @@ impl Copies {
     /// time is the safe choice.
     fn merged(&self) -> Option<NamespaceRecord> {
         let latest = self.0.iter().flatten().max_by_key(|copy| copy.created())?;
-        let merged = latest.clone().with_windows_up_to(self.longest_window());
-        Some(merged.with_first_node(self.first_node()?).fenced(self.is_fenced()))
+        let mut merged = latest.clone().with_windows_up_to(self.longest_window());
+        merged.first_node = self.first_node()?;
+        Some(merged.fenced(self.is_fenced()))
     }
 
     /// The charter for new records: the recorded one, if there is one. Its names may differ from
@@ -89,7 +90,7 @@ impl Copies {
     /// value. They can differ if one was written by an older version of the program, which does not
     /// know this field.
     fn first_node(&self) -> Option<u64> {
-        self.0.iter().flatten().map(NamespaceRecord::first_node).max()
+        self.0.iter().flatten().map(|copy| copy.first_node).max()
     }
 
     fn longest_window(&self) -> Duration {
@@ -123,9 +124,9 @@ impl Folders {
         // copying the other folder's. Its windows then begin after all the windows that it does not
         // know of.
         let charter = copies.charter(self);
-        let created = NamespaceRecord::new(charter, clock.wall(), copies.longest_window())
-            .with_first_node(first_node)
-            .fenced(copies.is_fenced());
+        let created =
+            NamespaceRecord::new(charter, clock.wall(), copies.longest_window(), first_node)
+                .fenced(copies.is_fenced());
         let mut is_new = false;
         for (folder, missing) in
             self.all().iter().zip(&mut copies.0).filter(|(_, copy)| copy.is_none())
@@ -168,8 +169,7 @@ impl Folders {
     ) -> Result<(), StoreError> {
         let _lock = self.lock_namespace(clock)?;
         let copies = Copies::read(self, &|_| ())?;
-        let record = NamespaceRecord::new(copies.charter(self), clock.wall(), longest)
-            .with_first_node(first_node)
+        let record = NamespaceRecord::new(copies.charter(self), clock.wall(), longest, first_node)
             .fenced(copies.is_fenced());
         self.all().iter().try_for_each(|folder| folder.put_namespace(&record, clock))
     }
@@ -192,7 +192,7 @@ impl Folders {
         {
             return Ok(());
         }
-        self.recreate_namespace(clock, longest, known.first_node())
+        self.recreate_namespace(clock, longest, known.first_node)
     }
 
     /// Takes the lock that a process must hold to write the namespace's record. The record stores

@@ -45,30 +45,23 @@ pub(super) struct NamespaceRecord {
     /// The node id that is tried first when a process accepts any node id. The value is 0 in
     /// records without this field.
     #[serde(default, skip_serializing_if = "is_zero")]
-    first_node: u64,
+    pub(super) first_node: u64,
 }
 
 impl NamespaceRecord {
-    pub(super) fn new(charter: Charter, now: UnixTime, longest: Duration) -> Self {
+    pub(super) fn new(charter: Charter, now: UnixTime, longest: Duration, first_node: u64) -> Self {
         let founded_unix_ms = millis(now);
         let rest = now.as_nanos() - UnixTime::from_millis(founded_unix_ms).as_nanos();
         let founded_nanos = u32::try_from(rest.clamp(0, 999_999)).unwrap_or(0);
-        let (longest_window_ns, first_node) = (0, 0);
         Self {
             format: FORMAT,
             charter,
             founded_unix_ms,
             founded_nanos,
-            longest_window_ns,
+            longest_window_ns: 0,
             first_node,
         }
         .with_windows_up_to(longest)
-    }
-
-    /// Sets the node id that is tried first.
-    pub(super) const fn with_first_node(mut self, node: u64) -> Self {
-        self.first_node = node;
-        self
     }
 
     pub(super) const fn fenced(mut self, is_fenced: bool) -> Self {
@@ -78,10 +71,6 @@ impl NamespaceRecord {
 
     pub(super) const fn is_fenced(&self) -> bool {
         self.format == FENCED
-    }
-
-    pub(super) const fn first_node(&self) -> u64 {
-        self.first_node
     }
 
     /// Returns this record with its longest window raised to at least `longest`.

@@ -62,7 +62,7 @@ impl<D: Disk> FileStore<D> {
             return Err(ahead(realm, block, latest, &self.arguments()));
         }
         if forget && namespace.created() > now {
-            folders.recreate_namespace(clock, longest, namespace.first_node())?;
+            folders.recreate_namespace(clock, longest, namespace.first_node)?;
         }
         let mark = if forget { begins } else { begins.max(mark) };
         let term = recorded.map_or(0, |record| record.term);

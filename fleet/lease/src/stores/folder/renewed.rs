@@ -77,11 +77,7 @@ impl Renewed {
 
     /// Writes the draft, and waits until its contents are durable.
     pub(super) fn write(&mut self, folder: &Handle, contents: &[u8]) -> io::Result<()> {
-        let is_there = match &self.draft {
-            Some(file) => folder.leads_to(&self.draft_name, file)?,
-            None => false,
-        };
-        if !is_there {
+        if !is_at(folder, &self.draft_name, &self.draft)? {
             self.draft = Some(self.new_draft(folder)?);
             self.replaced = None;
         }
@@ -102,19 +98,15 @@ impl Renewed {
 
     /// Puts the draft in the record's place.
     pub(super) fn put(&mut self, folder: &Handle) -> io::Result<()> {
-        let is_at = |name: &str, file: &Option<File>| match file {
-            Some(file) => folder.leads_to(name, file),
-            None => Ok(false),
-        };
-        if !is_at(&self.draft_name, &self.draft)? {
+        if !is_at(folder, &self.draft_name, &self.draft)? {
             return Err(io::ErrorKind::NotFound.into()); // another process has renamed it
         }
-        if is_at(&self.record_name, &self.record)? {
+        if is_at(folder, &self.record_name, &self.record)? {
             match folder.exchange(&self.draft_name, &self.record_name) {
                 // If the swap failed, fall back to a rename. But first check that the draft still
                 // has its name. If the swap took effect despite the error, the old record has that
                 // name now, and the rename would put it back in place.
-                Err(_) if is_at(&self.draft_name, &self.draft)? => {}
+                Err(_) if is_at(folder, &self.draft_name, &self.draft)? => {}
                 done => {
                     done?;
                     self.replaced = self.record.take();
@@ -152,4 +144,9 @@ impl Renewed {
             let _ = folder.remove(&self.draft_name);
         }
     }
+}
+
+/// Whether the file is open, and has this name.
+fn is_at(folder: &Handle, name: &str, file: &Option<File>) -> io::Result<bool> {
+    file.as_ref().map_or(Ok(false), |file| folder.leads_to(name, file))
 }

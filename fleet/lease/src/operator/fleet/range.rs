@@ -1,6 +1,5 @@
 //! Gives a store that is in use another range of node ids.
 
-use core::ops::RangeInclusive;
 use core::time::Duration;
 
 use idgen_core::{Name, UnixTime};
@@ -34,7 +33,7 @@ pub struct Effect {
 /// # Errors
 /// If the store cannot be reached.
 pub fn effects(store: &dyn Records, nodes: Nodes) -> Result<Vec<Effect>, StoreError> {
-    effects_of(store, |contents| nodes.of(&contents.layout().ok_or("its layout cannot be read")?))
+    effects_of(store, nodes, None)
 }
 
 /// Returns what a new reserve would do to each namespace. Writes nothing.
@@ -45,18 +44,20 @@ pub fn effects_of_reserve(
     store: &dyn Records,
     reserve: Reserve,
 ) -> Result<Vec<Effect>, StoreError> {
-    let nodes = store.fleet()?.nodes.unwrap_or(Nodes::All);
-    effects_of(store, |contents| {
-        let all = nodes.of(&contents.layout().ok_or("its layout cannot be read")?)?;
-        Ok(reserve.split(&all).filter(|_| contents.has_time()).map_or(all, |(usual, _)| usual))
-    })
+    effects_of(store, store.fleet()?.nodes.unwrap_or(Nodes::All), Some(reserve))
 }
 
-/// `granted` returns the node ids that a namespace keeps, or why it keeps none.
 fn effects_of(
     store: &dyn Records,
-    granted: impl Fn(&Contents) -> Result<RangeInclusive<u64>, String>,
+    nodes: Nodes,
+    reserve: Option<Reserve>,
 ) -> Result<Vec<Effect>, StoreError> {
+    // The node ids that a namespace keeps, or why it keeps none.
+    let granted = |contents: &Contents| -> Result<_, String> {
+        let all = nodes.of(&contents.layout().ok_or("its layout cannot be read")?)?;
+        let split = reserve.and_then(|it| it.split(&all)).filter(|_| contents.has_time());
+        Ok(split.map_or(all, |(usual, _)| usual))
+    };
     let (mut effects, mut unused) = (Vec::new(), Vec::new());
     for namespace in store.namespaces()?.into_iter().filter(|&it| !Reserve::is_namespace(it)) {
         let Some(contents) = store.contents(namespace)? else { continue };

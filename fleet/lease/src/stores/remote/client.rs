@@ -19,7 +19,7 @@ use crate::rules::records::{Records, advising, amend, check_id, check_terms, fla
 use crate::rules::reserve::Reserve;
 use crate::rules::terms::{FleetTerms, Term};
 use crate::stores::notes::{self, check_explains};
-use crate::{Block, PerProcess, Realm, Remedy, ReserveStore, StoreError};
+use crate::{Block, PerProcess, Realm, Remedy, StoreError};
 
 /// The settings of a [`Client`].
 #[derive(Clone, Copy, Debug)]
@@ -84,7 +84,7 @@ pub(crate) struct Shared {
     memory: PerProcess<Mutex<Memory>>,
     /// The smallest `longest_window` of the namespaces opened so far, in nanoseconds, or 0 before
     /// the first is opened. That margin limits how far ahead a holder may reserve ticks.
-    longest: AtomicU64,
+    pub(super) longest: AtomicU64,
 }
 
 /// What a running process knows that the server may forget.
@@ -253,9 +253,8 @@ impl Client {
 
     /// The margins with which this client creates a namespace.
     fn new_margins(&self, realm: &Realm) -> Margins {
-        let (own, origin) =
-            (self.terms.margins, self.origin(realm).filter(|_| self.leases.is_none()));
-        Margins { longest_window: origin.map_or(own.longest_window, |it| it.window), ..own }
+        let origin = self.origin(realm).filter(|_| self.leases.is_none());
+        origin.map_or(self.terms.margins, |it| self.terms.margins.with_window(it.window))
     }
 
     /// Reads a namespace's record, and the records that overlap `block` (all if `None`). First
@@ -351,16 +350,6 @@ impl Client {
         Ok(Opened { margins, incarnation, now: reading.now, nodes: reading.nodes, granted })
     }
 
-    /// The reserve of `realm`, if the fleet's record had an open one when it was last read.
-    pub(crate) fn known_reserve(&self, realm: &Realm) -> Option<ReserveStore> {
-        let fleet = self.memory().fleet.clone();
-        let (reserve, from) = fleet.open_reserve().filter(|_| self.leases.is_none())?;
-        let client = self.leasing(reserve, realm.namespace());
-        client.granted(realm, &fleet).ok()?;
-        let realm = realm.named(reserve.namespace(realm.namespace()));
-        Some(ReserveStore { store: Arc::new(client), realm, outage: reserve.outage(), from })
-    }
-
     /// A client that leases the node ids of this reserve.
     pub(crate) fn leasing(&self, reserve: Reserve, usual: Name) -> Self {
         let mut client = self.clone();
@@ -384,14 +373,6 @@ impl Client {
         }
         memory.has_started = true;
         Ok(())
-    }
-
-    /// The longest window that all namespaces opened so far allow.
-    pub(crate) fn longest(&self) -> Duration {
-        match self.shared.longest.load(Ordering::Relaxed) {
-            0 => self.terms.margins.longest_window,
-            nanos => Duration::from_nanos(nanos),
-        }
     }
 
     pub(crate) fn memory(&self) -> MutexGuard<'_, Memory> {

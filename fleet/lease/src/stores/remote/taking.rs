@@ -1,6 +1,8 @@
 //! Takes, lists and frees blocks of node ids on a server.
 
 use core::time::Duration;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use idgen_core::UnixTime;
 
@@ -91,10 +93,8 @@ impl Client {
                 return Ok(None);
             }
             if let Some(hold) = self.take(realm, &opened, block)? {
-                return guarded(self.clone(), realm, realm.namespace(), false, || {
-                    Ok(Box::new(hold))
-                })
-                .map(Some);
+                return guarded(self.clone(), realm, realm.namespace(), false, || Ok(hold))
+                    .map(Some);
             }
         }
         Err(self.namespaces.contended())
@@ -130,7 +130,7 @@ impl Client {
             let block = self.choose(realm, &opened, wanted, lost)?;
             if let Some(hold) = self.take(realm, &opened, block)? {
                 events(Event::Acquired { block, term: hold.term() });
-                return Ok(Box::new(hold));
+                return Ok(hold);
             }
             if clock.monotonic().saturating_sub(begun) > TAKE_WITHIN {
                 break;
@@ -244,7 +244,7 @@ impl Client {
         realm: &Realm,
         opened: &Opened,
         block: Block,
-    ) -> Result<Option<RemoteHold>, StoreError> {
+    ) -> Result<Option<Box<dyn Hold>>, StoreError> {
         let stamp = self.server().random()?;
         let (margins, incarnation) = (opened.margins, opened.incarnation.clone());
         let records = opened.nodes.iter().map(|node| (node.block(), node.record));
@@ -270,7 +270,7 @@ impl Client {
         client.terms.margins = margins;
         let mut hold = RemoteHold::new(client, *realm, (block, term), holding, now);
         hold.was_taken_over = self.holder(opened, block).is_some();
-        Ok(Some(hold))
+        Ok(Some(Box::new(hold)))
     }
 }
 
@@ -313,7 +313,10 @@ impl Store for Client {
     }
 
     fn longest_window(&self) -> Duration {
-        self.longest()
+        match self.shared.longest.load(Ordering::Relaxed) {
+            0 => self.terms.margins.longest_window,
+            nanos => Duration::from_nanos(nanos),
+        }
     }
 
     fn longest_start(&self) -> Duration {
@@ -322,11 +325,18 @@ impl Store for Client {
         // `longest_window + max_skew + server_skew`, on the server's clock. Add another `max_skew`,
         // because this machine waits by its own clock, which can be that much behind the server's.
         // The client that recorded the loss may have had a clock that is ahead, too.
-        self.longest().max(longest_window) + 2 * max_skew + server_skew + CLOCKS_AGREE_WITHIN
+        let longest = self.longest_window().max(longest_window);
+        longest + 2 * max_skew + server_skew + CLOCKS_AGREE_WITHIN
     }
 
+    /// The reserve of `realm`, if the fleet's record had an open one when it was last read.
     fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {
-        self.known_reserve(realm)
+        let fleet = self.memory().fleet.clone();
+        let (reserve, from) = fleet.open_reserve().filter(|_| self.leases.is_none())?;
+        let client = self.leasing(reserve, realm.namespace());
+        client.granted(realm, &fleet).ok()?;
+        let realm = realm.named(reserve.namespace(realm.namespace()));
+        Some(ReserveStore { store: Arc::new(client), realm, outage: reserve.outage(), from })
     }
 
     fn changes(&self) -> Option<&dyn Changes> {

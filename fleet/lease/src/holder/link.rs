@@ -40,8 +40,7 @@ pub(crate) struct Link {
     /// This mutex is held during calls to the store, so a thread that must not block never locks it.
     /// It is locked before the switch.
     pub(crate) hold: Mutex<Option<Box<dyn Hold>>>,
-    /// The leased block of node ids, and its term: a number that grows each time the block is
-    /// leased.
+    /// The leased block of node ids, and its [term](Hold::term).
     held: (Block, u64),
     /// Whether this link has given up its node id. The flag is set before the store is told, so the
     /// store might still list the node id as held.

@@ -1,5 +1,5 @@
-//! Names the process that holds a block of node ids. The name is stored in the block's record, and
-//! is used only for display.
+//! Names the process that holds a block of node ids. The name is stored in the block's record. It is
+//! for display, and lets a process recognise its own block after a move.
 
 use core::fmt;
 

@@ -61,12 +61,9 @@ pub(super) struct FileHold {
     created: Option<Created>,
 }
 
-/// The details for the error [`StoreError::CreatedAhead`]. That error occurs if no window can be
-/// granted because the folder's creation time is far ahead of the clock.
+/// The details for the error [`StoreError::CreatedAhead`], which explains them.
 pub(super) struct Created {
     pub(super) time: UnixTime,
-    /// The arguments for `idgen node release`, which the error suggests as a repair. That command
-    /// needs some node id, so the arguments name an unused one.
     pub(super) release: String,
 }
 

@@ -12,9 +12,7 @@ use super::record::{Record, Stored, decode, encode};
 use crate::rules::charter::Charter;
 use crate::{Block, Event, Realm, StoreError};
 
-/// The suffix of a draft: a temporary file that its writer renames to become a record. Another
-/// process can cancel the write. It changes the draft's suffix to `VOID`, so that the writer's
-/// rename fails.
+/// The suffix of a draft: a temporary file that its writer renames to become a record.
 const DRAFT: &str = ".new";
 const VOID: &str = ".void";
 
@@ -126,10 +124,7 @@ impl Folders {
         Ok(best)
     }
 
-    /// Makes a record durable in both folders.
-    ///
-    /// In each folder, the record is written to a draft (a temporary file), then `check` runs, and
-    /// then the draft is renamed to the record's name.
+    /// Makes a record durable in both folders, with [`OpenFolder::put`].
     ///
     /// The first folder is written last, because it decides whether this process still holds its
     /// node id. If that folder has been removed, the final write fails, and the new window is not

@@ -138,8 +138,6 @@ impl FolderLocks {
             }
             done => done?,
         }
-        // Write the process id into the lock file. It is only for display: the lock alone decides
-        // whether the block is held.
         let path = folder.path().join(lock_name(block));
         own.note(&Holder::here().to_text()).map_err(StoreError::io("write", path))?;
         Ok(Self { own, around })

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use idgen_core::clock::Clock;
 use idgen_core::{Timebase, UnixTime, Window, restore};
 
-use super::disk::Disk;
 use super::folders::Folders;
 use super::lock::Locks;
 use super::record::Record;
@@ -24,9 +23,9 @@ const MAX_STAMPS: usize = 1_024;
 const REST_PERIOD: Duration = Duration::from_secs(20);
 
 /// The right to a block of node ids, with the file locks that keep other processes from taking it.
-pub(super) struct FileHold<D> {
+pub(super) struct FileHold {
     clock: Arc<dyn Clock>,
-    folders: Folders<D>,
+    folders: Folders,
     block: Block,
     locks: Locks,
     /// How many times the block was taken before.
@@ -62,12 +61,9 @@ pub(super) struct FileHold<D> {
     created: Option<Created>,
 }
 
-/// The details for the error [`StoreError::CreatedAhead`]. That error occurs if no window can be
-/// granted because the folder's creation time is far ahead of the clock.
+/// The details for the error [`StoreError::CreatedAhead`], which explains them.
 pub(super) struct Created {
     pub(super) time: UnixTime,
-    /// The arguments for `idgen node release`, which the error suggests as a repair. That command
-    /// needs some node id, so the arguments name an unused one.
     pub(super) release: String,
 }
 
@@ -85,11 +81,11 @@ pub(super) struct Past {
     pub(super) created: Option<Created>,
 }
 
-impl<D: Disk> FileHold<D> {
+impl FileHold {
     pub(super) fn new(
         clock: &Arc<dyn Clock>,
         max_ahead: Duration,
-        folders: Folders<D>,
+        folders: Folders,
         block: Block,
         locks: Locks,
         Past { term: last_term, mark, recorded, longest, created }: Past,
@@ -158,7 +154,7 @@ impl<D: Disk> FileHold<D> {
             return Ok(());
         }
         let folder = self.folders.all()[0].path().display();
-        let lost = |why: String| StoreError::Lost { what: self.block.describe(), why };
+        let lost = |why: String| StoreError::Lost { what: self.block.to_string(), why };
         let record = match self.folders.record(self.block, &|_| ()) {
             Err(error @ StoreError::Damaged { .. }) => return Err(lost(error.to_string())),
             read => read?,
@@ -197,7 +193,7 @@ impl<D: Disk> FileHold<D> {
         }
         let folder = self.folders.all()[index].path().display();
         let why = format!("its lock file in {folder} was removed or replaced");
-        Err(StoreError::Lost { what: self.block.describe(), why })
+        Err(StoreError::Lost { what: self.block.to_string(), why })
     }
 
     /// The window that would be granted at this moment.
@@ -239,9 +235,7 @@ impl<D: Disk> FileHold<D> {
     /// If the main state folder has been removed, the write fails. This is reported as the loss of
     /// the node id, rather than as an I/O error.
     fn record(&mut self, mark: u64) -> Result<(), StoreError> {
-        self.locks
-            .restore(&mut self.folders, self.block)?
-            .map_err(|blocked| blocked.into_error(&self.folders, self.block))?;
+        self.locks.restore(&mut self.folders, self.block)?;
         if let Some(longest) = self.longest {
             self.charter = self.folders.allow_windows_of(&*self.clock, longest)?;
             self.longest = None;
@@ -285,7 +279,7 @@ fn whole_seconds(time: UnixTime) -> UnixTime {
     UnixTime::from_nanos(time.as_nanos().div_euclid(1_000_000_000) * 1_000_000_000)
 }
 
-impl<D: Disk> Hold for FileHold<D> {
+impl Hold for FileHold {
     fn block(&self) -> Block {
         self.block
     }
@@ -331,7 +325,7 @@ impl<D: Disk> Hold for FileHold<D> {
     }
 }
 
-impl<D> fmt::Debug for FileHold<D> {
+impl fmt::Debug for FileHold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut shown = f.debug_struct("FileHold");
         shown.field("block", &self.block).field("mark", &self.mark).finish_non_exhaustive()

@@ -11,7 +11,6 @@ use super::file_hold::{Created, FileHold, Past};
 use super::folders::{Folders, is_unreadable};
 use super::free::{Search, Times};
 use super::lock::Locks;
-use super::owner::Holder;
 use super::record::{NamespaceRecord, Record};
 use super::system::SystemDisk;
 use crate::rules::choice::{self, Order};
@@ -19,6 +18,7 @@ use crate::rules::configuration::{Changes, Known};
 use crate::rules::fleet_record::{FENCED, Fleet};
 use crate::rules::grant::{Reach, first_after};
 use crate::rules::granted::Granted;
+use crate::rules::margins::nanos;
 use crate::rules::records::Records;
 use crate::rules::shell::quoted;
 use crate::stores::guard::guarded;
@@ -85,10 +85,10 @@ pub struct FileStore<D = SystemDisk> {
     folder: PathBuf,
     second: Option<PathBuf>,
     longest: Duration,
-    max_ahead: Duration,
+    pub(super) max_ahead: Duration,
     /// The node id that is tried first in a new folder. If too large, only its low bits are used.
     pub(super) first_node: u64,
-    clock: Arc<dyn Clock>,
+    pub(super) clock: Arc<dyn Clock>,
     pub(super) disk: Arc<D>,
     pub(super) known: Arc<Known>,
 }
@@ -206,14 +206,6 @@ impl<D: Disk> FileStore<D> {
         &self.folder
     }
 
-    pub(super) const fn clock(&self) -> &Arc<dyn Clock> {
-        &self.clock
-    }
-
-    pub(super) const fn ahead(&self) -> Duration {
-        self.max_ahead
-    }
-
     /// The paths of a namespace's folders.
     pub(super) fn paths(&self, realm: &Realm) -> Vec<PathBuf> {
         self.roots().map(|folder| folder.join(realm.namespace().as_str())).collect()
@@ -249,7 +241,7 @@ impl<D: Disk> FileStore<D> {
 }
 
 /// A node id without a record, if there is one.
-fn unused<D: Disk>(folders: &Folders<D>, first: u64) -> Result<Option<Block>, StoreError> {
+fn unused(folders: &Folders, first: u64) -> Result<Option<Block>, StoreError> {
     let recorded = folders.recorded_blocks()?;
     let is_unused = |block: &Block| !recorded.iter().any(|other| other.overlaps(*block));
     Ok(Order::new(folders.realm(), 0, first).find(is_unused))
@@ -258,7 +250,7 @@ fn unused<D: Disk>(folders: &Folders<D>, first: u64) -> Result<Option<Block>, St
 /// Returns whether any readable record has a high-water mark at `tick` or later. A holder can
 /// reserve only a little ahead of its clock, so this proves that some holder's clock once came
 /// close to `tick`.
-fn was_reached<D: Disk>(folders: &Folders<D>, tick: u64) -> Result<bool, StoreError> {
+fn was_reached(folders: &Folders, tick: u64) -> Result<bool, StoreError> {
     let record = |block| folders.record(block, &|_| ()).ok().flatten();
     let blocks = folders.recorded_blocks()?;
     Ok(blocks.into_iter().filter_map(record).any(|record| record.mark >= tick))
@@ -271,7 +263,7 @@ impl<D: Disk> FileStore<D> {
         wanted: Wanted,
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, StoreError> {
-        let folders = Folders::create(&self.disk, realm, &self.paths(realm))?;
+        let folders = Folders::create(self.disk.clone(), realm, &self.paths(realm))?;
         let clock = &*self.clock;
         let (namespace, is_new) = folders.namespace_record(clock, self.first_node, events)?;
         let fleet = self.admit(realm, &namespace)?;
@@ -291,7 +283,7 @@ impl<D: Disk> FileStore<D> {
                 (block, Locks::take_this(&folders, block, clock)?)
             }
             Wanted::Any { bits } => {
-                let order = Order::within(realm, bits, namespace.first_node(), &granted.nodes);
+                let order = Order::within(realm, bits, namespace.first_node, &granted.nodes);
                 let times = Times::new(realm, now, fresh, reach, self.max_ahead);
                 Search { folders: &folders, clock, order, times, granted: &granted }
                     .lock_any(events)?
@@ -330,7 +322,7 @@ impl<D: Disk> FileStore<D> {
         let is_far = realm.tick_at(now).is_some_and(|now| mark > reach.end(now));
         let mut created = None;
         if is_far && recorded < Some(mark) {
-            created = unused(&folders, namespace.first_node())?.map(|unused| Created {
+            created = unused(&folders, namespace.first_node)?.map(|unused| Created {
                 time: namespace.created(),
                 release: realm.release_arguments(unused, &self.arguments()),
             });
@@ -354,7 +346,7 @@ impl<D: Disk> Store for FileStore<D> {
     }
 
     fn nodes(&self, realm: &Realm) -> Result<Vec<NodeState>, StoreError> {
-        let folders = Folders::open_existing(&self.disk, realm, &self.paths(realm))?;
+        let folders = Folders::open_existing(self.disk.clone(), realm, &self.paths(realm))?;
         let held = folders.held_blocks()?;
         let mut nodes = Vec::new();
         for block in folders.recorded_blocks()? {
@@ -366,13 +358,18 @@ impl<D: Disk> Store for FileStore<D> {
             };
             let overlapping = held.iter().copied().filter(|held| held.overlaps(block));
             let holder = overlapping.min_by_key(|&held| (held != block, held));
-            let damaged = record.is_none();
-            nodes.push(state_of(&folders, block, record.as_ref(), damaged, holder));
+            let state = state_of(&folders, block, holder);
+            nodes.push(match record {
+                Some(record @ Record { term, mark, .. }) => {
+                    NodeState { term, mark, written: Some(record.written()), ..state }
+                }
+                None => NodeState { damaged: true, ..state },
+            });
         }
         // A holder that waits for its first window has no record yet.
         let recorded: Vec<_> = nodes.iter().map(|node| node.block).collect();
         let waiting = held.into_iter().filter(|held| !recorded.contains(held));
-        nodes.extend(waiting.map(|block| state_of(&folders, block, None, false, Some(block))));
+        nodes.extend(waiting.map(|block| state_of(&folders, block, Some(block))));
         nodes.sort_unstable_by_key(|node| (node.block.first(), node.block.bits()));
         Ok(nodes)
     }
@@ -403,33 +400,16 @@ impl<D> Clone for FileStore<D> {
     }
 }
 
-fn state_of<D: Disk>(
-    folders: &Folders<D>,
-    block: Block,
-    record: Option<&Record>,
-    damaged: bool,
-    holder: Option<Block>,
-) -> NodeState {
-    let process = holder.and_then(|holder| folders.holder(holder));
-    NodeState {
-        block,
-        damaged,
-        term: record.map_or(0, |record| record.term),
-        mark: record.map_or(0, |record| record.mark),
-        written: record.map(Record::written),
-        holder,
-        process: process.as_ref().and_then(Holder::process),
-        host: process.as_ref().and_then(Holder::host),
-    }
+/// The state of a block with this holder, without what its record says.
+fn state_of(folders: &Folders, block: Block, holder: Option<Block>) -> NodeState {
+    let named = holder.and_then(|holder| folders.holder(holder));
+    let (process, host) = named.map_or((None, None), |it| (it.process(), it.host()));
+    NodeState { holder, process, host, ..NodeState::new(block) }
 }
 
 /// The folder's absolute path, because the process may change its working directory.
 fn absolute(folder: PathBuf) -> PathBuf {
     std::path::absolute(&folder).unwrap_or(folder)
-}
-
-fn nanos(duration: Duration) -> i128 {
-    i128::try_from(duration.as_nanos()).unwrap_or(i128::MAX / 2)
 }
 
 impl<D> std::fmt::Debug for FileStore<D> {

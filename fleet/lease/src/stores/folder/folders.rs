@@ -12,9 +12,7 @@ use super::record::{Record, Stored, decode, encode};
 use crate::rules::charter::Charter;
 use crate::{Block, Event, Realm, StoreError};
 
-/// The suffix of a draft: a temporary file that its writer renames to become a record. Another
-/// process can cancel the write. It changes the draft's suffix to `VOID`, so that the writer's
-/// rename fails.
+/// The suffix of a draft: a temporary file that its writer renames to become a record.
 const DRAFT: &str = ".new";
 const VOID: &str = ".void";
 
@@ -24,8 +22,8 @@ pub(super) fn lock_name(block: Block) -> String {
 }
 
 /// The namespace's folder, and the optional second folder with a copy of each record.
-pub(super) struct Folders<D> {
-    disk: Arc<D>,
+pub(super) struct Folders {
+    disk: Arc<dyn Disk>,
     realm: Realm,
     all: Vec<OpenFolder>,
 }
@@ -36,33 +34,33 @@ pub(super) struct OpenFolder {
     folder: Box<dyn Folder>,
 }
 
-impl<D: Disk> Folders<D> {
+impl Folders {
     /// Opens these folders, and creates those that do not exist.
     pub(super) fn create(
-        disk: &Arc<D>,
+        disk: Arc<dyn Disk>,
         realm: &Realm,
         paths: &[PathBuf],
     ) -> Result<Self, StoreError> {
-        let all = paths.iter().map(|path| OpenFolder::create(&**disk, path.clone()));
+        let all = paths.iter().map(|path| OpenFolder::create(&*disk, path.clone()));
         let all = all.collect::<Result<_, _>>()?;
         if let [first, second] = paths
             && disk.is_same(first, second).map_err(StoreError::io("inspect", second))?
         {
             return Err(StoreError::SameFolder { first: first.clone(), second: second.clone() });
         }
-        Ok(Self { disk: Arc::clone(disk), realm: *realm, all })
+        Ok(Self { disk, realm: *realm, all })
     }
 
     /// Opens the given folders, and skips any that do not exist.
     pub(super) fn open_existing(
-        disk: &Arc<D>,
+        disk: Arc<dyn Disk>,
         realm: &Realm,
         paths: &[PathBuf],
     ) -> Result<Self, StoreError> {
-        let opened = paths.iter().map(|path| OpenFolder::open(&**disk, path.clone()));
+        let opened = paths.iter().map(|path| OpenFolder::open(&*disk, path.clone()));
         let existing = opened.filter(|opened| !opened.as_ref().is_err_and(is_missing));
         let all = existing.collect::<Result<_, _>>()?;
-        Ok(Self { disk: Arc::clone(disk), realm: *realm, all })
+        Ok(Self { disk, realm: *realm, all })
     }
 
     pub(super) const fn realm(&self) -> &Realm {
@@ -76,7 +74,7 @@ impl<D: Disk> Folders<D> {
     /// Opens the folders that are at the same paths now. They may have replaced these.
     pub(super) fn at_present(&self) -> Result<Self, StoreError> {
         let paths: Vec<_> = self.all.iter().map(|folder| folder.path.clone()).collect();
-        Self::open_existing(&self.disk, &self.realm, &paths)
+        Self::open_existing(self.disk.clone(), &self.realm, &paths)
     }
 
     /// Reopens the folder with this index after it was removed. Creates the folder if it is still
@@ -98,7 +96,7 @@ impl<D: Disk> Folders<D> {
         events: &dyn Fn(Event),
     ) -> Result<Option<Record>, StoreError> {
         let name = record_name(block);
-        let mut best: Option<Record> = None;
+        let mut copies = Vec::new();
         let mut damaged = None;
         for folder in &self.all {
             match folder.read::<Record>(&name) {
@@ -109,18 +107,15 @@ impl<D: Disk> Folders<D> {
                         damaged = Some(StoreError::Damaged { path: folder.path.join(&name), why });
                         continue;
                     }
-                    let is_higher = best
-                        .as_ref()
-                        .is_none_or(|best| (record.mark, record.term) > (best.mark, best.term));
-                    if is_higher {
-                        best = Some(record);
-                    }
+                    copies.push(record);
                 }
                 Ok(None) => {}
                 Err(error) if is_unreadable(&error) => damaged = Some(error),
                 Err(error) => return Err(error),
             }
         }
+        // Of equal copies, this takes the one in the first folder.
+        let best = copies.into_iter().rev().max_by_key(|copy| (copy.mark, copy.term));
         match damaged {
             Some(error) if best.is_none() => return Err(error),
             Some(error) => events(Event::Damaged { error: Arc::new(error) }),
@@ -129,10 +124,7 @@ impl<D: Disk> Folders<D> {
         Ok(best)
     }
 
-    /// Makes a record durable in both folders.
-    ///
-    /// In each folder, the record is written to a draft (a temporary file), then `check` runs, and
-    /// then the draft is renamed to the record's name.
+    /// Makes a record durable in both folders, with [`OpenFolder::put`].
     ///
     /// The first folder is written last, because it decides whether this process still holds its
     /// node id. If that folder has been removed, the final write fails, and the new window is not
@@ -202,7 +194,7 @@ impl<D: Disk> Folders<D> {
         let folder = self.folder_of_lock(holder).unwrap_or(&self.all[0]);
         let lock = folder.path.join(lock_name(holder));
         StoreError::Held {
-            what: wanted.describe(),
+            what: wanted.to_string(),
             namespace: self.realm.namespace(),
             process: self.holder(holder).and_then(|holder| holder.process()),
             place: format!("lock file {}", lock.display()),
@@ -236,14 +228,12 @@ impl<D: Disk> Folders<D> {
 }
 
 impl OpenFolder {
-    pub(super) fn open<D: Disk>(disk: &D, path: PathBuf) -> Result<Self, StoreError> {
-        match disk.open_folder(&path) {
-            Ok(folder) => Ok(Self { path, folder }),
-            Err(error) => Err(StoreError::io("open the folder", path)(error)),
-        }
+    pub(super) fn open(disk: &dyn Disk, path: PathBuf) -> Result<Self, StoreError> {
+        let folder = disk.open_folder(&path).map_err(StoreError::io("open the folder", &path))?;
+        Ok(Self { path, folder })
     }
 
-    pub(super) fn create<D: Disk>(disk: &D, path: PathBuf) -> Result<Self, StoreError> {
+    pub(super) fn create(disk: &dyn Disk, path: PathBuf) -> Result<Self, StoreError> {
         disk.create_folder(&path).map_err(StoreError::io(StoreError::MAKING_FOLDER, &path))?;
         Self::open(disk, path)
     }

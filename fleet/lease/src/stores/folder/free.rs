@@ -1,13 +1,11 @@
 //! Finds and locks a free block of node ids, for a process that accepts any node id.
 
-use core::cell::RefCell;
 use core::time::Duration;
 use std::sync::Arc;
 
 use idgen_core::UnixTime;
 use idgen_core::clock::Clock;
 
-use super::disk::Disk;
 use super::folders::{Folders, is_unreadable};
 use super::lock::{Blocked, LOCK_RETRY_PAUSE, Locks};
 use crate::rules::choice::{Order, take_any};
@@ -23,10 +21,9 @@ pub(super) struct Times {
     /// The tick at which a block's first window starts if the block has no record. It is the
     /// folder's creation time plus the longest window length. No other block starts earlier.
     fresh: u64,
-    /// The greatest value that `fresh` can plausibly have if the clock is right. It is `now` plus
-    /// the longest window or `MAX_START_WAIT`, whichever is longer. If `fresh` is greater, the
-    /// clock must have been set back.
-    latest: u64,
+    /// Whether the clock must have been set back. With a correct clock, `fresh` is at most `now` plus
+    /// the longest window or `MAX_START_WAIT`, whichever is longer.
+    is_set_back: bool,
     /// The latest tick at which a window may start. A block that begins later cannot be used.
     last: u64,
 }
@@ -44,24 +41,14 @@ impl Times {
         let now = realm.tick_at(now).unwrap_or(u64::MAX);
         let base = realm.scheme().timebase;
         let after = |time| now.saturating_add(base.map_or(0, |base| base.ticks_in(time)));
-        Self {
-            now,
-            fresh,
-            latest: reach.end(now).max(after(MAX_START_WAIT)),
-            last: after(max_ahead),
-        }
-    }
-
-    /// Whether the clock must have been set back, because the folder appears to have been created
-    /// in the future.
-    const fn is_set_back(self) -> bool {
-        self.fresh > self.latest
+        let is_set_back = fresh > reach.end(now).max(after(MAX_START_WAIT));
+        Self { now, fresh, is_set_back, last: after(max_ahead) }
     }
 }
 
 /// A search for a free block in the folders of a namespace.
-pub(super) struct Search<'a, D> {
-    pub(super) folders: &'a Folders<D>,
+pub(super) struct Search<'a> {
+    pub(super) folders: &'a Folders,
     pub(super) clock: &'a dyn Clock,
     pub(super) order: Order,
     pub(super) times: Times,
@@ -72,22 +59,22 @@ pub(super) struct Search<'a, D> {
 /// mark is `None` if the record is damaged, or if this user lacks permission to read it.
 type Marks = [(Block, Option<u64>)];
 
-impl<D: Disk> Search<'_, D> {
+impl Search<'_> {
     /// Locks any free block. Skips a block if this process cannot use its record or its lock file.
     pub(super) fn lock_any(&self, events: &dyn Fn(Event)) -> Result<(Block, Locks), StoreError> {
         let marks = self.read_marks(events)?;
-        let unusable = RefCell::new(None);
-        let mut free = self.lock_free(&marks, &unusable)?;
+        let mut unusable = None;
+        let mut free = self.lock_free(&marks, &mut unusable)?;
         if free.is_none() {
             self.clock.wait(LOCK_RETRY_PAUSE);
-            free = self.lock_free(&marks, &unusable)?;
+            free = self.lock_free(&marks, &mut unusable)?;
         }
         let none_free = || {
             let damaged = marks.iter().filter(|(_, mark)| mark.is_none()).count();
             let place = format!("lock files in {}", self.folders.all()[0].path().display());
             self.granted.none_free(self.folders.realm(), self.order.bits(), damaged, &place)
         };
-        free.ok_or_else(|| unusable.take().unwrap_or_else(none_free))
+        free.ok_or_else(|| unusable.unwrap_or_else(none_free))
     }
 
     fn read_marks(&self, events: &dyn Fn(Event)) -> Result<Vec<(Block, Option<u64>)>, StoreError> {
@@ -116,19 +103,18 @@ impl<D: Disk> Search<'_, D> {
     fn lock_free(
         &self,
         marks: &Marks,
-        unusable: &RefCell<Option<StoreError>>,
+        unusable: &mut Option<StoreError>,
     ) -> Result<Option<(Block, Locks)>, StoreError> {
-        let take = |block| {
-            Ok(match Locks::take(self.folders, block)? {
-                Ok(locks) => Ok((block, locks)),
-                Err(Blocked::Held(held)) => Err(held),
-                Err(Blocked::Unusable(block, error)) => {
-                    unusable.replace(Some(error));
-                    Err(block)
-                }
-            })
+        let mut take = |block| match Locks::take(self.folders, block) {
+            Ok(locks) => Ok(Ok((block, locks))),
+            Err(Blocked::Held(held)) => Ok(Err(held)),
+            Err(Blocked::Unusable(block, error)) => {
+                *unusable = Some(*error);
+                Ok(Err(block))
+            }
+            Err(Blocked::Failed(error)) => Err(error),
         };
-        if self.times.is_set_back() {
+        if self.times.is_set_back {
             for block in self.recorded(marks) {
                 if let Ok(taken) = take(block)? {
                     return Ok(Some(taken));

@@ -240,7 +240,10 @@ fn clients_at_once_get_disjoint_windows<S: Store>(
             windows
         };
         let threads: Vec<_> = (0..4).map(|_| scope.spawn(race)).collect();
-        threads.into_iter().flat_map(|thread| thread.join().unwrap_or_default()).collect::<Vec<_>>()
+        let ended = threads.into_iter().map(thread::ScopedJoinHandle::join);
+        ended
+            .flat_map(|it| it.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+            .collect::<Vec<_>>()
     });
     assert!(!windows.is_empty(), "no client got a node id");
     let mut by_node: HashMap<u64, Vec<Window>> = HashMap::new();

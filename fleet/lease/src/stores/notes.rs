@@ -17,7 +17,7 @@ use idgen_core::succession::Succession;
 use serde::{Deserialize, Serialize};
 
 use crate::rules::configuration::{Ballot, Change, Configuration, Stage};
-use crate::rules::fleet_record::{Fleet, PLAIN};
+use crate::rules::fleet_record::{FENCED, Fleet, PLAIN};
 use crate::rules::granted::Granted;
 use crate::rules::node::Node;
 use crate::rules::records::{Contents, Records, TRIES, check_open, contended, flag, put_note};
@@ -214,9 +214,14 @@ pub(crate) fn advance(
     Err(contended(store))
 }
 
-/// Whether the namespace ends at a fence. Writes nothing.
-pub(crate) fn is_bound(store: &dyn Records, namespace: Name) -> Result<bool, StoreError> {
-    Ok(stored(store, namespace)?.is_some_and(|change| change.is_binding()))
+/// The format that a namespace needs in this fleet. One that ends at a fence must keep old releases out.
+pub(crate) fn format_of(
+    store: &dyn Records,
+    namespace: Name,
+    fleet: &Fleet,
+) -> Result<u64, StoreError> {
+    let is_bound = stored(store, namespace)?.is_some_and(|change| change.is_binding());
+    Ok(if is_bound { FENCED } else { fleet.format() })
 }
 
 /// Fails if a namespace has a format that calls for a range, a seal or a change, and the store has

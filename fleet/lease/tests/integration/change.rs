@@ -255,6 +255,21 @@ fn the_second_folder_keeps_a_change_that_a_restore_of_the_first_has_undone() {
     assert_eq!(status(&store(), &realm()).unwrap().change.unwrap().stage, Stage::Committed);
 }
 
+#[cfg(unix)]
+#[test]
+fn a_holder_whose_lock_file_cannot_be_read_still_votes() {
+    let fleet = Fleet::new();
+    let ids = fleet.follower(fleet.lease()).unwrap();
+    let files = std::fs::read_dir(fleet.folder.path().join("snowflake"))
+        .unwrap()
+        .map(|it| it.unwrap().path());
+    for file in files.filter(|it| it.extension().is_some_and(|it| it == "lock")) {
+        std::fs::write(file, [0xff]).unwrap();
+    }
+    let (vote, stage) = fleet.vote(&wider(), &[&ids], false);
+    assert_eq!((vote.voters().len(), stage), (1, Stage::Committed));
+}
+
 #[test]
 fn a_proposal_that_cannot_work_is_refused_with_its_cause() {
     let fleet = Fleet::new();

@@ -306,6 +306,16 @@ fn the_lock_file_of_a_block_around_it_is_removed_in_the_middle_of_a_grant() {
 }
 
 #[test]
+fn a_holder_restores_one_removed_lock_file_of_the_second_folder() {
+    at_every_call(true, |fixture, pause, calls| {
+        let (mut hold, other) = (fixture.renewed(pause), fixture.clone());
+        pause.before(calls, move || other.remove("two/snowflake/nodes-6-to-7.lock"));
+        fixture.grant(&mut *hold);
+        assert!(!pause.is_over() || fixture.grant(&mut *hold));
+    });
+}
+
+#[test]
 fn the_lock_files_in_both_folders_are_removed_in_the_middle_of_a_grant() {
     let files = &["one/snowflake/node-7.lock", "two/snowflake/node-7.lock"];
     unlocked_in_a_grant(true, files, (7, 0));

@@ -4,8 +4,9 @@ use idgen_core::catalog::Settings;
 use idgen_core::clock::{Clock, ScriptedClock};
 use idgen_core::generator::{Builder, Generator, Shared};
 use idgen_snowflake::Snowflake;
+use idgen_testkit::Deadline;
 #[cfg(unix)]
-use idgen_testkit::{Deadline, in_child};
+use idgen_testkit::in_child;
 
 use super::*;
 use crate::{FileStore, SystemDisk};

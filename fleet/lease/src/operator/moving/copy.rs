@@ -83,7 +83,7 @@ impl Arrival {
 
     /// Gives the namespace the incarnation with which the target opens.
     pub(super) fn begin(&self, to: &Client, fleet: &Fleet) -> Result<Copied, StoreError> {
-        let format = if notes::is_bound(to, self.namespace)? { FENCED } else { fleet.format() };
+        let format = notes::format_of(to, self.namespace, fleet)?;
         let Namespace { margins, incarnation, .. } = self.rewrite(to, format)?;
         let nodes = &self.source.nodes;
         Ok(Copied {
@@ -210,7 +210,7 @@ pub(super) fn begin_other(to: &Client, fleet: &Fleet, name: Name) -> Result<(), 
             // It has too few bits to skip a loss, and a recorded loss would stop it for good.
             return to.fence(name, fleet);
         }
-        let record = (fleet.format(), &*known.realm, known.margins);
+        let record = (notes::format_of(to, name, fleet)?, &*known.realm, known.margins);
         if to.namespaces.record_loss(name, &read, record, UnixTime::EPOCH)? {
             return Ok(());
         }

@@ -118,8 +118,14 @@ impl Locks {
                 continue;
             }
             folders.reopen(index)?;
-            self.0[index] = FolderLocks::take(&folders.all()[index], folders.realm(), block)
-                .map_err(|blocked| blocked.into_error(folders, block))?;
+            let (locks, folder, realm) =
+                (&mut self.0[index], &folders.all()[index], folders.realm());
+            // Our exclusive lock would refuse a second one on the same file.
+            let restored = match locks.own.is_in_place() {
+                Ok(true) => locks.lock_around(folder, realm, block),
+                _ => FolderLocks::take(folder, realm, block).map(|taken| *locks = taken),
+            };
+            restored.map_err(|blocked| blocked.into_error(folders, block))?;
         }
         Ok(())
     }
@@ -127,7 +133,19 @@ impl Locks {
 
 impl FolderLocks {
     fn take(folder: &OpenFolder, realm: &Realm, block: Block) -> Result<Self, Blocked> {
-        let mut own = Self::lock(folder, block, false)?;
+        let mut locks = Self { own: Self::lock(folder, block, false)?, around: Vec::new() };
+        locks.lock_around(folder, realm, block)?;
+        let path = folder.path().join(lock_name(block));
+        locks.own.note(&Holder::here().to_text()).map_err(StoreError::io("write", path))?;
+        Ok(locks)
+    }
+
+    fn lock_around(
+        &mut self,
+        folder: &OpenFolder,
+        realm: &Realm,
+        block: Block,
+    ) -> Result<(), Blocked> {
         let larger = block.around(realm.scheme().layout.node_bits());
         let around = larger.map(|it| Self::lock(folder, it, true)).collect::<Result<_, _>>()?;
         // An earlier holder whose lock file was removed may still be writing its record. Move its
@@ -138,9 +156,8 @@ impl FolderLocks {
             }
             done => done?,
         }
-        let path = folder.path().join(lock_name(block));
-        own.note(&Holder::here().to_text()).map_err(StoreError::io("write", path))?;
-        Ok(Self { own, around })
+        self.around = around;
+        Ok(())
     }
 
     /// Locks the file of a block.

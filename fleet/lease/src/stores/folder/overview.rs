@@ -15,7 +15,7 @@ use super::namespace::{LOCK, RECORD};
 use super::owner::Holder;
 use super::record::{NamespaceRecord, Record, Stored};
 use crate::rules::configuration::{Ballot, Changes, Known};
-use crate::rules::fleet_record::Fleet;
+use crate::rules::fleet_record::{FENCED, Fleet};
 use crate::rules::records::{Contents, Records};
 use crate::stores::host;
 use crate::stores::notes;
@@ -162,7 +162,7 @@ impl<D: Disk> Records for FileStore<D> {
     }
 
     fn fence(&self, namespace: Name, fleet: &Fleet) -> Result<(), StoreError> {
-        let is_fenced = fleet.restricts() || notes::is_bound(self, namespace)?;
+        let is_fenced = notes::format_of(self, namespace, fleet)? == FENCED;
         let folders = self.existing(namespace.as_str())?;
         let Some(first) = folders.first() else { return Ok(()) };
         let _lock = first.wait_for_lock(LOCK, &*self.clock)?;
@@ -237,10 +237,11 @@ fn take_locks(folders: &[OpenFolder], spared: &[Block]) -> Result<(), StoreError
 /// Names the process that holds a block, as a server's record would.
 fn holder_of(folder: &OpenFolder, block: Block) -> Option<String> {
     folder.is_locked(&lock_name(block)).ok()?.then_some(())?;
-    let text = String::from_utf8(folder.bytes(&lock_name(block)).ok()??).ok()?;
-    let held = Holder::from_text(&text)?;
-    let host = held.host().unwrap_or_else(|| host::Holder::here().host);
-    Some(host::Holder { host, process: held.process() }.to_string())
+    // Windows refuses to read a locked file.
+    let bytes = folder.bytes(&lock_name(block)).ok().flatten().unwrap_or_default();
+    let held = Holder::from_text(&String::from_utf8_lossy(&bytes));
+    let host = held.as_ref().and_then(Holder::host).unwrap_or_else(|| host::Holder::here().host);
+    Some(host::Holder { host, process: held.and_then(|it| it.process()) }.to_string())
 }
 
 /// Whether the error says that there is no folder at a path, or a file in its place.

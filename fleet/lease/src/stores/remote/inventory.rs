@@ -130,7 +130,7 @@ impl Records for Client {
     }
 
     fn fence(&self, namespace: Name, fleet: &Fleet) -> Result<(), StoreError> {
-        let format = if notes::is_bound(self, namespace)? { FENCED } else { fleet.format() };
+        let format = notes::format_of(self, namespace, fleet)?;
         self.retoken(namespace, |known, _| known.format = format)
     }
 

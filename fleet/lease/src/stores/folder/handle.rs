@@ -106,6 +106,22 @@ mod elsewhere {
 
     use super::{File, For, Path, io};
 
+    /// Repeats a call for about half a second. Windows refuses to replace a file while another process
+    /// reads it, and to open a file while it is replaced.
+    fn retried<T>(call: impl Fn() -> io::Result<T>) -> io::Result<T> {
+        /// Access denied, and a sharing violation.
+        const BUSY: [i32; 2] = [5, 32];
+        for doublings in 0..9 {
+            match call() {
+                Err(error) if error.raw_os_error().is_some_and(|it| BUSY.contains(&it)) => {
+                    std::thread::sleep(std::time::Duration::from_millis(1 << doublings));
+                }
+                done => return done,
+            }
+        }
+        call()
+    }
+
     /// The folder's path.
     #[derive(Debug)]
     pub(crate) struct Handle(PathBuf);
@@ -133,7 +149,7 @@ mod elsewhere {
                 // it is open.
                 std::os::windows::fs::OpenOptionsExt::share_mode(&mut options, 1 | 2);
             }
-            options.open(self.0.join(name))
+            retried(|| options.open(self.0.join(name)))
         }
 
         pub(crate) fn list(&self) -> io::Result<Vec<String>> {
@@ -143,9 +159,9 @@ mod elsewhere {
         }
 
         pub(crate) fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-            fs::rename(self.0.join(from), self.0.join(to))?;
+            retried(|| fs::rename(self.0.join(from), self.0.join(to)))?;
             // This writes the new name too, also where `sync` can do nothing.
-            File::options().write(true).open(self.0.join(to))?.sync_all()
+            retried(|| File::options().write(true).open(self.0.join(to)))?.sync_all()
         }
 
         pub(crate) fn exchange(&self, _: &str, _: &str) -> io::Result<()> {

@@ -36,6 +36,7 @@ at_exit() {
     trap "$1" EXIT
     trap 'exit 129' HUP
     trap 'exit 130' INT
+    trap 'exit 141' PIPE
     trap 'exit 143' TERM
 }
 
@@ -159,7 +160,9 @@ clean_up() {
 
 finish() {
     local status=$? group
-    trap - EXIT
+    # The servers must stop even if the reader of the output has ended, as `tee` does at Ctrl-C.
+    trap '' EXIT PIPE
+    set +e
     # An interrupted installation would leave Debian's packages in a broken state.
     exec 9>"$common/apt.lock"
     flock 9

@@ -93,7 +93,7 @@ impl Source {
 }
 
 /// Prints the answer for each id in the arguments. Without arguments, reads the ids from standard
-/// input. If an id fails, prints its error and continues.
+/// input. If an id fails, prints its error, puts `filler` in place of its answer, and continues.
 ///
 /// `handle` gets the ids in batches, as they arrive, and must return one answer for each id. It does
 /// not get those that `quick` has answered.
@@ -101,16 +101,22 @@ pub(crate) fn each_batch(
     given: &[String],
     source: &Source,
     quick: Option<&dyn Quick>,
+    filler: &str,
     mut handle: impl FnMut(&[Id]) -> Vec<Answer>,
 ) -> Result<(), Failure> {
     if given.is_empty() {
-        return each_piped(source.applied_to(Options::ids().searching()), quick, &mut handle);
+        return each_piped(
+            source.applied_to(Options::ids().searching()),
+            quick,
+            filler,
+            &mut handle,
+        );
     }
     let mut ids = Vec::new();
     for argument in given {
         ids.extend(ids_in(argument, source)?.into_iter().map(|id| (0, id)));
     }
-    if answer(None, &ids, &mut handle)? { Ok(()) } else { Err(Failure::Reported) }
+    if answer(None, &ids, filler, &mut handle)? { Ok(()) } else { Err(Failure::Reported) }
 }
 
 /// The ids in an argument, which may be pasted JSON or a list.
@@ -143,6 +149,7 @@ pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, I
 pub(crate) fn each_piped(
     mut options: Options,
     quick: Option<&dyn Quick>,
+    filler: &str,
     handle: Handle<'_>,
 ) -> Result<(), Failure> {
     if io::stdin().is_terminal() {
@@ -168,7 +175,7 @@ pub(crate) fn each_piped(
             // Make the batches about equally large, so that no id is left alone in the last batch.
             // For example, 513 ids are split into 257 and 256.
             for part in values.chunks(values.len().div_ceil(values.len().div_ceil(BATCH))) {
-                is_good &= answer(Some(reader.unit()), part, handle)?;
+                is_good &= answer(Some(reader.unit()), part, filler, handle)?;
             }
         }
         io::stdout().write_all(&batch.text[written..])?;
@@ -181,6 +188,7 @@ pub(crate) fn each_piped(
 fn answer(
     unit: Option<&str>,
     records: &[(u64, Result<Value, Invalid>)],
+    filler: &str,
     handle: Handle<'_>,
 ) -> Result<bool, Failure> {
     let values: Vec<_> = records.iter().filter_map(|(_, value)| value.clone().ok()).collect();
@@ -197,6 +205,7 @@ fn answer(
                 print(&std::mem::take(&mut text))?;
                 let place = unit.map(|unit| format!("{unit} {number}: ")).unwrap_or_default();
                 complain(&format!("{place}{message}"));
+                text += filler;
                 is_good = false;
             }
             None => {}

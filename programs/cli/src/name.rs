@@ -91,7 +91,12 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if arguments.names.is_empty() {
         let mut all = |names: &[Value]| names.iter().map(|name| Ok(answer(&name.text))).collect();
         let quick = (!arguments.json).then_some(&namer as _);
-        return input::each_piped(arguments.source.applied_to(Options::names()), quick, &mut all);
+        return input::each_piped(
+            arguments.source.applied_to(Options::names()),
+            quick,
+            "",
+            &mut all,
+        );
     }
     let text: String = arguments.names.iter().map(|name| answer(name)).collect();
     Ok(io::stdout().write_all(text.as_bytes())?)

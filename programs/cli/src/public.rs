@@ -58,17 +58,22 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
         Some(scheme) => scheme,
         None => idgen::Recipe::load(name).map_err(|error| usage(&error))?.scheme,
     };
+    let hint = if given.scheme.is_none() { "; ids that are not decimal need --scheme" } else { "" };
     let convert = |id: &input::Id| match action {
         Action::Encode(_) => {
             let word = scheme.parse_as(&id.text, id.form.unwrap_or(scheme.text));
-            Ok(public.encode_as(&scheme, word.map_err(|error| error.to_string())?) + "\n")
+            Ok(public.encode_as(&scheme, word.map_err(|error| format!("{error}{hint}"))?) + "\n")
         }
         _ => {
-            let word = public.decode_as(&scheme, &id.text).map_err(|error| error.to_string())?;
+            let word =
+                public.decode_as(&scheme, &id.text).map_err(|error| format!("{error}{hint}"))?;
             Ok(format!("{}\n", scheme.format(word)))
         }
     };
-    input::each_batch(&given.ids, &given.source, None, |ids| ids.iter().map(convert).collect())
+    // A missing line would put each later text beside the wrong row.
+    input::each_batch(&given.ids, &given.source, None, "\n", |ids| {
+        ids.iter().map(convert).collect()
+    })
 }
 
 fn print_key() -> Result<(), Failure> {

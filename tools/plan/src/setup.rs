@@ -46,7 +46,8 @@ impl Setup {
         let init = |scheme: &str| match needs_store {
             true => {
                 format!(
-                    "# Once. Deploy the address that it prints.\nidgen store init{scheme}{store}\n"
+                    "# Once. Deploy the line that it prints. A reserve would take half of the node ids.\n\
+                     idgen store setup --no-reserve{scheme}{store}\n"
                 )
             }
             false => String::new(),
@@ -115,7 +116,8 @@ impl Setup {
         // A copy of a successor's file would lack the predecessor, and so the guard of its start.
         let has_file = !from_names && candidate.settings.not_before.is_none();
         let configuration = has_file.then(|| configuration(candidate, scheme));
-        let shell = Some(init(&selected) + &shell);
+        let own = format!(" --for {}", quoted(selected.trim_start()));
+        let shell = Some(init(if needs_file { &own } else { "" }) + &shell);
         Self { configuration, needs_file, needs_store, shell, rust, sql: None }
     }
 }

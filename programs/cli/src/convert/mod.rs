@@ -115,7 +115,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let quick: &dyn Quick = if all.len() == 1 { &all[0] } else { &chosen };
     let mut first = Vec::new();
     let quick = Some(quick).filter(|_| !arguments.json);
-    let done = input::each_batch(&arguments.ids, &arguments.source, quick, |ids| {
+    let done = input::each_batch(&arguments.ids, &arguments.source, quick, "", |ids| {
         first.extend(ids.iter().take(FIRST_IDS - first.len()).map(|id| id.text.clone()));
         if chosen.0.get().is_none() {
             let [(best, most), (_, other)] = Codec::of_short_uuids(&texts(&first));

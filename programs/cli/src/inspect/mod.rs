@@ -101,11 +101,17 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     // unrelated to each other, so do not remember those.
     let remembered = if io::stdin().is_terminal() { 0 } else { REMEMBERED };
     let mut set = Vec::new();
-    input::each_batch(&arguments.ids, &arguments.source, quick.as_ref().map(|it| it as _), |ids| {
-        set.drain(..set.len().saturating_sub(remembered));
-        set.extend_from_slice(ids);
-        inspector.inspect(&set, set.len() - ids.len())
-    })
+    input::each_batch(
+        &arguments.ids,
+        &arguments.source,
+        quick.as_ref().map(|it| it as _),
+        "",
+        |ids| {
+            set.drain(..set.len().saturating_sub(remembered));
+            set.extend_from_slice(ids);
+            inspector.inspect(&set, set.len() - ids.len())
+        },
+    )
 }
 
 /// How to read ids, and what to show of them.

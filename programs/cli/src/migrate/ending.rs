@@ -44,6 +44,7 @@ pub(super) async fn rename(address: &str, arguments: &Rename) -> Result<(), Fail
 pub(super) async fn note_mapping(migration: &mut Migration, json: bool) {
     if !json && let Ok(Some(table)) = migration.mapping().await {
         exit::note(&format!("the table {table} maps each old_id to its new_id"));
+        exit::note("for the old column names, run `idgen migrate rename` before `forget`");
     }
 }
 

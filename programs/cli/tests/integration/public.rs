@@ -18,7 +18,9 @@ fn a_new_key_converts_a_file_and_back() {
     let [key, other] = [(); 2].map(|()| printed(public("", "key", "")));
     let texts = printed(public(&key, "encode order --column id", "item,id\ntea,1\nmilk,2\n"));
     public(&format!("{other},{key}"), "decode order", &texts).success().stdout("1\n2\n");
-    public(&other, "decode order", &texts).code(1).stdout("");
+    public(&other, "decode order", &texts).code(1).stdout("\n\n");
+    let holes = public(&key, "encode order --column id", "item,id\na,1\nb,\nc,x\nd,2\n");
+    holes.code(1).stdout(texts.replacen('\n', "\n\n\n", 1));
     public("", "encode order 1", "").code(2);
 }
 

@@ -96,9 +96,13 @@ pub(super) fn stripe(text: &str) -> Option<Decoded> {
     // The random part usually has at most 24 characters. It is longer in Stripe's session ids and
     // API keys, so do not mark an id as unusual if it has one of Stripe's known prefixes.
     let is_typical = random.len() <= 24 && !BASE36.spells(random);
-    let decoded = Decoded::costing(prefix_cost + entropy(62, random.len()))
-        .text("prefix", prefix)
-        .text("object", object.unwrap_or("unknown; other services use this style too"));
+    let decoded =
+        Decoded::costing(prefix_cost + entropy(62, random.len())).text("prefix", prefix).text(
+            "object",
+            object.unwrap_or(
+                "unknown; other services use this style too, and so does `idgen public`",
+            ),
+        );
     Some(decoded.text("random", random).unusual_if(object.is_none() && !is_typical))
 }
 

@@ -45,7 +45,7 @@ pub(super) static WIDER_KEY: Goal = Goal {
         Phase::Contracted,
     ],
     reader_fault: "may break with the wide columns",
-    reader_advice: "make it use bigint for ids and name its columns",
+    reader_advice: "make it use bigint for ids and name its columns; an integer that holds no id is harmless",
     no_readers: "no trigger, routine or counter was found to rely on the narrow columns",
     unlinked_harm: "stay too narrow",
     unlinked_advice: "widen it yourself, or exclude it with --dismiss",

@@ -200,6 +200,15 @@ async fn look_at_ids(
     let mut all_outside = Vec::new();
     for (tick, is_outside, order, bound) in edges {
         let Ok(edge) = source.least_of(tick) else { continue };
+        let is_narrow = key.kind == Kind::Integer && edge > sql.greatest(&key).unsigned_abs();
+        // Other engines can compare such numbers, and then report the rows.
+        if is_narrow && plan.engine == Engine::Postgres {
+            return Err(Error::Schema(format!(
+                "{} is too narrow for ids of {}; use --created or --key-order instead of --from",
+                key.name,
+                source.scheme().name
+            )));
+        }
         let edge = source.scheme().format(edge).to_string();
         let outside = format!("{quoted} {is_outside} {}", sql.write("?", &key));
         let count = format!("SELECT count(*) FROM {table} WHERE {outside}");

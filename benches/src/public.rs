@@ -34,7 +34,7 @@ fn both<T: 'static>(
     [("write", true), ("read", false)].map(|(task, writes)| {
         let shared = Rc::clone(&shared);
         let contender =
-            Contender::timing(&format!("public/{task}/text/{name}"), COUNT, move |calls| {
+            Contender::timing(format!("public/{task}/text/{name}"), COUNT, move |calls| {
                 let (coder, pairs) = &*shared;
                 timed(|| {
                     for (id, text) in (0..calls).flat_map(|_| black_box(pairs)) {

@@ -15,12 +15,12 @@ step_serve() {
 }
 
 # start_idgen_server NAME PROFILE [FLAG...]: starts a server of the debug or release build, waits
-# until it is ready, and sets http_address and resp_address.
+# until it is ready, and sets http_address and resp_address. The server requires `token`, if that is set.
 start_idgen_server() {
     local name=$1 profile=$2
     shift 2
-    start "$name" "$target_dir/$profile/idgen-server" --listen 0 --redis 0 \
-        --state "$scratch/served" "$@"
+    start "$name" env -u IDGEN_TOKEN ${token:+"IDGEN_TOKEN=$token"} "$target_dir/$profile/idgen-server" \
+        --listen 0 --redis 0 --state "$scratch/served" "$@"
     wait_for "$name" grep -qs 'ready$' "$scratch/$name.log"
     http_address=$(sed -n 's|^listening on http://||p' "$scratch/$name.log")
     resp_address=$(sed -n 's|^listening on redis://||p' "$scratch/$name.log")
@@ -32,7 +32,7 @@ measure_throughput() {
     local profile=$1
     shift
     start_redis
-    IDGEN_TOKEN='' start_idgen_server measured "$profile" --threads "${IDGEN_SERVER_THREADS:-1}" \
+    start_idgen_server measured "$profile" --threads "${IDGEN_SERVER_THREADS:-1}" \
         --generator snowflake --generator scripts/clients/block.toml
     run "$target_dir/$profile/examples/beside_redis" --http "$http_address" --resp "$resp_address" \
         --redis "${IDGEN_TEST_REDIS#redis://}" "$@"
@@ -47,7 +47,7 @@ foreign_clients() {
     start_redis
     redis_clients "$clients" "$IDGEN_TEST_REDIS"
     for token in '' open-sesame; do
-        IDGEN_TOKEN=$token start_idgen_server "foreign-$token" debug
+        start_idgen_server "foreign-$token" debug
         redis_clients "$clients" "redis://${token:+default:$token@}$resp_address"
         run java -XX:TieredStopAtLevel=1 -cp "$clients" LeafAndTinyid "$http_address" "$token"
         ((!thorough)) || typed_client "$clients"

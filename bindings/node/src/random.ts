@@ -24,7 +24,11 @@ export function uuid7(...given: unknown[]): string {
 }
 
 /** A random UUID, of version 4. */
-export function uuid4(): string {
+export function uuid4(): string;
+export function uuid4(options?: unknown, buffer?: unknown): string {
+  if (options !== undefined || buffer !== undefined) {
+    refuseBytes(options, buffer);
+  }
   v4 ??= generator("uuid-v4");
   return v4();
 }
@@ -64,14 +68,41 @@ function generator(scheme: string): Generate {
 /** Returns no id if the arguments name no time, as when `map` or a model calls us back. */
 function atTime(scheme: string, first: unknown, second: unknown): string | undefined {
   if (typeof second === "number") {
+    if (isDate(first)) {
+      warnOfTime();
+    }
     return undefined;
   }
-  const { msecs, random, rng, seq } = Object(first);
+  refuseBytes(first, second);
+  const time = typeof first === "number" || isDate(first) ? first : Object(first).msecs;
+  if (time === undefined && looksLikeTime(first)) {
+    warnOfTime();
+  }
+  return time === undefined ? undefined : named(scheme).at(time);
+}
+
+/** The package `uuid` takes random bytes and a buffer to fill. Ignoring either gives a wrong id. */
+function refuseBytes(options: unknown, buffer: unknown): void {
+  const { msecs, random, rng, seq } = Object(options);
   const hasOwnBits =
     isUint8Array(random) || typeof rng === "function" || (msecs && seq !== undefined);
-  if (hasOwnBits || isUint8Array(second)) {
-    throw invalid("idgen takes only a time; for bytes, pass the id to toBytes");
+  if (isUint8Array(buffer) || (hasOwnBits && typeof buffer !== "number")) {
+    throw invalid("idgen takes no random bits and no buffer; for bytes, pass the id to toBytes");
   }
-  const time = typeof first === "number" || isDate(first) ? first : msecs;
-  return time === undefined ? undefined : named(scheme).at(time);
+}
+
+function looksLikeTime(value: unknown): boolean {
+  return typeof value === "bigint" || typeof value === "string" || "timestamp" in Object(value);
+}
+
+let hasWarned = false;
+
+/** This is no error, because the caller may be a framework that passes its own arguments. */
+function warnOfTime(): void {
+  if (!hasWarned) {
+    hasWarned = true;
+    process.emitWarning(
+      "idgen ignores this argument; for an id with a given time, pass only a Date",
+    );
+  }
 }

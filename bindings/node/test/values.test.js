@@ -25,6 +25,13 @@ test("the arguments of a callback are no time", () => {
   assert.deepEqual([...made].sort(), made);
 });
 
+test("a buffer is refused, and a time in another form gets a warning", (context) => {
+  assert.throws(() => idgen.uuid4(undefined, Buffer.alloc(16)), code("INVALID"));
+  const { mock } = context.mock.method(process, "emitWarning", () => {});
+  assert.ok([uuid7("2024-03-01"), ulid(5n)].map(timeOf).every((made) => made > time));
+  assert.equal(mock.callCount(), 1);
+});
+
 test("times, versions, validity and bytes", () => {
   assert.deepEqual([timeOf(v1), idgen.uuidVersion(v1)], [time, 1]);
   assert.deepEqual([v1, `${v1}0`, null, ulid()].filter(isValid), [v1]);

@@ -36,7 +36,7 @@ PROJECT = {
     """,
     "use.py": """
         import copy, json, pickle
-        from rest_framework import generics, serializers, test
+        from rest_framework import decorators, generics, response, serializers, test
         from shop.models import Order, User
 
         user = User(username="first")
@@ -56,6 +56,35 @@ PROJECT = {
         assert [*sent.values()] == [str(order.id), str(order.id), order.short, text, text, [text], 3], sent
         assert str(post(user.id)).count("as a string") == 2
         assert Orders(data={"user": user.id, "readers": [user.id]}).is_valid()
+
+        @decorators.api_view(["POST"])
+        def bare(request):
+            request.data["user"] = user.id
+            checked = Orders(data=request.data)
+            return response.Response([checked.is_valid(), *checked.errors])
+
+        request = test.APIRequestFactory().post("/", {"readers": [user.id]}, format="json")
+        assert bare(request).data == [False, "readers"]
+    """,
+    "api.py": """
+        import ninja.testing
+        from idgen.pydantic import Id64
+        from shop.models import Order
+
+        class Shown(ninja.ModelSchema):
+            id: Id64
+            class Meta:
+                model, fields = Order, ["count"]
+
+        api = ninja.NinjaAPI()
+
+        @api.post("/", response=Shown)
+        def follow(request, given: Shown):
+            return Order(id=given.id + 1, short=1)
+
+        client = ninja.testing.TestClient(api)
+        assert client.post("/", json={"id": str(2**60)}).json() == {"id": str(2**60 + 1), "count": 3}
+        assert client.post("/", json={"id": 2**60}).status_code == 422
     """,
 }
 
@@ -75,6 +104,11 @@ def test_the_rest_framework_writes_ids_and_references_as_strings(tmp_path):
     manage(tmp_path, "makemigrations", "shop")
     manage(tmp_path, "migrate")
     manage(tmp_path, "shell", "--command", "import use")
+
+
+def test_django_ninja_reads_and_writes_ids_as_strings(tmp_path):
+    write(tmp_path, PROJECT)
+    manage(tmp_path, "shell", "--command", "import api")
 
 
 def test_pydantic_refuses_a_json_number_that_may_be_rounded():

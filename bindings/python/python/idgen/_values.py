@@ -43,7 +43,8 @@ def is_valid(id: object, scheme: str = "uuid") -> bool:
 def time_of(id: int | str | UUID, scheme: str | None = None) -> datetime:
     """Returns the time in an id, in UTC. UUIDs, ULIDs and TypeIDs need no scheme."""
     if scheme is None:
-        if isinstance(id, str) and "_" in id:
+        id = str(id)  # also the types of other libraries
+        if "_" in id:
             _, id = parse_typeid(id)
         if is_valid(id):
             scheme = f"uuid-v{str(id)[14]}"

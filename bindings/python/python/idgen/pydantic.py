@@ -1,4 +1,4 @@
-"""Types of Pydantic 2 for 64-bit ids. They also work in FastAPI and SQLModel."""
+"""Types of Pydantic 2 for 64-bit ids. They also work in FastAPI, Django Ninja and SQLModel."""
 
 import re
 import sys
@@ -29,8 +29,16 @@ def validate(value: object, bits: int = 63) -> int:
     return value
 
 
-def is_from_request() -> bool:
-    """FastAPI parses JSON by itself, so only the caller shows where a number has come from."""
+def context_has(info: object, key: str) -> bool:
+    """Django Ninja reads and writes JSON by itself, and says in the context which it does."""
+    context = getattr(info, "context", None)
+    return "ninja" in sys.modules and isinstance(context, dict) and key in context
+
+
+def is_from_request(info: core_schema.ValidationInfo) -> bool:
+    if context_has(info, "request"):
+        return not context_has(info, "response_status")
+    # FastAPI parses JSON by itself, so only the caller shows where a number has come from.
     if "fastapi" not in sys.modules:
         return False
     callers = islice(traceback.walk_stack(sys._getframe()), BODY_DEPTH)
@@ -44,7 +52,7 @@ class Bits:
     bits: int
 
     def check(self, value: object, info: core_schema.ValidationInfo) -> int:
-        if isinstance(value, int) and value > SAFE_INTEGER and (info.mode == "json" or is_from_request()):
+        if isinstance(value, int) and value > SAFE_INTEGER and (info.mode == "json" or is_from_request(info)):
             raise ValueError(ROUNDED)
         return validate(value, self.bits)
 
@@ -74,7 +82,11 @@ def widen_columns(sqlmodel: Any) -> None:
     sqlmodel.get_sqlalchemy_type = column_type
 
 
-AS_TEXT = PlainSerializer(str, return_type=str, when_used="json")
+def serialize(value: int, info: core_schema.SerializationInfo) -> Any:
+    return str(value) if info.mode_is_json() or context_has(info, "response_status") else value
+
+
+AS_TEXT = PlainSerializer(serialize)
 SCHEMA = WithJsonSchema({"type": "string", "pattern": DECIMAL})
 
 Id64 = Annotated[int, Bits(63), AS_TEXT, SCHEMA]

@@ -1,14 +1,20 @@
 """Makes Django REST framework write 64-bit ids as strings. A model with an `IdField` imports this."""
 
+from collections.abc import Iterator
+from contextvars import ContextVar
 from typing import Any
 
 from django.conf import settings
 from django.core.exceptions import FieldDoesNotExist
 from rest_framework import serializers
+from rest_framework.request import Request
 
 from idgen._types import ROUNDED, SAFE_INTEGER
 
 __all__ = ["IdField"]
+
+# The large numbers in the last JSON body, by their identity: an equal number from Python is exact.
+sent: ContextVar[dict[int, int]] = ContextVar("sent")
 
 
 class IdField(serializers.CharField):
@@ -19,8 +25,7 @@ class IdField(serializers.CharField):
         self.number = serializers.IntegerField(min_value=0, max_value=(1 << 63) - 1)
 
     def to_internal_value(self, data: Any) -> Any:
-        # Without a request, a number comes from Python, and is exact.
-        if isinstance(data, int | float) and data > SAFE_INTEGER and "request" in self.context:
+        if id(data) in sent.get({}) or (isinstance(data, float) and data > SAFE_INTEGER):
             raise serializers.ValidationError(ROUNDED)
         return self.number.run_validation(data)
 
@@ -56,6 +61,27 @@ def get_fields(self: Any) -> Any:
             fields[name] = IdField(**{**options, "read_only": field.read_only})
     return fields
 
+
+def large_numbers(body: object) -> Iterator[int]:
+    values = [body]
+    while values:
+        value = values.pop()
+        if isinstance(value, dict | list):
+            values += value.values() if isinstance(value, dict) else value
+        elif isinstance(value, int) and value > SAFE_INTEGER:
+            yield value
+
+
+def parse(request: Request) -> Any:
+    body, files = usual_parse(request)
+    if "json" in (request.content_type or ""):
+        sent.set({id(number): number for number in large_numbers(body)})
+    return body, files
+
+
+# Many views give their serializer no request, so it cannot ask where its data came from.
+usual_parse = vars(Request)["_parse"]
+Request._parse = parse  # type: ignore[attr-defined]
 
 # The framework's table of field types would miss foreign keys, and names such as `pk` and `order_id`.
 usual_fields = serializers.ModelSerializer.get_fields

@@ -162,7 +162,7 @@ c_benchmark() {
 # ---- all languages -------------------------------------------------------------------
 
 step_figures() {
-    IDGEN_PROFILE=release
+    IDGEN_PROFILE=dist
     (install_wheel && python_benchmark)
     (enter_c && c_benchmark)
     node_benchmark

@@ -10,6 +10,7 @@ import idgen.Uuids;
 import io.hypersistence.tsid.TSID;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.LongStream;
 import me.ahoo.cosid.CosId;
 import me.ahoo.cosid.IdGenerator;
@@ -45,9 +46,17 @@ public class Compare {
     private final long[] batch = new long[BATCH];
     private final IdGenerator cosId = new MillisecondSnowflakeId(CosId.COSID_EPOCH, 41, 4, 18, 1);
     /** Its segments come from memory, and ours from a folder. */
-    private final IdGenerator chain = new SegmentChainId(new IdSegmentDistributor.Atomic(100_000));
+    private final IdGenerator chain = new SegmentChainId(new Segments("bench", "bench", 100_000, new AtomicLong()));
     private final TSID.Factory tsids = TSID.Factory.builder().withNodeBits(4).withNode(1).build();
     private final NoArgGenerator generator = Generators.timeBasedEpochGenerator();
+
+    private record Segments(String getNamespace, String getName, long getStep, AtomicLong last)
+        implements IdSegmentDistributor {
+        @Override
+        public long nextMaxId(long step) {
+            return last.addAndGet(step);
+        }
+    }
 
     @Benchmark
     public long snowflakeIdgen() {

@@ -112,7 +112,7 @@ public final class Scheme {
         if (bits != width) {
             String type = bits == Long.SIZE ? "long" : "UUID";
             throw new UnsupportedOperationException(
-                "the ids of " + name() + " have " + bits + " bits; use the method for a " + type + " or a String");
+                "the ids of " + name() + " have " + bits + " bits; ask for a " + type + " or a String");
         }
     }
 

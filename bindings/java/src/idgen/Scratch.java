@@ -4,7 +4,6 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.charset.StandardCharsets;
 
 /**
  * Slots of memory, in which the native library returns what does not fit into a long. A thread locks
@@ -20,6 +19,9 @@ final class Scratch {
     private static final ByteBuffer BUFFER = ByteBuffer.allocateDirect(SLOTS * BYTES).order(ByteOrder.nativeOrder());
     private static final long ADDRESS = Native.scratchAddress(BUFFER);
     private static final VarHandle INTS = MethodHandles.byteBufferViewVarHandle(int[].class, ByteOrder.nativeOrder());
+    /** The same slots, because a string can be made only from an array. */
+    private static final byte[] ON_HEAP = new byte[SLOTS * BYTES];
+    private static final VarHandle LONGS = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.nativeOrder());
 
     private Scratch() {
     }
@@ -43,9 +45,11 @@ final class Scratch {
         return BUFFER.getLong(slot);
     }
 
+    @SuppressWarnings("deprecation") // This constructor is right for ASCII, and small enough to be inlined.
     static String text(int slot, int length) {
-        byte[] copy = new byte[length];
-        BUFFER.get(slot, copy);
-        return new String(copy, StandardCharsets.ISO_8859_1);
+        for (int at = slot; at < slot + length; at += Long.BYTES) {
+            LONGS.set(ON_HEAP, at, BUFFER.getLong(at));
+        }
+        return new String(ON_HEAP, 0, slot, length);
     }
 }

@@ -42,7 +42,13 @@ pub(crate) fn event(realm: &Realm, event: &Event) {
         Event::Granted { start, end } => emit!(TRACE, realm, start, end, "got a window"),
         Event::Failed { error } => {
             let (error, remedy) = (shown(error), error.remedy());
-            emit!(WARN, realm, error, remedy, "cannot renew the window; ids stop when it ends");
+            emit!(
+                WARN,
+                realm,
+                error,
+                remedy,
+                "cannot renew the window; ids stop when it ends, unless a reserve serves"
+            );
         }
         Event::Recovered => emit!(INFO, realm, "windows are renewed again"),
         Event::Lost { error } => {

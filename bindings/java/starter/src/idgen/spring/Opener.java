@@ -21,6 +21,10 @@ final class Opener {
         this.properties = properties;
         this.context = context;
         this.store = Optional.ofNullable(properties.store()).map(text -> JdbcAddress.resolve(text, context));
+        if (store.isEmpty() && System.getenv("IDGEN_STORE") == null) {
+            System.getLogger("idgen").log(System.Logger.Level.INFO,
+                "idgen.store is not set, so node ids and sequences are unique only on this machine");
+        }
     }
 
     Ids ids(IdgenProperties.Generator settings) {

@@ -1,4 +1,4 @@
-# The steps that print the figures of docs/guides/migration/measured.md. They need a quiet machine. Sourced
+# The steps that print the figures of benches/migrations.md. They need a quiet machine. Sourced
 # by scripts/test.
 
 step_million() {

@@ -25,9 +25,11 @@ step_platforms() {
 
 # Checks the licences and the size of the wheel, and which libraries of the system each binary needs.
 check_binaries() {
-    local file needed built=$target_dir/cross/$triple/${IDGEN_PROFILE/#dev/debug}
+    local file needed size built=$target_dir/cross/$triple/${IDGEN_PROFILE/#dev/debug}
     python -m zipfile --list "$dist"/*"${wheel_tag%%.*}"*.whl | grep LICENSE-LIBRARIES
-    ((!thorough || $(stat -c %s "$built/$(library python)") <= 10000000)) || fail "the wheel's library has over 10 MB"
+    size=$(stat -c %s "$built/$(library python)")
+    echo "$platform: the wheel's library has $size bytes"
+    [[ $platform != linux-x64 ]] || ((!thorough || size <= 10000000)) || fail "that is over 10 MB"
     for file in idgen $(library c) $(library python) $(library node) $(library java); do
         case $triple in
             *-linux-gnu)

@@ -46,8 +46,8 @@ impl Setup {
         let init = |scheme: &str| match needs_store {
             true => {
                 format!(
-                    "# Once. Deploy the line that it prints. A reserve would take half of the node ids.\n\
-                     idgen store setup --no-reserve{scheme}{store}\n"
+                    "# Once. Deploy the line that it prints. This plan counts no reserve.\n\
+                     idgen store setup \"$IDGEN_STORE\" --no-reserve{scheme}\n"
                 )
             }
             false => String::new(),

@@ -62,7 +62,8 @@ step_spring() {
         rm -rf "$shop"
         cp -r bindings/java/shop "$shop"
         cp bindings/roomy.toml "$shop/resources"
-        sed -i "s/>4\.2\.1</>$boot</; s/boot4-starter/boot${boot::1}-starter/" "$shop/pom.xml"
+        [[ $boot == 4.* ]] ||
+            sed -i -E "s/>4\.2\.1</>$boot</; s/boot4(-starter.*<version>)[0-9.]+/boot3\13.5.18/" "$shop/pom.xml"
         maven -f "$shop" package
         local -x SHOP_DATABASE=${IDGEN_TEST_POSTGRES%/*}/shop${boot::1}
         psql -qd "$IDGEN_TEST_POSTGRES" -c "CREATE DATABASE shop${boot::1}"

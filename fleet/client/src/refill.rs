@@ -10,7 +10,6 @@
 
 use core::time::Duration;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::thread;
 
 use event_listener::Event;
 use idgen_core::clock::{Clock, SystemClock};
@@ -153,9 +152,7 @@ impl Refill {
     fn start(self: &Arc<Self>, runs: &mut bool, name: &str, run: fn(&Self)) -> Result<(), Error> {
         if !*runs {
             let refill = Arc::clone(self);
-            thread::Builder::new()
-                .name(name.into())
-                .spawn(move || run(&refill))
+            idgen_fork::spawn(name, move || run(&refill))
                 .map_err(|error| Error::Unavailable(format!("cannot start a thread: {error}")))?;
             *runs = true;
         }

@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
-use std::thread;
 
 use idgen_core::clock::{Clock, SystemClock};
 
@@ -64,10 +63,10 @@ impl Running {
         let running = Arc::new(Self { settings, address, socket, protocol: Mutex::new(protocol) });
         if has_names {
             let weak = Arc::downgrade(&running);
-            thread::Builder::new().name("idgen-lookup".into()).spawn(move || look_up(&weak))?;
+            idgen_fork::spawn("idgen-lookup", move || look_up(&weak))?;
         }
         let own = Arc::clone(&running);
-        thread::Builder::new().name("idgen-gossip".into()).spawn(move || own.run())?;
+        idgen_fork::spawn("idgen-gossip", move || own.run())?;
         Ok(running)
     }
 

@@ -4,7 +4,6 @@
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::thread;
 
 use idgen_lease::PerProcess;
 
@@ -28,7 +27,7 @@ impl Workers {
         queue.jobs.push_back(Box::new(job));
         if queue.threads < MAX_THREADS {
             let workers = self.clone();
-            let started = thread::Builder::new().name("idgen-range".into()).spawn(move || {
+            let started = idgen_fork::spawn("idgen-range", move || {
                 while let Some(job) = workers.next_job_or_leave() {
                     // Catch a panic in the store. Otherwise this thread would end, and
                     // `Queue::threads` would count it for ever.

@@ -8,8 +8,8 @@
 
 use core::future::Future;
 use core::time::Duration;
+use std::io;
 use std::sync::mpsc;
-use std::{io, thread};
 
 use idgen_lease::PerProcess;
 use tokio::runtime::{Builder, EnterGuard, Handle};
@@ -36,7 +36,7 @@ fn handle() -> io::Result<&'static Handle> {
             idgen_fork::block_sigpipe();
             _ = runtime.block_on(ended);
         };
-        thread::Builder::new().name("idgen-store".into()).spawn(run)?;
+        idgen_fork::spawn("idgen-store", run)?;
         Ok::<_, io::Error>(Running { handle, _end: end })
     })?;
     Ok(&running.handle)

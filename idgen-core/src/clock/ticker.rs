@@ -221,8 +221,7 @@ impl Cell {
             return;
         }
         let (cell, clock) = (Arc::downgrade(self), Arc::clone(&self.clock));
-        let thread = std::thread::Builder::new().name("idgen-ticker".into());
-        if thread.spawn(move || run(&cell, &*clock)).is_err() {
+        if idgen_fork::spawn("idgen-ticker", move || run(&cell, &*clock)).is_err() {
             word::fall_asleep(&self.tick);
         }
     }

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread;
 
 use idgen_core::environment::variable;
 use idgen_lease::{Lease, Realm};
@@ -90,7 +89,7 @@ pub(super) fn lease(recipe: Recipe, place: Place) -> Result<Lease, OpenError> {
     }
     // Asking the server can take seconds. If no thread starts, the lease reports that.
     let warnings = move || place.warnings().iter().for_each(|warning| warn(warning));
-    let _ = thread::Builder::new().name("idgen-check".into()).spawn(warnings);
+    let _ = idgen_fork::spawn("idgen-check", warnings);
     Ok(lease)
 }
 

@@ -148,7 +148,7 @@ fn a_fork_between_two_pieces_gives_the_child_other_words() {
     match made.unwrap() {
         Fork::Child => {
             let bytes: Vec<u8> = words.into_iter().flat_map(u128::to_ne_bytes).collect();
-            std::process::exit(i32::from(writer.write_all(&bytes).is_err()));
+            idgen_testkit::end_child(writer.write_all(&bytes).is_ok());
         }
         Fork::Parent(pid) => {
             drop(writer);
@@ -251,12 +251,13 @@ fn a_child_does_not_wait_for_threads_of_its_parent() {
     for name in ["ulid", "uuid-v7", "uuid-v4"] {
         let ids = generator(idgen::find(name).unwrap());
         let begun = Barrier::new(3);
-        let over = AtomicBool::new(false);
+        let (over, deadline) = (AtomicBool::new(false), idgen_testkit::Deadline::start());
         std::thread::scope(|scope| {
             for _ in 0..2 {
                 scope.spawn(|| {
                     begun.wait();
                     while !over.load(Ordering::Relaxed) {
+                        deadline.check();
                         take_words(&*ids);
                     }
                 });

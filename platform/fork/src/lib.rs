@@ -59,6 +59,7 @@ mod page;
 mod restore;
 mod signal;
 mod slot;
+mod thread;
 
 pub use cell::ForkCell;
 pub use cursor::Cursor;
@@ -67,3 +68,4 @@ pub use handler::{era, generation};
 pub use restore::restored;
 pub use signal::block_sigpipe;
 pub use slot::Restore;
+pub use thread::{Thread, spawn};

@@ -34,7 +34,7 @@ pub fn in_child(child: impl FnOnce() -> Vec<u128>) -> Vec<u128> {
                 let bytes: Vec<u8> = words.into_iter().flat_map(u128::to_ne_bytes).collect();
                 writer.write_all(&bytes).is_ok()
             });
-            std::process::exit(if reported { 0 } else { 1 });
+            end_child(reported)
         }
         Ok(Fork::Parent(pid)) => {
             drop(writer);
@@ -48,6 +48,12 @@ pub fn in_child(child: impl FnOnce() -> Vec<u128>) -> Vec<u128> {
         }
         Err(error) => panic!("cannot fork: {error}"),
     }
+}
+
+/// Ends a forked child at once, with the status 0 or 1. [`std::process::exit`] would hang if another
+/// test's thread was starting or ending during the fork.
+pub fn end_child(has_passed: bool) -> ! {
+    signal_hook::low_level::exit((!has_passed).into())
 }
 
 /// Runs the calling test again in a process without other tests, and calls `test` only there. A

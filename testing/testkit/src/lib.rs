@@ -70,7 +70,7 @@ pub use deadline::{Deadline, eventually};
 pub use drawn::drawn;
 pub use executor::block_on;
 #[cfg(all(unix, feature = "fork"))]
-pub use fork::{alone, in_child};
+pub use fork::{alone, end_child, in_child};
 pub use oracle::Oracle;
 pub use promise::{Order, Promise, Setup};
 pub use random::SplitMix64;

@@ -6,11 +6,11 @@ mod successor;
 use core::time::Duration;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, TryLockError};
-use std::thread::{self, JoinHandle};
+use std::thread;
 
 use idgen_core::UnixTime;
 use idgen_core::generator::ErasedGenerator;
-use idgen_fork::generation;
+use idgen_fork::{Thread, generation};
 
 use super::granting::{Lines, MANY, Make, cause};
 use super::link::Link;
@@ -186,9 +186,9 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
             Err(TryLockError::WouldBlock) => return Ok(()),
         };
         // If a panic in an event callback ended the thread, another one takes its place.
-        if keeper.as_ref().is_none_or(JoinHandle::is_finished) {
-            let (tenancy, thread) = (Arc::clone(self), thread::Builder::new());
-            *keeper = Some(thread.name("idgen-keeper".into()).spawn(move || tenancy.run())?);
+        if keeper.as_ref().is_none_or(Thread::is_finished) {
+            let tenancy = Arc::clone(self);
+            *keeper = Some(idgen_fork::spawn("idgen-keeper", move || tenancy.run())?);
         }
         Ok(())
     }

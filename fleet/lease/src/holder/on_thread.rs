@@ -6,7 +6,9 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
-use std::thread::{self, Thread};
+use std::thread;
+
+use idgen_fork::Thread;
 
 use crate::rules::process::lock;
 
@@ -20,7 +22,7 @@ pub(crate) fn on_thread<T: Send + 'static>(
     let state = Mutex::new(State { result: None, waker: None });
     let shared = Arc::new(Shared { state, is_dropped: AtomicBool::new(false) });
     let own = Arc::clone(&shared);
-    let handle = thread::Builder::new().name("idgen-start".into()).spawn(move || {
+    let thread = idgen_fork::spawn("idgen-start", move || {
         let result = catch_unwind(AssertUnwindSafe(|| function(&own.is_dropped)));
         let mut state = lock(&own.state);
         state.result = Some(result);
@@ -35,7 +37,7 @@ pub(crate) fn on_thread<T: Send + 'static>(
         let untaken = lock(&own.state).result.take();
         drop(untaken);
     })?;
-    Ok(OnThread { shared, thread: handle.thread().clone() })
+    Ok(OnThread { shared, thread })
 }
 
 /// The future result of a function that runs on another thread.

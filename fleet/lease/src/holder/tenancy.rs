@@ -3,10 +3,10 @@
 use core::time::Duration;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
-use std::thread::{self, JoinHandle};
 
 use idgen_core::generator::ErasedGenerator;
 use idgen_core::{Scheme, Windowed};
+use idgen_fork::Thread;
 
 use super::granting::Lines;
 use super::link::Link;
@@ -50,7 +50,7 @@ pub(crate) struct Period {
 pub(crate) struct Process {
     pub(crate) health: Mutex<Health>,
     rest: Rest,
-    pub(crate) keeper: Mutex<Option<JoinHandle<()>>>,
+    pub(crate) keeper: Mutex<Option<Thread>>,
     /// Marks of what the keeper has done last: reported a dropped window, cast a ballot, and
     /// prepared a namespace. No other thread uses them.
     pub(crate) reported: AtomicU64,
@@ -212,7 +212,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
 
     /// Wakes the keeper thread.
     pub(crate) fn wake(&self) {
-        lock(&self.process.here().keeper).iter().for_each(|keeper| keeper.thread().unpark());
+        lock(&self.process.here().keeper).iter().for_each(Thread::unpark);
     }
 
     pub(crate) fn has_ended(&self) -> bool {
@@ -243,7 +243,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
             drop(done);
         };
         // Without the thread, the unused ticks are wasted, as in a crash.
-        if thread::Builder::new().name("idgen-release".into()).spawn(last).is_ok() {
+        if idgen_fork::spawn("idgen-release", last).is_ok() {
             let _ = is_done.recv_timeout(LAST_WAIT);
         }
     }

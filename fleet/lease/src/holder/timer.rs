@@ -6,10 +6,10 @@
 use core::time::Duration;
 use std::collections::BTreeMap;
 use std::pin::Pin;
+use std::ptr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::task::{Context, Poll, Waker};
-use std::{ptr, thread};
 
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_fork::generation;
@@ -113,8 +113,7 @@ impl Future for Pause<'_> {
         self.registered = Some((generation(), key.1));
         let replaced = state.sleepers.insert(key, sleeper);
         if !state.is_running {
-            let thread = thread::Builder::new().name("idgen-pause".into());
-            state.is_running = thread.spawn(|| timer.run()).is_ok();
+            state.is_running = idgen_fork::spawn("idgen-pause", || timer.run()).is_ok();
         } else if state.sleepers.first_key_value().is_some_and(|(first, _)| *first == key) {
             timer.changed.notify_one();
         }

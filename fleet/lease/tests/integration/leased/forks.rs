@@ -4,7 +4,7 @@ use std::io::{Read, Write, pipe};
 
 use fork::{Fork, fork, waitpid};
 use idgen_lease::{Ask, Wanted};
-use idgen_testkit::in_child;
+use idgen_testkit::{end_child, in_child};
 
 use super::*;
 
@@ -62,7 +62,7 @@ fn a_living_child_does_not_keep_its_parents_node_id() {
             // end the parent's lease.
             drop((ids, to_end));
             let is_ok = has_dropped.write_all(&[1]).is_ok() && end.read(&mut [0]).is_ok();
-            std::process::exit(if is_ok { 0 } else { 1 });
+            end_child(is_ok);
         }
         Fork::Parent(pid) => {
             drop(end);
@@ -96,7 +96,7 @@ fn a_fork_during_a_start_leaves_the_node_id_to_the_parent() {
     match forked.unwrap() {
         Fork::Child => {
             let is_ok = matches!(ids, Err(LeaseError::Forked));
-            std::process::exit(if is_ok { 0 } else { 1 });
+            end_child(is_ok);
         }
         Fork::Parent(pid) => {
             assert_eq!(waitpid(pid).unwrap(), 0, "the child has its parent's node id");

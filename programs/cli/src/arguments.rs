@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use clap::builder::{PossibleValue, PossibleValuesParser};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use idgen::catalog::Entry;
 use idgen::clock::{Clock, SystemClock};
 use idgen::config::parse_duration;
@@ -70,8 +70,8 @@ pub(crate) fn command_line() -> Vec<OsString> {
 }
 
 /// Accepts the name of any scheme in the catalog, or of any other id format that idgen can decode.
-pub(crate) fn format_names() -> PossibleValuesParser {
-    PossibleValuesParser::new(names(|_| true, |_| true))
+pub(crate) fn format_names() -> impl TypedValueParser<Value = String> {
+    with_aliases(names(|_| true, |_| true))
 }
 
 /// The names of the codecs for which `fits` is true.
@@ -87,28 +87,31 @@ pub(crate) fn names_that(fits: fn(&Entry) -> bool) -> PossibleValuesParser {
 }
 
 /// Also accepts the names that other tools give to UUIDs.
-pub(crate) fn with_aliases(
-    names: Vec<PossibleValue>,
-) -> impl clap::builder::TypedValueParser<Value = String> {
+pub(crate) fn with_aliases(names: Vec<PossibleValue>) -> impl TypedValueParser<Value = String> {
     const ALIASES: [&str; 7] = ["guid", "uuid4", "uuidv4", "v4", "uuid7", "uuidv7", "v7"];
-    let hidden = ALIASES.map(|alias| PossibleValue::new(alias).hide(true));
-    let parser = PossibleValuesParser::new(names.into_iter().chain(hidden));
-    clap::builder::TypedValueParser::map(parser, |name| match ALIASES.contains(&&*name) {
-        true => if name.ends_with('7') { "uuid-v7" } else { "uuid-v4" }.into(),
-        false => name,
-    })
+    let own = |alias: &str| if alias.ends_with('7') { "uuid-v7" } else { "uuid-v4" };
+    let usable = ALIASES.iter().filter(|alias| names.iter().any(|it| it.get_name() == own(alias)));
+    let hidden = usable.map(|alias| PossibleValue::new(alias).hide(true));
+    let parser = PossibleValuesParser::new(names.iter().cloned().chain(hidden));
+    parser.map(move |name| if ALIASES.contains(&&*name) { own(&name).into() } else { name })
 }
 
-/// Reads a time, `now`, or a duration with `ago`.
+/// Reads a time, `now`, `today`, `yesterday`, or a span with `ago`. Days are those of UTC.
 pub(crate) fn instant(text: &str) -> Result<UnixTime, String> {
     let words = text.trim().to_lowercase();
-    let ago = match words.strip_suffix("ago") {
-        Some(length) => parse_duration(length.trim())?.as_nanos(),
-        None if words == "now" => 0,
-        None => return idgen::config::parse_instant(text),
+    let now = jiff::Timestamp::from_nanosecond(SystemClock.wall().as_nanos());
+    let now = now.map(|now| now.to_zoned(jiff::tz::TimeZone::UTC));
+    let time = match &*words {
+        "now" => now,
+        "today" => now.and_then(|now| now.start_of_day()),
+        "yesterday" => now.and_then(|now| now.yesterday()?.start_of_day()),
+        _ if words.ends_with("ago") => {
+            now.and_then(|now| now.checked_add(words.parse::<jiff::Span>()?))
+        }
+        _ => return idgen::config::parse_instant(text),
     };
-    let now = SystemClock.wall();
-    Ok(UnixTime::from_nanos(now.as_nanos().saturating_sub_unsigned(ago)))
+    let time = time.map_err(|_| "write a number and a unit, such as '7 days ago'")?;
+    Ok(UnixTime::from_nanos(time.timestamp().as_nanosecond()))
 }
 
 fn value(entry: &'static Entry, fits: fn(&Entry) -> bool) -> PossibleValue {

@@ -103,7 +103,11 @@ pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Struct
     if selection.is_none() && options.is_searching && is_sentence && only_id(&first).is_some() {
         return Ok(plain());
     }
-    let log = options.key.clone().filter(|_| content == Content::Ids);
+    // `psql -x` and MySQL's `\G` print a line for each column.
+    let is_expanded = first.starts_with("-[ RECORD ") || first.contains("* 1. row *");
+    let expanded = is_expanded.then(|| selection.unwrap_or("id"));
+    let selection = selection.or(expanded);
+    let log = options.key.clone().or(expanded.map(Into::into)).filter(|_| content == Content::Ids);
     let log = log.map(|key| lines(Kind::Log { key, is_found: false }));
     let has_pair = |line: &str| selection.is_some_and(|key| !values_of(key, line).is_empty());
     let head = head.first(if log.is_some() && has_pair(&first) { 2 } else { TABLE_LINES })?;

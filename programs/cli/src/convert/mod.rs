@@ -16,7 +16,7 @@ use idgen_loops::convert::{Converter, Side};
 use serde::Serialize;
 
 use self::sides::{SHORT_UUID, conversion, side_names, sides, usage};
-use crate::arguments::{form, form_names};
+use crate::arguments::{form, form_names, with_aliases};
 use crate::exit::{Failure, note};
 use crate::input::{self, Id, Source};
 use crate::plausible::swap_advice;
@@ -50,10 +50,10 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme or text form to convert from
-    #[arg(value_parser = side_names())]
+    #[arg(value_parser = with_aliases(side_names()))]
     pub(crate) from: String,
     /// Scheme or text form to convert to
-    #[arg(value_parser = side_names())]
+    #[arg(value_parser = with_aliases(side_names()))]
     pub(crate) to: String,
     /// Ids to convert; without any, reads them from standard input
     #[arg(allow_negative_numbers = true)]

@@ -17,7 +17,7 @@ use idgen_guess::{Codec, Format};
 use serde::Serialize;
 
 use self::clause::{Column, Dialect, binary_literal, text_literal};
-use crate::arguments::{Custom, codec_names, form, form_names, names};
+use crate::arguments::{Custom, codec_names, form, form_names, names, with_aliases};
 use crate::choice::with_succession;
 use crate::exit::{Failure, note};
 use crate::input;
@@ -50,7 +50,7 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme of the ids
-    #[arg(value_parser = range_names(),
+    #[arg(value_parser = with_aliases(range_names()),
           required_unless_present_any = ["config", "layout", "epoch"],
           conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,

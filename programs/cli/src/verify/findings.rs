@@ -49,10 +49,12 @@ pub(super) fn text(outcome: &Outcome, max_nodes: usize) -> String {
 pub(super) fn checks(outcome: &Outcome) -> Vec<Row> {
     let report = &outcome.report;
     let mut text = Text::new(outcome);
+    let is_known = outcome.guess.as_ref().is_none_or(|guess| guess.is_probable());
+    let condition = if is_known { "" } else { "if the guessed scheme is right, " };
     // Rounding has its own row.
     for found in report.causes.iter().filter(|it| it.cause != Cause::Rounding) {
         let duplicates = counted(found.duplicates, "duplicate");
-        text.row("cause", &format!("probably {}: {duplicates}", found.cause.name()));
+        text.row("cause", &format!("{condition}probably {}: {duplicates}", found.cause.name()));
         text.row("evidence", &found.evidence);
         text.row("remedy", found.remedy);
     }

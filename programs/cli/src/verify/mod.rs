@@ -24,7 +24,7 @@ use self::files::Input;
 use self::notation::Written;
 use self::outcome::Outcome;
 use self::scheme::Guess;
-use crate::arguments::{Custom, codec_names, form, form_names, names};
+use crate::arguments::{Custom, codec_names, form, form_names, names, with_aliases};
 use crate::choice::with_succession;
 use crate::exit::{Failure, note};
 use crate::file::{Whole, cannot_write};
@@ -61,7 +61,7 @@ pub(crate) struct Arguments {
     /// Files to check. Standard input is read if you give no file, or the name '-'
     pub(crate) files: Vec<PathBuf>,
     /// Scheme of the ids; uuid accepts every UUID version [default: guessed from all ids]
-    #[arg(long, value_name = "NAME", value_parser = scheme_names())]
+    #[arg(long, value_name = "NAME", value_parser = with_aliases(scheme_names()))]
     #[arg(conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,
     #[command(flatten)]

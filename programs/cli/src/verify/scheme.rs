@@ -46,6 +46,11 @@ impl Guess {
         self.probability < 0.4
     }
 
+    /// Whether the scheme is more probable than all others together.
+    pub(super) fn is_probable(&self) -> bool {
+        self.probability > 0.5
+    }
+
     fn of_texts() -> Self {
         let (scheme, notation) = (Written::Text.scheme(), Some(Written::Text));
         let text = "no scheme fits, so the ids are compared as text; --scheme names one".into();
@@ -100,13 +105,11 @@ pub(super) fn first_guess(inputs: &[Input], form: Option<Form>) -> Result<Guess,
         guess.as_ref().filter(|it| it.scheme.is_none()).and_then(|it| notation(it.name, inputs));
     let first = inputs.iter().find_map(|input| Some((&input.name, input.first.first()?)));
     let guess = guess.and_then(|guess| Guess::from_set(guess, notation));
-    // An error message in place of an export must not pass for a clean set.
-    let is_code = |(text, _): &&Text| text.contains(char::is_numeric) && !text.contains(' ');
-    guess.or_else(|| (2 * ids.iter().filter(is_code).count() > ids.len()).then(Guess::of_texts)).ok_or_else(|| {
+    guess.or_else(|| (2 * ids.iter().filter(|it| is_code(&it.0)).count() > ids.len()).then(Guess::of_texts)).ok_or_else(|| {
         Failure::Data(match first {
             Some((_, Ok(id))) => format!(
                 "no scheme fits the first lines, such as '{}'; give --scheme (see idgen schemes), or \
-                 --scheme text to compare any texts",
+                 --scheme text to compare any texts. If the id is only a part, cut off the rest first",
                 excerpt(&id.text)
             ),
             Some((file, Err(invalid))) => {
@@ -116,6 +119,14 @@ pub(super) fn first_guess(inputs: &[Input], form: Option<Form>) -> Result<Guess,
                 .into(),
         })
     })
+}
+
+/// Whether a text may be compared as a whole. An error message in place of an export must not pass
+/// for a clean set, and a label as in grep's `FILE:ID` would make equal ids differ.
+fn is_code(text: &str) -> bool {
+    let is_id = |part: &str| part.len() >= 16 && part.contains(char::is_numeric);
+    let has_label = text.contains([':', '#', '@']) && text.split([':', '#', '@']).any(is_id);
+    text.contains(char::is_numeric) && !text.contains(' ') && !has_label
 }
 
 /// Guesses the scheme again, this time from a sample of the whole input.

@@ -44,6 +44,34 @@ fn the_databases_of_a_dump_stay_apart() {
 }
 
 #[test]
+fn a_star_stays_within_one_name() {
+    let dump = "USE orders_1;\nINSERT INTO orders (id) VALUES (@);\nINSERT INTO users (id) VALUES (@);\n\
+                USE orders_2;\nINSERT INTO orders (id) VALUES (%);\n";
+    reads_both("--column orders*.id", dump);
+    reads_both("--column orders_*.orders.id", dump);
+}
+
+#[test]
+fn a_label_beside_an_id_hides_no_duplicate() {
+    expect("verify", format!("a:{A}\nb:{B}\nb:{A}\n"), 1, "cut off the rest");
+}
+
+#[test]
+fn rows_with_a_line_for_each_column_are_read() {
+    for row in ["-[ RECORD 1 ]---\nn  | 0\nid | #\n", "****** 1. row ******\n n: 0\nid: #\n"] {
+        for flags in ["", "--column id"] {
+            reads_both(flags, &(row.replace('#', "@") + &row.replace('#', "%")));
+        }
+    }
+}
+
+#[test]
+fn unmarked_bytes_in_a_dump_are_a_uuid() {
+    let row = b"INSERT INTO `t` (id) VALUES ('\x01\x9b\xff\xfePQuv\xb1abcdefg');\n";
+    expect("verify", row.repeat(2), 1, "019bfffe-5051-7576-b161-626364656667, 2 times");
+}
+
+#[test]
 fn what_stands_around_sql_drops_no_row() {
     for (above, before) in [
         ("mysqldump: [Warning] it's a client's warning, isn't it\n", ""),
@@ -118,6 +146,7 @@ fn seconds_in_the_upper_half_are_recognised() {
 
 #[test]
 fn what_people_type_is_understood() {
+    expect("range uuid7 --from yesterday --to today", "", 0, "-7000-8000-000000000000");
     let bytes = "00112233445566778899aabbccddeeff";
     expect("convert hex uuid --from-bytes java", bytes, 0, "77665544-3322-1100-ffee-ddccbbaa9988");
     expect("plan --rate 400w/s", "", 0, "4,000,000 ids a second");

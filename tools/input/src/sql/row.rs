@@ -60,10 +60,7 @@ impl Row {
             Token::Word => self.cell.extend_from_slice(text),
             Token::Symbol(symbol) => self.cell.push(symbol),
             // mysqldump writes the bytes of BINARY(16) as they are.
-            _ if self.cell == b"_binary" && text.len() == 16 => {
-                let digits: String = text.iter().map(|byte| format!("{byte:02x}")).collect();
-                self.cell = format!("0x{digits}").into();
-            }
+            _ if self.cell == b"_binary" && text.len() == 16 => self.cell = hexadecimal(text),
             // The name of a character set may come before a string.
             _ if self.cell.is_empty() || self.cell.starts_with(b"_") => {
                 (self.cell, self.is_string) = (text.into(), true);
@@ -113,10 +110,19 @@ impl Row {
         if found >= MIN_ROW_COLUMNS {
             sink.row(&self.hash.finish().to_le_bytes());
         }
+        // MariaDB's dumps do not mark the bytes of BINARY(16).
+        if content == Content::Ids && self.cell.len() == 16 && str::from_utf8(&self.cell).is_err() {
+            self.cell = hexadecimal(&self.cell);
+        }
         deliver(self.number, &self.cell, content, sink);
     }
 
     pub(super) fn refuse(&self, fault: Fault, sink: &mut dyn Sink) {
         sink.record(Record::invalid(self.number, &self.cell, fault));
     }
+}
+
+fn hexadecimal(bytes: &[u8]) -> Vec<u8> {
+    let digits: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    format!("0x{digits}").into()
 }

@@ -12,7 +12,7 @@ const MAX_NAMES: usize = 100_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Selection {
-    /// The parts of `orders.id`. A `*` at the end of the table stands for any characters.
+    /// The parts of `orders.id`. A `*` at the end of a table's or database's name stands for any characters.
     table: Option<String>,
     column: Option<String>,
     /// The columns of each `CREATE TABLE` so far, and the number of all their names.
@@ -42,12 +42,16 @@ impl Selection {
 
     /// Whether the table may be the selected one.
     pub(super) fn allows(&self, table: &str) -> bool {
-        let mut ends = table.match_indices('.').map(|(at, _)| &table[at + 1..]);
-        let fits = |wanted: &str, name: &str| match wanted.strip_suffix('*') {
+        let Some(wanted) = &self.table else { return true };
+        let fits = |(wanted, name): (&str, &&str)| match wanted.strip_suffix('*') {
             Some(start) => name.starts_with(start),
             None => name.eq_ignore_ascii_case(wanted),
         };
-        self.table.as_deref().is_none_or(|it| fits(it, table) || ends.any(|end| fits(it, end)))
+        let parts: Vec<_> = table.split('.').collect();
+        // `shop.*` also stands for the tables in the schemas of that database.
+        let places = if wanted.ends_with(".*") { parts.len() } else { 1 };
+        let mut ends = parts.windows(wanted.split('.').count()).rev().take(places);
+        ends.any(|end| wanted.split('.').zip(end).all(fits))
     }
 
     /// Returns where the values are in the rows of a statement, or `None` if it has none. `columns`
@@ -80,7 +84,7 @@ impl Selection {
         };
         // Equal ids in two tables are usually no fault, so the caller must ask for several tables.
         let chosen = self.chosen.get_or_insert_with(|| table.into());
-        if chosen != table && !self.table.as_deref().is_some_and(|it| it.ends_with('*')) {
+        if chosen != table && !self.table.as_deref().is_some_and(|it| it.contains('*')) {
             let [wanted, one, other] = [wanted, chosen, table].map(excerpt);
             return Err(problem(format!("both {one} and {other} have the column '{wanted}'")));
         }

@@ -208,6 +208,9 @@ impl<W: Record> Case<'_, W> {
                 little, as a status does, two generators with one node id look the same"
                     .into()
             }
+            Sign::CopiedRun if group.iter().all(|(_, it)| it.run == 1 && it.is_copied) => {
+                "a later id of a tick repeats, but a second generator would repeat its first ids too".into()
+            }
             Sign::CopiedRun => {
                 let run = grouped(group.iter().map(|(_, it)| it.run).max().unwrap_or(0));
                 format!(

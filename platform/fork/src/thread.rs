@@ -5,6 +5,11 @@
 //! taken, and no such thread of the child ever runs. So on Linux and macOS this module asks the system
 //! directly. Its threads neither take that lock nor wait for it.
 
+#![expect(
+    clippy::disallowed_types,
+    reason = "only the new thread sets the `OnceLock`, so nothing waits for it"
+)]
+
 use std::io;
 use std::sync::atomic::{Ordering, fence};
 use std::sync::{Arc, OnceLock};

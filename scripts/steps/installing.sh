@@ -4,7 +4,8 @@
 # need_debian PACKAGE COMMAND: installs the package if COMMAND is missing. COMMAND may also be the
 # absolute path of a file from the package, or a pattern for it.
 need_debian() {
-    locked apt install_debian "$@"
+    # The caller's output may be read as data.
+    locked apt install_debian "$@" >&2
 }
 
 install_debian() {

@@ -7,7 +7,7 @@ use crate::schema::{Catalog, Plan};
 use crate::session::Session;
 
 /// Marks an object among `Method::dependents` that must be replaced, because dropping it would
-/// reveal rows or allow duplicates. Its description includes the way out.
+/// lose or reveal rows, or allow duplicates. Its description includes the way out.
 pub(crate) const SAFEGUARD: &str = "safeguard";
 
 /// The future result of a query.

@@ -132,6 +132,12 @@ fn undeclared_types(plan: &Plan, table: &Table, column: &Column) -> Option<Hint>
 fn is_candidate(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
     let (key, name) = (&plan.key().column, &column.name);
     let fits = match column.kind {
+        Kind::Other
+            if key.kind == Kind::Integer
+                && whole_digits(column).is_some_and(|it| it <= 10 || !plan.widens()) =>
+        {
+            true
+        }
         kind if plan.widens() => {
             kind == Kind::Integer && dialect(plan.engine).greatest(column) < i64::MAX.into()
                 || ["integer[]", "smallint[]"].contains(&column.stored_type())
@@ -155,6 +161,15 @@ fn is_candidate(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) 
         all.any(|(at, columns)| columns.contains(name) && catalog.tables[at].is_same(table))
     };
     fits && !is_carrier() && !is_linked()
+}
+
+/// The digits of a NUMERIC column that may hold whole numbers, as schemas from Oracle have for ids.
+fn whole_digits(column: &Column) -> Option<u32> {
+    match column.stored_type().split(['(', ',', ')']).collect::<Vec<_>>()[..] {
+        ["numeric"] => Some(u32::MAX),
+        ["numeric" | "decimal", digits, "0", ..] => digits.parse().ok(),
+        _ => None,
+    }
 }
 
 /// What a column's name and definition say about its values.

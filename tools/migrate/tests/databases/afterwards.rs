@@ -13,7 +13,7 @@ use crate::dump::{self, rows};
 use crate::every_engine;
 use crate::obstacles::closed;
 use crate::shop::flakes;
-use crate::trial::{Trial, accepting};
+use crate::trial::{PAIR, Trial, accepting};
 
 async fn widening(engine: Engine, schema: &str) -> Trial {
     Trial::of(engine, schema, "shelves", Target::bigint()).await
@@ -256,4 +256,54 @@ async fn postgres_rows_that_may_refer_elsewhere_are_not_to_be_deleted() {
     );
 }
 
-every_engine!(a_default_of_zero_for_no_row_stays);
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_indirect_uses_of_ids_close_the_last_gate() {
+    let good = "CREATE PROCEDURE good_lock() LANGUAGE sql AS \
+        'SELECT pg_advisory_lock(id), lpad(id::text, 9) FROM shelves'";
+    for (target, more) in [(Target::bigint(), good), (flakes(), "")] {
+        let schema = [include_str!("../schemas/indirect-uses.sql"), more].concat();
+        let trial = Trial::of(Postgres, &schema, "shelves", target).await;
+        stopped_by(&trial, &["column whole", "column nested", "trigger archive", "lock_all()"])
+            .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_the_plan_names_a_check_that_rows_violate() {
+    let schema = format!("{PAIR}; ALTER TABLE a ADD CONSTRAINT large CHECK (x > 1) NOT VALID");
+    let mut trial = Trial::new(Postgres, &schema).await;
+    trial.assert_finding("", "violate the check large").await;
+    trial.run("UPDATE a SET x = 2").await;
+    assert!(!format!("{:?}", trial.plan().await.findings).contains("violate"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+async fn mariadb_a_generated_column_that_stays_narrow_is_named() {
+    let schema = "CREATE TABLE shelves (id INT PRIMARY KEY, twice INT AS (id * 2) STORED, good_shard INT AS (id % 4))";
+    stopped_by(&widening(MariaDb, schema).await, &["column twice"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+async fn mariadb_an_index_keeps_its_comment_and_stays_hidden() {
+    let mut trial = Trial::new(MariaDb, PAIR).await;
+    trial
+        .run("CREATE INDEX rare ON a (x, p) COMMENT 'p''s?' /*M! IGNORED */ /*!80000 INVISIBLE */")
+        .await;
+    finish(trial.begin(&[]).await).await;
+    let kept = "information_schema.statistics WHERE table_schema = DATABASE() AND index_comment LIKE 'p''s_' \
+        /*M! AND ignored = 'YES' */ /*!80000 AND is_visible = 'NO' */";
+    assert_eq!(trial.count(kept).await, 2);
+}
+
+async fn a_numeric_reference_stops_the_plan(engine: Engine) {
+    let schema = format!(
+        "{PAIR}; CREATE TABLE bills (p_id NUMERIC(10), fee NUMERIC(10)); INSERT INTO bills VALUES (2, 2)"
+    );
+    assert_eq!(crate::unlinked::stopping(&Trial::new(engine, &schema).await).await, ["bills.p_id"]);
+}
+
+every_engine!(a_default_of_zero_for_no_row_stays, a_numeric_reference_stops_the_plan);

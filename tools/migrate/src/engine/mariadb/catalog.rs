@@ -32,12 +32,14 @@ const TOUCHED: &str = "
 SELECT table_name, column_name FROM information_schema.columns
 WHERE table_schema = DATABASE() AND extra LIKE '%on update%' ORDER BY table_name, ordinal_position";
 
-/// On MySQL, a part of an index may be an expression, which has no name.
+/// On MySQL, a part of an index may be an expression, which has no name. Only MySQL runs the text
+/// in a comment for its version 8.
 const INDEXES: &str = "
 SELECT table_name, index_name, max(non_unique) = 0,
     CONCAT('[', group_concat(JSON_QUOTE(column_name) ORDER BY seq_in_index), ']'),
     max(sub_part IS NOT NULL), max(index_type <> 'BTREE'),
-    group_concat(collation ORDER BY seq_in_index), max(column_name IS NULL)
+    group_concat(collation ORDER BY seq_in_index), max(column_name IS NULL), max(index_comment),
+    max(CONCAT('' /*M! , IF(ignored = 'YES', ' IGNORED', '') */ /*!80000 , IF(is_visible = 'NO', ' INVISIBLE', '') */))
 FROM information_schema.statistics WHERE table_schema = DATABASE()
 GROUP BY table_name, index_name ORDER BY table_name, index_name";
 
@@ -165,6 +167,12 @@ async fn indexes(session: &mut Session, catalog: &mut Catalog, known: &Known) ->
                 catalog.tables[table].name
             );
             catalog.odd.push(Odd { table, columns: columns.clone(), name: LOST, what });
+        }
+        let comment = row.optional(8).filter(|it| !it.is_empty());
+        let comment = comment.map(|it| format!(" COMMENT {}", MariaDb.literal(&it)));
+        let options = comment.unwrap_or_default() + &row.text(9)?;
+        if !options.is_empty() && odd.is_none() && !primary {
+            shape = row.optional(6).map(|directions| directed(&columns, &directions) + &options);
         }
         let unique = row.integer(2)? == 1;
         let unique_by = if unique { columns.len() } else { 0 };

@@ -2,7 +2,7 @@
 
 use super::triggers::PREFIX;
 use super::{Dialect, MariaDb, flavor};
-use crate::check::DEPENDENTS;
+use crate::check::{DEPENDENTS, READERS};
 use crate::schema::Plan;
 
 /// Returns SQL that selects the generated columns and indexes that would stop
@@ -30,6 +30,21 @@ pub(super) fn query(plan: &Plan) -> String {
             ours = literals(indexes(plan, carrier.table)),
             going = literals(plan.carriers_of(carrier.table).map(|other| other.column.name.clone())),
             name = MariaDb.literal(column)
+        )
+    });
+    each.collect::<Vec<_>>().join(" UNION ALL ")
+}
+
+/// Like `query`, for a widening: the narrow columns that are computed from ids. A remainder or a
+/// comparison stays small.
+pub(super) fn staying_narrow(plan: &Plan) -> String {
+    let each = plan.carriers.iter().map(|carrier| {
+        format!(
+            "SELECT '{READERS}', CONCAT('column ', column_name, ' of ', table_name, ' (stays ', data_type, ')') \
+             FROM information_schema.columns WHERE {} AND data_type IN ('int', 'mediumint', 'smallint') \
+             AND INSTR(generation_expression, {}) > 0 AND generation_expression NOT REGEXP '^[(]*`[^`]+` (MOD|is|[%&<=>])'",
+            super::copies::is_about(plan, carrier.table),
+            MariaDb.literal(&MariaDb.quote(&carrier.column.name))
         )
     });
     each.collect::<Vec<_>>().join(" UNION ALL ")

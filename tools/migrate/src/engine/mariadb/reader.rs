@@ -124,7 +124,11 @@ impl Method for WiderKey {
         plan: &'a Plan,
     ) -> Answer<'a, Vec<(String, String)>> {
         Box::pin(async {
-            programs::narrow_readers(session, plan, &dependents::programs(), &[], false).await
+            let mut found =
+                programs::narrow_readers(session, plan, &dependents::programs(), &[], false)
+                    .await?;
+            found.extend(reader::dependents(session, &dependents::staying_narrow(plan)).await?);
+            Ok(found)
         })
     }
 

@@ -10,7 +10,7 @@ SELECT CONCAT('trigger ', trigger_name), action_statement FROM information_schem
 SELECT CONCAT('check ', check_clause), 'exists' FROM information_schema.check_constraints
     WHERE constraint_schema = DATABASE();
 SELECT CONCAT('index ', index_name, ' of ', table_name),
-    group_concat(concat_ws(' ', column_name, sub_part, collation) ORDER BY seq_in_index)
+    group_concat(concat_ws(' ', column_name, sub_part, collation, index_comment) ORDER BY seq_in_index)
     FROM information_schema.statistics WHERE table_schema = DATABASE() GROUP BY table_name, index_name;
 SELECT CONCAT('comment of ', table_name, '.', column_name), column_comment FROM information_schema.columns
     WHERE table_schema = DATABASE() AND column_comment <> '';

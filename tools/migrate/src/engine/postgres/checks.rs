@@ -10,7 +10,7 @@ use super::{Dialect, Postgres};
 use crate::Error;
 use crate::engine::Step;
 use crate::engine::shape::twin_of_check;
-use crate::schema::{Plan, Property};
+use crate::schema::{Finding, Plan, Property};
 use crate::session::Session;
 
 /// A check on the new ids, which takes the name of its original.
@@ -61,6 +61,29 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
         }
         let text = serde_json::to_string(&twins).ok().filter(|_| !twins.is_empty());
         plan.set_text(Property::Checks(table), text);
+    }
+    Ok(())
+}
+
+/// Adds a finding for each NOT VALID check that a row violates. The backfill cannot update that row.
+pub(super) async fn find_violated(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    let unproven = "SELECT conname::text, pg_get_expr(conbin, conrelid) FROM pg_constraint \
+        WHERE conrelid = to_regclass(?::text) AND contype = 'c' AND NOT convalidated \
+        AND to_jsonb(pg_constraint) ->> 'conenforced' IS DISTINCT FROM 'false' ORDER BY 1";
+    for table in 0..plan.tables.len() {
+        let on = Postgres.table(plan, table);
+        for row in session.rows(unproven, &[on.as_str().into()]).await? {
+            let violating = format!("SELECT 1 FROM {on} WHERE NOT ({}) LIMIT 1", row.text(1)?);
+            // A condition that fails on a row stops the backfill too.
+            if !session.batch(&violating, "").await.is_ok_and(|rows| rows.is_empty()) {
+                plan.findings.push(Finding::care(format!(
+                    "rows of {} violate the check {}, so the backfill fails on them: mend them, or \
+                     drop the check until the migration has ended",
+                    plan.tables[table].name,
+                    row.text(0)?
+                )));
+            }
+        }
     }
     Ok(())
 }

@@ -70,11 +70,27 @@ pub(super) fn query(plan: &Plan) -> String {
              WHERE i.indrelid IN {tree} AND a.attname = {column} AND i.indisprimary \
              AND (i.indnatts > i.indnkeyatts OR i.indisexclusion) \
              UNION ALL SELECT '{DEPENDENTS}', 'subscription ' || s.subname FROM pg_subscription_rel r \
-             JOIN pg_stat_subscription s ON s.subid = r.srsubid WHERE r.srrelid IN {tree} UNION ALL {}",
-            of_partitions(&tree, &column)
+             JOIN pg_stat_subscription s ON s.subid = r.srsubid WHERE r.srrelid IN {tree} UNION ALL {} UNION ALL ({})",
+            of_partitions(&tree, &column),
+            stored_rows(&tree)
         )
     });
     each.collect::<Vec<_>>().join(" UNION ALL ")
+}
+
+/// Like `query`, for the columns that store whole rows of these tables, also within arrays, domains and
+/// other rows. The server drops an old column from them without a word, and nothing fills the new one.
+fn stored_rows(tree: &str) -> String {
+    format!(
+        "WITH RECURSIVE holding (oid) AS (SELECT reltype FROM pg_class WHERE oid IN {tree} \
+         UNION SELECT coalesce(c.reltype, d.objid) FROM holding JOIN pg_depend d ON d.refobjid = holding.oid \
+         AND d.refclassid = 'pg_type'::regclass AND d.classid IN (d.refclassid, 'pg_class'::regclass) \
+         LEFT JOIN pg_class c ON d.classid = 'pg_class'::regclass AND c.oid = d.objid) \
+         SELECT '{SAFEGUARD}', pg_describe_object('pg_class'::regclass, attrelid, attnum) \
+         || ' stores whole rows, which would lose their ids: make it jsonb before the last phase' \
+         FROM pg_attribute JOIN pg_class c ON c.oid = attrelid WHERE atttypid IN (TABLE holding) \
+         AND NOT attisdropped AND relkind IN ('r', 'p', 'm') AND NOT relispartition"
+    )
 }
 
 /// Like `query`, for what only partitions have: their own indexes and foreign keys, and partition
@@ -100,11 +116,13 @@ fn of_partitions(tree: &str, column: &str) -> String {
 /// Returns SQL that selects the source text of the app's triggers, functions and procedures.
 /// [`readers`](crate::engine::programs::readers) searches that text for uses of old ids. Trigger
 /// arguments and parameter types are added to the text, because they can also name tables and
-/// columns.
+/// columns. Transition tables are added as common table expressions.
 pub(super) fn programs() -> String {
     format!(
         "SELECT 'trigger ' || g.tgname || ' on table ' || g.tgrelid::regclass::text, \
-         replace(encode(g.tgargs, 'escape'), '\\000', ' ') || p.prosrc, c.relname::text, NULL, NULL, NULL \
+         array_to_string(ARRAY(SELECT format('%I AS (SELECT * FROM %I);', it, c.relname) \
+         FROM unnest(ARRAY[g.tgoldtable, g.tgnewtable]) it WHERE it IS NOT NULL), '') \
+         || replace(encode(g.tgargs, 'escape'), '\\000', ' ') || p.prosrc, c.relname::text, NULL, NULL, NULL \
          FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid JOIN pg_class c ON c.oid = coalesce(pg_partition_root(g.tgrelid), g.tgrelid) \
          WHERE NOT g.tgisinternal AND g.tgparentid = 0 AND NOT {} \
          UNION ALL SELECT CASE p.prokind WHEN 'p' THEN 'procedure ' ELSE 'function ' END || p.oid::regprocedure::text, \

@@ -64,6 +64,7 @@ impl Method for NewIds {
             server::find_unenforced(plan);
             logical::inspect(session, plan).await?;
             generated::inspect(session, plan).await?;
+            checks::find_violated(session, plan).await?;
             domains::inspect(session, plan).await?;
             Self.refresh(session, plan).await?;
             partitions::inspect(plan);
@@ -127,6 +128,7 @@ impl Method for WiderKey {
             replicas::inspect(session, plan).await?;
             server::inspect(session, plan).await?;
             generated::inspect(session, plan).await?;
+            checks::find_violated(session, plan).await?;
             Self.refresh(session, plan).await?;
             plan.findings.extend(widening::findings(plan));
             trial::indexes(session, plan).await?;

@@ -28,9 +28,10 @@ SELECT 'view ' || oid::regclass::text, 'SELECT * FROM ' || oid::regclass::text, 
     WHERE relkind IN ('v', 'm') AND relnamespace IN (TABLE n) AND oid NOT IN (TABLE extensions)
 UNION ALL SELECT 'routine ' || oid::regprocedure::text,
     CASE WHEN prokind = 'f' AND provolatile <> 'v' AND proargtypes::oid[] <@ '{int2,int4,int8}'::regtype[]::oid[]
+        AND prorettype <> 'trigger'::regtype
     THEN format('SELECT to_jsonb(r) FROM %s.%I(%s) r', pronamespace::regnamespace, proname,
         (SELECT string_agg('1::' || it::regtype::text, ', ') FROM unnest(proargtypes::oid[]) it)) END, pronargs
-    FROM pg_proc WHERE pronamespace IN (TABLE n) AND oid NOT IN (TABLE extensions) AND prorettype <> 'trigger'::regtype
+    FROM pg_proc WHERE pronamespace IN (TABLE n) AND oid NOT IN (TABLE extensions)
 ORDER BY 1",
     blocking: Some("
 WITH RECURSIVE used (oid, depth) AS (

@@ -165,7 +165,8 @@ fn move_default(plan: &Plan, carrier: &Carrier) -> String {
 BEGIN
     SELECT attrelid, attnum, attidentity, f.oid AS of, pg_get_expr(adbin, adrelid) AS made INTO a FROM pg_attribute
         LEFT JOIN pg_attrdef f ON adrelid = attrelid AND adnum = attnum WHERE attrelid = {table}::regclass AND attname = {old};
-    FOR s IN SELECT q.*, c.relacl, format('%s.%I', c.relnamespace::regnamespace, c.relname) AS name, own.deptype
+    FOR s IN SELECT q.*, c.relacl, format('%s.%I', c.relnamespace::regnamespace, c.relname) AS name, own.deptype,
+            obj_description(c.oid, 'pg_class') AS note
         FROM pg_sequence q JOIN pg_class c ON c.oid = q.seqrelid
         LEFT JOIN pg_depend own ON own.classid = 'pg_class'::regclass AND own.objid = c.oid
             AND own.refclassid = own.classid AND own.refobjid = a.attrelid AND own.refobjsubid = a.attnum
@@ -181,6 +182,7 @@ BEGIN
             EXECUTE format('ALTER TABLE %s ALTER COLUMN %I ADD GENERATED %s AS IDENTITY (SEQUENCE NAME %s START %s INCREMENT %s MINVALUE %s MAXVALUE %s CACHE %s %s)',
                 {table}, {new}, CASE a.attidentity WHEN 'a' THEN 'ALWAYS' ELSE 'BY DEFAULT' END, s.name, s.seqstart,
                 s.seqincrement, s.seqmin, s.seqmax, s.seqcache, CASE WHEN s.seqcycle THEN 'CYCLE' ELSE 'NO CYCLE' END);
+            EXECUTE format('COMMENT ON SEQUENCE %s IS %L', s.name, s.note);
             PERFORM setval(s.name::regclass, at.last_value, at.is_called);
             FOR given IN SELECT * FROM aclexplode(s.relacl) LOOP
                 EXECUTE format('GRANT %s ON SEQUENCE %s TO %s%s', given.privilege_type, s.name,

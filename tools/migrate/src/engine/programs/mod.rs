@@ -5,6 +5,7 @@
 //! column clearly belongs to another table. Doubtful cases are reported too, because the operator
 //! can accept a false alarm.
 
+mod groups;
 mod positions;
 
 use super::tokens::{Syntax, Token, tokens_of};
@@ -91,14 +92,14 @@ pub(super) async fn readers(
 }
 
 /// Like [`readers`], for a widening: finds the programs that may put an id into a narrow integer. If
-/// `moves_columns` is true, also finds those that rely on the order of the columns.
+/// `is_postgres` is true, also finds those that rely on the order of the columns, or on a narrow built-in.
 #[cfg(any(feature = "postgres", feature = "mysql"))]
 pub(super) async fn narrow_readers(
     session: &mut Session,
     plan: &Plan,
     query: &str,
     counters: &[String],
-    moves_columns: bool,
+    is_postgres: bool,
 ) -> Result<Vec<(String, String)>, Error> {
     let (programs, mut found) = (read(session, plan, query).await?.0, Vec::new());
     for carrier in &plan.carriers {
@@ -108,9 +109,11 @@ pub(super) async fn narrow_readers(
                 continue;
             }
             let what = &program.what;
-            if moves_columns && program.relies_on_order(&tables) {
+            if is_postgres && program.relies_on_order(&tables) {
                 found.push(format!("{what} (relies on the order of columns)"));
             }
+            let calls = program.narrow_calls(&carrier.column.name).filter(|_| is_postgres);
+            found.extend(calls.map(|name| format!("{what} (may pass an id to {name})")));
             if program.names(&NARROW) || program.result.iter().any(|word| word.is_any(&NARROW)) {
                 found.push(format!("{what} (has ids and narrow integers)"));
             }
@@ -142,12 +145,13 @@ pub(super) async fn column_counts(
     let mut found = Vec::new();
     for program in read(session, plan, query).await?.0 {
         for table in plan.tables.iter().map(|table| table.name.as_str()) {
+            let names = program.with_aliases(&[table]);
             let does = match () {
-                () if program.copies_rows(&[table]) => "may insert the result of `SELECT *` from",
+                () if program.copies_rows(&names) => "may insert the result of `SELECT *` from",
                 () if inserts_need_names && program.inserts_unnamed(&[table]) => {
                     "inserts without column names into"
                 }
-                () if program.fixes_width(&[table]) => "relies on the number of columns of",
+                () if program.fixes_width(&names) => "relies on the number of columns of",
                 () => continue,
             };
             found.push(format!(
@@ -259,6 +263,7 @@ impl Program {
         if self.relies_on_order(tables) {
             return true;
         }
+        let tables = &self.with_aliases(tables);
         let mut places = (0..self.words.len()).filter(|place| self.is_at(*place, &[column]));
         places.any(|place| {
             if self.is_at(place + 1, &["."])

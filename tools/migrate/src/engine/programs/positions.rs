@@ -8,12 +8,29 @@ use super::{Program, Word};
 /// The words before parentheses in which a `*` may stand for any number of columns.
 const ANY_WIDTH: [&str; 7] = ["FROM", "JOIN", "AS", "count", "row_to_json", "to_json", "to_jsonb"];
 
+/// The keywords that can stand between a table and a list in parentheses.
+const NO_ALIAS: [&str; 9] =
+    ["USING", "ON", "WHERE", "SET", "RETURNING", "LIMIT", "OFFSET", "PARTITION", "JOIN"];
+
 impl Program {
     pub(super) fn relies_on_order(&self, tables: &[&str]) -> bool {
+        let tables = &self.with_aliases(tables);
         self.inserts_unnamed(tables)
+            || self.renames_columns(tables)
             || self.copies_rows(tables)
             || self.fixes_width(tables)
             || self.assigns_by_position(tables)
+    }
+
+    /// Whether an alias names the columns by their position, as in `FROM orders o (a, b)`.
+    fn renames_columns(&self, tables: &[&str]) -> bool {
+        (0..self.words.len()).filter(|at| self.is_at(*at, tables) && self.is_table(*at)).any(|at| {
+            let alias = at + 1 + usize::from(self.is_at(at + 1, &["AS"]));
+            self.is_at(alias + 1, &["("])
+                && self.is_at(alias + 3, &[",", ")"])
+                && self.words[alias].0.starts_with(char::is_alphabetic)
+                && !self.is_at(alias, &NO_ALIAS)
+        })
     }
 
     /// Whether the program inserts into one of these tables without a list of columns.
@@ -22,9 +39,15 @@ impl Program {
             |place| {
                 let table = if self.is_at(place + 1, &["."]) { place + 2 } else { place };
                 let next = table + 1 + usize::from(self.is_at(table + 1, &["("]));
+                let merges = || {
+                    let mut rest =
+                        (table..self.words.len()).take_while(|at| !self.is_at(*at, &[";"]));
+                    rest.any(|at| self.is_at(at, &["VALUES"]) && self.follows(at, &["INSERT"]))
+                };
                 self.is_at(table, tables)
-                    && (self.is_at(table + 1, &["VALUES", "VALUE"])
-                        || self.is_at(next, &["SELECT", "WITH"]))
+                    && (merges()
+                        || self.is_at(table + 1, &["VALUES", "VALUE"])
+                        || self.is_at(next, &["SELECT", "WITH", "TABLE"]))
             },
         )
     }
@@ -38,8 +61,9 @@ impl Program {
             let rest = without_groups(statement[start..].iter(), &["EXISTS"]);
             let has = |names: &[&str]| rest.iter().any(|word| word.is_any(names));
             let is_star = |pair: &[&Word]| {
-                pair[1].spells("*")
-                    && ["SELECT", "DISTINCT", ".", ","].iter().any(|word| pair[0].spells(word))
+                pair[0].spells("TABLE") && pair[1].is_any(tables)
+                    || pair[1].spells("*")
+                        && ["SELECT", "DISTINCT", ".", ","].iter().any(|word| pair[0].spells(word))
             };
             without_groups(rest.iter().copied(), &ANY_WIDTH).windows(2).any(is_star)
                 && (has(tables) || self.is_trigger_of(tables) && has(&["NEW", "OLD"]))
@@ -59,11 +83,13 @@ impl Program {
         let has_result = self.result.last().is_some_and(|it| !it.is_any(&["void", "record"]));
         let is_uneven = |statement: &Vec<&Word>| {
             let parts = || statement.split(|word| word.is_any(&["UNION", "EXCEPT", "INTERSECT"]));
+            let is_wide = |part| lists_columns(part) || has(part, &["*"]) && !has(part, &[")"]);
             parts().any(|part| self.selects_all(part, tables))
-                && parts().any(|part| lists_columns(part) && !self.selects_all(part, tables))
+                && parts().any(|part| is_wide(part) && !self.selects_all(part, tables))
         };
         (0..self.words.len()).any(is_cast)
             || statements.iter().any(is_uneven)
+            || self.groups().iter().any(|(_, words)| is_uneven(words))
             || has_result
                 && returned.any(|it| self.is_mismatch(it, self.returns_row(tables), tables))
     }
@@ -109,7 +135,7 @@ impl Program {
         if is_row { lists_columns(statement) } else { self.selects_all(statement, tables) }
     }
 
-    fn selects_all(&self, statement: &[&Word], tables: &[&str]) -> bool {
+    pub(super) fn selects_all(&self, statement: &[&Word], tables: &[&str]) -> bool {
         has(statement, tables)
             && (1..statement.len()).any(|at| {
                 let before = statement[at - 1];
@@ -193,6 +219,14 @@ mod tests {
             ("p", "BEGIN RETURN ROW(1, 2); END", true),
             ("", "SELECT f((1, 2)::app.p)", true),
             ("", "SELECT * FROM p UNION ALL SELECT 1, 2", true),
+            ("", "SELECT max(a) FROM (SELECT * FROM o UNION ALL SELECT * FROM p) x", true),
+            ("", "WITH m AS (SELECT * FROM p) SELECT * FROM m UNION SELECT * FROM p", false),
+            ("", "WITH m AS (DELETE FROM p RETURNING *) INSERT INTO o SELECT * FROM m", true),
+            ("", "WITH m AS (DELETE FROM p RETURNING a) INSERT INTO o SELECT * FROM m", false),
+            ("", "INSERT INTO o TABLE p", true),
+            ("", "MERGE INTO p USING o ON false WHEN NOT MATCHED THEN INSERT VALUES (1)", true),
+            ("", "SELECT a FROM p x (a, b)", true),
+            ("", "SELECT a FROM p WHERE (a, b) = (1, 2)", false),
             ("", "SELECT * FROM p INTO a, b", true),
             ("", "SELECT p.*, 1 AS n FROM p", false),
             ("", "SELECT *, 1 FROM p UNION SELECT *, 2 FROM p", false),

@@ -20,6 +20,9 @@ export class PublicIds<IsBigint extends boolean = false> {
     const scheme = text("the scheme", options.scheme ?? "number");
     const keys = optional(text, "keys", options.keys);
     this.#native = native().publicIds(text("the prefix", prefix), scheme, keys, variables());
+    // Both can be passed as callbacks.
+    this.encode = this.encode.bind(this);
+    this.decode = this.decode.bind(this);
   }
 
   /** The public text of an id. */

@@ -10,6 +10,9 @@ type Time = Date | number;
 
 type Generate = () => string;
 
+/** Milliseconds from 2001 on. Smaller numbers in a list are more likely counts than times. */
+const RECENT = 1e12;
+
 let v7: Generate | undefined;
 let v4: Generate | undefined;
 let ulids: Generate | undefined;
@@ -68,7 +71,7 @@ function generator(scheme: string): Generate {
 /** Returns no id if the arguments name no time, as when `map` or a model calls us back. */
 function atTime(scheme: string, first: unknown, second: unknown): string | undefined {
   if (typeof second === "number") {
-    if (isDate(first)) {
+    if (isDate(first) || (typeof first === "number" && first >= RECENT)) {
       warnOfTime();
     }
     return undefined;
@@ -102,7 +105,8 @@ function warnOfTime(): void {
   if (!hasWarned) {
     hasWarned = true;
     process.emitWarning(
-      "idgen ignores this argument; for an id with a given time, pass only a Date",
+      "idgen ignores this argument; for an id with a given time, call it with one Date or number",
+      "IdgenWarning",
     );
   }
 }

@@ -41,17 +41,24 @@ export function timeOf(id: string | bigint, scheme?: string): Date {
 export function toBytes(id: string | bigint, scheme?: string): Uint8Array {
   // Any 128 bits are a ULID.
   const ulids = named("ulid");
-  return scheme === undefined && isValid(id)
+  const name = withoutIndex(scheme);
+  return name === undefined && isValid(id)
     ? ulids.toBytes(ulids.parse(String(id), "uuid"))
-    : named(scheme ?? schemeOf(id)).toBytes(id);
+    : named(name ?? schemeOf(id)).toBytes(id);
 }
 
 /** Reads the result of `toBytes`. `uuid` allows every version. */
-export function fromBytes(bytes: Uint8Array, scheme = "uuid"): string {
+export function fromBytes(bytes: Uint8Array, scheme?: string): string {
   const ulids = named("ulid");
-  return scheme === "uuid"
+  const name = withoutIndex(scheme) ?? "uuid";
+  return name === "uuid"
     ? ulids.format(ulids.fromBytes(bytes), "uuid")
-    : named(scheme).fromBytes(bytes);
+    : named(name).fromBytes(bytes);
+}
+
+/** `map` passes an index in the place of the scheme. */
+function withoutIndex(scheme: string | number | undefined): string | undefined {
+  return typeof scheme === "number" ? undefined : scheme;
 }
 
 /** The TypeID of this UUID, or of a new one: `order_01h455vb4pex5vsknk084sn02q`. */

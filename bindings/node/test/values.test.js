@@ -25,6 +25,12 @@ test("the arguments of a callback are no time", () => {
   assert.deepEqual([...made].sort(), made);
 });
 
+test("conversions can be passed as callbacks", () => {
+  const { encode, decode } = new idgen.PublicIds("order", { keys: "0123456789abcdef".repeat(4) });
+  assert.deepEqual(["7", "8"].map(encode).map(decode), ["7", "8"]);
+  assert.deepEqual([v1, v1].map(toBytes).map(fromBytes), [v1, v1]);
+});
+
 test("a buffer is refused, and a time in another form gets a warning", (context) => {
   assert.throws(() => idgen.uuid4(undefined, Buffer.alloc(16)), code("INVALID"));
   const { mock } = context.mock.method(process, "emitWarning", () => {});

@@ -36,7 +36,8 @@ def ulid_at(time: datetime) -> str:
 def is_valid(id: object, scheme: str = "uuid") -> bool:
     """Returns whether the value is an id of this scheme. "uuid" allows every version."""
     if scheme == "uuid":
-        return isinstance(id, str | UUID) and bool(ANY_UUID.fullmatch(str(id)))
+        # The UUIDs of other libraries are no `uuid.UUID`, but have its attributes.
+        return (isinstance(id, str) or hasattr(id, "urn")) and bool(ANY_UUID.fullmatch(str(id)))
     return named(scheme).is_valid(id)
 
 

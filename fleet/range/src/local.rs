@@ -76,7 +76,7 @@ impl Local {
     pub(crate) fn exchange(&mut self, unused: u64, count: u64) -> Option<Run> {
         // After a restore, `issue` drops these numbers with all others.
         if let Some(rest) = self.buffer.take_back(unused) {
-            self.pace.issued = self.pace.issued.saturating_sub(rest.count);
+            self.pace.take_back(rest.count);
             self.last = Some(rest.first - rest.step);
         }
         self.issue(|buffer| buffer.lend(count))

@@ -48,6 +48,14 @@ impl Pace {
         ideal.min(used.saturating_mul(GROWTH)).clamp(options.smallest, options.largest)
     }
 
+    /// Stops counting numbers that were lent and not used. A sample may have counted them too.
+    pub(crate) fn take_back(&mut self, count: u64) {
+        self.issued = self.issued.saturating_sub(count);
+        for sample in [&mut self.refilled, &mut self.older, &mut self.newer] {
+            sample.issued = sample.issued.min(self.issued);
+        }
+    }
+
     pub(crate) fn note_refill(&mut self, now: Duration, size: u64) {
         (self.size, self.refilled) = (size, Sample { at: now, issued: self.issued });
         self.sample(now);
@@ -86,6 +94,16 @@ mod tests {
             pace.size / 1_000
         });
         assert_eq!(sizes, [1, 8, 64, 120, 120, 960, 7_680, 10_000, 6, 1]);
+    }
+
+    #[test]
+    fn numbers_that_return_after_a_refill_count_as_unused() {
+        let (mut pace, minute) = (Pace::new(Duration::ZERO), Duration::from_secs(60));
+        pace.issued = 600;
+        pace.note_refill(minute, 8_000);
+        pace.take_back(100);
+        assert_eq!(pace.next_size(2 * minute, &Options::new()), 1_000);
+        assert_eq!(pace.rate(2 * minute), 0.0);
     }
 
     #[test]

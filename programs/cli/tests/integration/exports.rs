@@ -59,7 +59,7 @@ fn a_label_beside_an_id_hides_no_duplicate() {
 #[test]
 fn rows_with_a_line_for_each_column_are_read() {
     for row in ["-[ RECORD 1 ]---\nn  | 0\nid | #\n", "****** 1. row ******\n n: 0\nid: #\n"] {
-        for flags in ["", "--column id"] {
+        for flags in ["in", "--column id"] {
             reads_both(flags, &(row.replace('#', "@") + &row.replace('#', "%")));
         }
     }

@@ -50,7 +50,7 @@ for (const [from, to] of [
 }
 
 test("only a token keeps out a GET that hides its page, as the manual says", async (context) => {
-  for (const [IDGEN_TOKEN, expected] of [["", ["hidden"]], ["for-the-test", []]]) {
+  for (const [IDGEN_TOKEN, expected] of [[undefined, ["hidden"]], ["for-the-test", []]]) {
     const port = await startServer(context, { IDGEN_TOKEN });
     await page.goto(`http://other.example:${sitePort}/`);
     await page.evaluate(
@@ -94,6 +94,6 @@ async function startServer(context, variables = {}) {
   const env = { ...process.env, ...variables };
   const child = spawn(program, flags, { env, stdio: ["ignore", "pipe", "ignore"] });
   context.after(() => child.kill("SIGKILL"));
-  const [line] = await once(createInterface(child.stdout), "line");
+  const [line] = await once(createInterface(child.stdout), "line", { signal: AbortSignal.timeout(120_000) });
   return line.split(":").at(-1);
 }

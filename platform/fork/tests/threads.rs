@@ -7,7 +7,6 @@ use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
-use std::time::Duration;
 
 use idgen::Ids;
 use idgen::snowflake::Snowflake;
@@ -34,7 +33,7 @@ unsafe impl GlobalAlloc for Stopping {
         if IS_ENDING.get() {
             IS_STOPPED.store(true, Ordering::SeqCst);
             while IS_STOPPED.load(Ordering::SeqCst) {
-                thread::sleep(Duration::from_millis(1));
+                thread::yield_now();
             }
         }
         // SAFETY: the caller keeps the same contract.

@@ -206,7 +206,7 @@ fn labelled_cost(nodes: &[(u64, f64)], sequences: &[(u64, f64)], layout: &Layout
         field_cost(&labels, |_| 0) + f64::from(layout.sequence_bits() - bits) * count
     };
     let above = either(&[field_cost(nodes, |_| 0), f64::from(layout.node_bits()) * count]);
-    RANDOM_COST + above + either(&[label(8), label(layout.sequence_bits())])
+    RANDOM_COST + above + either(&[8, 10, layout.sequence_bits()].map(label))
 }
 
 /// How improbable these node ids and sequence numbers are, in bits.

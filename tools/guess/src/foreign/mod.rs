@@ -25,16 +25,14 @@ const TSID: Layout = Layout::new(64, &[tick(42), Field::new(Kind::Random, 22)]);
 /// Only the time bits of TikTok's ids are known.
 const TIKTOK: Layout = Layout::new(64, &[tick(32), Field::new(Kind::Data, 32)]);
 
-/// In the ids of public videos, bits 12 to 21 usually hold a small number. The lowest ten bits often
-/// do too.
+/// In the ids of public videos, bits 12 to 21 usually hold a small number.
 const TIKTOK_APPARENT: Layout = Layout::new(
     64,
     &[
         tick(32),
         Field::new(Kind::Data, 10),
         Field::new(Kind::Node, 10),
-        Field::new(Kind::Data, 2).named("middle"),
-        Field::new(Kind::Sequence, 10),
+        Field::new(Kind::Sequence, 12),
     ],
 );
 
@@ -93,7 +91,6 @@ pub(crate) static FOREIGN: &[Format] = &[
     .since(2016)
     .apparent(&TIKTOK_APPARENT)
     .nodes(&[(0, 0, 0.06), (0, 31, 0.25), (0, 127, 0.1)])
-    .sequences(&[(1, 6, 0.15)])
     .described(
         "TikTok and Douyin: Unix seconds in the top 32 bits",
         "github.com/obsidianforensics/unfurl, parse_tiktok.py, unofficial",

@@ -40,8 +40,9 @@ pub(crate) struct Link {
     /// This mutex is held during calls to the store, so a thread that must not block never locks it.
     /// It is locked before the switch.
     pub(crate) hold: Mutex<Option<Box<dyn Hold>>>,
-    /// The leased block of node ids, and its [term](Hold::term).
-    held: (Block, u64),
+    block: Block,
+    /// The block's [term](Hold::term), which grows when the hold follows a move. Synchronised like `end`.
+    term: AtomicU64,
     /// Whether this link has given up its node id. The flag is set before the store is told, so the
     /// store might still list the node id as held.
     ///
@@ -163,7 +164,8 @@ impl Link {
             index,
             era: AtomicU64::new(era),
             asked_in: AtomicU64::new(0),
-            held: (hold.block(), hold.term()),
+            block: hold.block(),
+            term: AtomicU64::new(hold.term()),
             abandoned: AtomicBool::new(false),
             hold: Mutex::new(Some(hold)),
             interval: AtomicU64::new(interval),
@@ -213,6 +215,7 @@ impl Link {
     ) -> Result<Option<Window>, StoreError> {
         let (line, mut hold) = (lines.line(self.index), lock(&self.hold));
         let Some(hold) = hold.as_mut() else { return Ok(None) };
+        self.term.store(hold.term(), Ordering::Relaxed);
         let (era, end, interval) = (restore::era(), self.end(), self.interval());
         let is_dropped = self.era() != era;
         if is_dropped {
@@ -298,7 +301,7 @@ impl Link {
     /// Returns the leased block of node ids and its term (see `Hold::term`), or `None` if the block
     /// was given up. The call never blocks.
     pub(crate) fn held(&self) -> Option<(Block, u64)> {
-        (!self.is_abandoned()).then_some(self.held)
+        (!self.is_abandoned()).then(|| (self.block, self.term.load(Ordering::Relaxed)))
     }
 
     /// Whether the keeper thread is waiting for the store. This call never blocks.

@@ -67,6 +67,21 @@ fn a_process_follows_a_move_back() {
 }
 
 #[test]
+fn a_process_votes_after_it_has_followed_a_move() {
+    let machine = Machine::new();
+    let [from, to] = ["from", "to"].map(|name| machine.sqlite(name) + "&window=2s");
+    let from = machine.init(&from);
+    let replica =
+        Replica::start(machine.serve(&format!("--store {from}")).env("IDGEN_NEXT_STORE", &to));
+    wait_until("the replica is ready", || replica.ids().is_some());
+    let to = deployed(&machine.ok(&format!("store move {from} {to}")));
+    let later = now() + 3_000;
+    wait_until("ids go on", || replica.ids().is_some_and(|ids| millis_of(ids[0]) > later));
+    let report = machine.ok(&format!("fleet propose --new-layout 43:10:10 --store {to}"));
+    assert!(report.contains("its settings fit"), "{report}");
+}
+
+#[test]
 fn init_with_a_mistyped_place_begins_no_second_fleet() {
     let machine = Machine::new();
     let wrong = machine.init(&machine.sqlite("shop")).replace("/shop", "/shpo");

@@ -183,10 +183,10 @@ pub struct TickError {
 impl fmt::Display for TickError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { time, epoch } = self;
+        let why = if time < epoch { "which is later" } else { "and a tick has 64 bits" };
         write!(
             f,
-            "{time} has no tick: the epoch is {epoch} and a tick has 64 bits; check the clock or \
-             choose another epoch"
+            "{time} has no tick: the epoch is {epoch}, {why}; check the clock or choose another epoch"
         )
     }
 }
@@ -219,6 +219,7 @@ mod tests {
         assert_eq!(format!("{error}"), "tick length 0ns is not in 1ns..=1day");
         let error = MILLIS.tick_at(UnixTime::EPOCH).unwrap_err();
         assert!(format!("{error}").starts_with("1970-01-01T00:00:00Z has no tick"));
+        assert!(format!("{error}").contains("which is later"));
         let far = UnixTime::from_nanos(i128::MAX);
         assert!(Timebase::try_new(far, Duration::from_secs(1)).is_err());
     }

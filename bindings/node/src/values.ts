@@ -30,7 +30,7 @@ export function uuidVersion(id: string): number {
 /** The time in an id. UUIDs, ULIDs and TypeIDs need no scheme. */
 export function timeOf(id: string | bigint, scheme?: string): Date {
   const plain = typeof id === "string" && id.includes("_") ? parseTypeid(id).uuid : id;
-  const found = named(typeof scheme === "string" ? scheme : schemeOf(plain)).inspect(plain);
+  const found = named(withoutIndex(scheme) ?? schemeOf(plain)).inspect(plain);
   if (found.time === null) {
     throw invalid(`an id of ${found.scheme} has no time`);
   }

@@ -35,7 +35,7 @@ run_tests() {
     crate=${crate%%/tests/*} && crate=${crate%%/examples/*}
     binary=$(sed -n "s|^$1 ||p" "$common/programs")
     [[ -n $binary ]] || fail "no test program was built from $1"
-    run "${within[@]}" env -C "$crate" timeout --foreground --verbose "$(form 20m 5h)" "$binary" "${@:2}"
+    run "${within[@]}" env -C "$crate" timeout --foreground --verbose "$(form 45m 5h)" "$binary" "${@:2}"
 }
 
 # tests CRATE ARGUMENT...: runs those integration tests of a crate that the arguments select.

@@ -10,7 +10,7 @@ use fork::{Fork, fork, waitpid};
 /// Runs `child` in a forked process, and returns the numbers (usually ids) that it produces.
 ///
 /// The child sends its numbers through a pipe and then exits, so it never returns into the calling
-/// test. As after any fork, only the calling thread exists in the child.
+/// test. It runs no exit handlers. As after any fork, only the calling thread exists in the child.
 ///
 /// # Panics
 /// If `child` panics in the forked process, or the operating system cannot fork.

@@ -54,8 +54,8 @@ pub(crate) struct Text<'a> {
     /// The first `raw_len` bytes are read and not yet decoded.
     raw: Vec<u8>,
     raw_len: usize,
-    /// Whether the last decoded byte was a carriage return.
-    is_after_return: bool,
+    /// Decoded bytes from a carriage return on, until the next bytes tell whether it ends a line.
+    undecided: Vec<u8>,
     /// If colour codes are dropped: the start of one whose end has not arrived.
     open_code: Option<Vec<u8>>,
     /// Text that is decoded but not yet consumed. Input that was invalid in its encoding appears
@@ -72,7 +72,7 @@ impl<'a> Text<'a> {
             encoding: Encoding::Utf8,
             raw: vec![0; PIECE_BYTES],
             raw_len: 0,
-            is_after_return: false,
+            undecided: Vec::new(),
             open_code: None,
             held: Vec::new(),
             has_ended: false,
@@ -132,6 +132,7 @@ impl<'a> Text<'a> {
 
     fn decode(&mut self) {
         let start = self.held.len();
+        self.held.append(&mut self.undecided);
         let used = self.encoding.decode(&self.raw[..self.raw_len], self.has_ended, &mut self.held);
         self.raw.copy_within(used..self.raw_len, 0);
         self.raw_len -= used;
@@ -168,19 +169,21 @@ impl<'a> Text<'a> {
     /// Replaces `\r\n` and `\r` with `\n`, from this offset on.
     fn unify_line_ends(&mut self, start: usize) {
         let (mut from, mut to) = (start, start);
-        while from < self.held.len() {
-            from += usize::from(self.is_after_return && self.held[from] == b'\n');
-            let found = memchr(b'\r', &self.held[from..]);
-            let end = found.map_or(self.held.len(), |at| from + at + 1);
-            if from != to {
-                self.held.copy_within(from..end, to);
-            }
-            (from, to) = (end, to + end - from);
-            self.is_after_return = found.is_some();
-            if self.is_after_return {
-                self.held[to - 1] = b'\n';
-            }
+        while let Some(length) = memchr(b'\r', &self.held[from..]) {
+            self.held.copy_within(from..from + length, to);
+            (from, to) = (from + length + 1, to + length);
+            self.held[to] = match self.held[from..] {
+                [b'\n', ..] => continue,
+                [] | [b'\\'] if !self.has_ended => {
+                    self.undecided = [b"\r", &self.held[from..]].concat();
+                    return self.held.truncate(to);
+                }
+                // Within a cell, MySQL's client escapes only the second half of a line break.
+                [b'\\', b'n', ..] => b'\r',
+                _ => b'\n',
+            };
+            to += 1;
         }
-        self.held.truncate(to);
+        self.held.drain(to..from);
     }
 }

@@ -6,7 +6,7 @@ use idgen::clock::{Clock, SystemClock};
 use idgen::input::{Value, excerpt};
 use idgen::text::Form;
 use idgen::uuid::AnyUuid;
-use idgen_verify::{Sample, id_of_line};
+use idgen_verify::{Notation, Sample, id_of_line};
 use serde::Serialize;
 
 use super::files::Input;
@@ -104,8 +104,13 @@ pub(super) fn first_guess(inputs: &[Input], form: Option<Form>) -> Result<Guess,
     let notation =
         guess.as_ref().filter(|it| it.scheme.is_none()).and_then(|it| notation(it.name, inputs));
     let first = inputs.iter().find_map(|input| Some((&input.name, input.first.first()?)));
-    let guess = guess.and_then(|guess| Guess::from_set(guess, notation));
-    guess.or_else(|| (2 * ids.iter().filter(|it| is_code(&it.0)).count() > ids.len()).then(Guess::of_texts)).ok_or_else(|| {
+    let most =
+        |are: &dyn Fn(&str) -> bool| 2 * ids.iter().filter(|it| are(&it.0)).count() > ids.len();
+    // Some of any short codes are Sqids or Hashids by chance.
+    let is_chance =
+        matches!(notation, Some(it @ Written::Hashed(_)) if most(&|id| it.word(id).is_none()));
+    let guess = guess.filter(|_| !is_chance).and_then(|guess| Guess::from_set(guess, notation));
+    guess.or_else(|| most(&is_code).then(Guess::of_texts)).ok_or_else(|| {
         Failure::Data(match first {
             Some((_, Ok(id))) => format!(
                 "no scheme fits the first lines, such as '{}'; give --scheme (see idgen schemes), or \

@@ -44,11 +44,23 @@ fn the_databases_of_a_dump_stay_apart() {
 }
 
 #[test]
-fn a_star_stays_within_one_name() {
+fn a_star_covers_a_schema_but_not_the_database_in_use() {
     let dump = "USE orders_1;\nINSERT INTO orders (id) VALUES (@);\nINSERT INTO users (id) VALUES (@);\n\
                 USE orders_2;\nINSERT INTO orders (id) VALUES (%);\n";
     reads_both("--column orders*.id", dump);
     reads_both("--column orders_*.orders.id", dump);
+    let tenants = "INSERT INTO tenant_1.orders (id) VALUES (@);\nINSERT INTO tenant_2.orders (id) VALUES (%);\n";
+    reads_both("--column tenant*.id", tenants);
+}
+
+#[test]
+fn a_carriage_return_in_a_cell_of_mysql_ends_no_row() {
+    reads_both("--column id", "note\tid\nHello\r\\nThanks\t@\nBye\r\\nThanks\t%\n");
+}
+
+#[test]
+fn codes_that_are_sqids_by_chance_are_compared_as_text() {
+    expect("verify", lines((1..=200).map(|n| format!("A{n:04}"))), 0, "compared as text");
 }
 
 #[test]

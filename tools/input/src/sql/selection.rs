@@ -40,8 +40,9 @@ impl Selection {
         }
     }
 
-    /// Whether the table may be the selected one.
-    pub(super) fn allows(&self, table: &str) -> bool {
+    /// Whether the table may be the selected one. `table` is its whole name, and `written` the name
+    /// in the statement, which may lack the database.
+    pub(super) fn allows(&self, table: &str, written: &str) -> bool {
         let Some(wanted) = &self.table else { return true };
         let fits = |(wanted, name): (&str, &&str)| match wanted.strip_suffix('*') {
             Some(start) => name.starts_with(start),
@@ -51,7 +52,8 @@ impl Selection {
         // `shop.*` also stands for the tables in the schemas of that database.
         let places = if wanted.ends_with(".*") { parts.len() } else { 1 };
         let mut ends = parts.windows(wanted.split('.').count()).rev().take(places);
-        ends.any(|end| wanted.split('.').zip(end).all(fits))
+        // A `*` also covers a dot that the statement has: `tenant*` fits `tenant_1.orders`.
+        fits((wanted, &written)) || ends.any(|end| wanted.split('.').zip(end).all(fits))
     }
 
     /// Returns where the values are in the rows of a statement, or `None` if it has none. `columns`
@@ -59,6 +61,7 @@ impl Selection {
     pub(super) fn place(
         &mut self,
         table: &str,
+        written: &str,
         columns: &[String],
     ) -> Result<Option<Place>, Error> {
         let created = self.created.get(table).map_or(&[][..], |names| names);
@@ -66,7 +69,7 @@ impl Selection {
         let wanted = self.column.as_deref().unwrap_or("id");
         let count = Some(columns.len()).filter(|&count| count > 0);
         let index = match wanted.parse::<usize>() {
-            _ if !self.allows(table) => None,
+            _ if !self.allows(table, written) => None,
             Ok(number) => number.checked_sub(1).filter(|&at| count.is_none_or(|all| at < all)),
             Err(_) if columns.is_empty() => {
                 return Err(problem(format!("it does not name the columns of {}", excerpt(table))));

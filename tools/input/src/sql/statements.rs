@@ -270,7 +270,7 @@ impl Dump {
             _ if of == Statement::Create && is("as") => return Ok(State::Skipped),
             _ if of == Statement::Insert && (is("select") || is("set")) => {
                 self.row.begin(self.line);
-                let is_selected = self.selection.allows(&self.whole_name());
+                let is_selected = self.selection.allows(&self.whole_name(), &self.table);
                 return Ok(match is_selected {
                     true => self.fail("an INSERT without VALUES", sink),
                     false => State::Skipped,
@@ -279,7 +279,8 @@ impl Dump {
             _ if (of == Statement::Insert && is("values"))
                 || (of == Statement::Copy && is("stdin")) =>
             {
-                self.row.place = self.selection.place(&self.whole_name(), &self.columns)?;
+                self.row.place =
+                    self.selection.place(&self.whole_name(), &self.table, &self.columns)?;
                 self.row.begin(self.line);
                 return Ok(if of == Statement::Copy { State::CopyHead } else { State::Rows });
             }

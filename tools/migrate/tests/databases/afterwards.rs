@@ -264,8 +264,31 @@ async fn postgres_indirect_uses_of_ids_close_the_last_gate() {
     for (target, more) in [(Target::bigint(), good), (flakes(), "")] {
         let schema = [include_str!("../schemas/indirect-uses.sql"), more].concat();
         let trial = Trial::of(Postgres, &schema, "shelves", target).await;
-        stopped_by(&trial, &["column whole", "column nested", "trigger archive", "lock_all()"])
-            .await;
+        stopped_by(&trial, &["trigger archive", "lock_all()"]).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_stored_rows_are_a_loss_only_if_there_are_any() {
+    let schema = format!(
+        "{PAIR}; CREATE TYPE change AS (before p[]); CREATE VIEW good_rows AS SELECT p FROM p; \
+         CREATE TABLE history (whole p, nested change, good_null p, good_list p[] DEFAULT '{{}}')"
+    );
+    for target in [Target::bigint(), flakes()] {
+        let mut trial = Trial::of(Postgres, &schema, "p", target).await;
+        let mut migration = trial.begin(&[]).await;
+        trial.run("INSERT INTO history SELECT p, ROW(ARRAY[p])::change FROM p").await;
+        trial.assert_finding("lost", "column whole").await;
+        let before_last = migration.plan().phases().filter(|it| !it.is_destructive()).last();
+        advance_to(&mut migration, before_last.unwrap()).await;
+        let reasons = closed(&mut migration).await;
+        assert!(reasons.contains("column nested") && !reasons.contains("good_"), "{reasons}");
+        trial.run(reasons.split('`').find(|it| it.contains("ALTER whole")).unwrap()).await;
+        drop(migration);
+        let address = &trial.database.address;
+        finish(Migration::open(address, "p", accepting(&["lost"])).await.unwrap()).await;
+        assert_eq!(trial.count("history WHERE whole ->> 'id' = '2'").await, 1);
     }
 }
 

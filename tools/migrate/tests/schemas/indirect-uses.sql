@@ -1,9 +1,6 @@
 -- Objects that reach the ids without naming their table or their type.
 CREATE TABLE shelves (id int PRIMARY KEY, grams int);
 INSERT INTO shelves VALUES (1, 100), (2, 200);
-CREATE TYPE change AS (before shelves[]);
-CREATE TABLE history (whole shelves, nested change);
-CREATE VIEW good_rows AS SELECT s FROM shelves s;
 CREATE TABLE attic (a bigint, b bigint);
 CREATE FUNCTION put_away() RETURNS trigger LANGUAGE plpgsql
     AS 'BEGIN INSERT INTO attic SELECT * FROM gone; RETURN NULL; END';

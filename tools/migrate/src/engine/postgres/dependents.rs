@@ -70,27 +70,11 @@ pub(super) fn query(plan: &Plan) -> String {
              WHERE i.indrelid IN {tree} AND a.attname = {column} AND i.indisprimary \
              AND (i.indnatts > i.indnkeyatts OR i.indisexclusion) \
              UNION ALL SELECT '{DEPENDENTS}', 'subscription ' || s.subname FROM pg_subscription_rel r \
-             JOIN pg_stat_subscription s ON s.subid = r.srsubid WHERE r.srrelid IN {tree} UNION ALL {} UNION ALL ({})",
-            of_partitions(&tree, &column),
-            stored_rows(&tree)
+             JOIN pg_stat_subscription s ON s.subid = r.srsubid WHERE r.srrelid IN {tree} UNION ALL {}",
+            of_partitions(&tree, &column)
         )
     });
     each.collect::<Vec<_>>().join(" UNION ALL ")
-}
-
-/// Like `query`, for the columns that store whole rows of these tables, also within arrays, domains and
-/// other rows. The server drops an old column from them without a word, and nothing fills the new one.
-fn stored_rows(tree: &str) -> String {
-    format!(
-        "WITH RECURSIVE holding (oid) AS (SELECT reltype FROM pg_class WHERE oid IN {tree} \
-         UNION SELECT coalesce(c.reltype, d.objid) FROM holding JOIN pg_depend d ON d.refobjid = holding.oid \
-         AND d.refclassid = 'pg_type'::regclass AND d.classid IN (d.refclassid, 'pg_class'::regclass) \
-         LEFT JOIN pg_class c ON d.classid = 'pg_class'::regclass AND c.oid = d.objid) \
-         SELECT '{SAFEGUARD}', pg_describe_object('pg_class'::regclass, attrelid, attnum) \
-         || ' stores whole rows, which would lose their ids: make it jsonb before the last phase' \
-         FROM pg_attribute JOIN pg_class c ON c.oid = attrelid WHERE atttypid IN (TABLE holding) \
-         AND NOT attisdropped AND relkind IN ('r', 'p', 'm') AND NOT relispartition"
-    )
 }
 
 /// Like `query`, for what only partitions have: their own indexes and foreign keys, and partition

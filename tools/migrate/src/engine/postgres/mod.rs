@@ -32,6 +32,7 @@ mod routines;
 mod server;
 mod settle;
 mod steps;
+mod stored_rows;
 mod trial;
 mod triggers;
 mod widening;

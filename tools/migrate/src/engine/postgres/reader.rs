@@ -2,7 +2,8 @@
 
 use super::{
     Postgres, catalog, checks, counters, dependents, domains, fired, generated, late, logical,
-    partitions, policies, replicas, routines, server, steps, trial, widening, wrapping,
+    partitions, policies, replicas, routines, server, steps, stored_rows, trial, widening,
+    wrapping,
 };
 use crate::engine::Step;
 use crate::engine::fired::Firing;
@@ -93,6 +94,7 @@ impl Method for NewIds {
             found.extend(
                 programs::readers(session, plan, &dependents::programs(), &counters).await?,
             );
+            found.extend(stored_rows::losses(session, plan).await?);
             found.extend(policies::describe(session, plan).await?);
             Ok(found)
         })
@@ -156,6 +158,7 @@ impl Method for WiderKey {
             found.extend(programs::narrow_readers(session, plan, &query, &counters, true).await?);
             found.extend(reader::dependents(session, &counters::staying_narrow(plan)).await?);
             found.extend(trial::checks(session, plan).await?);
+            found.extend(stored_rows::losses(session, plan).await?);
             found.extend(policies::describe(session, plan).await?);
             Ok(found)
         })

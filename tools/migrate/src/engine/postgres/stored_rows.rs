@@ -1,0 +1,48 @@
+//! Finds the columns that store whole rows of the plan's tables, also within arrays, domains and
+//! other rows. The server drops an old column from those rows without an error, and the backfill
+//! does not fill the new one.
+
+use super::partitions::tree_of;
+use crate::Error;
+use crate::check::LOST;
+use crate::schema::Plan;
+use crate::session::Session;
+
+/// Returns SQL that lists each such column: its description, a query that yields 1 if it holds a
+/// value, and the way out. The values are compared as text, because `IS NOT NULL` is false for a row
+/// that has a NULL field.
+fn columns(tree: &str) -> String {
+    format!(
+        "WITH RECURSIVE holding (oid) AS (SELECT reltype FROM pg_class WHERE oid IN {tree} \
+         UNION SELECT coalesce(c.reltype, d.objid) FROM holding JOIN pg_depend d ON d.refobjid = holding.oid \
+         AND d.refclassid = 'pg_type'::regclass AND d.classid IN (d.refclassid, 'pg_class'::regclass) \
+         LEFT JOIN pg_class c ON d.classid = 'pg_class'::regclass AND c.oid = d.objid) \
+         SELECT pg_describe_object('pg_class'::regclass, attrelid, attnum), \
+         format('SELECT 1 FROM %s WHERE %I::text <> ''{{}}'' LIMIT 1', attrelid::regclass, attname), \
+         CASE relkind WHEN 'm' THEN 'REFRESH restores it after the last phase' ELSE \
+         format('`ALTER TABLE %s ALTER %I TYPE jsonb USING to_jsonb(%2$I)` keeps it', attrelid::regclass, attname) END \
+         FROM pg_attribute JOIN pg_class c ON c.oid = attrelid WHERE atttypid IN (TABLE holding) AND NOT attisdropped \
+         AND relkind IN ('r', 'p', 'm') AND attinhcount = 0 AND relispopulated AND relpersistence <> 't' ORDER BY 1"
+    )
+}
+
+/// Lists those columns that hold a value, or that this role cannot read, as dependents.
+pub(super) async fn losses(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Vec<(String, String)>, Error> {
+    let mut found = Vec::new();
+    for table in 0..plan.tables.len() {
+        for row in session.rows(&columns(&tree_of(plan, table)), &[]).await? {
+            match session.number(&row.text(1)?, &[]).await {
+                Ok(0) => continue,
+                Err(error) if error.is_connection_lost() => return Err(error),
+                _ => {}
+            }
+            let (column, way, table) = (row.text(0)?, row.text(2)?, &plan.tables[table].name);
+            let what = format!("a field of the rows of {table} in {column} ({way})");
+            found.push((LOST.into(), what));
+        }
+    }
+    Ok(found)
+}

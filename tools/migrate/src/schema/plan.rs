@@ -215,6 +215,10 @@ impl Plan {
         self.has(Property::Partitioned(table))
     }
 
+    pub(crate) fn is_not_valid(&self, reference: &Reference) -> bool {
+        self.has(Property::NotValid(reference.table, &reference.name))
+    }
+
     pub(crate) fn text_of(&self, property: Property<'_>) -> Option<&str> {
         self.fingerprint.property(&property.name())
     }

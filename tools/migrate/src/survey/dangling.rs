@@ -11,7 +11,9 @@ use crate::session::Session;
 /// Adds a finding for each foreign key that has dangling references.
 pub(super) async fn find_dangling(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for reference in &plan.references {
-        if let Some(what) = dangling(session, plan, reference).await? {
+        if !may_dangle(plan, reference)
+            && let Some(what) = dangling(session, plan, reference).await?
+        {
             plan.findings.push(Finding::care(format!("{what}, before the phase backfilled")));
         }
     }
@@ -32,15 +34,23 @@ pub(crate) async fn dangling_indirectly(
     let mut checks = Vec::new();
     // The copy of a table takes its rows as they are.
     for reference in plan.references.iter().filter(|_| plan.table_copies().is_none()) {
-        if plan.widens()
-            || reference.to != 0
-            || reference.to_columns != [plan.key().column.name.as_str()]
-        {
+        if !is_looked_up(plan, reference) && !may_dangle(plan, reference) {
             let found = dangling(session, plan, reference).await?;
             checks.extend(found.map(|found| Check::new(REFERENCES, false, found)));
         }
     }
     Ok(checks)
+}
+
+/// Whether the backfill looks up the row to which this foreign key points.
+fn is_looked_up(plan: &Plan, Reference { to, to_columns, .. }: &Reference) -> bool {
+    !plan.widens() && *to == 0 && *to_columns == [plan.key().column.name.as_str()]
+}
+
+/// Whether rows may go on violating a foreign key. A NOT VALID one allows that, but a reference
+/// gets its new id only from an existing row.
+fn may_dangle(plan: &Plan, reference: &Reference) -> bool {
+    plan.is_not_valid(reference) && !is_looked_up(plan, reference)
 }
 
 /// Describes how many rows violate a foreign key and how to fix them. `None` if no row does.

@@ -8,7 +8,7 @@ use idgen_migrate::session::Engine::{self, MariaDb, Postgres};
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Headroom, Migration, Options, Phase};
 
-use crate::course::advance_to;
+use crate::course::{advance_to, back_to_planned};
 use crate::dump::{self, rows};
 use crate::every_engine;
 use crate::obstacles::closed;
@@ -300,6 +300,47 @@ async fn postgres_the_plan_names_a_check_that_rows_violate() {
     trial.assert_finding("", "violate the check large").await;
     trial.run("UPDATE a SET x = 2").await;
     assert!(!format!("{:?}", trial.plan().await.findings).contains("violate"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_a_foreign_key_that_is_not_valid_stays_so() {
+    // Only a widening can keep a reference to a missing row of `p`.
+    for (target, parent) in [(flakes(), 2), (Target::bigint(), 7)] {
+        let schema = format!(
+            "{PAIR}; CREATE UNIQUE INDEX ON a (p, x); CREATE TABLE b (p INT, x INT); \
+             INSERT INTO b VALUES ({parent}, 7); ALTER TABLE b ADD FOREIGN KEY (p) REFERENCES p NOT VALID, \
+             ADD FOREIGN KEY (p, x) REFERENCES a (p, x) NOT VALID"
+        );
+        let mut trial = Trial::of(Postgres, &schema, "p", target).await;
+        let mut migration = trial.begin(&[]).await;
+        assert!(!format!("{:?}", migration.plan().findings).contains("no row"));
+        let before_last = migration.plan().phases().filter(|it| !it.is_destructive()).last();
+        advance_to(&mut migration, before_last.unwrap()).await;
+        back_to_planned(&mut migration).await;
+        finish(migration).await;
+        assert_eq!(trial.count("pg_constraint WHERE contype = 'f' AND NOT convalidated").await, 2);
+        assert_eq!(trial.count("pg_constraint WHERE contype = 'f' AND convalidated").await, 1);
+        assert_eq!(trial.count("b WHERE p IS NOT NULL").await, 1);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL 18: scripts/test latest"]
+async fn postgres_18_a_foreign_key_of_a_partitioned_table_stays_not_valid() {
+    let schema = format!(
+        "{PAIR}; CREATE TABLE b (p INT, x INT) PARTITION BY HASH (x); \
+         CREATE TABLE b0 PARTITION OF b FOR VALUES WITH (MODULUS 1, REMAINDER 0); \
+         INSERT INTO b VALUES (1, 1); ALTER TABLE b ADD CONSTRAINT lax FOREIGN KEY (p) REFERENCES p NOT VALID"
+    );
+    for target in [flakes(), Target::bigint()] {
+        let mut trial = Trial::of(Postgres, &schema, "p", target).await;
+        finish(trial.begin(&[]).await).await;
+        assert_eq!(
+            trial.count("pg_constraint WHERE conname = 'lax' AND NOT convalidated").await,
+            2
+        );
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

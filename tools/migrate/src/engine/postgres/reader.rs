@@ -2,8 +2,8 @@
 
 use super::{
     Postgres, catalog, checks, counters, dependents, domains, fired, generated, late, logical,
-    partitions, policies, replicas, routines, server, steps, stored_rows, trial, widening,
-    wrapping,
+    partitions, policies, references, replicas, routines, server, steps, stored_rows, trial,
+    widening, wrapping,
 };
 use crate::engine::Step;
 use crate::engine::fired::Firing;
@@ -76,6 +76,7 @@ impl Method for NewIds {
     fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
         Box::pin(async {
             partitions::refresh(session, plan).await?;
+            references::refresh(session, plan).await?;
             logical::refresh(session, plan).await?;
             checks::refresh(session, plan).await?;
             wrapping::refresh(session, plan).await?;
@@ -142,6 +143,7 @@ impl Method for WiderKey {
     fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
         Box::pin(async {
             partitions::refresh(session, plan).await?;
+            references::refresh(session, plan).await?;
             logical::refresh(session, plan).await?;
             checks::refresh(session, plan).await
         })

@@ -9,12 +9,34 @@ use super::locks::lock_both;
 use super::names::{block, for_each};
 use super::partitions::{leaves, tree_of};
 use super::{Dialect, Postgres};
+use crate::Error;
 use crate::engine::{Step, Work};
 use crate::schema::{Plan, Property, Reference, suffixed};
+use crate::session::Session;
 
 /// Whether the server enforces a foreign key. A NOT ENFORCED foreign key cannot be validated.
 pub(super) fn is_enforced(reference: &Reference) -> bool {
     !reference.clauses.contains("NOT ENFORCED")
+}
+
+/// Records which foreign keys are NOT VALID. Once the migration has begun, its own steps add such
+/// foreign keys for a while. So from then on, the plan only learns that the app has validated one.
+pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    let query = "SELECT convalidated FROM pg_constraint \
+        WHERE conrelid = to_regclass(?::text) AND conname::text = ?::text";
+    for Reference { table, name, .. } in plan.references.clone().into_iter().filter(is_enforced) {
+        let values = [Postgres.table(plan, table).into(), name.as_str().into()];
+        let Some(row) = session.row(query, &values).await? else { continue };
+        let is_valid = row.integer(0)? == 1;
+        if is_valid || plan.fence.is_none() {
+            plan.set(Property::NotValid(table, &name), !is_valid);
+        }
+    }
+    Ok(())
+}
+
+fn needs_validation(plan: &Plan, reference: &Reference) -> bool {
+    is_enforced(reference) && !plan.is_not_valid(reference)
 }
 
 fn name_of(plan: &Plan, reference: &Reference, twin: bool) -> String {
@@ -49,8 +71,9 @@ fn add_to_whole(plan: &Plan, reference: &Reference, twin: bool) -> String {
     let on = Postgres.table(plan, reference.table);
     let comment = plan.text_of(Property::Comment(reference.table, &reference.name));
     format!(
-        "ALTER TABLE {on} {}; COMMENT ON CONSTRAINT {} ON {on} IS {}",
+        "ALTER TABLE {on} {}{}; COMMENT ON CONSTRAINT {} ON {on} IS {}",
         clause(plan, reference, twin),
+        if plan.is_not_valid(reference) { " NOT VALID" } else { "" },
         Postgres.quote(&name_of(plan, reference, twin)),
         comment.map_or("NULL".into(), |comment| Postgres.literal(comment))
     )
@@ -71,7 +94,7 @@ pub(super) fn add_reference(plan: &Plan, reference: &Reference, twin: bool) -> S
         return format!("ALTER TABLE {} {clause}", Postgres.table(plan, reference.table));
     }
     let (whole, leaves) = (add_to_whole(plan, reference, twin), leaves(plan, reference.table));
-    if !is_enforced(reference) {
+    if !needs_validation(plan, reference) {
         return whole;
     }
     block(&format!(
@@ -99,7 +122,7 @@ pub(super) fn validation(
     beside_old: bool,
 ) -> Vec<Step> {
     let (table, name) = (reference.table, name_of(plan, reference, twin));
-    if !is_enforced(reference) {
+    if !needs_validation(plan, reference) {
         return Vec::new();
     }
     if !plan.is_partitioned(table) {

@@ -53,16 +53,27 @@ pub(super) fn role(column: &str) -> String {
 /// Returns the tables whose names fit a class best. `Forum::Post` gives `forum_posts` if that table
 /// exists, and otherwise `posts`.
 pub(super) fn tables_of_class<'a>(class: &str, tables: &'a [Table]) -> Vec<&'a Table> {
-    let class = endings(class);
-    // The longest common ending wins, and then a table without a prefix.
-    let fit = |table: &Table| {
-        endings(&table.name).iter().enumerate().find_map(|(skipped, ending)| {
-            let common = singulars(ending).find(|noun| class.contains(noun))?;
-            Some((common.len(), skipped == 0))
-        })
-    };
-    let best = tables.iter().filter_map(fit).max();
-    tables.iter().filter(|table| best.is_some() && fit(table) == best).collect()
+    let best = tables.iter().filter_map(|table| fit(class, table)).max();
+    tables.iter().filter(|table| best.is_some() && fit(class, table) == best).collect()
+}
+
+/// Whether a column's name has more words in common with `other` than with `table`, as
+/// `work_order_id` has with `work_orders` and `orders`.
+pub(super) fn fits_better(column: &str, other: &Table, table: &Table) -> bool {
+    let mut words = words_of(column);
+    words.pop_if(|word| word == "id" || word == "ids");
+    let [other, own] = [other, table].map(|it| fit(&words.join("_"), it));
+    other.zip(own).is_some_and(|(other, own)| other.0 > own.0)
+}
+
+/// Ranks how well a name fits a table. The longest common ending wins, and then a table without a
+/// prefix.
+fn fit(name: &str, table: &Table) -> Option<(usize, bool)> {
+    let name = endings(name);
+    endings(&table.name).iter().enumerate().find_map(|(skipped, ending)| {
+        let common = singulars(ending).find(|noun| name.contains(noun))?;
+        Some((common.len(), skipped == 0))
+    })
 }
 
 /// Joins all words of a name, then all but the first, and so on.

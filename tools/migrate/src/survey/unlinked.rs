@@ -9,7 +9,7 @@
 use idgen_core::shell::quoted;
 
 use super::links::{full_name, misfit};
-use super::naming::{is_named_after, is_named_after_user, may_name_a_row, role};
+use super::naming::{fits_better, is_named_after, is_named_after_user, may_name_a_row, role};
 use super::polymorphic::{Meaning, Type, guess_type_column, type_column, types};
 use super::sample::{Sample, follows_key, is_list, sample};
 use crate::Error;
@@ -150,17 +150,20 @@ fn is_candidate(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) 
         kind if kind == key.kind || !dialect(plan.engine).facts().enforces_types => true,
         kind => kind == Kind::Uuid && key.kind != Kind::Integer,
     };
-    let is_carrier = || {
-        plan.carriers.iter().any(|carrier| {
-            plan.tables[carrier.table].is_same(table)
-                && (carrier.column.name == *name || carrier.new == *name)
-        })
-    };
+
     let is_linked = || {
         let mut all = catalog.references.iter().map(|it| (catalog.whole(it.table), &it.columns));
         all.any(|(at, columns)| columns.contains(name) && catalog.tables[at].is_same(table))
     };
-    fits && !is_carrier() && !is_linked()
+    fits && !is_carrier(plan, table, column) && !is_linked()
+}
+
+/// Whether a column is one of the plan's old or new columns.
+fn is_carrier(plan: &Plan, table: &Table, Column { name, .. }: &Column) -> bool {
+    plan.carriers.iter().any(|carrier| {
+        plan.tables[carrier.table].is_same(table)
+            && (carrier.column.name == *name || carrier.new == *name)
+    })
 }
 
 /// The digits of a NUMERIC column that may hold whole numbers, as schemas from Oracle have for ids.
@@ -193,9 +196,15 @@ enum Hint {
 
 fn hint(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> Hint {
     let (words, root) = (words_of(&column.name), plan.root());
-    if is_named_after(&column.name, &root.name, &plan.key().column.name)
+    let is_named = is_named_after(&column.name, &root.name, &plan.key().column.name)
+        || is_list(column) && words.last() == words_of(&root.name).last();
+    // A table competes for the name only if its key has other ids than the migrated ones.
+    let has_own_key = |other: &Table, key: &Column| {
+        catalog.is_primary_key(other, key) && !is_carrier(plan, other, key)
+    };
+    let competes = |(other, key)| fits_better(&column.name, other, root) && has_own_key(other, key);
+    if is_named && !catalog.all_columns().any(competes)
         || role(&column.name) == "parent" && table.is_same(root)
-        || is_list(column) && words.last() == words_of(&root.name).last()
     {
         Hint::Root
     } else if let Some(types) = type_column(catalog, table, column) {

@@ -73,6 +73,15 @@ async fn flags_and_counts_are_no_references(engine: Engine) {
     assert_eq!(stopping(&trial).await, ["users.friend_user_ids", "users.last_user"]);
 }
 
+async fn a_name_belongs_to_the_table_that_it_fits_best(engine: Engine) {
+    let schema = "CREATE TABLE orders (id INT PRIMARY KEY); INSERT INTO orders VALUES (1); \
+        CREATE TABLE work_orders (id INT PRIMARY KEY); \
+        CREATE TABLE rush_orders (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES orders (id)); \
+        CREATE TABLE e (work_order_id INT, rush_order_id INT, last_order_id INT); INSERT INTO e VALUES (1, 1, 1)";
+    let trial = Trial::of(engine, schema, "orders", crate::shop::flakes()).await;
+    assert_eq!(stopping(&trial).await, ["e.last_order_id", "e.rush_order_id"]);
+}
+
 async fn a_reference_that_appears_later_closes_the_last_gate(engine: Engine) {
     let mut trial = Trial::new(engine, PAIR).await;
     let mut migration = trial.begin(&[]).await;
@@ -89,6 +98,7 @@ async fn a_reference_that_appears_later_closes_the_last_gate(engine: Engine) {
 
 every_engine!(
     flags_and_counts_are_no_references,
+    a_name_belongs_to_the_table_that_it_fits_best,
     uuids_give_a_reference_away_whatever_its_name,
     small_numbers_need_more_evidence,
     small_numbers_stop_the_plan_only_under_a_telling_name,

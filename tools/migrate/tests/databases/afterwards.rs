@@ -304,6 +304,23 @@ async fn postgres_the_plan_names_a_check_that_rows_violate() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_a_missing_right_is_no_violation_of_a_check() {
+    let schema = format!(
+        "{PAIR}; CREATE FUNCTION fits(x INT) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN true; END'; \
+         ALTER TABLE a ADD CONSTRAINT fitting CHECK (fits(x)) NOT VALID; \
+         REVOKE EXECUTE ON FUNCTION fits FROM PUBLIC; GRANT SELECT ON p, a TO PUBLIC; SET ROLE pg_monitor"
+    );
+    let mut trial = Trial::new(Postgres, &schema).await;
+    let plan = survey(&mut trial.session, &trial.wish, &SystemClock).await.unwrap();
+    let text = format!("{:?}", plan.findings);
+    assert!(
+        text.contains("fitting of a could not be tested") && !text.contains("violate"),
+        "{text}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
 async fn postgres_a_foreign_key_that_is_not_valid_stays_so() {
     // Only a widening can keep a reference to a missing row of `p`.
     for (target, parent) in [(flakes(), 2), (Target::bigint(), 7)] {

@@ -74,15 +74,20 @@ pub(super) async fn find_violated(session: &mut Session, plan: &mut Plan) -> Res
         let on = Postgres.table(plan, table);
         for row in session.rows(unproven, &[on.as_str().into()]).await? {
             let violating = format!("SELECT 1 FROM {on} WHERE NOT ({}) LIMIT 1", row.text(1)?);
-            // A condition that fails on a row stops the backfill too.
-            if !session.batch(&violating, "").await.is_ok_and(|rows| rows.is_empty()) {
-                plan.findings.push(Finding::care(format!(
-                    "rows of {} violate the check {}, so the backfill fails on them: mend them, or \
-                     drop the check until the migration has ended",
-                    plan.tables[table].name,
-                    row.text(0)?
-                )));
-            }
+            let (name, check) = (&plan.tables[table].name, row.text(0)?);
+            let what = match session.batch(&violating, "").await {
+                Ok(rows) if rows.is_empty() => continue,
+                Ok(_) => format!(
+                    "rows of {name} violate the check {check}, so the backfill fails on them: mend \
+                     them, or drop the check until the migration has ended"
+                ),
+                Err(error) if error.is_connection_lost() => return Err(error),
+                Err(error) => format!(
+                    "the check {check} of {name} could not be tested ({error}): the backfill fails \
+                     on each row that does not pass it"
+                ),
+            };
+            plan.findings.push(Finding::care(what));
         }
     }
     Ok(())

@@ -111,6 +111,12 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         false
     }
 
+    /// Whether a built-in function with this many arguments takes an `integer`, but no `bigint`.
+    #[cfg(any(feature = "postgres", feature = "mysql"))]
+    fn takes_no_bigint(&self, _function: &str, _arguments: usize) -> bool {
+        false
+    }
+
     /// Returns SQL for an integer division.
     fn quotient(&self, number: &str, by: u128) -> String {
         format!("({number} / {by})")

@@ -125,8 +125,7 @@ impl Method for WiderKey {
     ) -> Answer<'a, Vec<(String, String)>> {
         Box::pin(async {
             let mut found =
-                programs::narrow_readers(session, plan, &dependents::programs(), &[], false)
-                    .await?;
+                programs::narrow_readers(session, plan, &dependents::programs(), &[]).await?;
             found.extend(reader::dependents(session, &dependents::staying_narrow(plan)).await?);
             Ok(found)
         })

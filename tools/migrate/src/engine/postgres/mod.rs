@@ -120,6 +120,14 @@ impl Dialect for Postgres {
         reference.clauses.contains("MATCH FULL")
     }
 
+    fn takes_no_bigint(&self, function: &str, arguments: usize) -> bool {
+        const USUAL: &str = "chr hashint4 left lpad make_date make_interval repeat right rpad \
+            split_part substr substring";
+        // An advisory lock takes one `bigint`, or two `integer`s.
+        let is_lock = function.starts_with("pg_") && function.contains("_advisory_");
+        USUAL.split(' ').any(|it| it == function) || is_lock && arguments == 2
+    }
+
     fn own_name(&self, name: &str) -> String {
         format!("{SCHEMA}.{}", self.quote(name))
     }

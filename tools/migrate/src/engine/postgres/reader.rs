@@ -157,7 +157,7 @@ impl Method for WiderKey {
         Box::pin(async {
             let mut found = reader::dependents(session, &dependents::query(plan)).await?;
             let (query, counters) = (dependents::programs(), counters::names(session, plan).await?);
-            found.extend(programs::narrow_readers(session, plan, &query, &counters, true).await?);
+            found.extend(programs::narrow_readers(session, plan, &query, &counters).await?);
             found.extend(reader::dependents(session, &counters::staying_narrow(plan)).await?);
             found.extend(trial::checks(session, plan).await?);
             found.extend(stored_rows::losses(session, plan).await?);

@@ -36,6 +36,8 @@ struct Program {
     /// `v.id` reads `orders.id`. So we treat `v` as another name for the table.
     exposed_as: Option<String>,
     words: Vec<Word>,
+    /// The place of each `(`, with the words within it. Of inner parentheses, only the `)` is there.
+    groups: Vec<(usize, Vec<Word>)>,
     /// The type that a routine returns, or the types of its OUT parameters.
     result: Vec<Word>,
     /// The name of a routine or a type that takes an integer of fewer than 64 bits.
@@ -47,6 +49,7 @@ struct Program {
 }
 
 /// A token of SQL in lower case: a name without its quotes, a keyword, a literal or punctuation.
+#[derive(Clone)]
 struct Word(String);
 
 impl Word {
@@ -91,17 +94,17 @@ pub(super) async fn readers(
     Ok(as_readers(found))
 }
 
-/// Like [`readers`], for a widening: finds the programs that may put an id into a narrow integer. If
-/// `is_postgres` is true, also finds those that rely on the order of the columns, or on a narrow built-in.
+/// Like [`readers`], for a widening: finds the programs that may put an id into a narrow integer, or
+/// that rely on an order of the columns that the widening changes.
 #[cfg(any(feature = "postgres", feature = "mysql"))]
 pub(super) async fn narrow_readers(
     session: &mut Session,
     plan: &Plan,
     query: &str,
     counters: &[String],
-    is_postgres: bool,
 ) -> Result<Vec<(String, String)>, Error> {
     let (programs, mut found) = (read(session, plan, query).await?.0, Vec::new());
+    let (sql, moves_columns) = (super::dialect(plan.engine), plan.table_copies().is_none());
     for carrier in &plan.carriers {
         let tables = sources(plan, carrier, &programs);
         for program in &programs {
@@ -109,10 +112,10 @@ pub(super) async fn narrow_readers(
                 continue;
             }
             let what = &program.what;
-            if is_postgres && program.relies_on_order(&tables) {
+            if moves_columns && program.relies_on_order(&tables) {
                 found.push(format!("{what} (relies on the order of columns)"));
             }
-            let calls = program.narrow_calls(&carrier.column.name).filter(|_| is_postgres);
+            let calls = program.narrow_calls(sql, &carrier.column.name);
             found.extend(calls.map(|name| format!("{what} (may pass an id to {name})")));
             if program.names(&NARROW) || program.result.iter().any(|word| word.is_any(&NARROW)) {
                 found.push(format!("{what} (has ids and narrow integers)"));
@@ -178,18 +181,11 @@ async fn read(
             continue;
         };
         let syntax = super::dialect(plan.engine).facts().syntax;
-        let result = words(syntax, &row.optional(4).unwrap_or_default());
-        let words = words(syntax, &text);
+        let program = Program::parse(syntax, &text, &row.optional(4).unwrap_or_default());
         let is_star = |pair: &[Word]| pair[1].spells("*") && !pair[0].spells("(");
-        let exposed_as = row.optional(3).filter(|_| words.windows(2).any(is_star));
-        programs.push(Program {
-            what,
-            table: row.optional(2),
-            exposed_as,
-            words,
-            result,
-            narrow_name: row.optional(5),
-        });
+        let exposed_as = row.optional(3).filter(|_| program.words.windows(2).any(is_star));
+        let (table, narrow_name) = (row.optional(2), row.optional(5));
+        programs.push(Program { what, table, exposed_as, narrow_name, ..program });
     }
     Ok((programs, hidden))
 }
@@ -230,6 +226,11 @@ fn lower(text: &str) -> impl Iterator<Item = char> {
 }
 
 impl Program {
+    fn parse(syntax: Syntax, text: &str, result: &str) -> Self {
+        let [words, result] = [text, result].map(|it| words(syntax, it));
+        Self { groups: groups::of(&words), words, result, ..Self::default() }
+    }
+
     fn is_at(&self, place: usize, names: &[&str]) -> bool {
         self.words.get(place).is_some_and(|word| word.is_any(names))
     }
@@ -357,8 +358,8 @@ mod tests {
             ("UPDATE p SET n = NEW.id", false),
         ] {
             let syntax = Syntax { brackets_quote: false, quotes_of_code: &['\''] };
-            let (words, table) = (words(syntax, text), Some("other".into()));
-            let program = Program { table, words, ..Program::default() };
+            let program =
+                Program { table: Some("other".into()), ..Program::parse(syntax, text, "") };
             assert_eq!(program.reads(&["p"], "id"), reads, "{text}");
         }
     }

@@ -81,7 +81,7 @@ impl Program {
         let mut returned =
             statements.iter().filter(|it| has(it, &["RETURN"]) && has(it, &["QUERY"])).chain(last);
         let has_result = self.result.last().is_some_and(|it| !it.is_any(&["void", "record"]));
-        let is_uneven = |statement: &Vec<&Word>| {
+        let is_uneven = |statement: &Vec<Word>| {
             let parts = || statement.split(|word| word.is_any(&["UNION", "EXCEPT", "INTERSECT"]));
             let is_wide = |part| lists_columns(part) || has(part, &["*"]) && !has(part, &[")"]);
             parts().any(|part| self.selects_all(part, tables))
@@ -89,7 +89,7 @@ impl Program {
         };
         (0..self.words.len()).any(is_cast)
             || statements.iter().any(is_uneven)
-            || self.groups().iter().any(|(_, words)| is_uneven(words))
+            || self.groups.iter().any(|(_, words)| is_uneven(words))
             || has_result
                 && returned.any(|it| self.is_mismatch(it, self.returns_row(tables), tables))
     }
@@ -131,14 +131,14 @@ impl Program {
     }
 
     /// Whether only one side of an assignment follows the table. `is_row` describes the target.
-    fn is_mismatch(&self, statement: &[&Word], is_row: bool, tables: &[&str]) -> bool {
+    fn is_mismatch(&self, statement: &[Word], is_row: bool, tables: &[&str]) -> bool {
         if is_row { lists_columns(statement) } else { self.selects_all(statement, tables) }
     }
 
-    pub(super) fn selects_all(&self, statement: &[&Word], tables: &[&str]) -> bool {
+    pub(super) fn selects_all(&self, statement: &[Word], tables: &[&str]) -> bool {
         has(statement, tables)
             && (1..statement.len()).any(|at| {
-                let before = statement[at - 1];
+                let before = &statement[at - 1];
                 statement[at].spells("*")
                     && (before.is_any(&["SELECT", "DISTINCT", "RETURNING", ","])
                         || at > 1
@@ -159,7 +159,7 @@ impl Program {
     }
 
     /// The words of each statement that are outside all parentheses.
-    fn statements(&self) -> Vec<Vec<&Word>> {
+    fn statements(&self) -> Vec<Vec<Word>> {
         let all = self.words.split(|word| word.is_any(&[";", "LOOP"])).filter(|it| !it.is_empty());
         all.map(|statement| {
             let mut depth = 0;
@@ -169,18 +169,19 @@ impl Program {
                     depth += i32::from(word.spells("(")) - i32::from(word.spells(")"));
                     depth == 0
                 })
+                .cloned()
                 .collect()
         })
         .collect()
     }
 }
 
-fn has(statement: &[&Word], names: &[&str]) -> bool {
+fn has(statement: &[Word], names: &[&str]) -> bool {
     statement.iter().any(|word| word.is_any(names))
 }
 
 /// Whether a statement yields a list of several values.
-fn lists_columns(statement: &[&Word]) -> bool {
+fn lists_columns(statement: &[Word]) -> bool {
     let Some(start) = statement.iter().rposition(|it| it.is_any(&["SELECT", "RETURNING"])) else {
         return false;
     };
@@ -205,7 +206,7 @@ fn without_groups<'a>(words: impl Iterator<Item = &'a Word>, openers: &[&str]) -
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Syntax, words};
+    use super::super::Syntax;
     use super::*;
 
     #[test]
@@ -240,8 +241,7 @@ mod tests {
             ("", "r o%ROWTYPE; SELECT * INTO r FROM p", true),
         ] {
             let syntax = Syntax { brackets_quote: false, quotes_of_code: &['\''] };
-            let [result, words] = [result, text].map(|it| words(syntax, it));
-            let program = Program { words, result, ..Program::default() };
+            let program = Program::parse(syntax, text, result);
             assert_eq!(program.relies_on_order(&["p"]), relies, "{text}");
         }
     }

@@ -27,6 +27,10 @@
 //! To add an engine, see CONTRIBUTING.md.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
+#![cfg_attr(
+    not(all(feature = "mysql", feature = "postgres", feature = "sqlite")),
+    allow(dead_code, unused_imports, reason = "each engine uses only a part of the shared code")
+)]
 
 #[cfg(not(any(feature = "mysql", feature = "postgres", feature = "sqlite")))]
 compile_error!("enable at least one of the features postgres, mysql and sqlite");

@@ -32,7 +32,6 @@ pub(crate) async fn wait_for_exchange(
     };
     match wait(session, copies.older_snapshots(), state.steps_millis.1.into(), options).await {
         // The user lacks the privilege PROCESS, and the plan has warned of that.
-        #[cfg(feature = "mysql")]
         Err(error) if error.has_code(&["1227"]) => Ok(()),
         waited => waited,
     }

@@ -2,9 +2,7 @@
 
 use super::Dialect;
 use crate::Error;
-#[cfg(any(feature = "postgres", feature = "sqlite"))]
-use crate::schema::Reference;
-use crate::schema::{Carrier, Column, Declared, Kind, Plan};
+use crate::schema::{Carrier, Column, Declared, Kind, Plan, Reference};
 use crate::target::Lanes;
 
 /// The mode of the triggers, which changes as the migration advances.
@@ -119,7 +117,6 @@ pub(crate) fn old_changed(
 
 /// Returns `AND` and an SQL condition: the inserted old id is not the column's default. An INSERT
 /// that leaves the reference to its default does not show that the app still writes old ids.
-#[cfg(any(feature = "postgres", feature = "sqlite"))]
 pub(crate) fn and_not_default(sql: &dyn Dialect, carrier: &Carrier) -> String {
     let (old, default) = (sql.quote(&carrier.column.name), carrier.column.constant_default());
     default.map(|default| format!(" AND NEW.{old} <> {default}")).unwrap_or_default()
@@ -130,7 +127,6 @@ pub(crate) fn and_not_default(sql: &dyn Dialect, carrier: &Carrier) -> String {
 ///
 /// - The INSERT gave no new id.
 /// - The INSERT gave an explicit old id, which is neither NULL nor the column's default.
-#[cfg(any(feature = "postgres", feature = "sqlite"))]
 pub(crate) fn old_is_given(sql: &dyn Dialect, carrier: &Carrier) -> String {
     let (old, new) = (sql.quote(&carrier.column.name), sql.quote(&carrier.new));
     let other = and_not_default(sql, carrier);
@@ -193,7 +189,6 @@ pub(crate) fn is_backfilled(
 
 /// Returns `AND` and an SQL condition: the foreign key's other columns are not NULL. If any of them
 /// is NULL, the foreign key refers to no row.
-#[cfg(any(feature = "postgres", feature = "sqlite"))]
 pub(crate) fn others_not_null(
     reference: &Reference,
     column: &str,

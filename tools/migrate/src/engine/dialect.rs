@@ -112,7 +112,6 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
     }
 
     /// Whether a built-in function with this many arguments takes an `integer`, but no `bigint`.
-    #[cfg(any(feature = "postgres", feature = "mysql"))]
     fn takes_no_bigint(&self, _function: &str, _arguments: usize) -> bool {
         false
     }
@@ -257,10 +256,6 @@ pub(crate) struct Link<'a> {
     pub(crate) new: &'a str,
     /// The referring table's columns with ON UPDATE CURRENT_TIMESTAMP. An update changes them
     /// unless it assigns them explicitly.
-    #[cfg_attr(
-        not(feature = "mysql"),
-        allow(dead_code, reason = "other engines have no such columns")
-    )]
     pub(crate) touched: &'a [String],
     pub(crate) root: &'a str,
     pub(crate) root_old: &'a str,

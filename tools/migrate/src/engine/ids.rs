@@ -13,7 +13,6 @@ use crate::target::Lanes;
 /// Returns how many random hexadecimal digits a trigger uses when it generates an old id as text.
 /// Returns `None` if the column has room for a whole UUID (36 characters), which is then used
 /// instead.
-#[cfg(any(feature = "postgres", feature = "mysql"))]
 pub(crate) fn random_digits(column: &Column) -> Option<usize> {
     column.room().filter(|room| *room < 36).map(|room| room.min(32))
 }

@@ -5,7 +5,6 @@ use crate::fnv;
 use crate::schema::Plan;
 
 /// The title of the step that fills the table.
-#[cfg(any(feature = "postgres", feature = "mysql"))]
 pub(super) const TITLE: &str = "keep the mapping from old to new ids";
 
 /// Returns the table's quoted name. The name contains the fence, so a later migration with the same

@@ -17,7 +17,6 @@ pub(crate) mod mapping;
 mod mariadb;
 mod method;
 mod numbers;
-#[cfg(any(feature = "postgres", feature = "sqlite"))]
 mod on_update;
 #[cfg(feature = "postgres")]
 mod postgres;

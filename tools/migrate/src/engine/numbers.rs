@@ -70,7 +70,6 @@ pub(crate) trait Numbers {
 
 /// The SQL that reads and sets a counter's cache size: how many numbers each session reserves in
 /// advance.
-#[cfg_attr(not(feature = "postgres"), allow(dead_code, reason = "only PostgreSQL has one"))]
 pub(crate) struct Cache {
     /// SQL that reads the cache size.
     pub(crate) size: String,
@@ -80,7 +79,6 @@ pub(crate) struct Cache {
 }
 
 /// An app's request for a segment: a range of numbers that the app hands out itself.
-#[cfg_attr(not(feature = "mysql"), allow(dead_code, reason = "only MariaDB needs all of it"))]
 pub(crate) struct Grant {
     /// How many numbers the segment has.
     pub(crate) size: i64,
@@ -93,7 +91,6 @@ pub(crate) struct Grant {
 }
 
 /// Checks that the counter steps by one and never wraps around.
-#[cfg(any(feature = "postgres", feature = "mysql"))]
 pub(super) fn check_increment(name: &str, step: i64, cycles: bool) -> Result<(), Error> {
     if step == 1 && !cycles {
         return Ok(());

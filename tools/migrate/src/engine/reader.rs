@@ -51,7 +51,6 @@ pub(crate) trait Reader {
 
 /// Runs a query that lists objects for `Method::dependents`, and removes duplicates from the
 /// result.
-#[cfg(any(feature = "postgres", feature = "mysql"))]
 pub(super) async fn dependents(
     session: &mut Session,
     query: &str,

@@ -97,14 +97,12 @@ impl Step {
 
     /// Creates a step that does not block other clients. Each statement runs in its own
     /// transaction.
-    #[cfg(any(feature = "postgres", feature = "mysql"))]
     pub(crate) fn beside(title: impl Into<String>, sql: Vec<String>) -> Self {
         Self { lock: Lock::Beside, transaction: false, ..Self::moment(title, sql) }
     }
 
     /// Creates a step that does not block other clients, and destroys nothing. It runs the statement
     /// in the first row of `query`, again and again, until the query returns no row.
-    #[cfg(feature = "postgres")]
     pub(crate) fn generated(title: impl Into<String>, query: &str) -> Self {
         Self::beside(title, vec![format!("{query}{GENERATES}")])
     }

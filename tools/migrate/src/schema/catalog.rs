@@ -1,8 +1,6 @@
 //! A database's schema, as it was read.
 
-#[cfg(feature = "sqlite")]
-use super::Made;
-use super::{Column, Definition, Index, Reference, Table};
+use super::{Column, Definition, Index, Made, Reference, Table};
 
 /// A database's schema, as it was read.
 #[derive(Clone, Debug, Default)]
@@ -23,13 +21,6 @@ pub(crate) struct Catalog {
 
 /// A feature of the schema that the migration cannot handle, such as a foreign key from another
 /// database. The plan reports it to the operator only if one of its `columns` holds migrated ids.
-#[cfg_attr(
-    not(any(feature = "postgres", feature = "mysql")),
-    allow(
-        dead_code,
-        reason = "SQLite recreates tables from their SQL, which keeps these properties"
-    )
-)]
 #[derive(Clone, Debug)]
 pub(crate) struct Odd {
     pub(crate) table: usize,
@@ -91,7 +82,6 @@ impl Catalog {
     }
 
     /// Keeps the SQL that created an object.
-    #[cfg(feature = "sqlite")]
     pub(crate) fn define(&mut self, table: usize, what: Made, name: &str, sql: String) {
         self.definitions.push(Definition { table, what, name: name.into(), sql });
     }

@@ -19,9 +19,7 @@ mod subjects;
 mod table;
 
 pub use breakage::Breakage;
-#[cfg(any(feature = "postgres", feature = "mysql"))]
-pub(crate) use catalog::Odd;
-pub(crate) use catalog::{Catalog, FoundIndex};
+pub(crate) use catalog::{Catalog, FoundIndex, Odd};
 pub(crate) use changes::{changes, gone, left_behind, outside, outside_partitioned};
 pub(crate) use declared::Declared;
 #[cfg(test)]

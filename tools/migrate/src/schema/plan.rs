@@ -226,7 +226,6 @@ impl Plan {
     /// Returns the SQL that follows the table name in the definition of the index `twin`. A twin is
     /// a copy of an existing index that uses the new columns. Returns `None` if the index is a
     /// plain list of columns.
-    #[cfg(any(feature = "postgres", feature = "mysql"))]
     pub(crate) fn shape_of_twin(&self, table: usize, twin: &str) -> Option<&str> {
         let is_original =
             |index: &&Index| index.table == table && self.twin_name(&index.name) == twin;

@@ -8,10 +8,6 @@
 /// Most properties are either present or absent. Some also have a value, called the *stored text*
 /// below, which `Plan::text_of` returns.
 #[derive(Clone, Copy, Debug)]
-#[cfg_attr(
-    not(all(feature = "postgres", feature = "mysql", feature = "sqlite")),
-    allow(dead_code, reason = "each engine uses some")
-)]
 pub(crate) enum Property<'a> {
     /// The index with this name is not just a plain list of columns. The stored text is the SQL
     /// that defines the equivalent index on the new id columns.

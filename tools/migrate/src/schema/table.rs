@@ -165,7 +165,6 @@ pub struct Reference {
     pub cleared: Vec<String>,
 }
 
-#[cfg(any(feature = "postgres", feature = "mysql"))]
 impl Reference {
     /// Returns the referenced and the referring table. A table that refers to itself is listed
     /// once.

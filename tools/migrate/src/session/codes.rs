@@ -58,7 +58,6 @@ impl Error {
     }
 
     /// Whether the error has one of these engine-specific codes.
-    #[cfg(any(feature = "postgres", feature = "mysql"))]
     pub(crate) fn has_code(&self, codes: &[&str]) -> bool {
         self.code().is_some_and(|(.., code)| codes.contains(&code.as_str()))
     }

@@ -37,10 +37,6 @@ pub(super) trait Driver: fmt::Debug + Send + Sync {
 
     /// Runs `sql`, which may contain several statements but no parameters. Calls `each` for every
     /// row that they return.
-    #[cfg_attr(
-        not(any(feature = "mysql", feature = "sqlite")),
-        allow(dead_code, reason = "PostgreSQL needs one statement")
-    )]
     fn batch<'a>(
         &'a mut self,
         sql: &'a str,
@@ -110,7 +106,6 @@ pub(super) struct WriteBehind {
 
 /// Tries once to take a lock on the server. The query `take` must return 1 if it got the lock.
 /// Otherwise the query `holder` runs, to describe the session that has the lock.
-#[cfg(any(feature = "mysql", feature = "postgres"))]
 pub(super) async fn take_lock(
     driver: &mut dyn Driver,
     take: &str,
@@ -126,7 +121,6 @@ pub(super) async fn take_lock(
     Ok(Some(holder.and_then(|row| row.optional(0)).unwrap_or_else(|| "unknown".into())))
 }
 
-#[cfg(any(feature = "mysql", feature = "postgres"))]
 async fn first(
     driver: &mut dyn Driver,
     sql: &str,

@@ -1,7 +1,6 @@
 //! Looks into a program's parentheses: common table expressions, subqueries and calls.
 
 use super::{Program, Word};
-#[cfg(any(feature = "postgres", feature = "mysql"))]
 use crate::engine::Dialect;
 
 /// Computes [`Program::groups`].
@@ -35,7 +34,6 @@ impl Program {
     }
 
     /// The built-in functions that get this column without a cast, and take no `bigint`.
-    #[cfg(any(feature = "postgres", feature = "mysql"))]
     pub(super) fn narrow_calls(
         &self,
         sql: &dyn Dialect,

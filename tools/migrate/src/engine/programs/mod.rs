@@ -18,7 +18,6 @@ use crate::session::Session;
 const BEFORE_TABLE: [&str; 3] = ["FROM", "JOIN", "UPDATE"];
 
 /// The integer types that have fewer than 64 bits.
-#[cfg(any(feature = "postgres", feature = "mysql"))]
 const NARROW: [&str; 7] = ["int", "integer", "int4", "int2", "smallint", "mediumint", "serial"];
 
 /// The functions that reach a counter without its name.
@@ -41,10 +40,6 @@ struct Program {
     /// The type that a routine returns, or the types of its OUT parameters.
     result: Vec<Word>,
     /// The name of a routine or a type that takes an integer of fewer than 64 bits.
-    #[cfg_attr(
-        not(any(feature = "postgres", feature = "mysql")),
-        allow(dead_code, reason = "SQLite widens no key")
-    )]
     narrow_name: Option<String>,
 }
 
@@ -96,7 +91,6 @@ pub(super) async fn readers(
 
 /// Like [`readers`], for a widening: finds the programs that may put an id into a narrow integer, or
 /// that rely on an order of the columns that the widening changes.
-#[cfg(any(feature = "postgres", feature = "mysql"))]
 pub(super) async fn narrow_readers(
     session: &mut Session,
     plan: &Plan,
@@ -138,7 +132,6 @@ fn as_readers(mut found: Vec<String>) -> Vec<(String, String)> {
 
 /// Describes the programs that may fail when the migration adds its columns.
 /// An example is `INSERT INTO archive SELECT * FROM orders`, which relies on the number of columns.
-#[cfg(any(feature = "postgres", feature = "sqlite"))]
 pub(super) async fn column_counts(
     session: &mut Session,
     plan: &Plan,

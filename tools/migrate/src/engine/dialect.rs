@@ -203,6 +203,8 @@ pub(crate) struct Facts {
     /// The warning that the plan shows for the phase `expanded`: how the new columns and triggers
     /// affect apps.
     pub(crate) expanding: &'static str,
+    /// Whether `SELECT *` leaves out the new columns until the last phase.
+    pub(crate) hides_new_columns: bool,
     /// Whether an INSERT without a list of columns fails once the new columns exist.
     pub(crate) inserts_need_names: bool,
     /// Whether a single INTEGER primary key always auto-increments, even if the app did not ask for

@@ -1,26 +1,20 @@
 //! How one engine carries out one kind of migration: new ids, or a wider key.
 
-use super::fired::Firing;
-use super::reader::Answer;
+use super::reader::{Answer, Dependents};
 use super::step::Step;
 use super::table_copies::TableCopies;
-use crate::schema::{Breakage, Finding, Plan};
+use crate::schema::{Breakage, Plan};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
 /// The findings and the steps of one kind of migration on one engine. [`Plan::method`] chooses it.
 pub(crate) trait Method: Sync {
-    /// Returns the engine-specific findings that follow from the plan alone, without a query.
-    fn findings(&self, _plan: &Plan) -> Vec<Finding> {
-        Vec::new()
-    }
-
     /// Lists the kinds of queries that stop working before the last phase, unless the app is
     /// changed. The list is sorted by the phase in which they start to fail.
     fn breakages(&self, plan: &Plan) -> Vec<Breakage>;
 
-    /// Completes the plan with the engine-specific facts and findings that need a query.
+    /// Completes the plan with the engine-specific facts and findings.
     ///
     /// # Errors
     /// If this engine cannot carry the plan out.
@@ -32,16 +26,8 @@ pub(crate) trait Method: Sync {
         Box::pin(async { Ok(()) })
     }
 
-    /// Lists the app's objects that depend on the old columns. Each item is a pair: the name of the
-    /// migration check that reports the object, and a description of the object.
-    fn dependents<'a>(
-        &self,
-        session: &'a mut Session,
-        plan: &'a Plan,
-    ) -> Answer<'a, Vec<(String, String)>>;
-
-    /// Lists the app's triggers that the backfill would fire.
-    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>>;
+    /// Lists the app's objects that depend on the old columns.
+    fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents>;
 
     /// Names the sequences that a wider key needs to be wide too.
     fn counters<'a>(&self, _session: &'a mut Session, _plan: &'a Plan) -> Answer<'a, Vec<String>> {

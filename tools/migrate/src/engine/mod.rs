@@ -36,15 +36,18 @@ pub(crate) use dialect::{Dialect, Facts, Link};
 pub(crate) use ids::made_by_trigger;
 use method::Method;
 pub(crate) use numbers::Grant;
+pub(crate) use programs::column_counts;
 pub(crate) use reader::SAFEGUARD;
 pub(crate) use rehearsing::statements;
 pub(crate) use shape::Twin;
 pub use step::{Lock, Step, Work};
 
+use fired::Firing;
 use table_copies::TableCopies;
 
+use crate::Error;
 use crate::schema::Plan;
-use crate::session::Engine;
+use crate::session::{Engine, Session};
 
 impl Plan {
     /// Returns the code for this plan's kind of migration on its engine.
@@ -56,6 +59,26 @@ impl Plan {
     /// Returns the SQL for the copies, if this plan is a widening that copies whole tables.
     pub(crate) fn table_copies(&self) -> Option<&'static dyn TableCopies> {
         self.method().table_copies()
+    }
+
+    /// Lists the app's triggers that the backfill would fire. Copying a table updates none of its rows.
+    pub(crate) async fn fired(&self, session: &mut Session) -> Result<Vec<Firing>, Error> {
+        match self.table_copies() {
+            Some(_) => Ok(Vec::new()),
+            None => dialect(self.engine).fired(session, self).await,
+        }
+    }
+
+    /// Runs the query of [`Reader::key_dependents`](reader::Reader::key_dependents).
+    pub(crate) async fn key_dependents(
+        &self,
+        session: &mut Session,
+        new: bool,
+    ) -> Result<Vec<String>, Error> {
+        let Some(query) = dialect(self.engine).key_dependents(self, new) else {
+            return Ok(Vec::new());
+        };
+        session.texts(&query).await
     }
 }
 

@@ -3,7 +3,7 @@
 use super::reader::Answer;
 use crate::Error;
 use crate::schema::{Column, Counter, Source, Table};
-use crate::session::{Row, Session};
+use crate::session::Session;
 
 /// Access to an engine's counters, such as sequences and AUTO_INCREMENT.
 pub(crate) trait Numbers {
@@ -36,18 +36,13 @@ pub(crate) trait Numbers {
         i64::MAX.into()
     }
 
-    /// Reserves a segment (a range of numbers for one app) and records that it was granted, in one
-    /// atomic operation.
+    /// Returns SQL that reserves a segment (a range of numbers for one app) and records that it was
+    /// granted, in one atomic operation. The second result is SQL that cleans up after a failure.
     ///
     /// Depending on the engine, each result row holds either one number, or the first and last
     /// number of a range. In the stage `planned`, segments are not enabled yet, so the result is
     /// empty.
-    fn take<'a>(
-        &self,
-        session: &'a mut Session,
-        source: &'a Source,
-        grant: &'a Grant,
-    ) -> Answer<'a, Vec<Row>>;
+    fn take(&self, source: &Source, grant: &Grant) -> Result<(String, &'static str), Error>;
 
     /// Returns a query that reads the counter's last value. The second result is how many numbers
     /// the query uses up, such as 1 if it calls `nextval`.

@@ -2,6 +2,7 @@
 
 use futures_util::future::BoxFuture;
 
+use super::fired::Firing;
 use crate::Error;
 use crate::schema::{Catalog, Plan};
 use crate::session::Session;
@@ -9,6 +10,10 @@ use crate::session::Session;
 /// Marks an object among `Method::dependents` that must be replaced, because dropping it would
 /// lose or reveal rows, or allow duplicates. Its description includes the way out.
 pub(crate) const SAFEGUARD: &str = "safeguard";
+
+/// The app's objects that depend on the old columns. Each item is a pair: the name of the migration
+/// check that reports the object, and a description of the object.
+pub(crate) type Dependents = Vec<(String, String)>;
 
 /// The future result of a query.
 pub(crate) type Answer<'a, T> = BoxFuture<'a, Result<T, Error>>;
@@ -18,43 +23,35 @@ pub(crate) trait Reader {
     /// Reads all tables that a session sees.
     fn catalog<'a>(&self, session: &'a mut Session) -> Answer<'a, Catalog>;
 
-    /// Lists the app's objects that depend on the primary key constraints, which the migration
-    /// replaces. `new` selects the constraints: those on the new columns if true, and those on the
-    /// old columns if false.
-    fn key_dependents<'a>(
-        &self,
-        _session: &'a mut Session,
-        _plan: &'a Plan,
-        _new: bool,
-    ) -> Answer<'a, Vec<String>> {
-        Box::pin(async { Ok(Vec::new()) })
+    /// Returns SQL that selects one row for each of the app's programs, with these fields:
+    ///
+    /// 1. The program's kind and name, for messages.
+    /// 2. Its SQL text, or NULL if the operator may not read it.
+    /// 3. For a trigger, its table.
+    /// 4. For a view or a function, its name.
+    /// 5. For a routine, the type of its result.
+    /// 6. For a routine or a type that takes an integer of fewer than 64 bits, its name.
+    fn programs(&self) -> String;
+
+    /// Lists the app's triggers that an update of the new columns would fire.
+    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>>;
+
+    /// Returns SQL that lists the app's objects that depend on the primary key constraints, which the
+    /// migration replaces. `new` selects the constraints: those on the new columns if true, and those
+    /// on the old columns if false.
+    fn key_dependents(&self, _plan: &Plan, _new: bool) -> Option<String> {
+        None
     }
 
-    /// Lists the app's objects that prevent dropping the new columns.
-    fn new_dependents<'a>(
-        &self,
-        _session: &'a mut Session,
-        _plan: &'a Plan,
-    ) -> Answer<'a, Vec<String>> {
-        Box::pin(async { Ok(Vec::new()) })
-    }
-
-    /// A message for each stored program that would fail once the new columns exist.
-    fn column_counts<'a>(
-        &self,
-        _session: &'a mut Session,
-        _plan: &'a Plan,
-    ) -> Answer<'a, Vec<String>> {
-        Box::pin(async { Ok(Vec::new()) })
+    /// Returns SQL that lists the app's objects that prevent dropping the new columns.
+    fn new_dependents(&self, _plan: &Plan) -> Option<String> {
+        None
     }
 }
 
 /// Runs a query that lists objects for `Method::dependents`, and removes duplicates from the
 /// result.
-pub(super) async fn dependents(
-    session: &mut Session,
-    query: &str,
-) -> Result<Vec<(String, String)>, Error> {
+pub(super) async fn dependents(session: &mut Session, query: &str) -> Result<Dependents, Error> {
     let mut found = Vec::new();
     for row in session.rows(query, &[]).await? {
         found.push((row.text(0)?, row.text(1)?));

@@ -147,7 +147,7 @@ pub(crate) async fn rows(
 /// Checks that the backfill's updates will fire none of the app's triggers, except for those that
 /// the operator accepted with the plan.
 async fn fired(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
-    let fired = plan.method().fired(session, plan).await?.into_iter();
+    let fired = plan.fired(session).await?.into_iter();
     let added: Vec<_> =
         fired.filter(|it| !plan.stops_at(ON_UPDATE, &it.trigger)).map(|it| it.what).collect();
     Ok(match added.is_empty() {

@@ -1,7 +1,7 @@
 //! The checks for objects and columns of the app that a phase would break.
 
 use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED};
-use crate::engine::{SAFEGUARD, dialect};
+use crate::engine::{self, SAFEGUARD, dialect};
 use crate::schema::{self, Plan};
 use crate::session::Session;
 use crate::{Error, plural, survey};
@@ -59,7 +59,7 @@ pub(super) async fn key_dependents(
     plan: &Plan,
     new: bool,
 ) -> Result<Check, Error> {
-    let found = dialect(plan.engine).key_dependents(session, plan, new).await?;
+    let found = plan.key_dependents(session, new).await?;
     Ok(match found.is_empty() {
         true => Check::new(DEPENDENTS, true, "no object depends on the primary keys alone"),
         false => {
@@ -78,7 +78,8 @@ pub(super) async fn new_dependents(
     session: &mut Session,
     plan: &Plan,
 ) -> Result<Option<Check>, Error> {
-    let found = dialect(plan.engine).new_dependents(session, plan).await?;
+    let Some(query) = dialect(plan.engine).new_dependents(plan) else { return Ok(None) };
+    let found = session.texts(&query).await?;
     let what = format!(
         "the new columns are used by {}: change it back to the old columns",
         found.join(", ")
@@ -96,7 +97,7 @@ pub(super) async fn outside(session: &mut Session, plan: &Plan) -> Result<Vec<Ch
 
 /// Checks that no stored program fails once the new columns exist.
 pub(super) async fn column_counts(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
-    let found = dialect(plan.engine).column_counts(session, plan).await?;
+    let found = engine::column_counts(session, plan).await?;
     Ok(match found.is_empty() {
         true => Check::new(COLUMNS, true, "no trigger or routine relies on the number of columns"),
         false => Check::new(COLUMNS, false, found.join("; ")),

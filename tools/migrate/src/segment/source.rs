@@ -63,9 +63,9 @@ impl Source {
             granting: format!("(SELECT stage FROM {table} WHERE name = {name}) <> 'planned'"),
             table,
         };
-        let rows = self.sql().take(session, self, &grant).await?;
+        let (take, cleanup) = self.sql().take(self, &grant)?;
         let mut taken = Vec::new();
-        for row in rows {
+        for row in session.batch(&take, cleanup).await? {
             taken.push((row.integer(0)?, row.integer(row.0.len() - 1)?));
         }
         Ok(merge_ranges(taken))

@@ -275,6 +275,11 @@ impl Session {
         Ok(self.rows(sql, parameters).await?.into_iter().next())
     }
 
+    /// The first field of each row of a query.
+    pub(crate) async fn texts(&mut self, sql: &str) -> Result<Vec<String>, Error> {
+        self.rows(sql, &[]).await?.iter().map(|row| row.text(0)).collect()
+    }
+
     /// Runs a query and returns the integer in the first column of its first row. Returns 0 if
     /// there is no row, or if the value is NULL.
     ///

@@ -51,7 +51,6 @@ pub(super) fn graph(
     graph.add_indexes(&mut plan);
     let outside = outside_partitioned(&plan, catalog);
     plan.findings.extend(outside.into_iter().map(|what| Finding::stop(OUTSIDE, what)));
-    plan.findings.extend(plan.method().findings(&plan));
     let room = super::losses::room(&plan);
     plan.findings.extend(room);
     let rewritten: Vec<_> = rewritten(&plan).collect();

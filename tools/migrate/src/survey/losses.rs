@@ -2,7 +2,7 @@
 //! *twin* (a copy on the new columns).
 
 use crate::Error;
-use crate::check::{DEFAULTS, DEPENDENTS, LOST, ON_UPDATE, ROOM};
+use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
 use crate::engine::{SAFEGUARD, Twin, dialect};
 use crate::schema::{Carrier, Catalog, Column, Finding, Index, Plan, Reference};
 use crate::session::Session;
@@ -187,29 +187,11 @@ pub(super) async fn find_dependents(session: &mut Session, plan: &mut Plan) -> R
     if plan.widens() {
         return Ok(());
     }
-    for what in dialect(plan.engine).key_dependents(session, plan, false).await? {
+    for what in plan.key_dependents(session, false).await? {
         plan.findings.push(Finding::care(format!(
             "{what} groups by the primary key alone: list all its columns in GROUP BY before the \
              phase swapped"
         )));
-    }
-    Ok(())
-}
-
-/// Adds findings about stored programs that would fail once the new columns exist.
-pub(super) async fn find_column_counts(
-    session: &mut Session,
-    plan: &mut Plan,
-) -> Result<(), Error> {
-    let found = dialect(plan.engine).column_counts(session, plan).await?;
-    plan.findings.extend(found.into_iter().map(Finding::care));
-    Ok(())
-}
-
-/// Adds findings about the app's own triggers that the backfill would fire.
-pub(super) async fn find_fired(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    for fired in plan.method().fired(session, plan).await? {
-        plan.stop_at(ON_UPDATE, &fired.trigger, fired.what);
     }
     Ok(())
 }

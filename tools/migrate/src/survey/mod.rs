@@ -23,13 +23,14 @@ use idgen_core::clock::Clock;
 use idgen_core::{IdScheme, Scheme};
 
 use graph::graph;
-use losses::{check_names_unused, find_dependents, find_fired};
+use losses::{check_names_unused, find_dependents};
 use order::find_order;
 use rows::look_at_rows;
 
 use crate::Error;
-use crate::engine::dialect;
-use crate::schema::{Catalog, Column, Kind, Plan, Table, check_name};
+use crate::check::ON_UPDATE;
+use crate::engine::{column_counts, dialect};
+use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table, check_name};
 use crate::session::Session;
 use crate::target::{Target, TargetError};
 
@@ -140,9 +141,12 @@ pub async fn survey_with(
     plan.method().complete(session, &mut plan).await?;
     links::record(session, &catalog, links, &mut plan).await?;
     losses::find_defaults(&mut plan);
-    losses::find_column_counts(session, &mut plan).await?;
+    let failing = column_counts(session, &plan).await?;
+    plan.findings.extend(failing.into_iter().map(Finding::care));
     find_dependents(session, &mut plan).await?;
-    find_fired(session, &mut plan).await?;
+    for fired in plan.fired(session).await? {
+        plan.stop_at(ON_UPDATE, &fired.trigger, fired.what);
+    }
     dangling::find_dangling(session, &mut plan).await?;
     look_at_rows(session, &mut plan).await?;
     plan.findings.extend(passed_over);

@@ -12,6 +12,7 @@ use super::{Dialect, MariaDb, flavor};
 use crate::Error;
 use crate::check::{DEPENDENTS, LOCKED};
 use crate::engine::Step;
+use crate::engine::reader::Dependents;
 use crate::engine::shape::twin_of_check;
 use crate::schema::{Finding, Plan, Property};
 use crate::session::Session;
@@ -131,10 +132,7 @@ fn findings(plan: &Plan) -> Vec<Finding> {
 }
 
 /// Lists the checks that name old ids and cannot move, for `Method::dependents`.
-pub(super) async fn dependents(
-    session: &mut Session,
-    plan: &Plan,
-) -> Result<Vec<(String, String)>, Error> {
+pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
     let mut found = Vec::new();
     for (number, table) in plan.tables.iter().enumerate() {
         let checks = read(session, plan, number).await?.into_iter();

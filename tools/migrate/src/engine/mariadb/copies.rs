@@ -70,7 +70,7 @@ async fn of_storage(
          UNION SELECT CONCAT('index ', index_name, ' of ', table_name, ' is ', index_type) \
          FROM information_schema.statistics WHERE {of_table} AND index_type <> 'BTREE'"
     );
-    session.rows(&query, &[]).await?.iter().map(|row| row.text(0)).collect()
+    session.texts(&query).await
 }
 
 /// Lists the generated columns that force the server to lock the table while it is altered, each

@@ -1,15 +1,59 @@
 //! Finds the app's objects whose definitions name the old columns.
 
 use super::triggers::PREFIX;
-use super::{Dialect, MariaDb, flavor};
+use super::{Dialect, MariaDb, catalog, flavor};
 use crate::check::{DEPENDENTS, READERS};
-use crate::schema::Plan;
+use crate::engine::fired::{self, Fired, Firing};
+use crate::engine::reader::{Answer, Reader};
+use crate::schema::{Catalog, Plan};
+use crate::session::Session;
+
+impl Reader for MariaDb {
+    fn catalog<'a>(&self, session: &'a mut Session) -> Answer<'a, Catalog> {
+        Box::pin(catalog::read(session))
+    }
+
+    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {
+        Box::pin(async {
+            let mut found = Vec::new();
+            for table in 0..plan.tables.len() {
+                let query = format!(
+                    "SELECT CONCAT('trigger ', trigger_name) FROM information_schema.triggers \
+                     WHERE event_object_schema = DATABASE() AND event_object_table = {} \
+                     AND FIND_IN_SET('UPDATE', event_manipulation) > 0 AND LEFT(trigger_name, {}) <> '{PREFIX}' \
+                     ORDER BY trigger_name",
+                    MariaDb.literal(&plan.tables[table].name),
+                    PREFIX.len()
+                );
+                for what in session.texts(&query).await? {
+                    found.push(Fired { table, what, columns: Vec::new(), each_row: true });
+                }
+            }
+            Ok(fired::findings(plan, &found, "a condition in its body", ""))
+        })
+    }
+
+    /// Returns SQL that selects this database's views, triggers, routines and events, for
+    /// [`readers`](crate::engine::programs::readers).
+    fn programs(&self) -> String {
+        format!(
+            "SELECT CONCAT('view ', table_name), nullif(view_definition, ''), NULL, NULL, NULL, NULL \
+             FROM information_schema.views WHERE table_schema = DATABASE() \
+             UNION ALL SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table), action_statement, event_object_table, NULL, NULL, NULL \
+             FROM information_schema.triggers WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, {}) <> '{PREFIX}' \
+             UNION ALL SELECT CONCAT(lower(routine_type), ' ', routine_name), CONCAT(coalesce(narrow, ''), routine_definition), \
+             NULL, NULL, NULL, IF(narrow IS NULL, NULL, routine_name) FROM information_schema.routines \
+             LEFT JOIN (SELECT DISTINCT specific_name, 'int; ' AS narrow FROM information_schema.parameters \
+             WHERE specific_schema = DATABASE() AND data_type IN ('int', 'mediumint', 'smallint')) p USING (specific_name) WHERE routine_schema = DATABASE() \
+             UNION ALL SELECT CONCAT('event ', event_name), event_definition, NULL, NULL, NULL, NULL \
+             FROM information_schema.events WHERE event_schema = DATABASE()",
+            PREFIX.len()
+        )
+    }
+}
 
 /// Returns SQL that selects the generated columns and indexes that would stop
 /// the server from dropping an old column.
-///
-/// Each result row has two fields: the name of the migration check that reports the object, and a
-/// description of the object.
 pub(super) fn query(plan: &Plan) -> String {
     let each = plan.carriers.iter().map(|carrier| {
         let (table, column) = (&plan.tables[carrier.table].name, &carrier.column.name);
@@ -48,24 +92,6 @@ pub(super) fn staying_narrow(plan: &Plan) -> String {
         )
     });
     each.collect::<Vec<_>>().join(" UNION ALL ")
-}
-
-/// Returns SQL that selects this database's views, triggers, routines and events, for
-/// [`readers`](crate::engine::programs::readers).
-pub(super) fn programs() -> String {
-    format!(
-        "SELECT CONCAT('view ', table_name), nullif(view_definition, ''), NULL, NULL, NULL, NULL \
-         FROM information_schema.views WHERE table_schema = DATABASE() \
-         UNION ALL SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table), action_statement, event_object_table, NULL, NULL, NULL \
-         FROM information_schema.triggers WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, {}) <> '{PREFIX}' \
-         UNION ALL SELECT CONCAT(lower(routine_type), ' ', routine_name), CONCAT(coalesce(narrow, ''), routine_definition), \
-         NULL, NULL, NULL, IF(narrow IS NULL, NULL, routine_name) FROM information_schema.routines \
-         LEFT JOIN (SELECT DISTINCT specific_name, 'int; ' AS narrow FROM information_schema.parameters \
-         WHERE specific_schema = DATABASE() AND data_type IN ('int', 'mediumint', 'smallint')) p USING (specific_name) WHERE routine_schema = DATABASE() \
-         UNION ALL SELECT CONCAT('event ', event_name), event_definition, NULL, NULL, NULL, NULL \
-         FROM information_schema.events WHERE event_schema = DATABASE()",
-        PREFIX.len()
-    )
 }
 
 /// Returns the names of the indexes that the migration handles itself. They are dropped or changed

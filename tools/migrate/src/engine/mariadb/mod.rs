@@ -13,14 +13,13 @@ mod contract;
 mod copies;
 mod defaults;
 mod dependents;
-mod fired;
 mod flavor;
 mod indexes;
 mod names;
+mod new_ids;
 mod numbers;
 mod old_ids;
 mod positions;
-mod reader;
 mod rehearsing;
 mod server;
 mod steps;
@@ -56,6 +55,7 @@ static FACTS: Facts = Facts {
         advances the migration, so writes fail if that user is dropped (error 1449); new columns \
         are INVISIBLE until the phase contracted (permanently with --keep-key), so INSERT without \
         column names works, and SELECT * leaves them out",
+    hides_new_columns: true,
     inserts_need_names: false,
     integer_keys_count: false,
     row_locator: None,
@@ -78,11 +78,11 @@ impl Dialect for MariaDb {
     }
 
     fn new_ids(&self) -> &'static dyn Method {
-        &reader::NewIds
+        &new_ids::NewIds
     }
 
     fn wider_key(&self) -> Option<&'static dyn Method> {
-        Some(&reader::WiderKey)
+        Some(&widening::WiderKey)
     }
 
     fn quote(&self, name: &str) -> String {

@@ -5,7 +5,7 @@ use crate::check::ROOM;
 use crate::engine::numbers::{Grant, Numbers, check_increment, unsupported_counter};
 use crate::engine::reader::Answer;
 use crate::schema::{Column, Counter, Finding, Plan, Source, Table};
-use crate::session::{Row, Session};
+use crate::session::Session;
 use crate::{Error, plural};
 
 impl Numbers for MariaDb {
@@ -40,20 +40,59 @@ impl Numbers for MariaDb {
         _table: &'a Table,
         key: &'a Column,
     ) -> Answer<'a, Option<Counter>> {
-        Box::pin(counter(session, key))
+        Box::pin(async {
+            let Some(default) = &key.default else { return Ok(None) };
+            if default == "identity" {
+                let step = session.number("SELECT @@global.auto_increment_increment", &[]).await?;
+                check_increment("AUTO_INCREMENT", step, false)?;
+                return Ok(Some(Counter::AutoIncrement));
+            }
+            let inner = default.strip_prefix("nextval(").and_then(|rest| rest.strip_suffix(')'));
+            let Some(name) = inner.map(str::to_owned) else { return Ok(None) };
+            let settings = format!("SELECT increment, cycle_option FROM {name}");
+            if let Some(row) = session.row(&settings, &[]).await? {
+                check_increment(&name, row.integer(0)?, row.integer(1)? == 1)?;
+            }
+            Ok(Some(Counter::Sequence { name, default: default.clone() }))
+        })
     }
 
-    fn take<'a>(
-        &self,
-        session: &'a mut Session,
-        source: &'a Source,
-        grant: &'a Grant,
-    ) -> Answer<'a, Vec<Row>> {
-        Box::pin(take(session, source, grant))
+    fn take(&self, source: &Source, grant: &Grant) -> Result<(String, &'static str), Error> {
+        let Grant { size, record, granting, table: kept } = grant;
+        match &source.counter {
+            Counter::Sequence { name, .. } => {
+                let batch = format!(
+                    "START TRANSACTION; {record}; \
+                     SELECT NEXTVAL({name}) FROM seq_1_to_{size} WHERE {granting}; COMMIT"
+                );
+                Ok((batch, "ROLLBACK"))
+            }
+            Counter::AutoIncrement => {
+                let table = &source.table;
+                let alter = MariaDb.literal(&format!("ALTER TABLE {table} AUTO_INCREMENT = "));
+                let batch = format!(
+                    "LOCK TABLES {table} WRITE, {kept} WRITE; {record}; SET @idgen_taken = ROW_COUNT(); \
+                     SET @idgen_first = ({}); \
+                     SET @idgen_sql = IF(@idgen_taken = 1, CONCAT({alter}, @idgen_first + {size}), 'DO 0'); \
+                     PREPARE idgen FROM @idgen_sql; EXECUTE idgen; \
+                     UNLOCK TABLES; \
+                     SELECT CAST(@idgen_first AS SIGNED), CAST(@idgen_first + {size} - 1 AS SIGNED) FROM DUAL WHERE @idgen_taken = 1",
+                    next_number(source)
+                );
+                Ok((batch, "UNLOCK TABLES"))
+            }
+            Counter::Identity { .. } | Counter::Rowid => Err(unsupported_counter(source)),
+        }
     }
 
     fn position(&self, source: &Source) -> Result<(String, i64), Error> {
-        position(source)
+        match &source.counter {
+            Counter::Sequence { name, .. } => Ok((format!("SELECT NEXTVAL({name})"), 1)),
+            Counter::AutoIncrement => {
+                Ok((format!("SELECT CAST(({}) AS SIGNED) - 1", next_number(source)), 0))
+            }
+            Counter::Identity { .. } | Counter::Rowid => Err(unsupported_counter(source)),
+        }
     }
 
     fn set_default(&self, default: &str) -> String {
@@ -95,60 +134,6 @@ pub(super) async fn unsigned_runs_out(
 /// Whether nine tenths of a counter's numbers are used, given its last and its greatest number.
 pub(super) fn is_nearly_full((last, top): (i128, i128)) -> bool {
     last > top / 10 * 9
-}
-
-async fn counter(session: &mut Session, key: &Column) -> Result<Option<Counter>, Error> {
-    let Some(default) = &key.default else { return Ok(None) };
-    if default == "identity" {
-        let step = session.number("SELECT @@global.auto_increment_increment", &[]).await?;
-        check_increment("AUTO_INCREMENT", step, false)?;
-        return Ok(Some(Counter::AutoIncrement));
-    }
-    let inner = default.strip_prefix("nextval(").and_then(|rest| rest.strip_suffix(')'));
-    let Some(name) = inner.map(str::to_owned) else { return Ok(None) };
-    let settings = format!("SELECT increment, cycle_option FROM {name}");
-    if let Some(row) = session.row(&settings, &[]).await? {
-        check_increment(&name, row.integer(0)?, row.integer(1)? == 1)?;
-    }
-    Ok(Some(Counter::Sequence { name, default: default.clone() }))
-}
-
-async fn take(session: &mut Session, source: &Source, grant: &Grant) -> Result<Vec<Row>, Error> {
-    let Grant { size, record, granting, table: kept } = grant;
-    match &source.counter {
-        Counter::Sequence { name, .. } => {
-            let batch = format!(
-                "START TRANSACTION; {record}; \
-                 SELECT NEXTVAL({name}) FROM seq_1_to_{size} WHERE {granting}; COMMIT"
-            );
-            session.batch(&batch, "ROLLBACK").await
-        }
-        Counter::AutoIncrement => {
-            let table = &source.table;
-            let alter = MariaDb.literal(&format!("ALTER TABLE {table} AUTO_INCREMENT = "));
-            let batch = format!(
-                "LOCK TABLES {table} WRITE, {kept} WRITE; {record}; SET @idgen_taken = ROW_COUNT(); \
-                 SET @idgen_first = ({}); \
-                 SET @idgen_sql = IF(@idgen_taken = 1, CONCAT({alter}, @idgen_first + {size}), 'DO 0'); \
-                 PREPARE idgen FROM @idgen_sql; EXECUTE idgen; \
-                 UNLOCK TABLES; \
-                 SELECT CAST(@idgen_first AS SIGNED), CAST(@idgen_first + {size} - 1 AS SIGNED) FROM DUAL WHERE @idgen_taken = 1",
-                next_number(source)
-            );
-            session.batch(&batch, "UNLOCK TABLES").await
-        }
-        Counter::Identity { .. } | Counter::Rowid => Err(unsupported_counter(source)),
-    }
-}
-
-fn position(source: &Source) -> Result<(String, i64), Error> {
-    match &source.counter {
-        Counter::Sequence { name, .. } => Ok((format!("SELECT NEXTVAL({name})"), 1)),
-        Counter::AutoIncrement => {
-            Ok((format!("SELECT CAST(({}) AS SIGNED) - 1", next_number(source)), 0))
-        }
-        Counter::Identity { .. } | Counter::Rowid => Err(unsupported_counter(source)),
-    }
 }
 
 /// Returns SQL that selects the number that AUTO_INCREMENT gives next.

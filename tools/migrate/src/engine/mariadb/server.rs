@@ -13,8 +13,10 @@ use crate::session::{Row, Session};
 /// does not exist. But the server checks rights first, so the error code gives the answer.
 const PROBE: &str = "CREATE TRIGGER idgen_migrate_probe BEFORE INSERT ON idgen_migrate_no_such_table FOR EACH ROW DO 0";
 
+/// Records whether the server is MySQL.
 /// Adds findings if the server's settings or the user's privileges would make the migration fail.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    plan.set(Property::MySql, session.is_mysql());
     match session.run(PROBE).await {
         Err(error) if error.has_code(&["1419"]) => plan.findings.push(Finding::stop(
             RIGHTS,

@@ -5,12 +5,11 @@
 
 use super::alter::{
     INSTANT, ONLINE, alter, columns, moment, none_of, on_mariadb, on_mysql_unless, rewritten,
-    titled, with_locks,
+    titled,
 };
 use super::constraints::{
     add_reference, check_reference, drop_reference, has_column, modify, nullable,
 };
-use super::contract::contract;
 use super::indexes::{change_primary_key, drop_index, index};
 use super::{Dialect, MariaDb, blanks, triggers};
 use crate::engine::Step;
@@ -19,31 +18,6 @@ use crate::schema::{Carrier, Plan, Property};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
-pub(super) fn enter(plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
-    Ok(with_locks(match to {
-        Phase::Expanded => expand(plan, lanes)?,
-        Phase::Constrained => constrain(plan, lanes)?,
-        Phase::ReadingNew if plan.keep_key => {
-            [repair_triggers(plan, lanes, to)?, drop_order_index(plan)].concat()
-        }
-        Phase::Swapped => swap(plan, lanes)?,
-        Phase::Contracted => contract(plan, lanes)?,
-        _ => repair_triggers(plan, lanes, to)?,
-    }))
-}
-
-pub(super) fn leave(plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
-    Ok(with_locks(match from {
-        Phase::Expanded => undo_expand(plan),
-        Phase::Constrained => undo_constrain(plan, lanes)?,
-        Phase::ReadingNew if plan.keep_key => {
-            [repair_triggers(plan, lanes, from)?, create_order_index(plan)].concat()
-        }
-        Phase::Swapped => swap_back(plan, lanes)?,
-        _ => repair_triggers(plan, lanes, from)?,
-    }))
-}
-
 /// Returns the steps that repair the triggers and column defaults. Usually there are none. A repair
 /// is needed in two cases:
 ///
@@ -51,7 +25,11 @@ pub(super) fn leave(plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>
 ///   that user may have been dropped. So the triggers are recreated as the current user.
 /// - idgen's first release began the migration. That release did not set the column defaults that
 ///   let an INSERT leave out an id (see `blanks`), so they are added.
-fn repair_triggers(plan: &Plan, lanes: &Lanes, phase: Phase) -> Result<Vec<Step>, Error> {
+pub(super) fn repair_triggers(
+    plan: &Plan,
+    lanes: &Lanes,
+    phase: Phase,
+) -> Result<Vec<Step>, Error> {
     let lacks_blanks = phase >= Phase::Constrained
         && (0..plan.tables.len()).any(|table| plan.has(Property::LacksBlanks(table)));
     let stage = match phase {
@@ -71,7 +49,7 @@ fn repair_triggers(plan: &Plan, lanes: &Lanes, phase: Phase) -> Result<Vec<Step>
 
 // ---- expanded ----------------------------------------------------------------------
 
-fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps =
         vec![Step::beside("create the triggers' counters", triggers::create_counters(plan, lanes))];
     for table in 0..plan.tables.len() {
@@ -108,17 +86,17 @@ fn has_new_column(plan: &Plan, table: usize) -> String {
 }
 
 /// Creates the index by which the backfill reads old rows in order.
-fn create_order_index(plan: &Plan) -> Vec<Step> {
+pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
     let found = plan.order_index().into_iter();
     found.map(|(name, columns)| index(plan, 0, &name, &columns, false)).collect()
 }
 
-fn drop_order_index(plan: &Plan) -> Vec<Step> {
+pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
     let found = plan.order_index().into_iter();
     found.map(|(name, columns)| drop_index(plan, 0, &name, &columns)).collect()
 }
 
-fn undo_expand(plan: &Plan) -> Vec<Step> {
+pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
     let mut steps = Vec::new();
     for table in (0..plan.tables.len()).rev() {
         steps.push(moment(
@@ -142,7 +120,7 @@ fn undo_expand(plan: &Plan) -> Vec<Step> {
 
 // ---- constrained -------------------------------------------------------------------
 
-fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = Vec::new();
     for twin in &plan.indexes {
         let columns = plan.twins(twin.table, &twin.columns);
@@ -168,14 +146,11 @@ fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     Ok(steps)
 }
 
-/// Recreates the triggers during a backfill, without changing them. If a connection is killed while
-/// it loads the triggers, MariaDB can keep a broken trigger in its cache. Recreating the triggers
-/// makes the server load them again.
-pub(super) fn read_triggers(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    switch_triggers(plan, lanes, Stage::Filling)
-}
-
-fn switch_triggers(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<Step>, Error> {
+pub(super) fn switch_triggers(
+    plan: &Plan,
+    lanes: &Lanes,
+    stage: Stage,
+) -> Result<Vec<Step>, Error> {
     let each = (0..plan.tables.len()).map(|table| {
         Ok(moment(
             table,
@@ -186,7 +161,7 @@ fn switch_triggers(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<Step>
     each.collect()
 }
 
-fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = switch_triggers(plan, lanes, Stage::Filling)?;
     steps.extend(blanks::drop_old(plan, &plan.carriers[1..]));
     for reference in &plan.references {
@@ -217,7 +192,7 @@ fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 /// The foreign keys on the old ids stay, next to those on the new ids. MariaDB fires no trigger for
 /// a cascade, such as `ON UPDATE CASCADE`, so our triggers cannot carry that change from one id
 /// column to the other. Each column needs its own foreign key to receive the cascade.
-fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = switch_triggers(plan, lanes, Stage::Swapped)?;
     steps.extend(blanks::set_new(plan));
     steps.extend(blanks::set_old(plan, &plan.carriers));
@@ -228,7 +203,7 @@ fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     Ok(steps)
 }
 
-fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = Vec::new();
     for primary in plan.primaries() {
         let columns: Vec<_> = primary.columns.iter().map(String::as_str).collect();
@@ -237,40 +212,4 @@ fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     steps.extend(blanks::drop_old(plan, &plan.carriers[..1]));
     steps.extend(switch_triggers(plan, lanes, Stage::Enforced)?);
     Ok(steps)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::engine::Work;
-    use crate::engine::mariadb::alter::NO_COPY;
-    use crate::schema::example;
-    use crate::session::Engine;
-
-    #[test]
-    fn no_change_of_a_table_is_left_to_the_servers_choice_of_a_lock() {
-        for rewritten in [false, true] {
-            let mut plan = example();
-            plan.engine = Engine::MariaDb;
-            plan.tables.iter_mut().for_each(|table| table.rewritten = rewritten);
-            let lanes = plan.target.lanes().unwrap();
-            let each = |phase| {
-                let steps = enter(&plan, &lanes, phase).unwrap();
-                steps.into_iter().chain(leave(&plan, &lanes, phase).unwrap())
-            };
-            let steps = Phase::ALL.into_iter().flat_map(each);
-            let mut changes = 0;
-            for step in steps {
-                for sql in step.sql.iter().filter(|sql| sql.starts_with("ALTER TABLE")) {
-                    changes += 1;
-                    let quick = sql.ends_with(INSTANT) || sql.ends_with(NO_COPY);
-                    assert!(quick || sql.ends_with(ONLINE), "{sql}");
-                    let columns = sql.contains("ADD COLUMN") || sql.contains("DROP COLUMN");
-                    assert!(!columns || quick != rewritten, "{sql}");
-                    assert!(!columns || rewritten == (step.work == Work::Rewrite), "{sql}");
-                }
-            }
-            assert!(changes > 10, "{changes}");
-        }
-    }
 }

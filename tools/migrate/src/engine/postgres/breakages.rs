@@ -19,9 +19,11 @@ pub(super) fn of_new_ids(plan: &Plan) -> Vec<Breakage> {
         },
     ];
     if plan.key().column.is_counted() {
-        all.push(Breakage { name: "last-value", from: Phase::Contracted,
-what: format!("lastval() and currval() no longer give the id of a new row of {table}, and lastval() \
-                 may give another number without an error: use RETURNING") });
+        let what = format!(
+            "lastval() and currval() no longer give the id of a new row of {table}, and lastval() \
+             may give another number without an error: use RETURNING"
+        );
+        all.push(Breakage { name: "last-value", from: Phase::Contracted, what });
     }
     all
 }

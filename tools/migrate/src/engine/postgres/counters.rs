@@ -50,7 +50,7 @@ async fn among(session: &mut Session, plan: &Plan, objects: &str) -> Result<Vec<
         "SELECT s.relname::text FROM pg_attribute a, pg_class s WHERE {} AND s.relkind = 'S' AND s.oid IN {objects}",
         is_column(plan, 0)
     );
-    session.rows(&query, &[]).await?.iter().map(|row| row.text(0)).collect()
+    session.texts(&query).await
 }
 
 /// Returns a query for the sequences and defaults that a widening leaves narrow, as dependents.

@@ -1,34 +1,112 @@
 //! Finds the app's database objects that depend on the old columns.
 
 use super::partitions::tree_of;
-use super::{Dialect, Postgres, SCHEMA, checks, names, steps};
+use super::{
+    Dialect, Postgres, SCHEMA, catalog, checks, fired, names, policies, steps, stored_rows,
+};
 use crate::Error;
 use crate::check::{DEPENDENTS, LOST};
 use crate::engine::SAFEGUARD;
-use crate::schema::Plan;
+use crate::engine::fired::Firing;
+use crate::engine::reader::{self, Answer, Dependents, Reader};
+use crate::schema::{Catalog, Plan};
 use crate::session::Session;
 
 /// The object ids of the integer types with fewer than 64 bits, and of their arrays.
 const NARROW: &str = "'{int2,int4,_int2,_int4}'::regtype[]::oid[]";
 
-/// Returns an SQL condition that is true if the trigger with the alias `g` belongs to a migration.
-pub(super) fn is_ours() -> String {
-    let ours = [names::LAST, names::FIRST].map(|prefix| {
-        let length = prefix.len();
-        format!("left(g.tgname, {length}) = '{prefix}'")
-    });
-    format!("({})", ours.join(" OR "))
+impl Reader for Postgres {
+    fn catalog<'a>(&self, session: &'a mut Session) -> Answer<'a, Catalog> {
+        Box::pin(catalog::read(session))
+    }
+
+    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {
+        Box::pin(fired::findings(session, plan))
+    }
+
+    /// Returns SQL that selects the source text of the app's triggers, functions and procedures.
+    /// [`readers`](crate::engine::programs::readers) searches that text for uses of old ids. Trigger
+    /// arguments and parameter types are added to the text, because they can also name tables and
+    /// columns. Transition tables are added as common table expressions.
+    fn programs(&self) -> String {
+        format!(
+            "SELECT 'trigger ' || g.tgname || ' on table ' || g.tgrelid::regclass::text, \
+             array_to_string(ARRAY(SELECT format('%I AS (SELECT * FROM %I);', it, c.relname) \
+             FROM unnest(ARRAY[g.tgoldtable, g.tgnewtable]) it WHERE it IS NOT NULL), '') \
+             || replace(encode(g.tgargs, 'escape'), '\\000', ' ') || p.prosrc, c.relname::text, NULL, NULL, NULL \
+             FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid JOIN pg_class c ON c.oid = coalesce(pg_partition_root(g.tgrelid), g.tgrelid) \
+             WHERE NOT g.tgisinternal AND g.tgparentid = 0 AND NOT {} \
+             UNION ALL SELECT CASE p.prokind WHEN 'p' THEN 'procedure ' ELSE 'function ' END || p.oid::regprocedure::text, \
+             oidvectortypes(p.proargtypes) || ' ' || p.prosrc, NULL, p.proname::text, \
+             CASE WHEN p.prorettype = 'record'::regtype AND p.proallargtypes IS NOT NULL OR p.prokind = 'p' \
+             THEN '(' || array_to_string(p.proallargtypes::regtype[], ', ') || ')' ELSE pg_get_function_result(p.oid) END, \
+             CASE WHEN p.proargtypes::oid[] && {NARROW} THEN p.proname::text END \
+             FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace \
+             WHERE n.nspname NOT IN ('pg_catalog', 'information_schema') AND p.prorettype <> 'trigger'::regtype \
+             AND n.nspname <> '{SCHEMA}' AND NOT EXISTS (SELECT FROM pg_depend d \
+             WHERE d.classid = 'pg_proc'::regclass AND d.objid = p.oid AND d.deptype = 'e') \
+             UNION ALL SELECT 'type ' || t.oid::regtype::text, '', NULL, NULL, NULL, t.typname::text FROM pg_type t \
+             WHERE t.typbasetype = ANY ({NARROW}) OR t.typrelid IN (SELECT attrelid FROM pg_attribute \
+             JOIN pg_class c ON c.oid = attrelid AND relkind = 'c' WHERE atttypid = ANY ({NARROW}))",
+            names::is_ours()
+        )
+    }
+
+    /// Lists the policies, views and rules that use a new column.
+    fn new_dependents(&self, plan: &Plan) -> Option<String> {
+        let each = plan.carriers.iter().map(|carrier| {
+            let (tree, column) = (tree_of(plan, carrier.table), Postgres.literal(&carrier.new));
+            format!("a.attrelid IN {tree} AND a.attname = {column}")
+        });
+        Some(format!(
+            "SELECT DISTINCT replace(pg_describe_object(d.classid, d.objid, 0), 'rule _RETURN on ', '') \
+             FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \
+             WHERE d.refclassid = 'pg_class'::regclass AND d.classid IN ('pg_policy'::regclass, 'pg_rewrite'::regclass) \
+             AND ({}) ORDER BY 1",
+            each.collect::<Vec<_>>().join(" OR ")
+        ))
+    }
+
+    /// Lists the objects that depend on a primary key constraint, rather than on its columns.
+    ///
+    /// An example is the view `SELECT id, name FROM users GROUP BY id`. PostgreSQL accepts the
+    /// ungrouped column `name` only because `id` is the primary key, so the view depends on that
+    /// constraint.
+    fn key_dependents(&self, plan: &Plan, new: bool) -> Option<String> {
+        let each = plan.replaced().map(|primary| {
+            format!(
+                "SELECT coalesce((SELECT 'view ' || w.ev_class::regclass::text FROM pg_rewrite w \
+                 WHERE d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid AND w.rulename = '_RETURN'), \
+                 pg_describe_object(d.classid, d.objid, d.objsubid)) || ' on ' || k.conname \
+                 FROM pg_constraint k JOIN pg_depend d ON d.refclassid = 'pg_constraint'::regclass AND d.refobjid = k.oid \
+                 WHERE k.contype = 'p' AND k.conrelid IN {} AND d.deptype NOT IN ('i', 'P', 'S') AND EXISTS ({})",
+                tree_of(plan, primary.table),
+                steps::primary_has(plan, primary, new)
+            )
+        });
+        let each: Vec<_> = each.collect();
+        (!each.is_empty()).then(|| format!("{} ORDER BY 1", each.join(" UNION ")))
+    }
 }
 
-/// Returns SQL that selects the objects that depend on an old column. Each result row has two
-/// fields: the name of the migration check that reports the object, and a description of the
-/// object.
+/// Lists the dependents that both kinds of migration have.
+pub(super) async fn of_old_columns(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Dependents, Error> {
+    let mut found = reader::dependents(session, &query(plan)).await?;
+    found.extend(stored_rows::losses(session, plan).await?);
+    found.extend(policies::describe(session, plan).await?);
+    Ok(found)
+}
+
+/// Returns SQL that selects the objects that depend on an old column.
 ///
 /// Indexes, foreign keys, policies and checks with a twin are left out; they are handled separately.
 /// Objects that use the column's sequence are included, because the sequence is dropped with the
 /// column.
-pub(super) fn query(plan: &Plan) -> String {
-    let ours = is_ours();
+fn query(plan: &Plan) -> String {
+    let ours = names::is_ours();
     let each = plan.carriers.iter().map(|carrier| {
         let tree = tree_of(plan, carrier.table);
         let column = Postgres.literal(&carrier.column.name);
@@ -95,80 +173,4 @@ fn of_partitions(tree: &str, column: &str) -> String {
          UNION ALL SELECT '{DEPENDENTS}', 'the partition key of ' || objid::regclass::text FROM pg_depend \
          WHERE classid = 'pg_class'::regclass AND refobjid = objid AND refobjsubid = 0 AND (objid, objsubid) IN {columns}"
     )
-}
-
-/// Returns SQL that selects the source text of the app's triggers, functions and procedures.
-/// [`readers`](crate::engine::programs::readers) searches that text for uses of old ids. Trigger
-/// arguments and parameter types are added to the text, because they can also name tables and
-/// columns. Transition tables are added as common table expressions.
-pub(super) fn programs() -> String {
-    format!(
-        "SELECT 'trigger ' || g.tgname || ' on table ' || g.tgrelid::regclass::text, \
-         array_to_string(ARRAY(SELECT format('%I AS (SELECT * FROM %I);', it, c.relname) \
-         FROM unnest(ARRAY[g.tgoldtable, g.tgnewtable]) it WHERE it IS NOT NULL), '') \
-         || replace(encode(g.tgargs, 'escape'), '\\000', ' ') || p.prosrc, c.relname::text, NULL, NULL, NULL \
-         FROM pg_trigger g JOIN pg_proc p ON p.oid = g.tgfoid JOIN pg_class c ON c.oid = coalesce(pg_partition_root(g.tgrelid), g.tgrelid) \
-         WHERE NOT g.tgisinternal AND g.tgparentid = 0 AND NOT {} \
-         UNION ALL SELECT CASE p.prokind WHEN 'p' THEN 'procedure ' ELSE 'function ' END || p.oid::regprocedure::text, \
-         oidvectortypes(p.proargtypes) || ' ' || p.prosrc, NULL, p.proname::text, \
-         CASE WHEN p.prorettype = 'record'::regtype AND p.proallargtypes IS NOT NULL OR p.prokind = 'p' \
-         THEN '(' || array_to_string(p.proallargtypes::regtype[], ', ') || ')' ELSE pg_get_function_result(p.oid) END, \
-         CASE WHEN p.proargtypes::oid[] && {NARROW} THEN p.proname::text END \
-         FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace \
-         WHERE n.nspname NOT IN ('pg_catalog', 'information_schema') AND p.prorettype <> 'trigger'::regtype \
-         AND n.nspname <> '{SCHEMA}' AND NOT EXISTS (SELECT FROM pg_depend d \
-         WHERE d.classid = 'pg_proc'::regclass AND d.objid = p.oid AND d.deptype = 'e') \
-         UNION ALL SELECT 'type ' || t.oid::regtype::text, '', NULL, NULL, NULL, t.typname::text FROM pg_type t \
-         WHERE t.typbasetype = ANY ({NARROW}) OR t.typrelid IN (SELECT attrelid FROM pg_attribute \
-         JOIN pg_class c ON c.oid = attrelid AND relkind = 'c' WHERE atttypid = ANY ({NARROW}))",
-        is_ours()
-    )
-}
-
-/// Lists the policies, views and rules that use a new column.
-pub(super) async fn of_new_columns(
-    session: &mut Session,
-    plan: &Plan,
-) -> Result<Vec<String>, Error> {
-    let each = plan.carriers.iter().map(|carrier| {
-        let (tree, column) = (tree_of(plan, carrier.table), Postgres.literal(&carrier.new));
-        format!("a.attrelid IN {tree} AND a.attname = {column}")
-    });
-    let query = format!(
-        "SELECT DISTINCT replace(pg_describe_object(d.classid, d.objid, 0), 'rule _RETURN on ', '') \
-         FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \
-         WHERE d.refclassid = 'pg_class'::regclass AND d.classid IN ('pg_policy'::regclass, 'pg_rewrite'::regclass) \
-         AND ({}) ORDER BY 1",
-        each.collect::<Vec<_>>().join(" OR ")
-    );
-    session.rows(&query, &[]).await?.iter().map(|row| row.text(0)).collect()
-}
-
-/// Lists the objects that depend on a primary key constraint, rather than on its columns.
-///
-/// An example is the view `SELECT id, name FROM users GROUP BY id`. PostgreSQL accepts the
-/// ungrouped column `name` only because `id` is the primary key, so the view depends on that
-/// constraint.
-pub(super) async fn of_keys(
-    session: &mut Session,
-    plan: &Plan,
-    new: bool,
-) -> Result<Vec<String>, Error> {
-    let each = plan.replaced().map(|primary| {
-        format!(
-            "SELECT coalesce((SELECT 'view ' || w.ev_class::regclass::text FROM pg_rewrite w \
-             WHERE d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid AND w.rulename = '_RETURN'), \
-             pg_describe_object(d.classid, d.objid, d.objsubid)) || ' on ' || k.conname \
-             FROM pg_constraint k JOIN pg_depend d ON d.refclassid = 'pg_constraint'::regclass AND d.refobjid = k.oid \
-             WHERE k.contype = 'p' AND k.conrelid IN {} AND d.deptype NOT IN ('i', 'P', 'S') AND EXISTS ({})",
-            tree_of(plan, primary.table),
-            steps::primary_has(plan, primary, new)
-        )
-    });
-    let each: Vec<_> = each.collect();
-    if each.is_empty() {
-        return Ok(Vec::new());
-    }
-    let query = format!("{} ORDER BY 1", each.join(" UNION "));
-    session.rows(&query, &[]).await?.iter().map(|row| row.text(0)).collect()
 }

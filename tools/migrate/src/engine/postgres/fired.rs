@@ -1,6 +1,6 @@
 //! The app's own triggers and rules that fire on updates.
 
-use super::{Dialect, Postgres, dependents, partitions};
+use super::{Dialect, Postgres, names, partitions};
 use crate::Error;
 use crate::engine::fired::{self, Fired, Firing};
 use crate::schema::Plan;
@@ -20,7 +20,7 @@ const SEARCH_PATH: &str = "if the migration's triggers fire this trigger, it run
 /// Returns SQL that lists the enabled triggers and rules. In `tgtype`, the flag 1 means FOR EACH
 /// ROW, and the flag 16 means UPDATE.
 fn query(plan: &Plan) -> String {
-    let ours = dependents::is_ours();
+    let ours = names::is_ours();
     let each = (0..plan.tables.len()).map(|table| {
         let name = Postgres.literal(&Postgres.table(plan, table));
         let tree = partitions::tree_of(plan, table);

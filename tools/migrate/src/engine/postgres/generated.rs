@@ -18,7 +18,7 @@ async fn columns(session: &mut Session, plan: &Plan, ways: &str) -> Result<Vec<S
          AND attgenerated IN ({ways}) ORDER BY attnum",
         Postgres.literal(&Postgres.table(plan, 0))
     );
-    session.rows(&query, &[]).await?.iter().map(|row| row.text(0)).collect()
+    session.texts(&query).await
 }
 
 /// If the creation time is a generated column, finds the columns that it is computed from.

@@ -16,17 +16,16 @@ mod late;
 mod locks;
 mod logical;
 mod names;
+mod new_ids;
 mod next;
 mod numbers;
 mod old_ids;
 mod partition_indexes;
 mod partitions;
 mod policies;
-mod reader;
 mod references;
 mod rehearsing;
 mod rekey;
-mod replicas;
 mod rights;
 mod routines;
 mod server;
@@ -60,6 +59,7 @@ static FACTS: Facts = Facts {
     table_options: "",
     table_upgrades: None,
     expanding: "each write calls a trigger from now on",
+    hides_new_columns: false,
     inserts_need_names: false,
     integer_keys_count: false,
     row_locator: None,
@@ -95,11 +95,11 @@ impl Dialect for Postgres {
     }
 
     fn new_ids(&self) -> &'static dyn Method {
-        &reader::NewIds
+        &new_ids::NewIds
     }
 
     fn wider_key(&self) -> Option<&'static dyn Method> {
-        Some(&reader::WiderKey)
+        Some(&widening::WiderKey)
     }
 
     fn quote(&self, name: &str) -> String {

@@ -12,6 +12,15 @@ pub(super) const LAST: &str = "zz_idgen_";
 /// server's own triggers check the foreign keys, so this prefix sorts first.
 pub(super) const FIRST: &str = "00_idgen_";
 
+/// Returns an SQL condition that is true if the trigger with the alias `g` belongs to a migration.
+pub(super) fn is_ours() -> String {
+    let ours = [LAST, FIRST].map(|prefix| {
+        let length = prefix.len();
+        format!("left(g.tgname, {length}) = '{prefix}'")
+    });
+    format!("({})", ours.join(" OR "))
+}
+
 /// The name of the trigger that handles `event` for a column of ids. It contains the migration's
 /// name, so it differs from the trigger names of all other migrations.
 pub(super) fn trigger(plan: &Plan, carrier: usize, event: &str) -> String {

@@ -5,7 +5,7 @@ use crate::Error;
 use crate::engine::numbers::{Cache, Grant, Numbers, check_increment, unsupported_counter};
 use crate::engine::reader::Answer;
 use crate::schema::{Column, Counter, Source, Table};
-use crate::session::{Row, Session};
+use crate::session::Session;
 
 /// Finds the sequence that generates a column's values. Unless the column is an identity column,
 /// the query reads the sequence's name from the column's default. A serial column also owns a
@@ -58,27 +58,47 @@ impl Numbers for Postgres {
         table: &'a Table,
         key: &'a Column,
     ) -> Answer<'a, Option<Counter>> {
-        Box::pin(counter(session, table, key))
+        Box::pin(async {
+            let table = Self.full_name(table.schema.as_deref(), &table.name);
+            let parameters =
+                [&table, &key.name, &table, &key.name].map(|name| name.as_str().into());
+            let Some(row) = session.row(FIND, &parameters).await? else { return Ok(None) };
+            let Some(name) = row.optional(0) else { return Ok(None) };
+            if let Some(row) = session.row(SETTINGS, &[name.as_str().into()]).await? {
+                check_increment(&name, row.integer(0)?, row.integer(1)? == 1)?;
+            }
+            Ok(match (row.optional(1).as_deref(), row.optional(2)) {
+                (Some("a"), _) => Some(Counter::Identity { name, always: true }),
+                (Some("d"), _) => Some(Counter::Identity { name, always: false }),
+                (_, Some(default)) => Some(Counter::Sequence { name, default }),
+                _ => None,
+            })
+        })
     }
 
-    fn take<'a>(
-        &self,
-        session: &'a mut Session,
-        source: &'a Source,
-        grant: &'a Grant,
-    ) -> Answer<'a, Vec<Row>> {
-        Box::pin(take(session, source, grant))
+    fn take(&self, source: &Source, grant: &Grant) -> Result<(String, &'static str), Error> {
+        let query = format!(
+            "WITH kept AS ({} RETURNING name) SELECT nextval({}::regclass) FROM kept, generate_series(1, {})",
+            grant.record,
+            self.literal(sequence(source)?),
+            grant.size
+        );
+        Ok((query, ""))
     }
 
     fn position(&self, source: &Source) -> Result<(String, i64), Error> {
-        position(source)
+        // Also read the sequence's last value, because `nextval` may return a much older number from
+        // this session's cache.
+        let sequence = self.literal(sequence(source)?);
+        let query = format!(
+            "SELECT greatest(nextval(seqrelid), CASE WHEN seqcache > 1 THEN pg_sequence_last_value(seqrelid) END) \
+             FROM pg_sequence WHERE seqrelid = {sequence}::regclass"
+        );
+        Ok((query, 1))
     }
 
     fn cache(&self, source: &Source) -> Option<Cache> {
-        let (Counter::Sequence { name, .. } | Counter::Identity { name, .. }) = &source.counter
-        else {
-            return None;
-        };
+        let name = sequence(source).ok()?;
         let literal = self.literal(name);
         Some(Cache {
             size: format!("SELECT seqcache FROM pg_sequence WHERE seqrelid = {literal}::regclass"),
@@ -87,53 +107,10 @@ impl Numbers for Postgres {
     }
 }
 
-async fn counter(
-    session: &mut Session,
-    table: &Table,
-    key: &Column,
-) -> Result<Option<Counter>, Error> {
-    let table = Postgres.full_name(table.schema.as_deref(), &table.name);
-    let parameters = [&table, &key.name, &table, &key.name].map(|name| name.as_str().into());
-    let Some(row) = session.row(FIND, &parameters).await? else { return Ok(None) };
-    let Some(name) = row.optional(0) else { return Ok(None) };
-    if let Some(row) = session.row(SETTINGS, &[name.as_str().into()]).await? {
-        check_increment(&name, row.integer(0)?, row.integer(1)? == 1)?;
-    }
-    Ok(match (row.optional(1).as_deref(), row.optional(2)) {
-        (Some("a"), _) => Some(Counter::Identity { name, always: true }),
-        (Some("d"), _) => Some(Counter::Identity { name, always: false }),
-        (_, Some(default)) => Some(Counter::Sequence { name, default }),
-        _ => None,
-    })
-}
-
-async fn take(session: &mut Session, source: &Source, grant: &Grant) -> Result<Vec<Row>, Error> {
-    let query = format!(
-        "WITH kept AS ({} RETURNING name) SELECT nextval({}::regclass) FROM kept, generate_series(1, {})",
-        grant.record,
-        sequence(source)?,
-        grant.size
-    );
-    session.rows(&query, &[]).await
-}
-
-fn position(source: &Source) -> Result<(String, i64), Error> {
-    // Also read the sequence's last value, because `nextval` may return a much older number from
-    // this session's cache.
-    let sequence = sequence(source)?;
-    let query = format!(
-        "SELECT greatest(nextval(seqrelid), CASE WHEN seqcache > 1 THEN pg_sequence_last_value(seqrelid) END) \
-         FROM pg_sequence WHERE seqrelid = {sequence}::regclass"
-    );
-    Ok((query, 1))
-}
-
-/// The name of the sequence, as a literal.
-fn sequence(source: &Source) -> Result<String, Error> {
+/// The name of the sequence.
+fn sequence(source: &Source) -> Result<&str, Error> {
     match &source.counter {
-        Counter::Sequence { name, .. } | Counter::Identity { name, .. } => {
-            Ok(Postgres.literal(name))
-        }
+        Counter::Sequence { name, .. } | Counter::Identity { name, .. } => Ok(name),
         Counter::AutoIncrement | Counter::Rowid => Err(unsupported_counter(source)),
     }
 }

@@ -6,15 +6,13 @@
 use super::{Dialect, FACTS, Postgres, comparisons};
 use crate::Error;
 use crate::engine::SAFEGUARD;
+use crate::engine::reader::Dependents;
 use crate::engine::tokens::{Token, tokens_of};
 use crate::schema::{Carrier, Plan};
 use crate::session::{Row, Session};
 
 /// Describes each policy that uses an old column, with the statement that moves it to the new one.
-pub(super) async fn describe(
-    session: &mut Session,
-    plan: &Plan,
-) -> Result<Vec<(String, String)>, Error> {
+pub(super) async fn describe(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
     let columns = plan.carriers.iter().map(|carrier| {
         let table = Postgres.literal(&Postgres.table(plan, carrier.table));
         format!("(to_regclass({table}), {})", Postgres.literal(&carrier.column.name))

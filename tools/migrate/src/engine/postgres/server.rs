@@ -2,16 +2,17 @@
 
 use super::partitions::tree_of;
 use super::references::is_enforced;
-use crate::Error;
 use crate::check::{LATE, RIGHTS};
 use crate::schema::{Finding, Plan};
 use crate::session::Session;
+use crate::{Error, plural};
 
 /// PostgreSQL 14, as a `server_version_num`. It is the first version that can read a range of a
 /// table's pages without scanning the whole table.
 const SCANS_PAGE_RANGES: i64 = 140_000;
 
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    find_hidden_replicas(session, plan).await?;
     let version = session.number("SELECT current_setting('server_version_num')", &[]).await?;
     for (number, table) in plan.tables.iter().enumerate() {
         let name = &table.name;
@@ -33,6 +34,21 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
                  add a key, or raise --chunk-rows"
             )));
         }
+    }
+    Ok(())
+}
+
+/// Adds a finding if our database role may not read the lag of some replicas. The backfill normally
+/// waits for replicas that fall behind, but it cannot do so without seeing their lag.
+async fn find_hidden_replicas(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    let query = "SELECT count(*) FROM pg_stat_replication WHERE state IS NULL";
+    let hidden = session.number(query, &[]).await?;
+    if hidden > 0 {
+        let replicas = plural::counted_as(hidden, "replica", "replicas");
+        plan.findings.push(Finding::care(format!(
+            "this role cannot see the lag of {replicas}, so the backfill would ignore that lag: \
+             GRANT pg_read_all_stats to the role"
+        )));
     }
     Ok(())
 }

@@ -11,37 +11,15 @@ use super::{
     Dialect, Postgres, checks, key_default, logical, names, partition_indexes, partitions, rekey,
     rights, routines, settle, triggers, wrapping,
 };
+use crate::Error;
 use crate::engine::conditions::Stage;
 use crate::engine::{Lock, Step, Work, mapping};
 use crate::schema::{Carrier, Index, Plan};
 use crate::target::Lanes;
-use crate::{Error, Phase};
-
-pub(super) fn enter(plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
-    let steps = match to {
-        Phase::Expanded => expand(plan, lanes)?,
-        Phase::Constrained => constrain(plan, lanes)?,
-        Phase::ReadingNew if plan.keep_key => drop_order_index(plan),
-        Phase::Swapped => swap(plan, lanes)?,
-        Phase::Contracted => contract(plan, lanes)?,
-        _ => Vec::new(),
-    };
-    Ok(steps.into_iter().chain(wrapping::begin(plan, to)).collect())
-}
-
-pub(super) fn leave(plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
-    Ok(match from {
-        Phase::Expanded => undo_expand(plan),
-        Phase::Constrained => undo_constrain(plan, lanes)?,
-        Phase::ReadingNew if plan.keep_key => create_order_index(plan),
-        Phase::Swapped => swap_back(plan, lanes)?,
-        _ => Vec::new(),
-    })
-}
 
 // ---- expanded ----------------------------------------------------------------------
 
-fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let functions = triggers::functions(plan, lanes, Stage::Filling)?;
     let mut steps =
         vec![Step { lock: Lock::None, ..Step::moment("create the trigger functions", functions) }];
@@ -76,12 +54,12 @@ pub(super) fn add_columns(plan: &Plan, table: usize) -> Vec<String> {
 }
 
 /// Creates the index by which the backfill reads old rows in order.
-fn create_order_index(plan: &Plan) -> Vec<Step> {
+pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
     let found = plan.order_index().into_iter();
     found.flat_map(|(name, columns)| index(plan, 0, &name, &columns, false)).collect()
 }
 
-fn drop_order_index(plan: &Plan) -> Vec<Step> {
+pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
     let found = plan.order_index().into_iter();
     found.map(|(name, columns)| drop_index(plan, 0, &name, &columns)).collect()
 }
@@ -108,7 +86,7 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
 
 // ---- constrained -------------------------------------------------------------------
 
-fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = Vec::new();
     for twin in &plan.indexes {
         let columns = plan.twins(twin.table, &twin.columns);
@@ -174,7 +152,7 @@ fn switch_triggers_sql(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<S
     Ok(sql)
 }
 
-fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = Vec::new();
     for reference in &plan.references {
         let mut sql = lock_both(plan, reference);
@@ -198,7 +176,7 @@ fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 
 // ---- swapped -----------------------------------------------------------------------
 
-fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     // The primary key of a partitioned table cannot take over the twin's index. So that index is
     // dropped, and the foreign keys that need it are created again.
     let recreated = plan.references.iter().filter(|reference| {
@@ -220,7 +198,7 @@ fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     Ok(steps)
 }
 
-fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = Vec::new();
     for primary in plan.primaries() {
         let columns = plan.twins(primary.table, &primary.columns);
@@ -301,7 +279,7 @@ pub(super) fn primary_has(plan: &Plan, primary: &Index, new: bool) -> String {
 
 // ---- contracted --------------------------------------------------------------------
 
-fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     // Without the triggers, nothing fills in old ids, so the old columns must allow NULL.
     let free = |carrier: &Carrier| {
         let free =

@@ -5,6 +5,7 @@
 use super::partitions::tree_of;
 use crate::Error;
 use crate::check::LOST;
+use crate::engine::reader::Dependents;
 use crate::schema::Plan;
 use crate::session::Session;
 
@@ -27,10 +28,7 @@ fn columns(tree: &str) -> String {
 }
 
 /// Lists those columns that hold a value, or that this role cannot read, as dependents.
-pub(super) async fn losses(
-    session: &mut Session,
-    plan: &Plan,
-) -> Result<Vec<(String, String)>, Error> {
+pub(super) async fn losses(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
     let mut found = Vec::new();
     for table in 0..plan.tables.len() {
         for row in session.rows(&columns(&tree_of(plan, table)), &[]).await? {

@@ -4,6 +4,7 @@
 use super::{Dialect, Postgres, checks};
 use crate::Error;
 use crate::check::DEPENDENTS;
+use crate::engine::reader::Dependents;
 use crate::schema::{Finding, Plan, Property};
 use crate::session::Session;
 
@@ -31,10 +32,7 @@ pub(super) async fn indexes(session: &mut Session, plan: &mut Plan) -> Result<()
 }
 
 /// Lists the checks that the server would refuse in the last phase, as dependents.
-pub(super) async fn checks(
-    session: &mut Session,
-    plan: &Plan,
-) -> Result<Vec<(String, String)>, Error> {
+pub(super) async fn checks(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
     let mut found = Vec::new();
     for (number, table) in plan.tables.iter().enumerate() {
         for check in checks::of(plan, number) {

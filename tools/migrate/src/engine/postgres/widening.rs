@@ -11,16 +11,124 @@ use super::indexes::{analyze, bequeath, drop_index, index, succeed};
 use super::locks::lock_all;
 use super::names::{block, create_function, function, trigger};
 use super::partition_indexes::{pass_names, prepare_key, primaries, replace_key, unprepare_key};
-use super::references::{add_reference, drop_reference, validation};
-use super::{Dialect, Postgres, checks, partitions, rights, routines, steps, triggers};
-use crate::Phase;
+use super::references::{self, add_reference, drop_reference, validation};
+use super::{
+    Dialect, Postgres, checks, counters, dependents, generated, logical, partitions, rights,
+    routines, server, steps, trial, triggers,
+};
 use crate::check::DEPENDENTS;
-use crate::engine::Step;
-use crate::schema::{Carrier, Finding, Index, Plan, Property};
+use crate::engine::method::Method;
+use crate::engine::reader::{self, Answer, Dependents};
+use crate::engine::{Step, programs};
+use crate::schema::{Breakage, Carrier, Finding, Index, Plan, Property};
+use crate::session::Session;
+use crate::target::Lanes;
+use crate::{Error, Phase};
+
+pub(super) struct WiderKey;
+
+impl Method for WiderKey {
+    fn counters<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<String>> {
+        Box::pin(counters::names(session, plan))
+    }
+
+    fn breakages(&self, _: &Plan) -> Vec<Breakage> {
+        super::breakages::of_wider_key()
+    }
+
+    fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            server::inspect(session, plan).await?;
+            generated::inspect(session, plan).await?;
+            checks::find_violated(session, plan).await?;
+            Self.refresh(session, plan).await?;
+            plan.findings.extend(findings(plan));
+            trial::indexes(session, plan).await?;
+            routines::inspect(session, plan).await
+        })
+    }
+
+    fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            partitions::refresh(session, plan).await?;
+            references::refresh(session, plan).await?;
+            logical::refresh(session, plan).await?;
+            checks::refresh(session, plan).await
+        })
+    }
+
+    fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
+        Box::pin(async {
+            let mut found = dependents::of_old_columns(session, plan).await?;
+            let counters = counters::names(session, plan).await?;
+            found.extend(programs::narrow_readers(session, plan, &counters).await?);
+            found.extend(reader::dependents(session, &counters::staying_narrow(plan)).await?);
+            found.extend(trial::checks(session, plan).await?);
+            Ok(found)
+        })
+    }
+
+    fn enter(&self, plan: &Plan, _: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
+        let tables = 0..plan.tables.len();
+        // The last phase repeats these steps for the partitions that have arrived since `constrained`.
+        let keys = primaries(plan).map(|primary| prepare_key(plan, primary, true));
+        Ok(match to {
+            Phase::Expanded => tables.map(|table| expand(plan, table)).collect(),
+            Phase::Constrained => {
+                let indexes = twinned(plan).flat_map(|it| {
+                    let columns = plan.twins(it.table, &it.columns);
+                    index(plan, it.table, &plan.twin_name(&it.name), &columns, it.unique)
+                });
+                let required = plan.carriers.iter().filter(|carrier| !carrier.column.nullable);
+                indexes
+                    .chain(keys)
+                    .chain(required.flat_map(|carrier| not_null(plan, carrier)))
+                    .chain([analyze(plan)])
+                    .collect()
+            }
+            Phase::Contracted => {
+                let references =
+                    plan.references.iter().flat_map(|it| validation(plan, it, false, false));
+                let checks = tables.flat_map(|table| checks::validations(plan, table));
+                let keys = keys.map(|step| step.unless(is_replaced(plan)));
+                // An earlier release has not analyzed the copies.
+                keys.chain([replace(plan), analyze(plan).unless(has_statistics(plan))])
+                    .chain(references)
+                    .chain(checks)
+                    .collect()
+            }
+            _ => Vec::new(),
+        })
+    }
+
+    fn leave(&self, plan: &Plan, _: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
+        Ok(match from {
+            Phase::Expanded => steps::undo_expand(plan),
+            Phase::Constrained => {
+                let indexes = twinned(plan).map(|it| {
+                    drop_index(
+                        plan,
+                        it.table,
+                        &plan.twin_name(&it.name),
+                        &plan.twins(it.table, &it.columns),
+                    )
+                });
+                let indexes =
+                    indexes.chain(primaries(plan).map(|primary| unprepare_key(plan, primary)));
+                plan.carriers
+                    .iter()
+                    .map(|carrier| allow_null(plan, carrier))
+                    .chain(indexes)
+                    .collect()
+            }
+            _ => Vec::new(),
+        })
+    }
+}
 
 /// Returns a finding for each table that takes part in logical replication. The other side would
 /// have to add and rename its columns at the same moments.
-pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
+fn findings(plan: &Plan) -> Vec<Finding> {
     let tables = (0..plan.tables.len()).filter(|table| plan.has(Property::Replicated(*table)));
     let finding = |table: usize| {
         let what = "is published, is subscribed or has an index as its replica identity, which a \
@@ -28,59 +136,6 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
         Finding::stop(DEPENDENTS, format!("{} {what}", plan.tables[table].name))
     };
     tables.map(finding).collect()
-}
-
-pub(super) fn enter(plan: &Plan, to: Phase) -> Vec<Step> {
-    let tables = 0..plan.tables.len();
-    // The last phase repeats these steps for the partitions that have arrived since `constrained`.
-    let keys = primaries(plan).map(|primary| prepare_key(plan, primary, true));
-    match to {
-        Phase::Expanded => tables.map(|table| expand(plan, table)).collect(),
-        Phase::Constrained => {
-            let indexes = twinned(plan).flat_map(|it| {
-                let columns = plan.twins(it.table, &it.columns);
-                index(plan, it.table, &plan.twin_name(&it.name), &columns, it.unique)
-            });
-            let required = plan.carriers.iter().filter(|carrier| !carrier.column.nullable);
-            indexes
-                .chain(keys)
-                .chain(required.flat_map(|carrier| not_null(plan, carrier)))
-                .chain([analyze(plan)])
-                .collect()
-        }
-        Phase::Contracted => {
-            let references =
-                plan.references.iter().flat_map(|it| validation(plan, it, false, false));
-            let checks = tables.flat_map(|table| checks::validations(plan, table));
-            let keys = keys.map(|step| step.unless(is_replaced(plan)));
-            // An earlier release has not analyzed the copies.
-            keys.chain([replace(plan), analyze(plan).unless(has_statistics(plan))])
-                .chain(references)
-                .chain(checks)
-                .collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-pub(super) fn leave(plan: &Plan, from: Phase) -> Vec<Step> {
-    match from {
-        Phase::Expanded => steps::undo_expand(plan),
-        Phase::Constrained => {
-            let indexes = twinned(plan).map(|it| {
-                drop_index(
-                    plan,
-                    it.table,
-                    &plan.twin_name(&it.name),
-                    &plan.twins(it.table, &it.columns),
-                )
-            });
-            let indexes =
-                indexes.chain(primaries(plan).map(|primary| unprepare_key(plan, primary)));
-            plan.carriers.iter().map(|carrier| allow_null(plan, carrier)).chain(indexes).collect()
-        }
-        _ => Vec::new(),
-    }
 }
 
 /// The indexes that get a twin. The primary key of a partitioned table only needs its pieces.

@@ -8,6 +8,7 @@
 mod groups;
 mod positions;
 
+use super::reader::Dependents;
 use super::tokens::{Syntax, Token, tokens_of};
 use crate::Error;
 use crate::check::READERS;
@@ -62,23 +63,13 @@ impl Word {
 /// Finds the programs that read old ids, and returns them as
 /// [dependents](super::method::Method::dependents).
 ///
-/// `query` must return one row for each program, with these fields:
-///
-/// 1. The program's kind and name, for messages.
-/// 2. Its SQL text, or NULL if the operator may not read it.
-/// 3. For a trigger, its table.
-/// 4. For a view or a function, its name.
-/// 5. For a routine, the type of its result.
-/// 6. For a routine or a type that takes an integer of fewer than 64 bits, its name.
-///
 /// `counters` names the sequences that make the old ids.
 pub(super) async fn readers(
     session: &mut Session,
     plan: &Plan,
-    query: &str,
     counters: &[String],
-) -> Result<Vec<(String, String)>, Error> {
-    let (programs, mut found) = read(session, plan, query).await?;
+) -> Result<Dependents, Error> {
+    let (programs, mut found) = read(session, plan).await?;
     for carrier in &plan.carriers {
         let tables = sources(plan, carrier, &programs);
         let reads = |program: &&Program| {
@@ -94,10 +85,9 @@ pub(super) async fn readers(
 pub(super) async fn narrow_readers(
     session: &mut Session,
     plan: &Plan,
-    query: &str,
     counters: &[String],
-) -> Result<Vec<(String, String)>, Error> {
-    let (programs, mut found) = (read(session, plan, query).await?.0, Vec::new());
+) -> Result<Dependents, Error> {
+    let (programs, mut found) = (read(session, plan).await?.0, Vec::new());
     let (sql, moves_columns) = (super::dialect(plan.engine), plan.table_copies().is_none());
     for carrier in &plan.carriers {
         let tables = sources(plan, carrier, &programs);
@@ -124,7 +114,7 @@ pub(super) async fn narrow_readers(
     Ok(as_readers(found))
 }
 
-fn as_readers(mut found: Vec<String>) -> Vec<(String, String)> {
+fn as_readers(mut found: Vec<String>) -> Dependents {
     found.sort();
     found.dedup();
     found.into_iter().map(|what| (READERS.to_owned(), what)).collect()
@@ -132,19 +122,21 @@ fn as_readers(mut found: Vec<String>) -> Vec<(String, String)> {
 
 /// Describes the programs that may fail when the migration adds its columns.
 /// An example is `INSERT INTO archive SELECT * FROM orders`, which relies on the number of columns.
-pub(super) async fn column_counts(
+pub(crate) async fn column_counts(
     session: &mut Session,
     plan: &Plan,
-    query: &str,
 ) -> Result<Vec<String>, Error> {
-    let inserts_need_names = super::dialect(plan.engine).facts().inserts_need_names;
+    let facts = super::dialect(plan.engine).facts();
+    if facts.hides_new_columns {
+        return Ok(Vec::new());
+    }
     let mut found = Vec::new();
-    for program in read(session, plan, query).await?.0 {
+    for program in read(session, plan).await?.0 {
         for table in plan.tables.iter().map(|table| table.name.as_str()) {
             let names = program.with_aliases(&[table]);
             let does = match () {
                 () if program.copies_rows(&names) => "may insert the result of `SELECT *` from",
-                () if inserts_need_names && program.inserts_unnamed(&[table]) => {
+                () if facts.inserts_need_names && program.inserts_unnamed(&[table]) => {
                     "inserts without column names into"
                 }
                 () if program.fixes_width(&names) => "relies on the number of columns of",
@@ -159,22 +151,18 @@ pub(super) async fn column_counts(
     Ok(found)
 }
 
-/// Runs the query and returns two lists: the programs that we can read, and descriptions of the
+/// Returns two lists: the programs that we can read, and descriptions of the
 /// programs whose text is hidden from this user.
-async fn read(
-    session: &mut Session,
-    plan: &Plan,
-    query: &str,
-) -> Result<(Vec<Program>, Vec<String>), Error> {
-    let (mut programs, mut hidden) = (Vec::new(), Vec::new());
-    for row in session.rows(query, &[]).await? {
+async fn read(session: &mut Session, plan: &Plan) -> Result<(Vec<Program>, Vec<String>), Error> {
+    let (sql, mut programs, mut hidden) = (super::dialect(plan.engine), Vec::new(), Vec::new());
+    for row in session.rows(&sql.programs(), &[]).await? {
         let what = row.text(0)?;
         let Some(text) = row.optional(1) else {
             hidden.push(format!("{what} (possibly; this user may not read its definition)"));
             continue;
         };
-        let syntax = super::dialect(plan.engine).facts().syntax;
-        let program = Program::parse(syntax, &text, &row.optional(4).unwrap_or_default());
+        let program =
+            Program::parse(sql.facts().syntax, &text, &row.optional(4).unwrap_or_default());
         let is_star = |pair: &[Word]| pair[1].spells("*") && !pair[0].spells("(");
         let exposed_as = row.optional(3).filter(|_| program.words.windows(2).any(is_star));
         let (table, narrow_name) = (row.optional(2), row.optional(5));

@@ -1,6 +1,5 @@
 //! The SQL and the migration steps for SQLite.
 
-mod breakages;
 mod catalog;
 mod contents;
 mod definition;
@@ -8,9 +7,9 @@ mod fired;
 mod index;
 mod late;
 mod losses;
+mod new_ids;
 mod numbers;
 mod parser;
-mod reader;
 #[cfg(test)]
 mod real;
 mod rehearsing;
@@ -33,9 +32,9 @@ pub(super) struct Sqlite;
 
 static FACTS: Facts = Facts {
     syntax: Syntax { brackets_quote: true, quotes_of_code: &[] },
+    rehearsing: rehearsing::QUERIES,
     // IMMEDIATE takes the write lock at the start. Otherwise, a transaction that reads and then
     // writes would fail if another transaction wrote in between.
-    rehearsing: rehearsing::QUERIES,
     begin: "BEGIN IMMEDIATE",
     now: "CAST(strftime('%s', 'now') AS INTEGER) * 1000 + CAST(substr(strftime('%f', 'now'), 4) AS INTEGER)",
     long_text: "TEXT",
@@ -43,6 +42,7 @@ static FACTS: Facts = Facts {
     table_upgrades: None,
     expanding: "each write calls a trigger from now on; INSERT without column names fails, \
         so name the columns first",
+    hides_new_columns: false,
     inserts_need_names: true,
     integer_keys_count: true,
     row_locator: Some("rowid"),
@@ -64,12 +64,12 @@ impl Dialect for Sqlite {
         &FACTS
     }
 
-    /// Leaves a name unquoted if possible, and otherwise uses backticks. Double quotes are unsafe:
-    /// if the name matches no column, SQLite treats it as a string.
     fn new_ids(&self) -> &'static dyn Method {
-        &reader::NewIds
+        &new_ids::NewIds
     }
 
+    /// Leaves a name unquoted if possible, and otherwise uses backticks. Double quotes are unsafe:
+    /// if the name matches no column, SQLite treats it as a string.
     fn quote(&self, name: &str) -> String {
         let plain = name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
             && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')

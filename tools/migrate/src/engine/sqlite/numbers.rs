@@ -10,7 +10,7 @@ use crate::Error;
 use crate::engine::numbers::{Grant, Numbers, unsupported_counter};
 use crate::engine::reader::Answer;
 use crate::schema::{Column, Counter, Source, Table};
-use crate::session::{Row, Session};
+use crate::session::Session;
 
 impl Numbers for Sqlite {
     fn counter<'a>(
@@ -19,48 +19,33 @@ impl Numbers for Sqlite {
         table: &'a Table,
         _key: &'a Column,
     ) -> Answer<'a, Option<Counter>> {
-        Box::pin(counter(session, table))
+        Box::pin(async {
+            let query = "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ?";
+            let Some(row) = session.row(query, &[table.name.as_str().into()]).await? else {
+                return Ok(None);
+            };
+            Ok(parse(&row.text(0)?)?.autoincrements().then_some(Counter::Rowid))
+        })
     }
 
-    fn take<'a>(
-        &self,
-        session: &'a mut Session,
-        source: &'a Source,
-        grant: &'a Grant,
-    ) -> Answer<'a, Vec<Row>> {
-        Box::pin(take(session, source, grant))
+    fn take(&self, source: &Source, grant: &Grant) -> Result<(String, &'static str), Error> {
+        let table = counted_table(source)?;
+        let Grant { size, record, granting, .. } = grant;
+        // `sqlite_sequence` has no entry for a table until its first row, so insert the entry if
+        // necessary.
+        let batch = format!(
+            "BEGIN IMMEDIATE; INSERT INTO sqlite_sequence (name, seq) SELECT {table}, 0 \
+             WHERE NOT EXISTS (SELECT 1 FROM sqlite_sequence WHERE name = {table}); {record}; \
+             UPDATE sqlite_sequence SET seq = seq + {size} WHERE name = {table} AND {granting} \
+             RETURNING seq - {size} + 1, seq; COMMIT"
+        );
+        Ok((batch, "ROLLBACK"))
     }
 
     fn position(&self, source: &Source) -> Result<(String, i64), Error> {
-        position(source)
+        let table = counted_table(source)?;
+        Ok((format!("SELECT seq FROM sqlite_sequence WHERE name = {table}"), 0))
     }
-}
-
-async fn counter(session: &mut Session, table: &Table) -> Result<Option<Counter>, Error> {
-    let query = "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ?";
-    let Some(row) = session.row(query, &[table.name.as_str().into()]).await? else {
-        return Ok(None);
-    };
-    Ok(parse(&row.text(0)?)?.autoincrements().then_some(Counter::Rowid))
-}
-
-async fn take(session: &mut Session, source: &Source, grant: &Grant) -> Result<Vec<Row>, Error> {
-    let table = counted_table(source)?;
-    let Grant { size, record, granting, .. } = grant;
-    // `sqlite_sequence` has no entry for a table until its first row, so insert the entry if
-    // necessary.
-    let batch = format!(
-        "BEGIN IMMEDIATE; INSERT INTO sqlite_sequence (name, seq) SELECT {table}, 0 \
-         WHERE NOT EXISTS (SELECT 1 FROM sqlite_sequence WHERE name = {table}); {record}; \
-         UPDATE sqlite_sequence SET seq = seq + {size} WHERE name = {table} AND {granting} \
-         RETURNING seq - {size} + 1, seq; COMMIT"
-    );
-    session.batch(&batch, "ROLLBACK").await
-}
-
-fn position(source: &Source) -> Result<(String, i64), Error> {
-    let table = counted_table(source)?;
-    Ok((format!("SELECT seq FROM sqlite_sequence WHERE name = {table}"), 0))
 }
 
 /// The name of the table, as a literal.

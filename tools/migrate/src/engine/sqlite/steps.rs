@@ -9,32 +9,11 @@ use std::collections::BTreeSet;
 
 use super::table::{self, Form};
 use super::{Dialect, Sqlite, index, triggers};
+use crate::Error;
 use crate::engine::conditions::{Stage, and_refers};
 use crate::engine::{Lock, Step, Work, mapping};
 use crate::schema::{Index, Made, Plan};
 use crate::target::Lanes;
-use crate::{Error, Phase};
-
-pub(super) fn enter(plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
-    Ok(match to {
-        Phase::Expanded => expand(plan, lanes)?,
-        Phase::Constrained => constrain(plan, lanes)?,
-        Phase::ReadingNew if plan.keep_key => drop_order_index(plan),
-        Phase::Swapped => vec![swap(plan, lanes)?],
-        Phase::Contracted => vec![contract(plan)?],
-        _ => Vec::new(),
-    })
-}
-
-pub(super) fn leave(plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
-    Ok(match from {
-        Phase::Expanded => undo_expand(plan),
-        Phase::Constrained => undo_constrain(plan, lanes)?,
-        Phase::ReadingNew if plan.keep_key => create_order_index(plan),
-        Phase::Swapped => vec![swap_back(plan, lanes)?],
-        _ => Vec::new(),
-    })
-}
 
 fn writers_wait(title: impl Into<String>, sql: Vec<String>) -> Step {
     Step { lock: Lock::Writers, ..Step::moment(title, sql) }
@@ -85,7 +64,7 @@ fn column_is(plan: &Plan, table: usize, column: &str, condition: &str) -> String
 
 // ---- expanded ----------------------------------------------------------------------
 
-fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = vec![Step::moment("create the triggers' counter", triggers::counter(plan))];
     for table in all_tables(plan) {
         let mut sql = table::add_columns(plan, table, &Sqlite.table(plan, table));
@@ -98,14 +77,14 @@ fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     Ok(steps)
 }
 
-fn create_order_index(plan: &Plan) -> Vec<Step> {
+pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
     let made = |(name, sql): (String, String)| {
         index_step(0, &name, sql).unless(exists("index", &name, true))
     };
     order_index(plan).into_iter().map(made).collect()
 }
 
-fn drop_order_index(plan: &Plan) -> Vec<Step> {
+pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
     let drop_step = |(name, _): (String, String)| {
         writers_wait(format!("drop index {name}"), vec![drop_index(&name)]).on([0])
     };
@@ -124,7 +103,7 @@ fn drop_index(name: &str) -> String {
     format!("DROP INDEX IF EXISTS {}", Sqlite.quote(name))
 }
 
-fn undo_expand(plan: &Plan) -> Vec<Step> {
+pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
     // A column can be dropped only if no trigger names it.
     let off = all_tables(plan).flat_map(|table| triggers::drop_triggers(plan, table)).collect();
     let mut steps = vec![Step::moment("drop the triggers", off).on(all_tables(plan))];
@@ -148,7 +127,7 @@ fn undo_expand(plan: &Plan) -> Vec<Step> {
 
 // ---- constrained -------------------------------------------------------------------
 
-fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = Vec::new();
     for original in &plan.indexes {
         let (name, sql) = index::twin(plan, original);
@@ -169,7 +148,7 @@ fn all_triggers(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<String>,
     Ok(each.collect::<Result<Vec<_>, _>>()?.concat())
 }
 
-fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = vec![switch_triggers(plan, lanes, Stage::Filling)?];
     let twins = plan.indexes.iter().map(|index| drop_index(&plan.twin_name(&index.name)));
     let drop_step = Step::moment("drop the indexes on the new ids", twins.collect());
@@ -179,7 +158,7 @@ fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 
 // ---- swapped, contracted -----------------------------------------------------------
 
-fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
+pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     let mut sql = triggers::old_ids(plan, table::definition(plan, 0)?.autoincrements());
     sql.extend(rebuilt(plan, Form::Both)?);
     sql.extend(all_triggers(plan, lanes, Stage::Swapped)?);
@@ -188,7 +167,7 @@ fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     Ok(rebuild_step(plan, title, sql)?.unless(has_key(plan, true)))
 }
 
-fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
+pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     let mut sql = rebuilt(plan, Form::Original)?;
     sql.extend(all_triggers(plan, lanes, Stage::Enforced)?);
     sql.extend(compile_checks(plan, true));
@@ -196,7 +175,7 @@ fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     Ok(rebuild_step(plan, title, sql)?.unless(has_key(plan, false)))
 }
 
-fn contract(plan: &Plan) -> Result<Step, Error> {
+pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
     let kept = mapping::table(plan);
     let mut sql = vec![
         format!("CREATE TABLE {kept} (old_id PRIMARY KEY, new_id) WITHOUT ROWID"),

@@ -11,44 +11,74 @@ mod originals;
 mod rows;
 
 pub(super) use locks::run;
-pub(super) use originals::inspect;
 
 use originals::{ForeignKey, Originals};
 use rows::Mode;
 
 use super::alter::{ONLINE, none_of};
-use super::{Dialect, MariaDb, flavor};
-use crate::engine::Step;
-use crate::schema::Plan;
+use super::{Dialect, MariaDb, dependents, flavor, server};
+use crate::engine::method::Method;
+use crate::engine::reader::{self, Answer, Dependents};
+use crate::engine::table_copies::TableCopies;
+use crate::engine::{Step, programs};
+use crate::schema::{Breakage, Plan};
+use crate::session::Session;
+use crate::target::Lanes;
 use crate::{Error, Phase, fnv};
 
 /// Marks the names of a widening's triggers.
 const PREFIX: &str = "repeat";
 
-pub(super) fn enter(plan: &Plan, to: Phase) -> Result<Vec<Step>, Error> {
-    let widening = Widening::of(plan)?;
-    Ok(match to {
-        Phase::Expanded => widening.expand(),
-        Phase::Constrained => widening.constrain(),
-        Phase::Contracted => widening.contract(),
-        _ => Vec::new(),
-    })
-}
+/// Widens a key through a copy of each table, which has all its columns, indexes and checks.
+pub(super) struct WiderKey;
 
-pub(super) fn leave(plan: &Plan, from: Phase) -> Result<Vec<Step>, Error> {
-    let widening = Widening::of(plan)?;
-    Ok(match from {
-        Phase::Expanded => widening.undo_expand(),
-        Phase::Constrained => vec![widening.undo_constrain()],
-        _ => Vec::new(),
-    })
-}
+impl Method for WiderKey {
+    fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
+        super::breakages::of_wider_key(plan)
+    }
 
-/// Returns the step that creates the triggers of the backfill again.
-pub(super) fn read_triggers(plan: &Plan) -> Result<Step, Error> {
-    let widening = Widening::of(plan)?;
-    let sql = widening.triggers(Mode::Lenient);
-    Ok(widening.locked("create the triggers that repeat each write", copy, sql))
+    fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            server::inspect(session, plan).await?;
+            originals::inspect(session, plan).await
+        })
+    }
+
+    fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
+        Box::pin(async {
+            let mut found = programs::narrow_readers(session, plan, &[]).await?;
+            found.extend(reader::dependents(session, &dependents::staying_narrow(plan)).await?);
+            Ok(found)
+        })
+    }
+
+    fn enter(&self, plan: &Plan, _: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
+        let widening = Widening::of(plan)?;
+        Ok(match to {
+            Phase::Expanded => widening.expand(),
+            Phase::Constrained => widening.constrain(),
+            Phase::Contracted => widening.contract(),
+            _ => Vec::new(),
+        })
+    }
+
+    fn leave(&self, plan: &Plan, _: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
+        let widening = Widening::of(plan)?;
+        Ok(match from {
+            Phase::Expanded => widening.undo_expand(),
+            Phase::Constrained => vec![widening.undo_constrain()],
+            _ => Vec::new(),
+        })
+    }
+
+    fn read_triggers(&self, plan: &Plan, _: &Lanes) -> Result<Vec<Step>, Error> {
+        let step = Widening::of(plan)?.repeat_writes();
+        Ok(Vec::from_iter(flavor(plan).replaces_triggers.then_some(step)))
+    }
+
+    fn table_copies(&self) -> Option<&'static dyn TableCopies> {
+        Some(&MariaDb)
+    }
 }
 
 /// Returns the name of one of the migration's objects. It is short, because the server derives the
@@ -114,9 +144,12 @@ impl<'a> Widening<'a> {
             step.frame = Some((locks::LOOSEN.into(), locks::RESTORE.into()));
             step.on([table])
         };
+        self.tables().map(create).chain([self.repeat_writes()]).collect()
+    }
+
+    fn repeat_writes(&self) -> Step {
         let sql = self.triggers(Mode::Lenient);
-        let triggers = self.locked("create the triggers that repeat each write", copy, sql);
-        self.tables().map(create).chain([triggers]).collect()
+        self.locked("create the triggers that repeat each write", copy, sql)
     }
 
     fn undo_expand(&self) -> Vec<Step> {

@@ -89,7 +89,7 @@ impl Originals {
 }
 
 /// Stores the definitions in the plan, and adds the findings.
-pub(in super::super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let originals = Originals::read(session, plan).await?;
     let text = serde_json::to_string(&originals).map_err(|error| Error::Kept(error.to_string()))?;
     plan.set_text(Property::Originals, Some(text));

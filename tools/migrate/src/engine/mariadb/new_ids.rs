@@ -1,0 +1,137 @@
+//! Gives a table new ids, in new columns.
+
+use super::alter::with_locks;
+use super::contract::contract;
+use super::{
+    cascades, catalog, checks, copies, defaults, dependents, flavor, numbers, server, steps,
+};
+use crate::engine::conditions::Stage;
+use crate::engine::method::Method;
+use crate::engine::reader::{self, Answer, Dependents};
+use crate::engine::{Step, programs};
+use crate::schema::{Breakage, Kind, Plan};
+use crate::session::Session;
+use crate::target::Lanes;
+use crate::{Error, Phase};
+
+pub(super) struct NewIds;
+
+impl Method for NewIds {
+    fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
+        super::breakages::of_new_ids(plan)
+    }
+
+    fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            plan.findings.extend(cascades::findings(plan));
+            server::inspect(session, plan).await?;
+            plan.findings.extend(defaults::findings(plan));
+            ids_are_uuids(plan)?;
+            copies::inspect(session, plan).await?;
+            checks::inspect(session, plan).await?;
+            let full = numbers::unsigned_runs_out(session, plan).await?;
+            plan.findings.extend(full);
+            server::refresh(session, plan).await
+        })
+    }
+
+    fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            catalog::find_touched(session, &mut plan.tables).await?;
+            checks::refresh(session, plan).await?;
+            server::refresh(session, plan).await
+        })
+    }
+
+    fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
+        Box::pin(async {
+            let mut found = reader::dependents(session, &dependents::query(plan)).await?;
+            found.extend(checks::dependents(session, plan).await?);
+            found.extend(programs::readers(session, plan, &[]).await?);
+            Ok(found)
+        })
+    }
+
+    fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
+        Ok(with_locks(match to {
+            Phase::Expanded => steps::expand(plan, lanes)?,
+            Phase::Constrained => steps::constrain(plan, lanes)?,
+            Phase::ReadingNew if plan.keep_key => {
+                [steps::repair_triggers(plan, lanes, to)?, steps::drop_order_index(plan)].concat()
+            }
+            Phase::Swapped => steps::swap(plan, lanes)?,
+            Phase::Contracted => contract(plan, lanes)?,
+            _ => steps::repair_triggers(plan, lanes, to)?,
+        }))
+    }
+
+    fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
+        Ok(with_locks(match from {
+            Phase::Expanded => steps::undo_expand(plan),
+            Phase::Constrained => steps::undo_constrain(plan, lanes)?,
+            Phase::ReadingNew if plan.keep_key => {
+                [steps::repair_triggers(plan, lanes, from)?, steps::create_order_index(plan)]
+                    .concat()
+            }
+            Phase::Swapped => steps::swap_back(plan, lanes)?,
+            _ => steps::repair_triggers(plan, lanes, from)?,
+        }))
+    }
+
+    fn read_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+        // MySQL lacks that fault, and two workers must not replace a trigger there at once.
+        if !flavor(plan).replaces_triggers {
+            return Ok(Vec::new());
+        }
+        steps::switch_triggers(plan, lanes, Stage::Filling)
+    }
+}
+
+/// Checks that a binary key has the type BINARY(16), the size of a UUID.
+fn ids_are_uuids(plan: &Plan) -> Result<(), Error> {
+    let key = &plan.key().column;
+    if key.kind == Kind::Bytes && !key.sql_type.eq_ignore_ascii_case("binary(16)") {
+        return Err(Error::Schema(format!(
+            "the key {} is of type {}, which cannot hold ids; a binary key must be of type \
+             BINARY(16)",
+            key.name, key.sql_type
+        )));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::engine::Work;
+    use crate::engine::mariadb::alter::{INSTANT, NO_COPY, ONLINE};
+    use crate::schema::example;
+    use crate::session::Engine;
+
+    #[test]
+    fn no_change_of_a_table_is_left_to_the_servers_choice_of_a_lock() {
+        for rewritten in [false, true] {
+            let mut plan = example();
+            plan.engine = Engine::MariaDb;
+            plan.tables.iter_mut().for_each(|table| table.rewritten = rewritten);
+            let lanes = plan.target.lanes().unwrap();
+            let each = |phase| {
+                let steps = NewIds.enter(&plan, &lanes, phase).unwrap();
+                steps.into_iter().chain(NewIds.leave(&plan, &lanes, phase).unwrap())
+            };
+            let steps = Phase::ALL.into_iter().flat_map(each);
+            let mut changes = 0;
+            for step in steps {
+                for sql in step.sql.iter().filter(|sql| sql.starts_with("ALTER TABLE")) {
+                    changes += 1;
+                    let quick = sql.ends_with(INSTANT) || sql.ends_with(NO_COPY);
+                    assert!(quick || sql.ends_with(ONLINE), "{sql}");
+                    let columns = sql.contains("ADD COLUMN") || sql.contains("DROP COLUMN");
+                    assert!(!columns || quick != rewritten, "{sql}");
+                    assert!(!columns || rewritten == (step.work == Work::Rewrite), "{sql}");
+                }
+            }
+            assert!(changes > 10, "{changes}");
+        }
+    }
+}

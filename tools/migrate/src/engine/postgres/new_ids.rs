@@ -1,0 +1,78 @@
+//! Gives a table new ids, in new columns.
+
+use super::{
+    checks, counters, dependents, domains, generated, late, logical, partitions, references,
+    server, steps, wrapping,
+};
+use crate::engine::method::Method;
+use crate::engine::reader::{Answer, Dependents};
+use crate::engine::{Step, programs};
+use crate::schema::{Breakage, Plan};
+use crate::session::Session;
+use crate::target::Lanes;
+use crate::{Error, Phase};
+
+pub(super) struct NewIds;
+
+impl Method for NewIds {
+    fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
+        super::breakages::of_new_ids(plan)
+    }
+
+    fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            plan.findings.extend(late::findings(plan));
+            server::inspect(session, plan).await?;
+            server::find_unenforced(plan);
+            logical::inspect(session, plan).await?;
+            generated::inspect(session, plan).await?;
+            checks::find_violated(session, plan).await?;
+            domains::inspect(session, plan).await?;
+            Self.refresh(session, plan).await?;
+            partitions::inspect(plan);
+            Ok(())
+        })
+    }
+
+    fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            partitions::refresh(session, plan).await?;
+            references::refresh(session, plan).await?;
+            logical::refresh(session, plan).await?;
+            checks::refresh(session, plan).await?;
+            wrapping::refresh(session, plan).await?;
+            generated::refresh(session, plan).await
+        })
+    }
+
+    fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
+        Box::pin(async {
+            let mut found = dependents::of_old_columns(session, plan).await?;
+            let counters = counters::owned(session, plan).await?;
+            found.extend(programs::readers(session, plan, &counters).await?);
+            Ok(found)
+        })
+    }
+
+    fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
+        let steps = match to {
+            Phase::Expanded => steps::expand(plan, lanes)?,
+            Phase::Constrained => steps::constrain(plan, lanes)?,
+            Phase::ReadingNew if plan.keep_key => steps::drop_order_index(plan),
+            Phase::Swapped => steps::swap(plan, lanes)?,
+            Phase::Contracted => steps::contract(plan, lanes)?,
+            _ => Vec::new(),
+        };
+        Ok(steps.into_iter().chain(wrapping::begin(plan, to)).collect())
+    }
+
+    fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
+        Ok(match from {
+            Phase::Expanded => steps::undo_expand(plan),
+            Phase::Constrained => steps::undo_constrain(plan, lanes)?,
+            Phase::ReadingNew if plan.keep_key => steps::create_order_index(plan),
+            Phase::Swapped => steps::swap_back(plan, lanes)?,
+            _ => Vec::new(),
+        })
+    }
+}

@@ -1,0 +1,96 @@
+//! Reads SQLite's schema, and gives a table new ids, in new columns.
+
+use super::{Sqlite, catalog, contents, fired, late, losses, steps};
+use crate::engine::Step;
+use crate::engine::fired::Firing;
+use crate::engine::method::Method;
+use crate::engine::programs;
+use crate::engine::reader::{Answer, Dependents, Reader};
+use crate::schema::{Breakage, Catalog, Plan};
+use crate::session::Session;
+use crate::target::Lanes;
+use crate::{Error, Phase};
+
+/// The app's triggers and views, for [`programs::readers`].
+const PROGRAMS: &str = "
+SELECT type || ' ' || name, sql, CASE type WHEN 'trigger' THEN tbl_name END, CASE type WHEN 'view' THEN name END
+FROM sqlite_schema WHERE type IN ('trigger', 'view') AND name NOT LIKE 'idgen\\_migrate\\_%' ESCAPE '\\'";
+
+impl Reader for Sqlite {
+    fn catalog<'a>(&self, session: &'a mut Session) -> Answer<'a, Catalog> {
+        Box::pin(catalog::read(session))
+    }
+
+    fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>> {
+        Box::pin(fired::findings(session, plan))
+    }
+
+    fn programs(&self) -> String {
+        PROGRAMS.into()
+    }
+}
+
+pub(super) struct NewIds;
+
+impl Method for NewIds {
+    fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
+        let (table, key) = (&plan.root().name, &plan.key().column.name);
+        vec![
+            Breakage {
+                name: "unnamed-columns",
+                from: Phase::Expanded,
+                what: "an INSERT into these tables without column names fails: name the columns"
+                    .into(),
+            },
+            Breakage {
+                name: "returning-key",
+                from: Phase::Swapped,
+                what: format!(
+                    "`INSERT INTO {table} … RETURNING {key}` returns NULL if the database generates \
+                 the id, so after Django's save(), create() and bulk_create() the object has no \
+                 key: use last_insert_rowid(), or choose --keep-key"
+                ),
+            },
+        ]
+    }
+
+    fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            plan.findings.extend(late::findings(plan));
+            contents::inspect(session, plan).await?;
+            losses::inspect(plan)
+        })
+    }
+
+    fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            contents::read_encoding(session, plan).await?;
+            catalog::refresh(session, plan).await
+        })
+    }
+
+    fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
+        Box::pin(programs::readers(session, plan, &[]))
+    }
+
+    fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
+        Ok(match to {
+            Phase::Expanded => steps::expand(plan, lanes)?,
+            Phase::Constrained => steps::constrain(plan, lanes)?,
+            Phase::ReadingNew if plan.keep_key => steps::drop_order_index(plan),
+            Phase::Swapped => vec![steps::swap(plan, lanes)?],
+            Phase::Contracted => vec![steps::contract(plan)?],
+            _ => Vec::new(),
+        })
+    }
+
+    fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
+        Ok(match from {
+            Phase::Expanded => steps::undo_expand(plan),
+            Phase::Constrained => steps::undo_constrain(plan, lanes)?,
+            Phase::ReadingNew if plan.keep_key => steps::create_order_index(plan),
+            Phase::Swapped => vec![steps::swap_back(plan, lanes)?],
+            _ => Vec::new(),
+        })
+    }
+}

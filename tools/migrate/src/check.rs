@@ -116,20 +116,7 @@ impl Check {
 
     /// The first twelve of [`ACCEPTABLE`](Self::ACCEPTABLE). This array cannot grow, because its
     /// length is part of its type.
-    pub const NAMES: [&str; 12] = [
-        SCHEMA,
-        ON_UPDATE,
-        INSTANCES,
-        FENCE,
-        MISSING,
-        REFERENCES,
-        DUPLICATES,
-        ORDER,
-        SHADOW,
-        OLD_WRITERS,
-        READERS,
-        LOST,
-    ];
+    pub const NAMES: [&str; 12] = *Self::ACCEPTABLE.first_chunk().unwrap();
 
     /// The names of the checks whose failure the operator may override with `--accept`, when a
     /// table switches to segments (ranges of numbers that the app hands out itself).

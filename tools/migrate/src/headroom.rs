@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::Error;
 use crate::engine::dialect;
-use crate::schema::{Catalog, Column, Kind, Table};
+use crate::schema::{Catalog, Column, Kind, Reference, Table};
 use crate::session::Session;
 
 /// How full an integer key is, or a reference to one.
@@ -108,19 +108,16 @@ async fn key(
     column: &Column,
 ) -> Result<Option<(Option<i128>, i128)>, Error> {
     let sql = dialect(session.engine());
-    let is_it = |table: usize, columns: &[String]| {
-        Some(table) == number && columns == [column.name.as_str()]
-    };
-    let mut indexes = catalog.indexes.iter().map(|found| &found.index);
-    let is_primary = indexes.any(|index| index.primary && is_it(index.table, &index.columns));
+    let is_it = |it: &Reference| Some(it.table) == number && it.columns == [column.name.as_str()];
+    let is_primary = catalog.is_primary_key(table, column);
     let counted = match is_primary || column.default.is_some() {
         true => sql.counted(session, table, column).await?,
         false => None,
     };
-    if !is_primary || catalog.references.iter().any(|it| is_it(it.table, &it.columns)) {
+    if !is_primary || catalog.references.iter().any(is_it) {
         return Ok(counted.map(|(last, greatest)| (Some(last), greatest)));
     }
-    let name = sql.full_name(table.schema.as_deref(), &table.name);
+    let name = sql.name_of(table);
     let query = format!(
         "SELECT {} FROM {name}",
         sql.read(&format!("max({})", sql.quote(&column.name)), Kind::Integer)

@@ -40,10 +40,7 @@ pub(crate) fn refers(
     }
     let column = &carrier.column.name;
     let mut cases = Vec::new();
-    for reference in &plan.references {
-        if reference.table != carrier.table || !reference.columns.contains(column) {
-            continue;
-        }
+    for reference in plan.references_through(carrier) {
         let others = reference.columns.iter().filter(|other| *other != column);
         let others: Vec<_> = others.map(|other| format!("{} IS NOT NULL", cell(other))).collect();
         if others.is_empty() || !carrier.column.nullable {

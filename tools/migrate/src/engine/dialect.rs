@@ -6,7 +6,7 @@ use super::reader::{Answer, Reader};
 use super::rehearsing::Rehearsing;
 use super::step::Step;
 use super::tokens::Syntax;
-use crate::schema::{Carrier, Column, Kind, Plan, Reference};
+use crate::schema::{Carrier, Column, Kind, Plan, Reference, Table};
 use crate::session::Session;
 use crate::target::{Lanes, Target};
 
@@ -35,12 +35,6 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
     /// for its own use.
     fn own_name(&self, name: &str) -> String;
 
-    /// Returns the statements that must run before this crate can create its own tables, such as
-    /// CREATE SCHEMA. Each statement is idempotent.
-    fn prepare(&self) -> Vec<String> {
-        Vec::new()
-    }
-
     /// Returns SQL that reads a column as text or as an integer.
     fn read(&self, expression: &str, kind: Kind) -> String;
 
@@ -54,7 +48,12 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
 
     /// Returns the definition of a column that holds new ids. Its SQL type depends on the engine,
     /// and on whether `target` is a UUID or a 64-bit id.
-    fn new_column(&self, target: &Target, name: &str) -> Column;
+    fn new_column(&self, target: &Target, name: &str) -> Column {
+        let Facts { uuid_type, integer_type, .. } = *self.facts();
+        let (sql_type, kind) =
+            if target.is_uuid() { uuid_type } else { (integer_type, Kind::Integer) };
+        Column::new(name, sql_type, kind)
+    }
 
     /// Returns SQL that converts a column to Unix milliseconds, rounded down. The column holds
     /// timestamps, or numbers as in [`millis_of_number`].
@@ -157,7 +156,11 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
 
     /// Returns the quoted name of `plan.tables[table]`, with its schema.
     fn table(&self, plan: &Plan, table: usize) -> String {
-        let table = &plan.tables[table];
+        self.name_of(&plan.tables[table])
+    }
+
+    /// Returns a table's quoted name, with its schema.
+    fn name_of(&self, table: &Table) -> String {
         self.full_name(table.schema.as_deref(), &table.name)
     }
 
@@ -194,6 +197,12 @@ pub(crate) struct Facts {
     pub(crate) begin: &'static str,
     /// SQL for the current time in Unix milliseconds.
     pub(crate) now: &'static str,
+    /// The type of a column of new UUIDs, and the kind of its values.
+    pub(crate) uuid_type: (&'static str, Kind),
+    /// The type of a column of new 64-bit ids.
+    pub(crate) integer_type: &'static str,
+    /// An idempotent statement that must run before this crate can create its own tables.
+    pub(crate) prepare: Option<&'static str>,
     /// The type of texts of any length.
     pub(crate) long_text: &'static str,
     /// The options that end the CREATE TABLE statements for this crate's own tables.

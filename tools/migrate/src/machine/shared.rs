@@ -14,12 +14,9 @@ pub(super) fn shared(plan: &Plan, other: &State) -> Option<String> {
     if other.phase == Phase::Contracted || live.name == plan.name {
         return None;
     }
-    let place = |table: usize| {
-        let mine = &plan.tables[table];
-        live.tables.iter().position(|t| t.schema == mine.schema && t.name == mine.name)
-    };
+
     for (number, table) in plan.tables.iter().enumerate() {
-        let Some(theirs) = place(number) else { continue };
+        let Some(theirs) = live.place(table) else { continue };
         if plan.is_rebuilt() || live.is_rebuilt() {
             return Some(format!("the table {} is", table.name));
         }

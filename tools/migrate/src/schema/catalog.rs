@@ -31,6 +31,10 @@ pub(crate) struct Odd {
 }
 
 impl Catalog {
+    pub(crate) fn columns_of(&self, table: usize) -> impl Iterator<Item = &Column> {
+        self.columns.iter().filter(move |(number, _)| *number == table).map(|(_, column)| column)
+    }
+
     /// Appends to these columns every column that refers to one of them, directly or through other
     /// foreign keys. A column is given as its table's number and its name. The search leaves out
     /// the columns in `except`.

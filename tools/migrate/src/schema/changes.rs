@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::fingerprint::{column_fact, full_name, index_fact, reference_fact};
-use super::{Catalog, Fingerprint, Plan, Reference, Table};
+use super::{Catalog, Fingerprint, Plan, Reference, Table, strs};
 use crate::Phase;
 use crate::check::OUTSIDE;
 
@@ -26,7 +26,7 @@ pub(crate) fn changes(plan: &Plan, catalog: &Catalog) -> Vec<String> {
 /// The migration does not know them, so it makes no copies for the new columns. They would be lost
 /// when the old columns are dropped.
 pub(crate) fn left_behind(plan: &Plan, catalog: &Catalog) -> Vec<String> {
-    let place = |table: usize| place(plan, catalog, table);
+    let place = |table: usize| plan.place(&catalog.tables[table]);
     let holds = |place, columns: &[String]| holds(plan, place, columns);
     let mut found = Vec::new();
     for reference in unplanned(plan, catalog).filter(|it| !catalog.is_partitioned(it.table)) {
@@ -45,12 +45,6 @@ pub(crate) fn left_behind(plan: &Plan, catalog: &Catalog) -> Vec<String> {
     found
 }
 
-/// Converts a table's number in the catalog to its number in the plan.
-fn place(plan: &Plan, catalog: &Catalog, table: usize) -> Option<usize> {
-    let found = &catalog.tables[table];
-    plan.tables.iter().position(|t| t.schema == found.schema && t.name == found.name)
-}
-
 /// Whether one of these columns holds old ids.
 fn holds(plan: &Plan, place: Option<usize>, columns: &[String]) -> bool {
     let mut carriers = plan.carriers.iter().filter(|carrier| Some(carrier.table) == place);
@@ -60,9 +54,9 @@ fn holds(plan: &Plan, place: Option<usize>, columns: &[String]) -> bool {
 /// The foreign keys that point to old ids, but are not in the plan.
 fn unplanned<'a>(plan: &Plan, catalog: &'a Catalog) -> impl Iterator<Item = &'a Reference> {
     catalog.references.iter().filter(|reference| {
-        let from = place(plan, catalog, catalog.whole(reference.table));
+        let from = plan.place(&catalog.tables[catalog.whole(reference.table)]);
         let mut planned = plan.references.iter().filter(|planned| Some(planned.table) == from);
-        holds(plan, place(plan, catalog, reference.to), &reference.to_columns)
+        holds(plan, plan.place(&catalog.tables[reference.to]), &reference.to_columns)
             && !planned.any(|planned| planned.columns == reference.columns)
     })
 }
@@ -89,13 +83,7 @@ pub(crate) fn outside_partitioned(plan: &Plan, catalog: &Catalog) -> Vec<String>
 /// Describes the foreign keys that point to old ids from tables that the migration cannot change.
 pub(crate) fn outside(plan: &Plan, catalog: &Catalog) -> Vec<String> {
     let found = catalog.odd.iter().filter(|odd| {
-        let table = &catalog.tables[odd.table];
-        odd.name == OUTSIDE
-            && plan.carriers.iter().any(|carrier| {
-                let own = &plan.tables[carrier.table];
-                (&own.schema, &own.name) == (&table.schema, &table.name)
-                    && odd.columns.contains(&carrier.column.name)
-            })
+        odd.name == OUTSIDE && holds(plan, plan.place(&catalog.tables[odd.table]), &odd.columns)
     });
     found.map(|odd| odd.what.clone()).chain(outside_partitioned(plan, catalog)).collect()
 }
@@ -106,15 +94,9 @@ pub(crate) fn outside(plan: &Plan, catalog: &Catalog) -> Vec<String> {
 /// `old_ids` says whether the old columns are needed, and `new_ids` whether the new columns are. A
 /// foreign key counts as present if it exists on either the old or the new columns.
 pub(crate) fn gone(plan: &Plan, catalog: &Catalog, old_ids: bool, new_ids: bool) -> Vec<String> {
-    let is_at = |number: usize, table: &Table| {
-        let found = &catalog.tables[number];
-        found.schema == table.schema && found.name == table.name
-    };
-    let there: Vec<_> = plan
-        .tables
-        .iter()
-        .map(|table| (0..catalog.tables.len()).any(|number| is_at(number, table)))
-        .collect();
+    let is_at = |number: usize, table: &Table| catalog.tables[number].is_same(table);
+    let exists = |table: &Table| catalog.tables.iter().any(|found| found.is_same(table));
+    let there: Vec<_> = plan.tables.iter().map(exists).collect();
     let tables = plan.tables.iter().zip(&there).filter(|(_, there)| !**there);
     let mut found: Vec<_> =
         tables.map(|(table, _)| format!("table {} was removed", full_name(table))).collect();
@@ -150,16 +132,11 @@ pub(crate) fn gone(plan: &Plan, catalog: &Catalog, old_ids: bool, new_ids: bool)
 ///
 /// This compares columns instead of names, because an index's name can change between phases.
 fn is_planned(plan: &Plan, table: Option<usize>, columns: &[String]) -> bool {
-    let same = |planned: &[&str]| {
-        let set = |names: &mut dyn Iterator<Item = &str>| -> BTreeSet<String> {
-            names.map(str::to_owned).collect()
-        };
-        set(&mut planned.iter().copied()) == set(&mut columns.iter().map(String::as_str))
-    };
-    let whole = |planned: &[String]| same(&planned.iter().map(String::as_str).collect::<Vec<_>>());
+    let columns: BTreeSet<_> = columns.iter().map(String::as_str).collect();
+    let same = |planned: &[&str]| BTreeSet::from_iter(planned.iter().copied()) == columns;
     let mut indexes = plan.indexes.iter().filter(|index| Some(index.table) == table);
     let mut references = plan.references.iter().filter(|reference| Some(reference.table) == table);
-    indexes.any(|index| whole(&index.columns))
-        || references.any(|reference| whole(&reference.columns))
+    indexes.any(|index| same(&strs(&index.columns)))
+        || references.any(|reference| same(&strs(&reference.columns)))
         || table == Some(0) && plan.order_index().is_some_and(|(_, order)| same(&order))
 }

@@ -20,8 +20,7 @@ pub(crate) struct Declared {
 impl Plan {
     /// Returns the declaration of a column, or `None` if a foreign key led to the column.
     pub(crate) fn declared(&self, carrier: &Carrier) -> Option<Declared> {
-        let text = self.text_of(Property::Declared(carrier.table, &carrier.column.name))?;
-        serde_json::from_str(text).ok()
+        self.json_of(Property::Declared(carrier.table, &carrier.column.name))
     }
 
     /// Whether a column has the default 0, which stands for no row and so stays.

@@ -6,25 +6,14 @@ use crate::target::Target;
 
 /// A plan with two tables: customers, and their orders.
 pub(crate) fn example() -> Plan {
-    let column = |name: &str| Column {
-        name: name.into(),
-        sql_type: "uuid".into(),
-        base: None,
-        kind: Kind::Uuid,
-        nullable: false,
-        default: None,
-    };
+    let column = |name| Column { nullable: false, ..Column::new(name, "uuid", Kind::Uuid) };
     let table = |name: &str| Table {
-        schema: Some("public".into()),
-        name: name.into(),
         rows: 1_000_000,
         bytes: 100_000_000,
         key: vec![column("id")],
-        rewritten: false,
-        touched: Vec::new(),
+        ..Table::new(Some("public".into()), name.into())
     };
-    let carrier =
-        |table, name: &str| Carrier { table, column: column(name), new: format!("{name}_new") };
+    let carrier = |table, name| Carrier { table, column: column(name), new: format!("{name}_new") };
     Plan {
         name: "customers".into(),
         engine: Engine::Postgres,

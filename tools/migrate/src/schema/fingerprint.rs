@@ -23,10 +23,7 @@ impl Fingerprint {
     /// newer catalog may number them differently.
     pub(crate) fn new(catalog: &Catalog, tables: &[Table]) -> Self {
         let table = |number: usize| &catalog.tables[number];
-        let planned = |table: usize| {
-            let found = &catalog.tables[table];
-            tables.iter().any(|table| table.schema == found.schema && table.name == found.name)
-        };
+        let planned = |number: usize| tables.iter().any(|it| it.is_same(table(number)));
         let mut facts = BTreeMap::new();
         for (number, column) in catalog.columns.iter().filter(|(table, _)| planned(*table)) {
             facts.insert(column_fact(&column.name, table(*number)), column_definition(column));

@@ -3,6 +3,7 @@
 //! **Invariant:** a plan is made once and kept in the target database. The steps of all phases are
 //! derived only from the plan, so they are the same before and after a crash.
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::goal::{Goal, NEW_IDS, WIDER_KEY};
@@ -142,6 +143,20 @@ impl Plan {
         all.filter(|carrier| reference.columns.contains(&carrier.column.name))
     }
 
+    /// The foreign keys that include this column.
+    pub(crate) fn references_through<'a>(
+        &'a self,
+        carrier: &'a Carrier,
+    ) -> impl Iterator<Item = &'a Reference> {
+        let own = self.references.iter().filter(|reference| reference.table == carrier.table);
+        own.filter(|reference| reference.columns.contains(&carrier.column.name))
+    }
+
+    /// The number of a table in this plan.
+    pub(crate) fn place(&self, table: &Table) -> Option<usize> {
+        self.tables.iter().position(|own| own.is_same(table))
+    }
+
     /// If `column` holds old ids, returns the name of its new column. Otherwise returns `column`
     /// unchanged.
     #[must_use]
@@ -221,6 +236,11 @@ impl Plan {
 
     pub(crate) fn text_of(&self, property: Property<'_>) -> Option<&str> {
         self.fingerprint.property(&property.name())
+    }
+
+    /// Parses a property whose stored text is JSON.
+    pub(crate) fn json_of<T: DeserializeOwned>(&self, property: Property<'_>) -> Option<T> {
+        serde_json::from_str(self.text_of(property)?).ok()
     }
 
     /// Returns the SQL that follows the table name in the definition of the index `twin`. A twin is

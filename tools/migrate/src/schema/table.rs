@@ -27,6 +27,12 @@ pub struct Table {
 }
 
 impl Table {
+    /// Creates a table of which only the name is known.
+    pub(crate) fn new(schema: Option<String>, name: String) -> Self {
+        let (key, touched) = (Vec::new(), Vec::new());
+        Self { schema, name, rows: 0, bytes: 0, key, rewritten: false, touched }
+    }
+
     /// Whether both describe one table of the database, perhaps at different times.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
         self.name == other.name && self.schema == other.schema
@@ -52,6 +58,17 @@ pub struct Column {
 }
 
 impl Column {
+    /// Creates a nullable column without a default.
+    pub(crate) fn new(name: &str, sql_type: &str, kind: Kind) -> Self {
+        let (name, sql_type) = (name.into(), sql_type.into());
+        Self { name, sql_type, base: None, kind, nullable: true, default: None }
+    }
+
+    /// Whether the column is an identity, an AUTO_INCREMENT or SQLite's rowid.
+    pub(crate) fn is_identity(&self) -> bool {
+        self.default.as_deref() == Some("identity")
+    }
+
     /// Whether an identity, an AUTO_INCREMENT or a sequence fills the column.
     pub(crate) fn is_counted(&self) -> bool {
         self.default.as_ref().is_some_and(|it| it == "identity" || it.contains("nextval("))
@@ -173,6 +190,16 @@ impl Reference {
         tables.dedup();
         tables
     }
+
+    /// Whether an app can postpone the foreign key's check until commit.
+    pub(crate) fn is_deferrable(&self) -> bool {
+        self.clauses.contains("DEFERRABLE") && !self.clauses.contains("NOT DEFERRABLE")
+    }
+
+    /// Whether the foreign key is checked at commit, unless the app says otherwise.
+    pub(crate) fn is_deferred(&self) -> bool {
+        self.is_deferrable() && self.clauses.contains("INITIALLY DEFERRED")
+    }
 }
 
 /// The SQL of an object in the schema.
@@ -211,14 +238,7 @@ mod tests {
 
     #[test]
     fn only_literal_defaults_are_constant() {
-        let mut column = Column {
-            name: "a".into(),
-            sql_type: "bigint".into(),
-            base: None,
-            kind: Kind::Integer,
-            nullable: true,
-            default: None,
-        };
+        let mut column = Column::new("a", "bigint", Kind::Integer);
         for (default, constant) in [
             ("1", Some("1")),
             ("(-1)", Some("-1")),

@@ -31,7 +31,7 @@ pub async fn find(session: &mut Session, table: &str, key: Option<&str>) -> Resu
     })?;
     Ok(Source {
         engine,
-        table: sql.full_name(found.schema.as_deref(), &found.name),
+        table: sql.name_of(&found),
         name: found.name,
         key: sql.quote(&column.name),
         counter,

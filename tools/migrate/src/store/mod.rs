@@ -145,7 +145,7 @@ fn tables(sql: &dyn Dialect) -> Vec<String> {
 pub(crate) async fn prepare(session: &mut Session) -> Result<(), Error> {
     let sql = dialect(session.engine());
     let tables = tables(sql).into_iter().map(|table| table + sql.facts().table_options);
-    for statement in sql.prepare().into_iter().chain(tables) {
+    for statement in sql.facts().prepare.map(String::from).into_iter().chain(tables) {
         session.run(&statement).await?;
     }
     if let Some(query) = sql.facts().table_upgrades {

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use super::Wish;
 use super::losses::{compares_differently, untwinned, without_twin};
-use super::{Wish, columns_of};
 use crate::Error;
 use crate::check::OUTSIDE;
 use crate::engine::{Twin, dialect};
@@ -115,7 +115,7 @@ impl<'a> Graph<'a> {
         }
         let mut carriers = Vec::new();
         for (table, name) in &self.found {
-            let named = |name: &str| columns_of(self.catalog, *table).find(|c| c.name == name);
+            let named = |name: &str| self.catalog.columns_of(*table).find(|c| c.name == name);
             let column = named(name).ok_or_else(|| Error::Schema(format!("no column {name}")))?;
             let new = suffixed(name, suffix);
             if named(&new).is_some() {
@@ -197,14 +197,14 @@ fn with_key(catalog: &Catalog, table: usize) -> Table {
         (!columns.is_empty()).then_some((found, columns))
     });
     let nullable: BTreeSet<_> =
-        columns_of(catalog, table).filter(|c| c.nullable).map(|c| c.name.as_str()).collect();
+        catalog.columns_of(table).filter(|c| c.nullable).map(|c| c.name.as_str()).collect();
     let has_no_nulls = |(found, columns): &(&FoundIndex, &[String])| {
         found.index.primary || !columns.iter().any(|column| nullable.contains(column.as_str()))
     };
     // Primary keys are best, then indexes on plain columns.
     let best = |(found, _): &(&FoundIndex, &[String])| (found.index.primary, found.odd.is_none());
     if let Some((_, key)) = keys.filter(has_no_nulls).max_by_key(best) {
-        let named = |name: &String| columns_of(catalog, table).find(|c| c.name == *name).cloned();
+        let named = |name: &String| catalog.columns_of(table).find(|c| c.name == *name).cloned();
         found.key = key.iter().filter_map(named).collect();
     }
     found

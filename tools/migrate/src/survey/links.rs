@@ -1,6 +1,5 @@
 //! What the operator says about columns without a foreign key.
 
-use super::columns_of;
 use super::polymorphic::{Meaning, guess_type_column, type_column, types};
 use crate::check::TYPES;
 use crate::engine::{dialect, passes, type_constant};
@@ -8,7 +7,7 @@ use crate::schema::{
     Carrier, Catalog, Column, Declared, Finding, Kind, Plan, Property, Risk, Table,
 };
 use crate::session::Session;
-use crate::{Error, plural, store};
+use crate::{Error, plural, schema, store};
 
 /// Says which columns without a foreign key refer to the migrated table, and which do not.
 ///
@@ -73,9 +72,7 @@ pub(super) async fn record(
         dismiss(catalog, plan, name)?;
     }
     for carrier in plan.carriers.clone().iter().skip(1) {
-        let is_linked = plan.references.iter().any(|reference| {
-            reference.table == carrier.table && reference.columns.contains(&carrier.column.name)
-        });
+        let is_linked = plan.references_through(carrier).next().is_some();
         // A widening copies every value, so it needs to know nothing more about the column.
         if is_linked || plan.widens() {
             continue;
@@ -111,8 +108,7 @@ pub(crate) fn dismiss(catalog: &Catalog, plan: &mut Plan, name: &str) -> Result<
 
 /// Returns `schema.table.column`, or `table.column` on an engine without schemas.
 pub(super) fn full_name(table: &Table, column: &Column) -> String {
-    let schema = table.schema.as_ref().map(|schema| format!("{schema}.")).unwrap_or_default();
-    format!("{schema}{}.{}", table.name, column.name)
+    format!("{}.{}", schema::full_name(table), column.name)
 }
 
 /// Compares whole texts, so the names may contain dots.
@@ -157,7 +153,7 @@ fn condition(
     }
     let Some(type_name) = type_name(first) else { return Ok(None) };
     let (number, _) = declarable(catalog, name)?;
-    let column = columns_of(catalog, number).find(|column| column.name == type_name);
+    let column = catalog.columns_of(number).find(|column| column.name == type_name);
     let column = column.filter(|_| plan.twin(carrier.table, &type_name) == type_name);
     let column = column.ok_or_else(|| {
         Error::Schema(format!("{} has no column {type_name} that can name a table", table.name))

@@ -132,7 +132,7 @@ pub async fn survey_with(
     if plan.widens() {
         widening::check(session, &plan, wish).await?;
     } else {
-        let columns: Vec<_> = columns_of(&catalog, root).collect();
+        let columns: Vec<_> = catalog.columns_of(root).collect();
         let (order, findings) = find_order(session, &columns, wish, &plan, clock).await?;
         plan.order = order;
         passed_over.extend(findings);
@@ -236,10 +236,6 @@ fn unquoted(name: &str) -> Option<(Option<String>, String)> {
     }
 }
 
-fn columns_of(catalog: &Catalog, table: usize) -> impl Iterator<Item = &Column> {
-    catalog.columns.iter().filter(move |(number, _)| *number == table).map(|(_, column)| column)
-}
-
 fn find_key(catalog: &Catalog, root: usize, name: Option<&str>) -> Result<Column, Error> {
     let is_partition_key =
         |name: &&String| catalog.partition_keys.contains(&(root, (*name).clone()));
@@ -267,7 +263,7 @@ fn find_key(catalog: &Catalog, root: usize, name: Option<&str>) -> Result<Column
             "{table} does not have {what}{besides}; choose a column that has a unique index of its own"
         ))
     })?;
-    let column = columns_of(catalog, root).find(|column| column.name == *chosen);
+    let column = catalog.columns_of(root).find(|column| column.name == *chosen);
     column.cloned().ok_or_else(|| Error::Schema(format!("{table} has no column {chosen}")))
 }
 

@@ -102,7 +102,7 @@ pub(super) async fn types(
         "SELECT {}, {} FROM (SELECT DISTINCT {cell} AS v FROM {} c WHERE {among} LIMIT {MOST_TYPES}) s ORDER BY s.v",
         sql.read("s.v", Kind::Other),
         content_type(catalog, plan, table, column).unwrap_or("NULL, NULL".into()),
-        sql.full_name(table.schema.as_deref(), &table.name),
+        sql.name_of(table),
     );
     let found = session.rows(&query, &[]).await?.into_iter().map(|row| {
         let value = row.optional(0);
@@ -125,7 +125,7 @@ fn content_type(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) 
         it.columns == [column.name.as_str()] && catalog.tables[it.table].is_same(table)
     })?;
     let (to, key) = (&catalog.tables[reference.to], sql.quote(reference.to_columns.first()?));
-    let from = sql.full_name(to.schema.as_deref(), &to.name);
+    let from = sql.name_of(to);
     let read = |name: &str| {
         let exists =
             column.kind == Kind::Integer && siblings(catalog, to).any(|it| it.name == name);

@@ -11,10 +11,9 @@ use crate::{Error, Phase};
 /// access to those tables can then still make a plan.
 pub(super) async fn of_table(session: &mut Session, table: &Table) -> Option<State> {
     store::states(session).await.ok()?.into_iter().find(|state| {
-        let root = state.plan.root();
         (state.phase > Phase::Planned || state.under_way.is_some())
             && state.phase < Phase::Contracted
-            && (&root.schema, &root.name) == (&table.schema, &table.name)
+            && state.plan.root().is_same(table)
     })
 }
 

@@ -55,7 +55,7 @@ pub(super) async fn sample(
     let query = format!(
         "SELECT DISTINCT {value} FROM (SELECT {name} AS v FROM {} c WHERE {name} IS NOT NULL AND {among} LIMIT {ROWS}) s \
          WHERE {short} LIMIT {VALUES}",
-        sql.full_name(table.schema.as_deref(), &table.name),
+        sql.name_of(table),
         name = sql.quote(&column.name),
     );
     let rows = session.rows(&query, &[]).await?;
@@ -130,7 +130,7 @@ pub(super) async fn follows_key(
     let query = format!(
         "SELECT (SELECT min({key}) FROM {root}), (SELECT max({key}) FROM {root}), (SELECT max({}) FROM {})",
         sql.quote(&column.name),
-        sql.full_name(table.schema.as_deref(), &table.name)
+        sql.name_of(table)
     );
     let Some(row) = session.row(&query, &[]).await? else { return Ok(false) };
     let numbers = [0, 1, 2].map(|i| row.optional(i).and_then(|text| text.parse::<i128>().ok()));

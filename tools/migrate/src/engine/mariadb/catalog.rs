@@ -79,7 +79,7 @@ async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<Known, E
             rows: row.integer(1)?,
             bytes: row.integer(2)?,
             rewritten: row.integer(3)? == 1,
-            ..named(row.text(0)?)
+            ..Table::new(None, row.text(0)?)
         });
     }
     find_touched(session, &mut catalog.tables).await?;
@@ -87,14 +87,8 @@ async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<Known, E
     Ok(named.map(|(number, table)| (table.name.clone(), number)).collect())
 }
 
-fn named(name: String) -> Table {
-    let (key, touched) = (Vec::new(), Vec::new());
-    Table { schema: None, name, rows: 0, bytes: 0, key, rewritten: false, touched }
-}
-
 async fn columns(session: &mut Session, catalog: &mut Catalog, known: &Known) -> Result<(), Error> {
-    let all = session.rows(ALL_TABLES, &[]).await?;
-    let all: Vec<_> = all.iter().filter_map(|row| row.optional(0)).collect();
+    let all = session.texts(ALL_TABLES).await?;
     for row in session.rows(COLUMNS, &[]).await? {
         let (name, kind) = (row.text(0)?, kind(&row.text(5)?));
         let extra = row.optional(6).unwrap_or_default();
@@ -108,7 +102,9 @@ async fn columns(session: &mut Session, catalog: &mut Catalog, known: &Known) ->
         };
         match known.get(&name) {
             Some(&table) => catalog.columns.push((table, column)),
-            None if all.contains(&name) => catalog.unmigratable.push((named(name), column)),
+            None if all.contains(&name) => {
+                catalog.unmigratable.push((Table::new(None, name), column))
+            }
             None => {}
         }
     }

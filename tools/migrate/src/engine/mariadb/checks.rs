@@ -70,8 +70,7 @@ async fn read(session: &mut Session, plan: &Plan, table: usize) -> Result<Vec<Ch
 
 /// The checks of a table that move, or have moved, as they were on the old ids.
 fn moving(plan: &Plan, table: usize) -> Vec<Check> {
-    let text = plan.text_of(Property::Checks(table));
-    text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+    plan.json_of(Property::Checks(table)).unwrap_or_default()
 }
 
 /// Stores the checks that move in a new plan.

@@ -20,7 +20,7 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     // columns. An AUTO_INCREMENT column fills itself, unless it is about to run out. MySQL
     // cannot remove an AUTO_INCREMENT in place.
     let keeps_counting = !plan.has(Property::NearlyFull) || !flavor(plan).drops_in_place;
-    let counts = |carrier: &Carrier| is_auto_increment(carrier) && keeps_counting;
+    let counts = |carrier: &Carrier| carrier.column.is_identity() && keeps_counting;
     let filled =
         plan.carriers.iter().filter(|carrier| !carrier.column.nullable && !counts(carrier));
     steps.extend(filled.map(|carrier| allow_null(plan, carrier)));
@@ -79,7 +79,7 @@ fn drop_on_mariadb(plan: &Plan, table: usize) -> Vec<Step> {
     let mut steps = Vec::new();
     if plan.has(Property::Virtual(table)) && !changes.is_empty() {
         // An AUTO_INCREMENT column must have an index. `allow_null` removes the AUTO_INCREMENT.
-        let counting = plan.carriers_of(table).filter(|carrier| is_auto_increment(carrier));
+        let counting = plan.carriers_of(table).filter(|carrier| carrier.column.is_identity());
         steps.extend(counting.map(|carrier| allow_null(plan, carrier)));
         let title = titled("drop the old indexes of", plan, table);
         steps.push(columns(plan, table, title, std::mem::take(&mut changes), NO_COPY));
@@ -92,7 +92,7 @@ fn drop_on_mariadb(plan: &Plan, table: usize) -> Vec<Step> {
 /// go first. But an AUTO_INCREMENT column needs one index to the end, and MySQL cannot remove the
 /// AUTO_INCREMENT in place. Such a table is copied online.
 fn drop_on_mysql(plan: &Plan, table: usize) -> Vec<Step> {
-    let counting = plan.carriers_of(table).find(|carrier| is_auto_increment(carrier));
+    let counting = plan.carriers_of(table).find(|carrier| carrier.column.is_identity());
     let serves = |index: &&Index| {
         index.table == table
             && counting.is_some_and(|it| index.columns.first() == Some(&it.column.name))
@@ -120,10 +120,6 @@ fn keep_mapping(plan: &Plan) -> Step {
     );
     let is_gone = none_of(&has_column(plan, 0, &plan.key().column.name));
     Step::beside(mapping::TITLE, vec![sql]).on([0]).doing(Work::Index).unless(is_gone)
-}
-
-fn is_auto_increment(carrier: &Carrier) -> bool {
-    carrier.column.default.as_deref() == Some("identity")
 }
 
 /// Allows NULL in an old column. The step is skipped if the column was already dropped.

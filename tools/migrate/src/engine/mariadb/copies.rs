@@ -104,8 +104,7 @@ async fn of_generated(
             plan.findings.push(Finding::stop(DEPENDENTS, format!("{named} {what}")));
         } else if flavor(plan).alters_generated_online {
             // MySQL needs a lock only to drop an AUTO_INCREMENT column before a virtual one.
-            let counts =
-                plan.carriers_of(table).any(|it| it.column.default.as_deref() == Some("identity"));
+            let counts = plan.carriers_of(table).any(|it| it.column.is_identity());
             let reason = format!("{named} is virtual, and the old id has AUTO_INCREMENT");
             reasons.extend((counts && !is_stored && !plan.keep_key).then_some(reason));
         } else if is_stored {

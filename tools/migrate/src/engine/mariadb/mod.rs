@@ -33,7 +33,7 @@ use super::step::Step;
 use super::tokens::Syntax;
 use crate::schema::{Column, Kind, Plan, suffixed};
 use crate::session::Session;
-use crate::target::{Lanes, Target};
+use crate::target::Lanes;
 use flavor::flavor;
 
 /// MariaDB's SQL.
@@ -44,6 +44,9 @@ static FACTS: Facts = Facts {
     rehearsing: rehearsing::QUERIES,
     begin: "START TRANSACTION",
     now: "(TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) DIV 1000)",
+    uuid_type: ("BINARY(16)", Kind::Bytes),
+    integer_type: "BIGINT",
+    prepare: None,
     long_text: "LONGTEXT",
     table_options: " ENGINE = InnoDB CHARACTER SET utf8mb4",
     table_upgrades: Some(
@@ -138,19 +141,6 @@ impl Dialect for MariaDb {
                 }
                 None => parameter.into(),
             },
-        }
-    }
-
-    fn new_column(&self, target: &Target, name: &str) -> Column {
-        let (sql_type, kind) =
-            if target.is_uuid() { ("BINARY(16)", Kind::Bytes) } else { ("BIGINT", Kind::Integer) };
-        Column {
-            name: name.into(),
-            sql_type: sql_type.into(),
-            base: None,
-            kind,
-            nullable: true,
-            default: None,
         }
     }
 

@@ -16,7 +16,7 @@ impl Numbers for MariaDb {
         column: &'a Column,
     ) -> Answer<'a, Option<(i128, i128)>> {
         Box::pin(async {
-            if column.default.as_deref() != Some("identity") {
+            if !column.is_identity() {
                 return Ok(None);
             }
             let query = "SELECT CAST(auto_increment AS CHAR) FROM information_schema.tables \

@@ -110,8 +110,7 @@ JOIN pg_class o ON o.oid IN (i.inhrelid, i.inhparent) AND o.oid <> c.oid ORDER B
 /// in, as in `public.my_type`. The names that we store in the plan then work with any search path,
 /// including the one inside our triggers.
 pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
-    let path = session.rows("SELECT current_setting('search_path')", &[]).await?;
-    let path = path.first().map_or(Ok(String::new()), |row| row.text(0))?;
+    let path = session.texts("SELECT current_setting('search_path')").await?.concat();
     let search = "SELECT set_config('search_path', $1, false)";
     session.rows(search, &["pg_catalog".into()]).await?;
     let found = read_as_is(session).await;
@@ -173,15 +172,8 @@ async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<Known, E
     let mut oids = Vec::new();
     for row in session.rows(TABLES, &[]).await? {
         oids.push(row.integer(0)?);
-        catalog.tables.push(Table {
-            schema: Some(row.text(1)?),
-            name: row.text(2)?,
-            rows: row.integer(3)?,
-            bytes: row.integer(4)?,
-            key: Vec::new(),
-            rewritten: false,
-            touched: Vec::new(),
-        });
+        let table = Table::new(Some(row.text(1)?), row.text(2)?);
+        catalog.tables.push(Table { rows: row.integer(3)?, bytes: row.integer(4)?, ..table });
     }
     Ok(Known(oids))
 }
@@ -329,12 +321,8 @@ async fn partitions(
                  drop it before the phase swapped",
                 reference.name, catalog.tables[reference.to].name, catalog.tables[table].name
             );
-            catalog.odd.push(Odd {
-                table,
-                columns: reference.to_columns.clone(),
-                name: OUTSIDE,
-                what,
-            });
+            let columns = reference.to_columns.clone();
+            catalog.odd.push(Odd { table, columns, name: OUTSIDE, what });
         }
     }
     Ok(())

@@ -28,8 +28,7 @@ const CHECKS: &str = "SELECT conname::text, pg_get_constraintdef(oid), convalida
     WHERE conrelid = to_regclass(?::text) AND contype = 'c' ORDER BY 1";
 
 pub(super) fn of(plan: &Plan, table: usize) -> Vec<Twin> {
-    let text = plan.text_of(Property::Checks(table));
-    text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+    plan.json_of(Property::Checks(table)).unwrap_or_default()
 }
 
 /// Reads the checks again. A check that has moved stays in the plan, because an interrupted last

@@ -56,8 +56,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
 /// Returns an SQL condition for use in a BEFORE trigger. The condition is true if an UPDATE might
 /// change the row's key or its creation time.
 pub(super) fn may_move(plan: &Plan) -> String {
-    let inputs = plan.text_of(Property::TimeInputs);
-    let Some(Ok(inputs)) = inputs.map(serde_json::from_str::<Vec<String>>) else {
+    let Some(inputs) = plan.json_of::<Vec<String>>(Property::TimeInputs) else {
         return conditions::changes_order(plan, changed);
     };
     // Compare the inputs as text, since types such as json have no equality operator.

@@ -3,10 +3,6 @@
 use crate::check::LATE;
 use crate::schema::{Carrier, Finding, Plan, Reference};
 
-fn is_deferrable(reference: &Reference) -> bool {
-    reference.clauses.contains("DEFERRABLE") && !reference.clauses.contains("NOT DEFERRABLE")
-}
-
 /// Returns, for each column in `plan.carriers`, whether the column is *late*.
 ///
 /// A late column may hold the id of a row that will only be inserted later in the transaction. This
@@ -21,7 +17,7 @@ pub(super) fn late(plan: &Plan) -> Vec<bool> {
         for (i, carrier) in plan.carriers.iter().enumerate().skip(1) {
             late[i] |= plan.declared(carrier).is_some();
             late[i] |= references_of(plan, carrier)
-                .any(|(reference, to)| is_deferrable(reference) || to.is_some_and(|to| late[to]));
+                .any(|(reference, to)| reference.is_deferrable() || to.is_some_and(|to| late[to]));
         }
     }
     late
@@ -33,8 +29,7 @@ fn references_of<'a>(
     plan: &'a Plan,
     carrier: &'a Carrier,
 ) -> impl Iterator<Item = (&'a Reference, Option<usize>)> {
-    let own = plan.references.iter().filter(move |reference| reference.table == carrier.table);
-    own.filter_map(move |reference| {
+    plan.references_through(carrier).filter_map(move |reference| {
         let place = reference.columns.iter().position(|name| *name == carrier.column.name)?;
         let is_target = |to: &Carrier| {
             to.table == reference.to && to.column.name == reference.to_columns[place]
@@ -51,14 +46,12 @@ fn references_of<'a>(
 ///   get its new id only at commit, which is too late for the check.
 pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for reference in plan.references.iter().filter(|reference| is_deferrable(reference)) {
-        if !reference.clauses.contains("INITIALLY DEFERRED") {
-            findings.push(Finding::care(format!(
-                "{} is deferrable: an app that defers it must use SET CONSTRAINTS ALL DEFERRED, \
-                 because its copy on the new ids has a different name",
-                reference.name
-            )));
-        }
+    for reference in plan.references.iter().filter(|it| it.is_deferrable() && !it.is_deferred()) {
+        findings.push(Finding::care(format!(
+            "{} is deferrable: an app that defers it must use SET CONSTRAINTS ALL DEFERRED, \
+             because its copy on the new ids has a different name",
+            reference.name
+        )));
     }
     let late = late(plan);
     for carrier in plan.carriers.iter().skip(1) {
@@ -68,7 +61,7 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
             };
             let clauses = &reference.clauses;
             let follows = clauses.contains("ON UPDATE CASCADE")
-                || is_deferrable(reference) && !clauses.contains("ON UPDATE RESTRICT");
+                || reference.is_deferrable() && !clauses.contains("ON UPDATE RESTRICT");
             if !follows {
                 let to = &plan.carriers[to];
                 findings.push(Finding::stop(

@@ -42,7 +42,7 @@ use super::method::Method;
 use super::step::Step;
 use super::tokens::Syntax;
 use crate::schema::{Column, Kind, Plan, Reference};
-use crate::target::{Lanes, Target};
+use crate::target::Lanes;
 
 /// PostgreSQL's SQL.
 pub(super) struct Postgres;
@@ -55,6 +55,9 @@ static FACTS: Facts = Facts {
     rehearsing: rehearsing::QUERIES,
     begin: "BEGIN",
     now: "floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint",
+    uuid_type: ("uuid", Kind::Uuid),
+    integer_type: "bigint",
+    prepare: Some("CREATE SCHEMA IF NOT EXISTS idgen_migrate"),
     long_text: "TEXT",
     table_options: "",
     table_upgrades: None,
@@ -132,10 +135,6 @@ impl Dialect for Postgres {
         format!("{SCHEMA}.{}", self.quote(name))
     }
 
-    fn prepare(&self) -> Vec<String> {
-        vec![format!("CREATE SCHEMA IF NOT EXISTS {SCHEMA}")]
-    }
-
     fn read(&self, expression: &str, kind: Kind) -> String {
         match kind {
             Kind::Integer => format!("{expression}::bigint"),
@@ -149,19 +148,6 @@ impl Dialect for Postgres {
         // type instead. The parameter may be just the boundary of a chunk, and a boundary need not
         // satisfy the domain's constraints.
         format!("{parameter}::text::{}", column.stored_type())
-    }
-
-    fn new_column(&self, target: &Target, name: &str) -> Column {
-        let (sql_type, kind) =
-            if target.is_uuid() { ("uuid", Kind::Uuid) } else { ("bigint", Kind::Integer) };
-        Column {
-            name: name.into(),
-            sql_type: sql_type.into(),
-            base: None,
-            kind,
-            nullable: true,
-            default: None,
-        }
     }
 
     fn millis(&self, expression: &str, column: &Column) -> String {
@@ -181,14 +167,6 @@ impl Dialect for Postgres {
     /// would read all remaining rows. In a partitioned table, a chunk has the same range of each
     /// partition.
     fn row_places(&self, table: &str, chunk_rows: i64) -> Option<(Column, String)> {
-        let place = Column {
-            name: "ctid".into(),
-            sql_type: "tid".into(),
-            base: None,
-            kind: Kind::Other,
-            nullable: false,
-            default: None,
-        };
         let ends = format!(
             "SELECT format('(%s,0)', page) FROM (SELECT (SELECT count(*) FROM {table}) AS rows, \
              (SELECT max(pg_relation_size(part)) FROM {} AS tree (part)) / current_setting('block_size')::bigint AS pages) AS of, \
@@ -196,7 +174,7 @@ impl Dialect for Postgres {
              generate_series(each, pages - 1, each) AS page",
             partitions::tree(table)
         );
-        Some((place, ends))
+        Some((Column::new("ctid", "tid", Kind::Other), ends))
     }
 
     fn assign(&self, plan: &Plan, to: usize, old: &Column, new: &Column) -> String {

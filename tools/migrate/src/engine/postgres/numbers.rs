@@ -36,7 +36,7 @@ impl Numbers for Postgres {
         column: &'a Column,
     ) -> Answer<'a, Option<(i128, i128)>> {
         Box::pin(async {
-            let table = Self.full_name(table.schema.as_deref(), &table.name);
+            let table = Self.name_of(table);
             let query = format!("{COUNTED} {} ORDER BY 2", counters::feeding());
             let row = session.row(&query, &[table.into(), column.name.as_str().into()]).await?;
             let Some(row) = row else { return Ok(None) };
@@ -59,7 +59,7 @@ impl Numbers for Postgres {
         key: &'a Column,
     ) -> Answer<'a, Option<Counter>> {
         Box::pin(async {
-            let table = Self.full_name(table.schema.as_deref(), &table.name);
+            let table = Self.name_of(table);
             let parameters =
                 [&table, &key.name, &table, &key.name].map(|name| name.as_str().into());
             let Some(row) = session.row(FIND, &parameters).await? else { return Ok(None) };

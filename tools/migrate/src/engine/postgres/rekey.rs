@@ -91,8 +91,7 @@ pub(super) fn triggers(plan: &Plan) -> Vec<String> {
 /// Whether this foreign key can postpone its check of a changed key until commit. This is true for
 /// a deferrable foreign key with ON UPDATE NO ACTION.
 fn is_late(reference: &Reference) -> bool {
-    let deferrable = reference.clauses.contains("DEFERRABLE");
-    deferrable
+    reference.is_deferrable()
         && on_update(reference) == OnUpdate::Refuse
         && !reference.clauses.contains("RESTRICT")
 }

@@ -282,8 +282,7 @@ pub(super) fn primary_has(plan: &Plan, primary: &Index, new: bool) -> String {
 pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     // Without the triggers, nothing fills in old ids, so the old columns must allow NULL.
     let free = |carrier: &Carrier| {
-        let free =
-            !carrier.column.nullable && carrier.column.default.as_deref() != Some("identity");
+        let free = !carrier.column.nullable && !carrier.column.is_identity();
         free.then(|| drop_not_null(plan, carrier.table, &carrier.column.name))
     };
     let mut off = lock_all(plan);

@@ -25,7 +25,7 @@ const OWNED: &str = "SELECT format('%I.%I', n.nspname, c.relname), s.seqmin, s.s
 type Original = (String, i64, i64);
 
 fn original(plan: &Plan) -> Option<Original> {
-    serde_json::from_str(plan.text_of(Property::NarrowSequence)?).ok()
+    plan.json_of(Property::NarrowSequence)
 }
 
 fn greatest(plan: &Plan) -> i64 {

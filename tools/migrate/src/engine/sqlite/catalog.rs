@@ -9,7 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::definition::{Definition, Item, Rule};
+use super::definition::{Definition, Rule};
 use super::parser::parse;
 use super::tokens::tokens;
 use crate::Error;
@@ -50,15 +50,7 @@ pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
     let mut catalog = Catalog::default();
     let mut texts = Vec::new();
     for row in query_app_tables(session, TABLES, "s.name").await? {
-        catalog.tables.push(Table {
-            schema: None,
-            name: row.text(0)?,
-            rows: 0,
-            bytes: 0,
-            key: Vec::new(),
-            rewritten: false,
-            touched: Vec::new(),
-        });
+        catalog.tables.push(Table::new(None, row.text(0)?));
         texts.push(row.text(1)?);
     }
     let named = catalog.tables.iter().enumerate();
@@ -174,9 +166,9 @@ fn index(catalog: &mut Catalog, table: usize, row: &Row) -> Result<(), Error> {
             false => words[i].name(),
         };
         let named: Vec<_> = (open..words.len()).filter_map(name).collect();
-        let of_table = catalog.columns.iter().filter(|(number, _)| *number == table);
-        let mentioned = of_table
-            .map(|(_, column)| &column.name)
+        let mentioned = catalog
+            .columns_of(table)
+            .map(|column| &column.name)
             .filter(|column| named.iter().any(|word| word.eq_ignore_ascii_case(column)));
         columns = mentioned.cloned().collect();
     }
@@ -258,12 +250,7 @@ fn same(written: &[Foreign], listed: &[Foreign]) -> bool {
 
 /// Whether a definition has the same columns as the catalog.
 fn has_columns(definition: &Definition, catalog: &Catalog, table: usize) -> bool {
-    let read = definition.items.iter().filter_map(|item| match item {
-        Item::Column(column) => Some(&column.name),
-        Item::Constraint(_) => None,
-    });
-    let there = catalog.columns.iter().filter(|(number, _)| *number == table);
-    read.eq(there.map(|(_, column)| &column.name))
+    definition.columns().map(|it| &it.name).eq(catalog.columns_of(table).map(|it| &it.name))
 }
 
 fn references(
@@ -297,9 +284,8 @@ fn references(
 
 /// Returns a column's name in the letter case of the table's definition.
 fn spelled(catalog: &Catalog, table: usize, name: &str) -> String {
-    let columns = catalog.columns.iter().filter(|(number, _)| *number == table);
-    let mut same = columns.map(|(_, column)| &column.name).filter(|n| n.eq_ignore_ascii_case(name));
-    same.next().map_or(name, |name| name).to_owned()
+    let found = catalog.columns_of(table).find(|column| column.name.eq_ignore_ascii_case(name));
+    found.map_or(name, |column| &column.name).to_owned()
 }
 
 /// Guesses what kind of values a column holds from its declared type, which SQLite does not

@@ -69,6 +69,13 @@ pub(super) enum Rule {
 }
 
 impl Definition {
+    pub(super) fn columns(&self) -> impl Iterator<Item = &Column> {
+        self.items.iter().filter_map(|item| match item {
+            Item::Column(column) => Some(column),
+            Item::Constraint(_) => None,
+        })
+    }
+
     /// Every clause, with the columns to which it applies.
     pub(super) fn clauses(&self) -> impl Iterator<Item = (Vec<String>, &Clause)> {
         self.items.iter().flat_map(|item| match item {

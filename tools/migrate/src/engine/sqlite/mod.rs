@@ -5,7 +5,6 @@ mod contents;
 mod definition;
 mod fired;
 mod index;
-mod late;
 mod losses;
 mod new_ids;
 mod numbers;
@@ -25,7 +24,7 @@ use super::method::Method;
 use super::step::Step;
 use super::tokens::Syntax;
 use crate::schema::{Column, Kind, Plan};
-use crate::target::{Lanes, Target};
+use crate::target::Lanes;
 
 /// SQLite's SQL.
 pub(super) struct Sqlite;
@@ -37,6 +36,11 @@ static FACTS: Facts = Facts {
     // writes would fail if another transaction wrote in between.
     begin: "BEGIN IMMEDIATE",
     now: "CAST(strftime('%s', 'now') AS INTEGER) * 1000 + CAST(substr(strftime('%f', 'now'), 4) AS INTEGER)",
+    uuid_type: ("BLOB", Kind::Bytes),
+    // An INTEGER primary key would be an alias for the rowid, so SQLite would make up a number for
+    // any row that is inserted without an id.
+    integer_type: "INT",
+    prepare: None,
     long_text: "TEXT",
     table_options: "",
     table_upgrades: None,
@@ -118,21 +122,6 @@ impl Dialect for Sqlite {
         }
     }
 
-    /// Declares integer ids as INT, not INTEGER. An INTEGER primary key would be an alias for the
-    /// rowid, so SQLite would make up a number for any row that is inserted without an id.
-    fn new_column(&self, target: &Target, name: &str) -> Column {
-        let (sql_type, kind) =
-            if target.is_uuid() { ("BLOB", Kind::Bytes) } else { ("INT", Kind::Integer) };
-        Column {
-            name: name.into(),
-            sql_type: sql_type.into(),
-            base: None,
-            kind,
-            nullable: true,
-            default: None,
-        }
-    }
-
     /// Converts a value to Unix milliseconds. Text is parsed as a date, and an integer is read as
     /// Unix time.
     ///
@@ -148,19 +137,11 @@ impl Dialect for Sqlite {
     }
 
     fn row_places(&self, table: &str, chunk_rows: i64) -> Option<(Column, String)> {
-        let place = Column {
-            name: "rowid".into(),
-            sql_type: "INTEGER".into(),
-            base: None,
-            kind: Kind::Integer,
-            nullable: false,
-            default: None,
-        };
         let ends = format!(
             "SELECT rowid FROM (SELECT rowid, row_number() OVER (ORDER BY rowid) AS n FROM {table}) \
              WHERE n % {chunk_rows} = 0 ORDER BY rowid"
         );
-        Some((place, ends))
+        Some((Column::new("rowid", "INTEGER", Kind::Integer), ends))
     }
 
     fn assign(&self, plan: &Plan, to: usize, _old: &Column, new: &Column) -> String {

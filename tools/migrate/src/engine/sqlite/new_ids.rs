@@ -1,11 +1,12 @@
 //! Reads SQLite's schema, and gives a table new ids, in new columns.
 
-use super::{Sqlite, catalog, contents, fired, late, losses, steps};
+use super::{Sqlite, catalog, contents, fired, losses, steps};
 use crate::engine::Step;
 use crate::engine::fired::Firing;
 use crate::engine::method::Method;
 use crate::engine::programs;
 use crate::engine::reader::{Answer, Dependents, Reader};
+use crate::schema::Finding;
 use crate::schema::{Breakage, Catalog, Plan};
 use crate::session::Session;
 use crate::target::Lanes;
@@ -56,7 +57,13 @@ impl Method for NewIds {
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
         Box::pin(async {
-            plan.findings.extend(late::findings(plan));
+            for reference in plan.references.iter().filter(|it| it.is_deferrable()) {
+                plan.findings.push(Finding::care(format!(
+                    "{} is deferrable: until the phase constrained, if a row is written before the \
+                     row that it refers to, only the backfill gives it its new id",
+                    reference.name
+                )));
+            }
             contents::inspect(session, plan).await?;
             losses::inspect(plan)
         })

@@ -34,24 +34,17 @@ pub(super) fn parse(sql: &str) -> Result<Definition, Error> {
             return Err(wrong(reader.place()));
         }
     }
-    spell(&mut items);
-    let end = tokens[reader.at - 1].end();
-    Ok(Definition {
-        items,
-        body: sql[tokens[open].start..].into(),
-        options: sql[end..].trim().into(),
-    })
+    let (body, end) = (sql[tokens[open].start..].into(), tokens[reader.at - 1].end());
+    let mut definition = Definition { items, body, options: sql[end..].trim().into() };
+    spell(&mut definition);
+    Ok(definition)
 }
 
 /// Gives the column names in constraints the same upper and lower case as their definitions. For
 /// example, `UNIQUE (EMAIL)` refers to a column that is defined as `email`.
-fn spell(items: &mut [Item]) {
-    let name = |item: &Item| match item {
-        Item::Column(column) => Some(column.name.clone()),
-        Item::Constraint(_) => None,
-    };
-    let names: Vec<_> = items.iter().filter_map(name).collect();
-    for item in items {
+fn spell(definition: &mut Definition) {
+    let names: Vec<_> = definition.columns().map(|column| column.name.clone()).collect();
+    for item in &mut definition.items {
         let Item::Constraint(clause) = item else { continue };
         for column in &mut clause.columns {
             if let Some(name) = names.iter().find(|name| name.eq_ignore_ascii_case(column)) {

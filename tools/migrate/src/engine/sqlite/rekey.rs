@@ -2,7 +2,6 @@
 //! key, the old ids have no foreign keys. Triggers therefore emulate those foreign keys: they
 //! update the references, or refuse the change.
 
-use super::late::is_late;
 use super::{Dialect, Sqlite, changed};
 use crate::engine::conditions;
 use crate::engine::on_update::{self, OnUpdate};
@@ -52,7 +51,7 @@ fn statement(plan: &Plan, reference: &Reference, carrier: &Carrier) -> (bool, St
         // later in the same transaction. So we must not refuse the change here. Nor can we check
         // the rows later, because SQLite runs no trigger at commit. Instead, we update the
         // referring rows ourselves.
-        OnUpdate::Refuse if is_late(reference) => format!("{old} = NEW.{id}"),
+        OnUpdate::Refuse if reference.is_deferred() => format!("{old} = NEW.{id}"),
         OnUpdate::Refuse | OnUpdate::SetDefault => {
             let message = format!(
                 "idgen: changing {} breaks the FOREIGN KEY {} of {}: rows refer to it",

@@ -264,9 +264,7 @@ fn rebuilt(plan: &Plan, form: Form) -> Result<Vec<String>, Error> {
             "INSERT INTO {quoted} ({columns}) SELECT {columns} FROM {old} ORDER BY rowid"
         ));
         let keeps_counting = form == Form::Original
-            || !plan
-                .carriers_of(table)
-                .any(|carrier| carrier.column.default.as_deref() == Some("identity"));
+            || !plan.carriers_of(table).any(|carrier| carrier.column.is_identity());
         if keeps_counting && table::definition(plan, table)?.autoincrements() {
             sql.extend(copy_autoincrement(plan, table, &made));
         }
@@ -328,7 +326,8 @@ fn losses_query(plan: &Plan) -> Result<String, Error> {
     let each = all_tables(plan).map(|table| {
         let name = Sqlite.literal(&plan.tables[table].name);
         let new = plan.carriers_of(table).map(|carrier| carrier.new.clone());
-        let columns = table::column_names(plan, table)?.into_iter().chain(new);
+        let definition = table::definition(plan, table)?;
+        let columns = definition.columns().map(|column| column.name.clone()).chain(new);
         let made = plan.definitions.iter().filter(|definition| definition.table == table);
         let made = made.filter(|definition| matches!(definition.what, Made::Index | Made::Trigger));
         let made = made.map(|definition| format!("({}, {})", Sqlite.literal(&definition.name), Sqlite.literal(&definition.sql)));

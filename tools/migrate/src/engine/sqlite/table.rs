@@ -74,15 +74,6 @@ pub(super) fn create(
     Ok(vec![format!("CREATE TABLE {quoted} (\n    {}\n){options}", columns.join(",\n    "))])
 }
 
-/// The names of a table's columns, as the plan found them.
-pub(super) fn column_names(plan: &Plan, table: usize) -> Result<Vec<String>, Error> {
-    let name = |item| match item {
-        Item::Column(column) => Some(column.name),
-        Item::Constraint(_) => None,
-    };
-    Ok(definition(plan, table)?.items.into_iter().filter_map(name).collect())
-}
-
 /// The statements that add the new columns to a table.
 pub(super) fn add_columns(plan: &Plan, table: usize, quoted: &str) -> Vec<String> {
     let add = |carrier| format!("ALTER TABLE {quoted} ADD COLUMN {}", new_column(plan, carrier));
@@ -267,8 +258,7 @@ fn quote_columns(columns: &[String]) -> String {
 pub(super) fn copied_columns(plan: &Plan, table: usize, form: Form) -> Result<Vec<String>, Error> {
     let found = definition(plan, table)?;
     let mut columns = Vec::new();
-    for item in &found.items {
-        let Item::Column(column) = item else { continue };
+    for column in found.columns() {
         let computed = column.clauses.iter().any(|clause| clause.rule == Rule::Generated);
         if !computed && (form != Form::New || carrier(plan, table, &column.name).is_none()) {
             columns.push(Sqlite.quote(&column.name));
@@ -276,7 +266,7 @@ pub(super) fn copied_columns(plan: &Plan, table: usize, form: Form) -> Result<Ve
     }
     columns.extend(plan.carriers_of(table).map(|carrier| Sqlite.quote(&carrier.new)));
     let key = plan.tables[table].key.as_slice();
-    let is_rowid = matches!(key, [key] if key.default.as_deref() == Some("identity")
+    let is_rowid = matches!(key, [key] if key.is_identity()
         && (form == Form::Original || carrier(plan, table, &key.name).is_none()));
     if !is_rowid {
         columns.push("rowid".into());

@@ -42,7 +42,7 @@ pub(in crate::engine::sqlite) fn drop_counters(plan: &Plan) -> Vec<String> {
 /// - `false`: they count downwards, starting below 0 and below all existing ids. No app generates
 ///   ids in that range.
 pub(super) fn counts_upwards(plan: &Plan) -> Option<bool> {
-    let counts = plan.key().column.default.as_deref() == Some("identity");
+    let counts = plan.key().column.is_identity();
     let upwards = counts && !matches!(plan.order, Order::Id { .. });
     (plan.key().column.kind == Kind::Integer).then_some(upwards)
 }

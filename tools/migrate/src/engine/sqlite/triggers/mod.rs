@@ -65,9 +65,10 @@ pub(super) fn triggers(
         key::complete(plan, lanes, stage, &mut bodies)?;
     }
     // If a referring column is also the table's rowid, fill it in last. The trigger's statements
-    // find the row by its rowid, so they would miss the row once the rowid has changed.
+    // find the row by its rowid, so they would miss the row once the rowid has changed. The column
+    // stops being the rowid in the swap.
     let (rowid, others): (Vec<_>, Vec<_>) = references_of(plan, table)
-        .partition(|carrier| references::is_rowid(carrier) && stage != Stage::Swapped);
+        .partition(|carrier| carrier.column.is_identity() && stage != Stage::Swapped);
     for carrier in &others {
         references::complete(plan, lanes, carrier, stage, &mut bodies);
     }

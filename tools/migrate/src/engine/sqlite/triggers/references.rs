@@ -2,19 +2,12 @@
 //! columns: the old id and the new id of the row that it points to. The triggers fill in one column
 //! from the other, and refuse references to missing rows.
 
-use super::super::late::is_late;
 use super::super::{Dialect, Sqlite, changed};
 use super::Bodies;
 use super::counters::take_position;
 use crate::engine::conditions::{self, Stage};
 use crate::schema::{Carrier, Plan};
 use crate::target::Lanes;
-
-/// Whether a referring column is an INTEGER PRIMARY KEY, which SQLite uses as the table's rowid.
-/// The column stops being the rowid when the migration swaps the old and new columns.
-pub(super) fn is_rowid(carrier: &Carrier) -> bool {
-    carrier.column.default.as_deref() == Some("identity")
-}
 
 /// Adds the statements that look up a reference's new id from its old id, and vice versa.
 pub(super) fn complete(
@@ -56,7 +49,7 @@ pub(super) fn complete(
         update.push(old_from_new(&new_changed));
         update.push(new_from_old(&format!("NOT ({new_changed}) AND {old_changed}")));
     } else {
-        let given = match is_rowid(carrier) {
+        let given = match carrier.column.is_identity() {
             // The old column is the rowid. If the client writes only the new id, SQLite invents an
             // old id, and the trigger cannot tell that it is invented. So trust the old id only if
             // the new id is missing or points to the same row.
@@ -116,11 +109,7 @@ pub(super) fn refuse(
 ///   refers to itself or the foreign key is deferred, the app can still insert the referenced row
 ///   later. Then nothing is refused, and this function returns `None`.
 fn refusal(plan: &Plan, carrier: &Carrier, stage: Stage) -> Option<String> {
-    let late = plan.references.iter().any(|reference| {
-        reference.table == carrier.table
-            && reference.columns.contains(&carrier.column.name)
-            && is_late(reference)
-    });
+    let late = plan.references_through(carrier).any(|reference| reference.is_deferred());
     let (old, new) = (Sqlite.quote(&carrier.column.name), Sqlite.quote(&carrier.new));
     let incomplete = match stage {
         Stage::Filling => format!("{old} IS NULL AND {new} IS NOT NULL"),

@@ -174,16 +174,40 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
 
     /// Returns the clause of ALTER TABLE that gives a new column the name of the old one.
     fn rename_column(&self, carrier: &Carrier) -> String {
-        format!(
-            "RENAME COLUMN {} TO {}",
-            self.quote(&carrier.new),
-            self.quote(&carrier.column.name)
-        )
+        let (old, new) = (self.quote(&carrier.column.name), self.quote(&carrier.new));
+        format!("RENAME COLUMN {new} TO {old}")
+    }
+
+    /// Like `rename_column`, as a statement of its own.
+    fn rename_statement(&self, plan: &Plan, carrier: &Carrier) -> String {
+        format!("ALTER TABLE {} {}", self.table(plan, carrier.table), self.rename_column(carrier))
     }
 
     /// Names, quoted and separated by commas.
-    fn quote_all(&self, names: &[&str]) -> String {
+    fn quote_all(&self, names: &[String]) -> String {
         names.iter().map(|name| self.quote(name)).collect::<Vec<_>>().join(", ")
+    }
+
+    /// Returns the definition of a foreign key, without its name and its clauses.
+    fn foreign_key(&self, plan: &Plan, reference: &Reference) -> String {
+        let [from, to] = [&reference.columns, &reference.to_columns].map(|it| self.quote_all(it));
+        format!("FOREIGN KEY ({from}) REFERENCES {} ({to})", self.table(plan, reference.to))
+    }
+
+    /// Returns SQL that counts the rows that violate a foreign key.
+    fn dangling(&self, plan: &Plan, reference: &Reference) -> String {
+        let pairs = reference.columns.iter().zip(&reference.to_columns);
+        let (not_null, same): (Vec<_>, Vec<_>) = pairs
+            .map(|(from, to)| (self.quote(from), self.quote(to)))
+            .map(|(from, to)| (format!("c.{from} IS NOT NULL"), format!("p.{to} = c.{from}")))
+            .unzip();
+        format!(
+            "SELECT count(*) FROM {} c WHERE ({}) AND NOT EXISTS (SELECT 1 FROM {} p WHERE {})",
+            self.table(plan, reference.table),
+            not_null.join(if self.matches_fully(reference) { " OR " } else { " AND " }),
+            self.table(plan, reference.to),
+            same.join(" AND ")
+        )
     }
 }
 

@@ -95,6 +95,11 @@ impl Step {
         }
     }
 
+    /// Creates a step that runs in one transaction and touches no table of the app.
+    pub(crate) fn unlocked(title: impl Into<String>, sql: Vec<String>) -> Self {
+        Self { lock: Lock::None, ..Self::moment(title, sql) }
+    }
+
     /// Creates a step that does not block other clients. Each statement runs in its own
     /// transaction.
     pub(crate) fn beside(title: impl Into<String>, sql: Vec<String>) -> Self {
@@ -137,6 +142,21 @@ impl Step {
     pub(crate) fn unless(self, done: impl Into<String>) -> Self {
         Self { done: Some(done.into()), ..self }
     }
+
+    /// Skips the step if `query` yields no row.
+    pub(crate) fn only_if(self, query: &str) -> Self {
+        self.unless(none_of(query))
+    }
+
+    /// Sets the SQL that runs before and after the step.
+    pub(crate) fn framed(self, before: impl Into<String>, after: impl Into<String>) -> Self {
+        Self { frame: Some((before.into(), after.into())), ..self }
+    }
+}
+
+/// A query that yields 1 if `query` yields no row.
+pub(super) fn none_of(query: &str) -> String {
+    format!("SELECT 1 WHERE NOT EXISTS ({query})")
 }
 
 fn one_line(text: &str) -> String {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::fingerprint::{column_fact, full_name, index_fact, reference_fact};
-use super::{Catalog, Fingerprint, Plan, Reference, Table, strs};
+use super::{Catalog, Fingerprint, Plan, Reference, Table};
 use crate::Phase;
 use crate::check::OUTSIDE;
 
@@ -132,11 +132,10 @@ pub(crate) fn gone(plan: &Plan, catalog: &Catalog, old_ids: bool, new_ids: bool)
 ///
 /// This compares columns instead of names, because an index's name can change between phases.
 fn is_planned(plan: &Plan, table: Option<usize>, columns: &[String]) -> bool {
-    let columns: BTreeSet<_> = columns.iter().map(String::as_str).collect();
-    let same = |planned: &[&str]| BTreeSet::from_iter(planned.iter().copied()) == columns;
+    let same = |planned: &[String]| BTreeSet::from_iter(planned) == BTreeSet::from_iter(columns);
     let mut indexes = plan.indexes.iter().filter(|index| Some(index.table) == table);
     let mut references = plan.references.iter().filter(|reference| Some(reference.table) == table);
-    indexes.any(|index| same(&strs(&index.columns)))
-        || references.any(|reference| same(&strs(&reference.columns)))
-        || table == Some(0) && plan.order_index().is_some_and(|(_, order)| same(&order))
+    indexes.any(|index| same(&index.columns))
+        || references.any(|reference| same(&reference.columns))
+        || table == Some(0) && plan.backfill_index().is_some_and(|index| same(&index.columns))
 }

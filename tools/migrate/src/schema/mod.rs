@@ -17,6 +17,7 @@ mod property;
 mod source;
 mod subjects;
 mod table;
+mod twins;
 
 pub use breakage::Breakage;
 pub(crate) use catalog::{Catalog, FoundIndex, Odd};
@@ -27,7 +28,7 @@ pub(crate) use example::example;
 pub use finding::{Finding, Risk};
 pub use fingerprint::Fingerprint;
 pub(crate) use fingerprint::full_name;
-pub(crate) use name::{check_name, strs, words_of};
+pub(crate) use name::{check_name, words_of};
 pub(crate) use plan::{LONGEST_SUFFIX, suffixed};
 pub use plan::{Order, Plan};
 pub(crate) use property::Property;

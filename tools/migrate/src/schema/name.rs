@@ -34,8 +34,3 @@ pub(crate) fn words_of(name: &str) -> Vec<String> {
     }
     spaced.split_whitespace().map(str::to_lowercase).collect()
 }
-
-/// Borrows a list of names.
-pub(crate) fn strs(names: &[String]) -> Vec<&str> {
-    names.iter().map(String::as_str).collect()
-}

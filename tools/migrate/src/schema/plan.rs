@@ -243,15 +243,6 @@ impl Plan {
         serde_json::from_str(self.text_of(property)?).ok()
     }
 
-    /// Returns the SQL that follows the table name in the definition of the index `twin`. A twin is
-    /// a copy of an existing index that uses the new columns. Returns `None` if the index is a
-    /// plain list of columns.
-    pub(crate) fn shape_of_twin(&self, table: usize, twin: &str) -> Option<&str> {
-        let is_original =
-            |index: &&Index| index.table == table && self.twin_name(&index.name) == twin;
-        self.text_of(Property::Shape(table, &self.indexes.iter().find(is_original)?.name))
-    }
-
     pub(crate) fn set(&mut self, property: Property<'_>, holds: bool) {
         self.set_text(property, holds.then(String::new));
     }

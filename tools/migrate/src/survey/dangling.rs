@@ -59,19 +59,7 @@ async fn dangling(
     plan: &Plan,
     reference: &Reference,
 ) -> Result<Option<String>, Error> {
-    let sql = dialect(plan.engine);
-    let pairs = reference.columns.iter().zip(&reference.to_columns);
-    let (not_null, same): (Vec<_>, Vec<_>) = pairs
-        .map(|(from, to)| (sql.quote(from), sql.quote(to)))
-        .map(|(from, to)| (format!("c.{from} IS NOT NULL"), format!("p.{to} = c.{from}")))
-        .unzip();
-    let query = format!(
-        "SELECT count(*) FROM {} c WHERE ({}) AND NOT EXISTS (SELECT 1 FROM {} p WHERE {})",
-        sql.table(plan, reference.table),
-        not_null.join(if sql.matches_fully(reference) { " OR " } else { " AND " }),
-        sql.table(plan, reference.to),
-        same.join(" AND ")
-    );
+    let query = dialect(plan.engine).dangling(plan, reference);
     let count = session.number(&query, &[]).await?;
     let (from, to) = (&plan.tables[reference.table].name, &plan.tables[reference.to].name);
     Ok((count > 0).then(|| format!(

@@ -200,19 +200,11 @@ pub(super) async fn find_dependents(session: &mut Session, plan: &mut Plan) -> R
 /// name already existed, the step that creates it would assume that its work was done.
 pub(super) fn check_names_unused(plan: &Plan, catalog: &Catalog) -> Result<(), Error> {
     let facts = dialect(plan.engine).facts();
-    let mut names: Vec<(usize, String)> = Vec::new();
-    for index in &plan.indexes {
-        names.push((index.table, plan.twin_name(&index.name)));
-        if index.primary && !plan.keep_key {
-            names.push((index.table, plan.kept_name(&index.name)));
-        }
-    }
-    names.extend(plan.order_index().map(|(name, _)| (0, name)));
-    for (table, name) in &names {
-        let planned = &plan.tables[*table];
+    for Index { table, name, .. } in plan.added_indexes().chain(plan.backfill_index()) {
+        let planned = &plan.tables[table];
         let taken = catalog.indexes.iter().map(|found| &found.index).find(|index| {
             let owner = &catalog.tables[index.table];
-            index.name.eq_ignore_ascii_case(name)
+            index.name.eq_ignore_ascii_case(&name)
                 && owner.schema == planned.schema
                 && (!facts.indexes_are_named_by_table || owner.name == planned.name)
         });

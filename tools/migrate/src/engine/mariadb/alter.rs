@@ -28,13 +28,18 @@ pub(super) fn moment(table: usize, title: impl Into<String>, sql: Vec<String>) -
 
 /// Creates a step in which the server copies the table. Other clients can read and write the table
 /// during the copy.
-pub(super) fn rewritten(table: usize, title: String, alter: String) -> Step {
-    Step::beside(title, vec![alter]).on([table]).doing(Work::Rewrite)
+pub(super) fn rewritten(plan: &Plan, table: usize, title: String, changes: &[String]) -> Step {
+    Step::beside(title, vec![alter(plan, table, changes)]).on([table]).doing(Work::Rewrite)
+}
+
+/// Creates a step that makes `changes` in a moment.
+pub(super) fn quick(plan: &Plan, table: usize, title: String, changes: &[String]) -> Step {
+    moment(table, title, vec![alter(plan, table, changes)])
 }
 
 /// Creates a step that adds or drops columns.
 ///
-/// The step normally uses `quick`, an algorithm that copies no rows. If the plan found that the
+/// The step normally uses `way`, an algorithm that copies no rows. If the plan found that the
 /// server must copy this table, the step uses [`ONLINE`] instead. Both specify `LOCK=NONE`, so the
 /// server fails rather than block other clients, unless the operator has accepted a lock for this
 /// table.
@@ -43,14 +48,14 @@ pub(super) fn columns(
     table: usize,
     title: String,
     mut changes: Vec<String>,
-    quick: &str,
+    way: &str,
 ) -> Step {
-    if plan.tables[table].rewritten || quick == ONLINE && flavor(plan).copies_if_allowed {
+    if plan.tables[table].rewritten || way == ONLINE && flavor(plan).copies_if_allowed {
         changes.push(ONLINE.into());
-        return rewritten(table, title, alter(plan, table, &changes));
+        return rewritten(plan, table, title, &changes);
     }
-    changes.push(quick.into());
-    moment(table, title, vec![alter(plan, table, &changes)])
+    changes.push(way.into());
+    quick(plan, table, title, &changes)
 }
 
 /// Returns a step's title: `what`, followed by the table's name.
@@ -81,11 +86,6 @@ pub(super) fn on_mariadb(plan: &Plan, clause: &'static str) -> &'static str {
 /// query needs to test only one of its changes.
 pub(super) fn on_mysql_unless(plan: &Plan, step: Step, done: String) -> Step {
     if flavor(plan).has_if_exists { step } else { step.unless(done) }
-}
-
-/// A query that yields 1 if `query` yields no row.
-pub(super) fn none_of(query: &str) -> String {
-    format!("SELECT 1 WHERE NOT EXISTS ({query})")
 }
 
 /// Marks the steps in which the server may copy a table under a lock.

@@ -11,7 +11,8 @@
 //! **Invariant:** a column has its blank only while the table has triggers that recognize the
 //! blank.
 
-use super::alter::{INSTANT, alter, moment};
+use super::alter::{INSTANT, quick};
+use super::lookup::has_column;
 use super::{Dialect, MariaDb, is_unsigned};
 use crate::engine::Step;
 use crate::engine::conditions::Stage;
@@ -92,12 +93,8 @@ fn set(plan: &Plan, table: usize, column: &str, blank: &str) -> Step {
     let name = &plan.tables[table].name;
     let change = [format!("ALTER {} SET DEFAULT {blank}", MariaDb.quote(column)), INSTANT.into()];
     let title = format!("let INSERT leave out {name}.{column}");
-    moment(table, title, vec![alter(plan, table, &change)]).unless(format!(
-        "SELECT 1 FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = {} \
-         AND column_name = {} AND column_default IS NOT NULL",
-        MariaDb.literal(name),
-        MariaDb.literal(column)
-    ))
+    let done = format!("{} AND column_default IS NOT NULL", has_column(name, column));
+    quick(plan, table, title, &change).unless(done)
 }
 
 /// Removes the defaults that mean "left out" from old columns.
@@ -106,7 +103,7 @@ pub(super) fn drop_old(plan: &Plan, carriers: &[Carrier]) -> Vec<Step> {
         let change =
             [format!("ALTER {} DROP DEFAULT", MariaDb.quote(&column.name)), INSTANT.into()];
         let title = format!("require {}.{} in INSERT again", plan.tables[*table].name, column.name);
-        moment(*table, title, vec![alter(plan, *table, &change)])
+        quick(plan, *table, title, &change)
     };
     carriers.iter().filter(|carrier| of_old(&carrier.column).is_some()).map(step).collect()
 }

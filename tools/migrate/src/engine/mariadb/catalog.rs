@@ -43,16 +43,6 @@ SELECT table_name, index_name, max(non_unique) = 0,
 FROM information_schema.statistics WHERE table_schema = DATABASE()
 GROUP BY table_name, index_name ORDER BY table_name, index_name";
 
-const REFERENCES: &str = "
-SELECT k.table_name, k.constraint_name, max(k.referenced_table_name),
-    CONCAT('[', group_concat(JSON_QUOTE(k.column_name) ORDER BY k.ordinal_position), ']'),
-    CONCAT('[', group_concat(JSON_QUOTE(k.referenced_column_name) ORDER BY k.ordinal_position), ']'),
-    max(r.update_rule), max(r.delete_rule)
-FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r
-    ON r.constraint_schema = k.constraint_schema AND r.constraint_name = k.constraint_name AND r.table_name = k.table_name
-WHERE k.table_schema = DATABASE() AND k.referenced_table_schema = DATABASE()
-GROUP BY k.table_name, k.constraint_name ORDER BY k.table_name, k.constraint_name";
-
 const OUTSIDE_REFERENCES: &str = "
 SELECT constraint_name, CONCAT(table_schema, '.', table_name), max(referenced_table_name),
     CONCAT('[', group_concat(JSON_QUOTE(referenced_column_name) ORDER BY ordinal_position), ']')
@@ -187,6 +177,20 @@ fn directed(columns: &[String], directions: &str) -> String {
     format!("({})", each.collect::<Vec<_>>().join(", "))
 }
 
+/// Returns SQL that lists the foreign keys within this database that meet `condition`.
+pub(super) fn references_query(condition: &str) -> String {
+    format!(
+        "SELECT k.table_name, k.constraint_name, max(k.referenced_table_name), \
+         CONCAT('[', group_concat(JSON_QUOTE(k.column_name) ORDER BY k.ordinal_position), ']'), \
+         CONCAT('[', group_concat(JSON_QUOTE(k.referenced_column_name) ORDER BY k.ordinal_position), ']'), \
+         max(r.update_rule), max(r.delete_rule) \
+         FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r \
+         ON r.constraint_schema = k.constraint_schema AND r.constraint_name = k.constraint_name AND r.table_name = k.table_name \
+         WHERE k.table_schema = DATABASE() AND k.referenced_table_schema = DATABASE() AND {condition} \
+         GROUP BY k.table_name, k.constraint_name ORDER BY k.table_name, k.constraint_name"
+    )
+}
+
 async fn references(
     session: &mut Session,
     catalog: &mut Catalog,
@@ -196,7 +200,7 @@ async fn references(
         "RESTRICT" | "NO ACTION" => String::new(),
         rule => format!(" ON {event} {rule}"),
     };
-    for row in session.rows(REFERENCES, &[]).await? {
+    for row in session.rows(&references_query("TRUE"), &[]).await? {
         let (from, name, to_columns) = (row.text(0)?, row.text(1)?, row.texts(4)?);
         let Some(&to) = known.get(&row.text(2)?) else { continue };
         let Some(&table) = known.get(&from) else {

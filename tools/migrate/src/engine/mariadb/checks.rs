@@ -6,14 +6,15 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::alter::{ONLINE, SERVER_CHOICE, alter, moment, none_of, rewritten, titled};
-use super::constraints::has_column;
+use super::alter::{ONLINE, SERVER_CHOICE, quick, rewritten, titled};
+use super::lookup::has_ids;
 use super::{Dialect, MariaDb, flavor};
 use crate::Error;
 use crate::check::{DEPENDENTS, LOCKED};
 use crate::engine::Step;
 use crate::engine::reader::Dependents;
 use crate::engine::shape::twin_of_check;
+use crate::engine::step::none_of;
 use crate::schema::{Finding, Plan, Property};
 use crate::session::Session;
 
@@ -86,13 +87,8 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
 /// the plan before it moves a check, so [`around_rename`] later knows the checks that have moved.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
-        let new = plan.carriers_of(table).next().map_or("", |carrier| &carrier.new);
-        let has_both = format!(
-            "{} AND EXISTS ({})",
-            has_old_column(plan, table),
-            has_column(plan, table, new)
-        );
-        if session.number(&has_both, &[]).await? == 1 {
+        let [old, new] = [false, true].map(|new| has_ids(plan, table, new));
+        if session.number(&format!("{old} AND EXISTS ({new})"), &[]).await? == 1 {
             find(session, plan, table).await?;
         }
     }
@@ -111,10 +107,6 @@ async fn find(session: &mut Session, plan: &mut Plan, table: usize) -> Result<()
     let text = serde_json::to_string(&checks).ok().filter(|_| !checks.is_empty() && !plan.keep_key);
     plan.set_text(Property::Checks(table), text);
     Ok(())
-}
-
-fn has_old_column(plan: &Plan, table: usize) -> String {
-    has_column(plan, table, plan.carriers_of(table).next().map_or("", |it| &it.column.name))
 }
 
 /// Returns a finding for each check that moves in a table with more than a few rows.
@@ -168,9 +160,8 @@ pub(super) fn replace(plan: &Plan, table: usize) -> Option<Step> {
         format!("INSTR(check_clause, {})", MariaDb.literal(&MariaDb.quote(&carrier.column.name)))
     });
     let names_old = names_old.collect::<Vec<_>>().join(" OR ");
-    let step =
-        rewritten(table, titled("move the checks of", plan, table), alter(plan, table, &changes));
-    Some(step.unless(none_of(&format!("{} AND ({names_old})", any_of(plan, table, &checks)))))
+    let step = rewritten(plan, table, titled("move the checks of", plan, table), &changes);
+    Some(step.only_if(&format!("{} AND ({names_old})", any_of(plan, table, &checks))))
 }
 
 /// Returns the steps before and after a table's columns get their old names. MySQL renames no column
@@ -182,15 +173,10 @@ pub(super) fn around_rename(plan: &Plan, table: usize) -> (Option<Step>, Option<
     }
     let exists = any_of(plan, table, &checks);
     let dropped: Vec<_> = checks.iter().map(drop).chain([ONLINE.into()]).collect();
-    let before = moment(
-        table,
-        titled("drop the checks of", plan, table),
-        vec![alter(plan, table, &dropped)],
-    );
-    let is_dropped = format!("{} OR EXISTS ({})", none_of(&exists), has_old_column(plan, table));
+    let before = quick(plan, table, titled("drop the checks of", plan, table), &dropped);
+    let is_dropped = format!("{} OR EXISTS ({})", none_of(&exists), has_ids(plan, table, false));
     let added: Vec<_> =
         checks.iter().map(|it| add(it, &it.sql)).chain([SERVER_CHOICE.into()]).collect();
-    let after =
-        rewritten(table, titled("add the checks of", plan, table), alter(plan, table, &added));
+    let after = rewritten(plan, table, titled("add the checks of", plan, table), &added);
     (Some(before.unless(is_dropped)), Some(after.unless(format!("SELECT EXISTS ({exists})"))))
 }

@@ -1,8 +1,10 @@
 //! Adds NOT NULL and foreign keys to the new columns. The server adds a foreign key without reading
 //! the rows, so a separate step checks the rows.
 
-use super::alter::{ONLINE, alter, moment, none_of, on_mariadb, on_mysql_unless};
+use super::alter::{ONLINE, alter, on_mariadb, on_mysql_unless, quick};
+use super::lookup::{has_column, has_reference};
 use super::{Dialect, MariaDb, untouched};
+use crate::engine::step::none_of;
 use crate::engine::{Step, Work};
 use crate::schema::{Carrier, Plan, Property, Reference};
 
@@ -18,37 +20,25 @@ pub(super) fn modify(plan: &Plan, carrier: &Carrier, null: &str) -> String {
 }
 
 pub(super) fn nullable(plan: &Plan, table: usize, column: &str, yes_or_no: &str) -> String {
-    format!("{} AND is_nullable = '{yes_or_no}'", has_column(plan, table, column))
-}
-
-/// A query that yields 1 if a table has this column.
-pub(super) fn has_column(plan: &Plan, table: usize, column: &str) -> String {
-    format!(
-        "SELECT 1 FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = {} \
-         AND column_name = {}",
-        MariaDb.literal(&plan.tables[table].name),
-        MariaDb.literal(column)
-    )
+    format!("{} AND is_nullable = '{yes_or_no}'", has_column(&plan.tables[table].name, column))
 }
 
 /// Returns a step that adds a foreign key to the new columns, without copying the table. The server
 /// does not check the existing rows; `check_reference` does that.
-pub(super) fn add_reference(plan: &Plan, reference: &Reference) -> Step {
-    let name = plan.twin_name(&reference.name);
-    let add = format!(
-        "ADD CONSTRAINT {} FOREIGN KEY ({}) REFERENCES {} ({}){}",
-        MariaDb.quote(&name),
-        MariaDb.quote_all(&plan.twins(reference.table, &reference.columns)),
-        MariaDb.table(plan, reference.to),
-        MariaDb.quote_all(&plan.twins(reference.to, &reference.to_columns)),
-        reference.clauses
-    );
-    let add = alter(plan, reference.table, &[add, ONLINE.into()]);
-    let mut step = Step::beside(format!("add {name}"), vec![add])
-        .on(reference.tables())
-        .unless(reference_exists(plan, reference.table, &name));
-    step.frame = Some(("SET foreign_key_checks = 0".into(), "SET foreign_key_checks = 1".into()));
-    step
+pub(super) fn add_reference(plan: &Plan, twin: &Reference) -> Step {
+    let add = alter(plan, twin.table, &[add_clause(plan, twin), ONLINE.into()]);
+    let step = Step::beside(format!("add {}", twin.name), vec![add]).on(twin.tables());
+    unchecked(step).unless(has_reference(&plan.tables[twin.table].name, &twin.name))
+}
+
+pub(super) fn add_clause(plan: &Plan, reference: &Reference) -> String {
+    let (name, key) = (MariaDb.quote(&reference.name), MariaDb.foreign_key(plan, reference));
+    format!("ADD CONSTRAINT {name} {key}{}", reference.clauses)
+}
+
+/// Lets a step add a foreign key without reading the rows.
+pub(super) fn unchecked(step: Step) -> Step {
+    step.framed("SET foreign_key_checks = 0", "SET foreign_key_checks = 1")
 }
 
 /// Returns a step that validates the existing rows against a new foreign key. The server itself
@@ -58,7 +48,7 @@ pub(super) fn add_reference(plan: &Plan, reference: &Reference) -> Step {
 /// NULL, the new id stays, because cascades do not fire triggers. So the step sets the new id to
 /// NULL wherever the old id is NULL.
 pub(super) fn check_reference(plan: &Plan, reference: &Reference) -> Step {
-    let (child, parent) = (MariaDb.table(plan, reference.table), MariaDb.table(plan, reference.to));
+    let child = MariaDb.table(plan, reference.table);
     let carriers = plan.carriers_in(reference).filter(|carrier| carrier.column.nullable);
     let follow = carriers.map(|carrier| {
         let (old, new) = (MariaDb.quote(&carrier.column.name), MariaDb.quote(&carrier.new));
@@ -67,39 +57,14 @@ pub(super) fn check_reference(plan: &Plan, reference: &Reference) -> Step {
             "UPDATE {child} c SET c.{new} = NULL{untouched} WHERE c.{old} IS NULL AND c.{new} IS NOT NULL"
         )
     });
-    let columns = plan.twins(reference.table, &reference.columns);
-    let to_columns = plan.twins(reference.to, &reference.to_columns);
-    let same: Vec<_> = columns
-        .iter()
-        .zip(&to_columns)
-        .map(|(column, to)| format!("p.{} = c.{}", MariaDb.quote(to), MariaDb.quote(column)))
-        .collect();
-    let not_null: Vec<_> =
-        columns.iter().map(|column| format!("c.{} IS NOT NULL", MariaDb.quote(column))).collect();
-    let name = plan.twin_name(&reference.name);
-    let mut step = Step::beside(format!("check the rows of {name}"), follow.collect())
-        .on([reference.table])
-        .doing(Work::Read);
-    step.none = Some(format!(
-        "SELECT count(*) FROM {child} c WHERE {} AND NOT EXISTS (SELECT 1 FROM {parent} p WHERE {})",
-        not_null.join(" AND "),
-        same.join(" AND ")
-    ));
-    step
+    let twin = plan.twin_reference(reference);
+    let step = Step::beside(format!("check the rows of {}", twin.name), follow.collect());
+    Step { none: Some(MariaDb.dangling(plan, &twin)), ..step.on([twin.table]).doing(Work::Read) }
 }
 
 pub(super) fn drop_reference(plan: &Plan, reference: &Reference, name: &str) -> Step {
     let (table, if_exists) = (reference.table, on_mariadb(plan, "IF EXISTS "));
     let change = [format!("DROP FOREIGN KEY {if_exists}{}", MariaDb.quote(name)), ONLINE.into()];
-    let step = moment(table, format!("drop {name}"), vec![alter(plan, table, &change)]);
-    on_mysql_unless(plan, step, none_of(&reference_exists(plan, table, name)))
-}
-
-pub(super) fn reference_exists(plan: &Plan, table: usize, name: &str) -> String {
-    format!(
-        "SELECT 1 FROM information_schema.referential_constraints WHERE constraint_schema = DATABASE() \
-         AND table_name = {} AND constraint_name = {}",
-        MariaDb.literal(&plan.tables[table].name),
-        MariaDb.literal(name)
-    )
+    let step = quick(plan, table, format!("drop {name}"), &change);
+    on_mysql_unless(plan, step, none_of(&has_reference(&plan.tables[table].name, name)))
 }

@@ -1,13 +1,14 @@
 //! Builds the steps of the last phase, which drops the old ids.
 
 use super::alter::{
-    INSTANT, NO_COPY, ONLINE, alter, columns, moment, none_of, on_mariadb, on_mysql_unless,
-    rewritten, titled,
+    INSTANT, NO_COPY, ONLINE, columns, on_mariadb, on_mysql_unless, quick, rewritten, titled,
 };
-use super::constraints::{drop_reference, has_column, nullable};
+use super::constraints::{drop_reference, nullable};
 use super::indexes::drop_named;
+use super::lookup::has_ids;
 use super::{Dialect, MariaDb, checks, defaults, flavor, triggers};
 use crate::Error;
+use crate::engine::step::none_of;
 use crate::engine::{Step, Work, mapping};
 use crate::schema::{Carrier, Index, Plan, Property};
 use crate::target::Lanes;
@@ -28,13 +29,7 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     steps.extend((0..plan.tables.len()).map(|table| reveal(plan, table, &key_default)));
     // Go in reverse order, so that table 0, whose key is being migrated, loses its triggers last.
     // Its triggers generate the old ids that the triggers of the referring tables look up.
-    for table in (0..plan.tables.len()).rev() {
-        steps.push(moment(
-            table,
-            titled("drop the triggers of", plan, table),
-            triggers::drop_triggers(plan, table),
-        ));
-    }
+    steps.extend((0..plan.tables.len()).rev().map(|table| triggers::drop_triggers(plan, table)));
     steps.push(keep_mapping(plan));
     for table in (0..plan.tables.len()).rev() {
         steps.extend(match flavor(plan).drops_in_place {
@@ -62,12 +57,11 @@ fn old_indexes(plan: &Plan, table: usize) -> Vec<String> {
 /// Returns the step that drops a table's old columns, after `changes` in the same statement.
 fn drop_columns(plan: &Plan, table: usize, mut changes: Vec<String>, way: &str) -> Step {
     let if_exists = on_mariadb(plan, "IF EXISTS ");
-    let old: Vec<_> = plan.carriers_of(table).map(|carrier| &carrier.column.name).collect();
-    changes
-        .extend(old.iter().map(|name| format!("DROP COLUMN {if_exists}{}", MariaDb.quote(name))));
+    let old = plan.carriers_of(table).map(|carrier| MariaDb.quote(&carrier.column.name));
+    changes.extend(old.map(|name| format!("DROP COLUMN {if_exists}{name}")));
     let title = format!("drop the old ids of {} permanently", plan.tables[table].name);
     let step = columns(plan, table, title, changes, way);
-    on_mysql_unless(plan, step, none_of(&has_column(plan, table, old[0])))
+    on_mysql_unless(plan, step, none_of(&has_ids(plan, table, false)))
 }
 
 /// Normally one statement drops both the old indexes and the old columns. But if dropping a column
@@ -118,8 +112,11 @@ fn keep_mapping(plan: &Plan) -> Step {
         mapping::table(plan),
         mapping::select(plan, "")
     );
-    let is_gone = none_of(&has_column(plan, 0, &plan.key().column.name));
-    Step::beside(mapping::TITLE, vec![sql]).on([0]).doing(Work::Index).unless(is_gone)
+
+    Step::beside(mapping::TITLE, vec![sql])
+        .on([0])
+        .doing(Work::Index)
+        .only_if(&has_ids(plan, 0, false))
 }
 
 /// Allows NULL in an old column. The step is skipped if the column was already dropped.
@@ -128,7 +125,7 @@ fn allow_null(plan: &Plan, Carrier { table, column, .. }: &Carrier) -> Step {
     let change = [format!("MODIFY {name} {kind} NULL"), ONLINE.into()];
     let title = format!("allow NULL in {}.{}", plan.tables[*table].name, column.name);
     let done = none_of(&nullable(plan, *table, &column.name, "NO"));
-    rewritten(*table, title, alter(plan, *table, &change)).unless(done)
+    rewritten(plan, *table, title, &change).unless(done)
 }
 
 /// Makes a table's new columns visible, and removes the defaults that the migration gave them.
@@ -148,9 +145,5 @@ fn reveal(plan: &Plan, table: usize, key_default: &str) -> Step {
         format!("MODIFY {} {kind} {null}{default}{added}", MariaDb.quote(&carrier.new))
     };
     let changes: Vec<_> = plan.carriers_of(table).map(modify).chain([INSTANT.into()]).collect();
-    moment(
-        table,
-        titled("unhide the new columns of", plan, table),
-        vec![alter(plan, table, &changes)],
-    )
+    quick(plan, table, titled("unhide the new columns of", plan, table), &changes)
 }

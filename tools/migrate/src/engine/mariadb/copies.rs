@@ -1,7 +1,8 @@
 //! Finds the tables that the server must copy in order to change them, and decides whether writers
 //! must wait during the copy.
 
-use super::{Dialect, MariaDb, flavor};
+use super::flavor;
+use super::lookup::is_about;
 use crate::Error;
 use crate::check::{DEPENDENTS, LOCKED};
 use crate::schema::{Finding, Order, Plan, Property};
@@ -42,17 +43,10 @@ pub(super) async fn other_engine(
     let query = format!(
         "SELECT CONCAT(table_name, ' has the engine ', engine, ': convert it to InnoDB first') \
          FROM information_schema.tables WHERE {} AND engine <> 'InnoDB'",
-        is_about(plan, table)
+        is_about(&plan.tables[table].name)
     );
     let what = session.row(&query, &[]).await?.and_then(|row| row.optional(0));
     Ok(what.map(|what| Finding::stop(DEPENDENTS, what)))
-}
-
-/// Returns a WHERE condition that selects the rows of an `information_schema` view that describe
-/// this table.
-pub(super) fn is_about(plan: &Plan, table: usize) -> String {
-    let name = MariaDb.literal(&plan.tables[table].name);
-    format!("table_schema = DATABASE() AND table_name = {name}")
 }
 
 /// Lists the reasons why a table cannot be altered online: a storage engine other than InnoDB, or
@@ -63,7 +57,7 @@ async fn of_storage(
     plan: &Plan,
     table: usize,
 ) -> Result<Vec<String>, Error> {
-    let of_table = is_about(plan, table);
+    let of_table = is_about(&plan.tables[table].name);
     let query = format!(
         "SELECT CONCAT(table_name, ' has the engine ', engine, ' and not InnoDB') \
          FROM information_schema.tables WHERE {of_table} AND engine <> 'InnoDB' \
@@ -83,7 +77,7 @@ async fn of_generated(
     plan: &mut Plan,
     table: usize,
 ) -> Result<Vec<String>, Error> {
-    let (of_table, name) = (is_about(plan, table), plan.tables[table].name.clone());
+    let (of_table, name) = (is_about(&plan.tables[table].name), plan.tables[table].name.clone());
     let query = format!(
         "SELECT column_name, extra LIKE '%STORED%', column_name IN \
          (SELECT column_name FROM information_schema.statistics WHERE {of_table}) \

@@ -1,5 +1,6 @@
 //! Finds the app's objects whose definitions name the old columns.
 
+use super::lookup::{is_about, is_trigger_of};
 use super::triggers::PREFIX;
 use super::{Dialect, MariaDb, catalog, flavor};
 use crate::check::{DEPENDENTS, READERS};
@@ -19,10 +20,9 @@ impl Reader for MariaDb {
             for table in 0..plan.tables.len() {
                 let query = format!(
                     "SELECT CONCAT('trigger ', trigger_name) FROM information_schema.triggers \
-                     WHERE event_object_schema = DATABASE() AND event_object_table = {} \
-                     AND FIND_IN_SET('UPDATE', event_manipulation) > 0 AND LEFT(trigger_name, {}) <> '{PREFIX}' \
-                     ORDER BY trigger_name",
-                    MariaDb.literal(&plan.tables[table].name),
+                     WHERE {} AND FIND_IN_SET('UPDATE', event_manipulation) > 0 \
+                     AND LEFT(trigger_name, {}) <> '{PREFIX}' ORDER BY trigger_name",
+                    is_trigger_of(&plan.tables[table].name),
                     PREFIX.len()
                 );
                 for what in session.texts(&query).await? {
@@ -87,7 +87,7 @@ pub(super) fn staying_narrow(plan: &Plan) -> String {
             "SELECT '{READERS}', CONCAT('column ', column_name, ' of ', table_name, ' (stays ', data_type, ')') \
              FROM information_schema.columns WHERE {} AND data_type IN ('int', 'mediumint', 'smallint') \
              AND INSTR(generation_expression, {}) > 0 AND generation_expression NOT REGEXP '^[(]*`[^`]+` (MOD|is|[%&<=>])'",
-            super::copies::is_about(plan, carrier.table),
+            is_about(&plan.tables[carrier.table].name),
             MariaDb.literal(&MariaDb.quote(&carrier.column.name))
         )
     });

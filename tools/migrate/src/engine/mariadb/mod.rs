@@ -15,6 +15,7 @@ mod defaults;
 mod dependents;
 mod flavor;
 mod indexes;
+mod lookup;
 mod names;
 mod new_ids;
 mod numbers;

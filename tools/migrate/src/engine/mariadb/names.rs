@@ -1,8 +1,8 @@
 //! Gives the new columns, indexes and foreign keys the names of the old ones.
 
-use super::alter::{ONLINE, alter, moment, none_of, titled, with_locks};
-use super::constraints::{has_column, reference_exists};
-use super::indexes::has_index;
+use super::alter::{ONLINE, quick, titled, with_locks};
+use super::constraints::{add_clause, unchecked};
+use super::lookup::{has_ids, has_index, has_reference};
 use super::{Dialect, MariaDb, checks, flavor};
 use crate::engine::Step;
 use crate::schema::{Index, Plan, Reference};
@@ -26,39 +26,25 @@ fn rename_columns(plan: &Plan, table: usize) -> Step {
         changes.push(format!("RENAME INDEX IF EXISTS {twin} TO {name}"));
     }
     changes.push(ONLINE.into());
-    let old = plan.carriers_of(table).next().map_or("", |carrier| &carrier.column.name);
+
     let title = titled("give the old names to the columns and indexes of", plan, table);
-    moment(table, title, vec![alter(plan, table, &changes)]).unless(has_column(plan, table, old))
+    quick(plan, table, title, &changes).unless(has_ids(plan, table, false))
 }
 
 /// MySQL lacks `IF EXISTS`, so each index needs a step of its own.
 fn rename_index(plan: &Plan, Index { table, name, .. }: &Index) -> Step {
     let twin = plan.twin_name(name);
     let change = format!("RENAME INDEX {} TO {}", MariaDb.quote(&twin), MariaDb.quote(name));
-    let sql = alter(plan, *table, &[change, ONLINE.into()]);
-    let step = moment(*table, format!("rename index {twin} to {name}"), vec![sql]);
-    step.unless(none_of(&has_index(plan, *table, &twin)))
+    let step =
+        quick(plan, *table, format!("rename index {twin} to {name}"), &[change, ONLINE.into()]);
+    step.only_if(&has_index(&plan.tables[*table].name, &twin))
 }
 
 /// A foreign key cannot be renamed, so one statement replaces it. The rows need no new check.
 fn rename_reference(plan: &Plan, reference: &Reference) -> Step {
-    let Reference { table, name, columns, to, to_columns, clauses, .. } = reference;
-    let list =
-        |names: &[String]| MariaDb.quote_all(&Vec::from_iter(names.iter().map(String::as_str)));
-    let twin = plan.twin_name(name);
-    let changes = [
-        format!("DROP FOREIGN KEY {}", MariaDb.quote(&twin)),
-        format!(
-            "ADD CONSTRAINT {} FOREIGN KEY ({}) REFERENCES {} ({}){clauses}",
-            MariaDb.quote(name),
-            list(columns),
-            MariaDb.table(plan, *to),
-            list(to_columns)
-        ),
-        ONLINE.into(),
-    ];
-    let mut step =
-        moment(*table, format!("rename {twin} to {name}"), vec![alter(plan, *table, &changes)]);
-    step.frame = Some(("SET foreign_key_checks = 0".into(), "SET foreign_key_checks = 1".into()));
-    step.unless(none_of(&reference_exists(plan, *table, &twin)))
+    let (table, name, twin) = (reference.table, &reference.name, plan.twin_name(&reference.name));
+    let drop = format!("DROP FOREIGN KEY {}", MariaDb.quote(&twin));
+    let changes = [drop, add_clause(plan, reference), ONLINE.into()];
+    let step = quick(plan, table, format!("rename {twin} to {name}"), &changes);
+    unchecked(step).only_if(&has_reference(&plan.tables[table].name, &twin))
 }

@@ -1,5 +1,6 @@
 //! Reserves ranges of numbers from MariaDB's sequences and from AUTO_INCREMENT.
 
+use super::lookup::next_number;
 use super::{Dialect, MariaDb};
 use crate::check::ROOM;
 use crate::engine::numbers::{Grant, Numbers, check_increment, unsupported_counter};
@@ -77,7 +78,7 @@ impl Numbers for MariaDb {
                      PREPARE idgen FROM @idgen_sql; EXECUTE idgen; \
                      UNLOCK TABLES; \
                      SELECT CAST(@idgen_first AS SIGNED), CAST(@idgen_first + {size} - 1 AS SIGNED) FROM DUAL WHERE @idgen_taken = 1",
-                    next_number(source)
+                    next_number(&source.name)
                 );
                 Ok((batch, "UNLOCK TABLES"))
             }
@@ -89,7 +90,7 @@ impl Numbers for MariaDb {
         match &source.counter {
             Counter::Sequence { name, .. } => Ok((format!("SELECT NEXTVAL({name})"), 1)),
             Counter::AutoIncrement => {
-                Ok((format!("SELECT CAST(({}) AS SIGNED) - 1", next_number(source)), 0))
+                Ok((format!("SELECT CAST(({}) AS SIGNED) - 1", next_number(&source.name)), 0))
             }
             Counter::Identity { .. } | Counter::Rowid => Err(unsupported_counter(source)),
         }
@@ -134,12 +135,4 @@ pub(super) async fn unsigned_runs_out(
 /// Whether nine tenths of a counter's numbers are used, given its last and its greatest number.
 pub(super) fn is_nearly_full((last, top): (i128, i128)) -> bool {
     last > top / 10 * 9
-}
-
-/// Returns SQL that selects the number that AUTO_INCREMENT gives next.
-fn next_number(source: &Source) -> String {
-    format!(
-        "SELECT auto_increment FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = {}",
-        MariaDb.literal(&source.name)
-    )
 }

@@ -1,7 +1,7 @@
 //! Checks the server's settings and the operator's rights. Also rereads the properties of columns
 //! and triggers that may change during a migration.
 
-use super::copies::is_about;
+use super::lookup::{is_about, is_trigger_of};
 use super::{Dialect, MariaDb, blanks, catalog, numbers, triggers};
 use crate::Error;
 use crate::check::RIGHTS;
@@ -57,9 +57,9 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
         let [insert, update] =
             ["insert", "update"].map(|event| MariaDb.literal(&triggers::name(plan, table, event)));
         let query = format!(
-            "SELECT count(*) FROM information_schema.triggers WHERE event_object_schema = DATABASE() \
-             AND event_object_table = {} AND trigger_name IN ({insert}, {update}) AND definer <> CURRENT_USER()",
-            MariaDb.literal(&plan.tables[table].name)
+            "SELECT count(*) FROM information_schema.triggers WHERE {} \
+             AND trigger_name IN ({insert}, {update}) AND definer <> CURRENT_USER()",
+            is_trigger_of(&plan.tables[table].name)
         );
         others += session.number(&query, &[]).await?;
     }
@@ -73,13 +73,12 @@ async fn find_first_trigger(
     table: usize,
 ) -> Result<(), Error> {
     let query = format!(
-        "SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = DATABASE() \
-         AND event_object_table = {} AND action_timing = 'BEFORE' AND FIND_IN_SET('INSERT', event_manipulation) \
+        "SELECT trigger_name FROM information_schema.triggers WHERE {} \
+         AND action_timing = 'BEFORE' AND FIND_IN_SET('INSERT', event_manipulation) \
          ORDER BY action_order",
-        MariaDb.literal(&plan.tables[table].name)
+        is_trigger_of(&plan.tables[table].name)
     );
-    let names: Vec<_> =
-        session.rows(&query, &[]).await?.iter().filter_map(|row| row.optional(0)).collect();
+    let names = session.texts(&query).await?;
     let ours = names.contains(&triggers::name(plan, table, "blanks")).then(String::new);
     let first = names.into_iter().find(|name| !name.starts_with(triggers::PREFIX));
     plan.set_text(Property::FirstTrigger(table), first.or(ours));
@@ -94,7 +93,7 @@ async fn refresh_columns(
     let query = format!(
         "SELECT column_name, extra, column_default, nullif(column_comment, ''), is_nullable \
          FROM information_schema.columns WHERE {}",
-        is_about(plan, table)
+        is_about(&plan.tables[table].name)
     );
     let rows = session.rows(&query, &[]).await?;
     let is_marked = |row: &Row, word| row.optional(1).is_some_and(|extra| extra.contains(word));

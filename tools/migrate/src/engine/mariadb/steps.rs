@@ -4,17 +4,16 @@
 //! statement must therefore be safe to run again.
 
 use super::alter::{
-    INSTANT, ONLINE, alter, columns, moment, none_of, on_mariadb, on_mysql_unless, rewritten,
-    titled,
+    INSTANT, ONLINE, columns, moment, on_mariadb, on_mysql_unless, rewritten, titled,
 };
-use super::constraints::{
-    add_reference, check_reference, drop_reference, has_column, modify, nullable,
-};
+use super::constraints::{add_reference, check_reference, drop_reference, modify, nullable};
 use super::indexes::{change_primary_key, drop_index, index};
+use super::lookup::has_ids;
 use super::{Dialect, MariaDb, blanks, triggers};
 use crate::engine::Step;
 use crate::engine::conditions::Stage;
-use crate::schema::{Carrier, Plan, Property};
+use crate::engine::step::none_of;
+use crate::schema::{Plan, Property};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
@@ -55,14 +54,11 @@ pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     for table in 0..plan.tables.len() {
         let kind = MariaDb.new_column(&plan.target, "").sql_type;
         // Make the column INVISIBLE, so that an INSERT without column names keeps working.
-        let add = |carrier: &Carrier| {
-            format!(
-                "ADD COLUMN {}{} {kind} NULL INVISIBLE",
-                on_mariadb(plan, "IF NOT EXISTS "),
-                MariaDb.quote(&carrier.new)
-            )
-        };
-        let added = plan.carriers_of(table).map(add).collect();
+        let if_not_exists = on_mariadb(plan, "IF NOT EXISTS ");
+        let new = plan.carriers_of(table).map(|carrier| MariaDb.quote(&carrier.new));
+        let added = new
+            .map(|new| format!("ADD COLUMN {if_not_exists}{new} {kind} NULL INVISIBLE"))
+            .collect();
         let title = titled("add columns to", plan, table);
         let step = match plan.has(Property::CopiesUnknown) {
             // Without access to InnoDB's catalog, we cannot tell whether the server must copy the
@@ -73,7 +69,7 @@ pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
             }
             false => columns(plan, table, title, added, INSTANT),
         };
-        steps.push(on_mysql_unless(plan, step, has_new_column(plan, table)));
+        steps.push(on_mysql_unless(plan, step, has_ids(plan, table, true)));
         let made = triggers::triggers(plan, lanes, table, Stage::Filling)?;
         steps.push(moment(table, titled("create the triggers of", plan, table), made));
     }
@@ -81,29 +77,19 @@ pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     Ok(steps)
 }
 
-fn has_new_column(plan: &Plan, table: usize) -> String {
-    has_column(plan, table, plan.carriers_of(table).next().map_or("", |carrier| &carrier.new))
-}
-
 /// Creates the index by which the backfill reads old rows in order.
 pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
-    let found = plan.order_index().into_iter();
-    found.map(|(name, columns)| index(plan, 0, &name, &columns, false)).collect()
+    plan.backfill_index().iter().map(|it| index(plan, it)).collect()
 }
 
 pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
-    let found = plan.order_index().into_iter();
-    found.map(|(name, columns)| drop_index(plan, 0, &name, &columns)).collect()
+    plan.backfill_index().iter().map(|it| drop_index(plan, it)).collect()
 }
 
 pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
     let mut steps = Vec::new();
     for table in (0..plan.tables.len()).rev() {
-        steps.push(moment(
-            table,
-            titled("drop the triggers of", plan, table),
-            triggers::drop_triggers(plan, table),
-        ));
+        steps.push(triggers::drop_triggers(plan, table));
         let if_exists = on_mariadb(plan, "IF EXISTS ");
         let dropped = plan
             .carriers_of(table)
@@ -111,7 +97,7 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
             .collect();
         let step =
             columns(plan, table, titled("drop the new columns of", plan, table), dropped, INSTANT);
-        steps.push(on_mysql_unless(plan, step, none_of(&has_new_column(plan, table))));
+        steps.push(on_mysql_unless(plan, step, none_of(&has_ids(plan, table, true))));
     }
     steps.extend(drop_order_index(plan));
     steps.push(Step::beside("drop the triggers' counters", triggers::drop_counters(plan)));
@@ -121,26 +107,18 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
 // ---- constrained -------------------------------------------------------------------
 
 pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps = Vec::new();
-    for twin in &plan.indexes {
-        let columns = plan.twins(twin.table, &twin.columns);
-        steps.push(index(plan, twin.table, &plan.twin_name(&twin.name), &columns, twin.unique));
-    }
-    for primary in plan.replaced() {
-        let columns: Vec<_> = primary.columns.iter().map(String::as_str).collect();
-        steps.push(index(plan, primary.table, &plan.kept_name(&primary.name), &columns, true));
-    }
+    let mut steps: Vec<_> = plan.added_indexes().map(|it| index(plan, &it)).collect();
     steps.extend(switch_triggers(plan, lanes, Stage::Enforced)?);
     steps.extend(blanks::set_old(plan, &plan.carriers[1..]));
     let not_null = format!("NOT NULL DEFAULT {}", blanks::of_new(plan));
     for carrier in plan.carriers.iter().filter(|carrier| !carrier.column.nullable) {
         let change = vec![modify(plan, carrier, &not_null), ONLINE.into()];
         let title = format!("make {}.{} NOT NULL", plan.tables[carrier.table].name, carrier.new);
-        let step = rewritten(carrier.table, title, alter(plan, carrier.table, &change));
+        let step = rewritten(plan, carrier.table, title, &change);
         steps.push(step.unless(nullable(plan, carrier.table, &carrier.new, "NO")));
     }
     for reference in &plan.references {
-        steps.push(add_reference(plan, reference));
+        steps.push(add_reference(plan, &plan.twin_reference(reference)));
         steps.push(check_reference(plan, reference));
     }
     Ok(steps)
@@ -152,11 +130,8 @@ pub(super) fn switch_triggers(
     stage: Stage,
 ) -> Result<Vec<Step>, Error> {
     let each = (0..plan.tables.len()).map(|table| {
-        Ok(moment(
-            table,
-            titled("replace the triggers of", plan, table),
-            triggers::triggers(plan, lanes, table, stage)?,
-        ))
+        let sql = triggers::triggers(plan, lanes, table, stage)?;
+        Ok(moment(table, titled("replace the triggers of", plan, table), sql))
     });
     each.collect()
 }
@@ -171,17 +146,10 @@ pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Er
         let change = vec![modify(plan, carrier, "NULL"), ONLINE.into()];
         let title =
             format!("allow NULL in {}.{} again", plan.tables[carrier.table].name, carrier.new);
-        let step = rewritten(carrier.table, title, alter(plan, carrier.table, &change));
+        let step = rewritten(plan, carrier.table, title, &change);
         steps.push(step.unless(nullable(plan, carrier.table, &carrier.new, "YES")));
     }
-    for twin in &plan.indexes {
-        let columns = plan.twins(twin.table, &twin.columns);
-        steps.push(drop_index(plan, twin.table, &plan.twin_name(&twin.name), &columns));
-        if twin.primary && !plan.keep_key {
-            let columns: Vec<_> = twin.columns.iter().map(String::as_str).collect();
-            steps.push(drop_index(plan, twin.table, &plan.kept_name(&twin.name), &columns));
-        }
-    }
+    steps.extend(plan.added_indexes().map(|it| drop_index(plan, &it)));
     Ok(steps)
 }
 
@@ -196,19 +164,12 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = switch_triggers(plan, lanes, Stage::Swapped)?;
     steps.extend(blanks::set_new(plan));
     steps.extend(blanks::set_old(plan, &plan.carriers));
-    for primary in plan.primaries() {
-        let columns = plan.twins(primary.table, &primary.columns);
-        steps.push(change_primary_key(plan, primary, &columns));
-    }
+    steps.extend(plan.primaries().map(|it| change_primary_key(plan, &plan.twin_index(it))));
     Ok(steps)
 }
 
 pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps = Vec::new();
-    for primary in plan.primaries() {
-        let columns: Vec<_> = primary.columns.iter().map(String::as_str).collect();
-        steps.push(change_primary_key(plan, primary, &columns));
-    }
+    let mut steps: Vec<_> = plan.primaries().map(|it| change_primary_key(plan, it)).collect();
     steps.extend(blanks::drop_old(plan, &plan.carriers[..1]));
     steps.extend(switch_triggers(plan, lanes, Stage::Enforced)?);
     Ok(steps)

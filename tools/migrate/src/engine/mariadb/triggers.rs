@@ -5,9 +5,11 @@
 //! because the foreign key on the new id has the same `ON DELETE` and `ON UPDATE` actions as the
 //! foreign key on the old id.
 
+use super::alter::{moment, titled};
 use super::defaults::omitted;
 use super::{Dialect, MariaDb, blanks, flavor, old_ids, positions};
 use crate::Error;
+use crate::engine::Step;
 use crate::engine::conditions::{self, Stage};
 use crate::schema::{Carrier, Plan, Property, suffixed};
 use crate::target::Lanes;
@@ -34,15 +36,16 @@ pub(super) fn drop_counters(plan: &Plan) -> Vec<String> {
     vec![positions::drop(plan), old_ids::drop_sequence(plan)]
 }
 
-/// The statements that drop a table's triggers.
-pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
+/// The step that drops a table's triggers.
+pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Step {
     let blanks = plan.has(Property::FirstTrigger(table)).then_some("blanks");
     let mut names = Vec::new();
     for event in ["insert", "update"].into_iter().chain(blanks) {
         names.extend((!flavor(plan).replaces_triggers).then(|| stand_in(plan, table, event)));
         names.push(name(plan, table, event));
     }
-    names.iter().map(|name| drop(name)).collect()
+    let title = titled("drop the triggers of", plan, table);
+    moment(table, title, names.iter().map(|name| drop(name)).collect())
 }
 
 fn drop(name: &str) -> String {

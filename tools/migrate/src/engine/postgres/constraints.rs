@@ -1,7 +1,7 @@
 //! Adds NOT NULL to the new columns, and keeps the comments of constraints. A constraint is added
 //! without reading the rows, and validated later without blocking other clients.
 
-use super::names::{block, for_each};
+use super::names::{block, for_each, literals, table_literal};
 use super::partitions::tree_of;
 use super::{Dialect, Postgres};
 use crate::engine::{Step, Work};
@@ -10,7 +10,7 @@ use crate::schema::{Carrier, Plan, suffixed};
 pub(super) fn constraint_exists(plan: &Plan, table: usize, name: &str, and: &str) -> String {
     format!(
         "SELECT 1 FROM pg_constraint WHERE conrelid = {}::regclass AND conname = {} {and}",
-        Postgres.literal(&Postgres.table(plan, table)),
+        table_literal(plan, table),
         Postgres.literal(name)
     )
 }
@@ -44,7 +44,7 @@ pub(super) fn keep_comments(plan: &Plan) -> Vec<String> {
             "SELECT set_config('idgen_migrate.comment_{number}', coalesce((SELECT obj_description(oid, 'pg_constraint') \
              FROM pg_constraint WHERE conrelid = {}::regclass AND conname IN ({}, {}) \
              ORDER BY obj_description(oid, 'pg_constraint') LIMIT 1), ''), true)",
-            Postgres.literal(&Postgres.table(plan, table)),
+            table_literal(plan, table),
             Postgres.literal(&old),
             Postgres.literal(&twin)
         )
@@ -62,7 +62,7 @@ pub(super) fn restore_comments(plan: &Plan, twins: bool) -> Vec<String> {
              EXECUTE format('COMMENT ON CONSTRAINT %I ON %s IS %L', {}, {}, current_setting('idgen_migrate.comment_{number}')); \
              END IF; END",
             Postgres.literal(&name),
-            Postgres.literal(&Postgres.table(plan, table))
+            table_literal(plan, table)
         ))
     });
     given.collect()
@@ -86,47 +86,32 @@ pub(super) fn check_name(carrier: &Carrier) -> String {
     suffixed(&format!("idgen_migrate_{}", carrier.new), "")
 }
 
-pub(super) fn not_null(plan: &Plan, carrier: &Carrier) -> Vec<Step> {
-    let table = Postgres.table(plan, carrier.table);
-    let new = Postgres.quote(&carrier.new);
+pub(super) fn not_null(plan: &Plan, carrier: &Carrier) -> [Step; 3] {
+    let (table, new) = (Postgres.table(plan, carrier.table), Postgres.quote(&carrier.new));
     let name = check_name(carrier);
-    let quoted = Postgres.quote(&name);
-    let column = format!("{}.{}", plan.tables[carrier.table].name, carrier.new);
+    let (quoted, [on, _, column]) = (Postgres.quote(&name), literals(plan, carrier));
     let is_set = format!(
-        "EXISTS (SELECT FROM pg_attribute WHERE attrelid = {}::regclass AND attname = {} AND attnotnull)",
-        Postgres.literal(&table),
-        Postgres.literal(&carrier.new)
+        "SELECT 1 WHERE EXISTS (SELECT FROM pg_attribute WHERE attrelid = {on}::regclass AND attname = {column} AND attnotnull)"
     );
-    let or_set = |query: String| format!("SELECT 1 WHERE {is_set} OR EXISTS ({query})");
-    vec![
-        Step::moment(
-            format!("refuse NULL in {column} from now on"),
-            vec![format!(
-                "ALTER TABLE {table} ADD CONSTRAINT {quoted} CHECK ({new} IS NOT NULL) NOT VALID"
-            )],
-        )
-        .on([carrier.table])
-        .unless(or_set(constraint_exists(plan, carrier.table, &name, ""))),
-        Step::beside(
-            format!("check that no row has NULL in {column}"),
-            vec![format!("ALTER TABLE {table} VALIDATE CONSTRAINT {quoted}")],
-        )
-        .on([carrier.table])
-        .doing(Work::Read)
-        .unless(or_set(constraint_exists(plan, carrier.table, &name, "AND convalidated"))),
-        Step::moment(
-            format!("make {column} NOT NULL"),
-            vec![
-                format!("ALTER TABLE {table} ALTER COLUMN {new} SET NOT NULL"),
-                format!("ALTER TABLE {table} DROP CONSTRAINT IF EXISTS {quoted}"),
-            ],
-        )
-        .on([carrier.table])
-        .unless(format!(
-            "SELECT 1 WHERE {is_set} AND NOT EXISTS ({})",
-            constraint_exists(plan, carrier.table, &name, "")
-        )),
-    ]
+    let exists = |and| constraint_exists(plan, carrier.table, &name, and);
+    let column = format!("{}.{}", plan.tables[carrier.table].name, carrier.new);
+    let add =
+        format!("ALTER TABLE {table} ADD CONSTRAINT {quoted} CHECK ({new} IS NOT NULL) NOT VALID");
+    let validate = format!("ALTER TABLE {table} VALIDATE CONSTRAINT {quoted}");
+    let set = vec![
+        format!("ALTER TABLE {table} ALTER COLUMN {new} SET NOT NULL"),
+        format!("ALTER TABLE {table} DROP CONSTRAINT IF EXISTS {quoted}"),
+    ];
+    let steps = [
+        Step::moment(format!("refuse NULL in {column} from now on"), vec![add])
+            .unless(format!("{is_set} OR EXISTS ({})", exists(""))),
+        Step::beside(format!("check that no row has NULL in {column}"), vec![validate])
+            .doing(Work::Read)
+            .unless(format!("{is_set} OR EXISTS ({})", exists("AND convalidated"))),
+        Step::moment(format!("make {column} NOT NULL"), set)
+            .unless(format!("{is_set} AND NOT EXISTS ({})", exists(""))),
+    ];
+    steps.map(|step| step.on([carrier.table]))
 }
 
 /// Returns SQL that allows NULL in a column. In PostgreSQL 18, a partition can have a NOT NULL

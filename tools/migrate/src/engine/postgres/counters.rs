@@ -2,7 +2,7 @@
 //!
 //! In this SQL, `a` is the column's row of `pg_attribute`.
 
-use super::{Dialect, Postgres};
+use super::names::literals;
 use crate::Error;
 use crate::check::READERS;
 use crate::schema::Plan;
@@ -72,10 +72,6 @@ pub(super) fn staying_narrow(plan: &Plan) -> String {
 }
 
 fn is_column(plan: &Plan, carrier: usize) -> String {
-    let carrier = &plan.carriers[carrier];
-    let table = Postgres.literal(&Postgres.table(plan, carrier.table));
-    format!(
-        "a.attrelid = to_regclass({table}) AND a.attname = {}",
-        Postgres.literal(&carrier.column.name)
-    )
+    let [table, column, _] = literals(plan, &plan.carriers[carrier]);
+    format!("a.attrelid = to_regclass({table}) AND a.attname = {column}")
 }

@@ -1,6 +1,6 @@
 //! The app's own triggers and rules that fire on updates.
 
-use super::{Dialect, Postgres, names, partitions};
+use super::{names, partitions};
 use crate::Error;
 use crate::engine::fired::{self, Fired, Firing};
 use crate::schema::Plan;
@@ -22,7 +22,7 @@ const SEARCH_PATH: &str = "if the migration's triggers fire this trigger, it run
 fn query(plan: &Plan) -> String {
     let ours = names::is_ours();
     let each = (0..plan.tables.len()).map(|table| {
-        let name = Postgres.literal(&Postgres.table(plan, table));
+        let name = names::table_literal(plan, table);
         let tree = partitions::tree_of(plan, table);
         format!(
             "SELECT {table}::bigint, 'trigger ' || g.tgname, \

@@ -1,7 +1,7 @@
 //! Handles a key or a creation time that is a generated column. The server computes such columns
 //! only after the BEFORE triggers have run, so our triggers cannot read them.
 
-use super::names::changed;
+use super::names::{changed, table_literal};
 use super::{Dialect, Postgres};
 use crate::Error;
 use crate::check::DEPENDENTS;
@@ -16,7 +16,7 @@ async fn columns(session: &mut Session, plan: &Plan, ways: &str) -> Result<Vec<S
     let query = format!(
         "SELECT attname::text FROM pg_attribute WHERE attrelid = to_regclass({}) AND attnum > 0 \
          AND attgenerated IN ({ways}) ORDER BY attnum",
-        Postgres.literal(&Postgres.table(plan, 0))
+        table_literal(plan, 0)
     );
     session.texts(&query).await
 }

@@ -1,14 +1,15 @@
 //! Steps that create and drop indexes concurrently, without blocking other clients.
 
 use super::locks::lock;
-use super::names::for_each;
+use super::names::{for_each, table_literal};
 use super::{Dialect, Postgres, partition_indexes};
 use crate::engine::{Step, Work};
 use crate::schema::{Index, Plan};
 
 /// A query that yields 1 if the table has an index with this name on these columns. Any other index
 /// of this name belongs to the app and is left alone.
-fn is_ours(plan: &Plan, table: usize, name: &str, columns: &[&str], and: &str) -> String {
+fn is_ours(plan: &Plan, index: &Index, and: &str) -> String {
+    let &Index { table, ref name, ref columns, .. } = index;
     let schema = plan.tables[table].schema.as_deref().unwrap_or("public");
     let columns: Vec<_> = columns.iter().map(|column| Postgres.literal(column)).collect();
     // The query compares `columns` with `pg_index.indkey`, which omits columns that appear only in
@@ -23,34 +24,25 @@ fn is_ours(plan: &Plan, table: usize, name: &str, columns: &[&str], and: &str) -
          JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum) {are} ARRAY[{}]::text[] {and}",
         Postgres.literal(schema),
         Postgres.literal(name),
-        Postgres.literal(&Postgres.table(plan, table)),
+        table_literal(plan, table),
         columns.join(", ")
     )
 }
 
 /// Creates an index. A failed attempt leaves an invalid index behind, so the step first drops any
 /// such index.
-pub(super) fn index(
-    plan: &Plan,
-    table: usize,
-    name: &str,
-    columns: &[&str],
-    unique: bool,
-) -> Vec<Step> {
-    let schema = plan.tables[table].schema.as_deref().unwrap_or("public");
+pub(super) fn index(plan: &Plan, index: &Index) -> Vec<Step> {
+    let &Index { table, ref name, ref columns, unique, .. } = index;
     let quoted = Postgres.quote(name);
     let (kind, is_unique) = if unique { ("UNIQUE ", "AND i.indisunique") } else { ("", "") };
     let listed = format!("({})", Postgres.quote_all(columns));
     let shape = plan.shape_of_twin(table, name).unwrap_or(&listed);
     let (on, title) = (Postgres.table(plan, table), format!("create index {name}"));
-    let state = |and: &str| is_ours(plan, table, name, columns, and);
+    let state = |and: &str| is_ours(plan, index, and);
     let done = state(&format!("AND i.indisvalid {is_unique}"));
     if plan.is_partitioned(table) {
-        let is_constraint = plan.indexes.iter().any(|it| {
-            it.table == table && it.constraint && !it.primary && plan.twin_name(&it.name) == name
-        });
         let mut sql = lock(plan, &[table]);
-        sql.extend(match is_constraint {
+        sql.extend(match index.constraint && !index.primary {
             true => partition_indexes::adopt_as_constraint(plan, table, name, shape),
             false => vec![format!("CREATE {kind}INDEX {quoted} ON {on} {shape}")],
         });
@@ -58,32 +50,24 @@ pub(super) fn index(
         return vec![pieces.unless(&done), Step::moment(title, sql).on([table]).unless(done)];
     }
     let make = format!("CREATE {kind}INDEX CONCURRENTLY {quoted} ON {on} {shape}");
-    let remove = format!("DROP INDEX CONCURRENTLY IF EXISTS {}.{quoted}", Postgres.quote(schema));
+
     let mut step = Step::beside(title, vec![make]).on([table]).doing(Work::Index).unless(done);
-    step.ruin = Some((state("AND NOT i.indisvalid"), remove));
+    step.ruin = Some((state("AND NOT i.indisvalid"), drop_concurrently(plan, index)));
     vec![step]
 }
 
-/// Creates the index that keeps the old ids unique once they are no longer the primary key.
-pub(super) fn keep_index(plan: &Plan, primary: &Index) -> Vec<Step> {
-    let columns: Vec<_> = primary.columns.iter().map(String::as_str).collect();
-    index(plan, primary.table, &plan.kept_name(&primary.name), &columns, true)
-}
-
-pub(super) fn drop_index(plan: &Plan, table: usize, name: &str, columns: &[&str]) -> Step {
-    let schema = plan.tables[table].schema.as_deref().unwrap_or("public");
-    let sql = format!(
-        "DROP INDEX CONCURRENTLY IF EXISTS {}.{}",
-        Postgres.quote(schema),
-        Postgres.quote(name)
-    );
-    let ours = is_ours(plan, table, name, columns, "");
+pub(super) fn drop_index(plan: &Plan, index: &Index) -> Step {
+    let (table, name, ours) = (index.table, &index.name, is_ours(plan, index, ""));
     if plan.is_partitioned(table) {
         return partition_indexes::drop(plan, table, name, &ours);
     }
-    Step::beside(format!("drop index {name}"), vec![sql])
-        .on([table])
-        .unless(format!("SELECT 1 WHERE NOT EXISTS ({ours})"))
+    let sql = vec![drop_concurrently(plan, index)];
+    Step::beside(format!("drop index {name}"), sql).on([table]).only_if(&ours)
+}
+
+fn drop_concurrently(plan: &Plan, index: &Index) -> String {
+    let name = partition_indexes::full_name(plan, index.table, &index.name);
+    format!("DROP INDEX CONCURRENTLY IF EXISTS {name}")
 }
 
 /// Returns the statement that gives a twin the name and the constraint of its dropped original. On a
@@ -122,9 +106,6 @@ pub(super) fn bequeath(plan: &Plan, original: &Index, heir: &str) -> String {
 /// Returns the step that gathers statistics, without which the planner may avoid the new indexes.
 pub(super) fn analyze(plan: &Plan) -> Step {
     let tables: Vec<_> = (0..plan.tables.len()).map(|table| Postgres.table(plan, table)).collect();
-    Step::beside(
-        "gather statistics of the new columns",
-        vec![format!("ANALYZE {}", tables.join(", "))],
-    )
-    .on(0..tables.len())
+    let sql = vec![format!("ANALYZE {}", tables.join(", "))];
+    Step::beside("gather statistics of the new columns", sql).on(0..tables.len())
 }

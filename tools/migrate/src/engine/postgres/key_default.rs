@@ -4,7 +4,7 @@
 //! migration. The sequence belongs to no column: tools set such a sequence to the greatest key, but
 //! this one counts positions.
 
-use super::names::{block, positions};
+use super::names::{block, literals, positions};
 use super::{Dialect, Postgres, next};
 use crate::Error;
 use crate::schema::{Plan, suffixed};
@@ -23,11 +23,11 @@ pub(super) fn statements(plan: &Plan, lanes: &Lanes) -> Result<Vec<String>, Erro
         format!("{}_{}_{}", root.name, key.column.name, plan.target.scheme).replace('-', "_");
     let [function, sequence] = ["_next", "_position"]
         .map(|suffix| Postgres.full_name(root.schema.as_deref(), &suffixed(&stem, suffix)));
-    let table = Postgres.table(plan, 0);
+    let (table, [on, _, column]) = (Postgres.table(plan, 0), literals(plan, key));
     let last = |name: &str| format!("pg_sequence_last_value({})", Postgres.literal(name));
     Ok(vec![block(&format!(
         "BEGIN
-    IF EXISTS (SELECT FROM pg_attribute WHERE attrelid = {}::regclass AND attname = {} AND (atthasdef OR attidentity <> '')) THEN
+    IF EXISTS (SELECT FROM pg_attribute WHERE attrelid = {on}::regclass AND attname = {column} AND (atthasdef OR attidentity <> '')) THEN
         RETURN;
     END IF;
     CREATE SEQUENCE IF NOT EXISTS {sequence} AS bigint MINVALUE 0 START 0;
@@ -36,8 +36,6 @@ pub(super) fn statements(plan: &Plan, lanes: &Lanes) -> Result<Vec<String>, Erro
     GRANT EXECUTE ON FUNCTION {function}() TO PUBLIC;
     ALTER TABLE {table} ALTER COLUMN {} SET DEFAULT {function}();
 END",
-        Postgres.literal(&table),
-        Postgres.literal(&key.new),
         Postgres.literal(&sequence),
         last(&sequence),
         last(&positions(plan)),
@@ -49,7 +47,11 @@ END",
 /// Returns the statements that keep each default of 0 that stands for no row.
 pub(super) fn zeros(plan: &Plan) -> impl Iterator<Item = String> {
     plan.carriers.iter().filter(|carrier| plan.keeps_zero_default(carrier)).map(|carrier| {
-let (table, new) = (Postgres.table(plan, carrier.table), Postgres.quote(&carrier.new));
-block(&format!("BEGIN IF NOT (SELECT atthasdef FROM pg_attribute WHERE attrelid = {}::regclass AND attname = {}) \
-             THEN ALTER TABLE {table} ALTER COLUMN {new} SET DEFAULT 0; END IF; END", Postgres.literal(&table), Postgres.literal(&carrier.new))) })
+        let (table, new) = (Postgres.table(plan, carrier.table), Postgres.quote(&carrier.new));
+        let [on, _, column] = literals(plan, carrier);
+        block(&format!(
+            "BEGIN IF NOT (SELECT atthasdef FROM pg_attribute WHERE attrelid = {on}::regclass AND attname = {column}) \
+             THEN ALTER TABLE {table} ALTER COLUMN {new} SET DEFAULT 0; END IF; END"
+        ))
+    })
 }

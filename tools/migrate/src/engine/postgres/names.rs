@@ -2,7 +2,7 @@
 //! functions share.
 
 use super::{Dialect, Postgres};
-use crate::schema::{Plan, suffixed};
+use crate::schema::{Carrier, Plan, suffixed};
 
 /// The name prefix of our triggers that must fire last. A table's triggers fire in the order of
 /// their names, so the app's triggers fire before these.
@@ -80,6 +80,16 @@ pub(super) fn create_function(function: &str, declarations: &str, body: &str) ->
         "CREATE OR REPLACE FUNCTION {function}() RETURNS trigger LANGUAGE plpgsql \
          SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS {body}"
     )
+}
+
+/// Returns the quoted name of `plan.tables[table]` as a literal, which can be cast to `regclass`.
+pub(super) fn table_literal(plan: &Plan, table: usize) -> String {
+    Postgres.literal(&Postgres.table(plan, table))
+}
+
+/// Returns the names of a column's table, of the old column and of the new one, as literals.
+pub(super) fn literals(plan: &Plan, Carrier { table, column, new }: &Carrier) -> [String; 3] {
+    [table_literal(plan, *table), Postgres.literal(&column.name), Postgres.literal(new)]
 }
 
 /// Wraps PL/pgSQL code in a `DO` statement.

@@ -35,11 +35,10 @@ fn maker(plan: &Plan) -> Maker<'_> {
 pub(super) fn expression(plan: &Plan) -> String {
     match maker(plan) {
         Maker::Default(default) => default.into(),
-        Maker::Counter => format!(
-            "nextval(pg_get_serial_sequence({}, {}))",
-            Postgres.literal(&Postgres.table(plan, 0)),
-            Postgres.literal(&plan.key().column.name)
-        ),
+        Maker::Counter => {
+            let [table, column, _] = names::literals(plan, plan.key());
+            format!("nextval(pg_get_serial_sequence({table}, {column}))")
+        }
         Maker::Downwards => format!("nextval({})", Postgres.literal(&names::old_ids(plan))),
         Maker::Uuid => "gen_random_uuid()".into(),
         Maker::Text => match ids::random_digits(&plan.key().column) {

@@ -94,16 +94,11 @@ pub(super) fn drop(plan: &Plan, table: usize, name: &str, ours: &str) -> Step {
     Step::moment(format!("drop index {name}"), sql).on([table]).unless(done)
 }
 
-/// Returns the name and the columns of the pieces that will become a primary key: on the new ids if
+/// Returns the name and the quoted columns of the pieces that will become a primary key: on the new ids if
 /// `new` is true, and on the old ids otherwise.
-fn key<'a>(plan: &'a Plan, primary: &'a Index, new: bool) -> (String, Vec<&'a str>) {
-    let (name, columns) = match new {
-        true => (plan.twin_name(&primary.name), plan.twins(primary.table, &primary.columns)),
-        false => {
-            (plan.kept_name(&primary.name), primary.columns.iter().map(String::as_str).collect())
-        }
-    };
-    (suffixed(&name, "_pk"), columns)
+fn key(plan: &Plan, primary: &Index, new: bool) -> (String, String) {
+    let index = if new { plan.twin_index(primary) } else { plan.kept_index(primary) };
+    (suffixed(&index.name, "_pk"), Postgres.quote_all(&index.columns))
 }
 
 /// The primary keys of partitioned tables that the migration replaces.
@@ -115,7 +110,7 @@ pub(super) fn primaries(plan: &Plan) -> impl Iterator<Item = &Index> {
 /// index cannot be detached.
 pub(super) fn prepare_key(plan: &Plan, primary: &Index, new: bool) -> Step {
     let (name, columns) = key(plan, primary, new);
-    create_pieces(plan, primary.table, &name, &format!("({})", Postgres.quote_all(&columns)), true)
+    create_pieces(plan, primary.table, &name, &format!("({columns})"), true)
 }
 
 /// Undoes `prepare_key` for the new ids.
@@ -141,13 +136,12 @@ BEGIN
     FOR it IN {} LOOP
         EXECUTE format('ALTER TABLE %s ADD PRIMARY KEY USING INDEX %I', it.leaf, it.relname);
     END LOOP;
-    ALTER TABLE {on} ADD CONSTRAINT {quoted} PRIMARY KEY ({});
+    ALTER TABLE {on} ADD CONSTRAINT {quoted} PRIMARY KEY ({columns});
     FOR it IN SELECT conindid::regclass AS key, names ->> conrelid::text AS name FROM {keys} AND conname <> names ->> conrelid::text LOOP
         EXECUTE format('ALTER INDEX %s RENAME TO %I', it.key, it.name);
     END LOOP;
 END",
-        pieces(plan, primary.table, &name),
-        Postgres.quote_all(&columns)
+        pieces(plan, primary.table, &name)
     ))
 }
 

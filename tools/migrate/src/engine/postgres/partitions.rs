@@ -3,7 +3,7 @@
 //! The app may create, attach or drop a partition at any time. So no step names a partition: its
 //! SQL lists them when it runs.
 
-use super::names::block;
+use super::names::{block, table_literal};
 use super::{Dialect, Postgres};
 use crate::Error;
 use crate::check::DEPENDENTS;
@@ -24,7 +24,7 @@ pub(super) fn tree_of(plan: &Plan, table: usize) -> String {
 
 /// Returns a FROM item whose column `leaf` lists the partitions that hold rows.
 pub(super) fn leaves(plan: &Plan, table: usize) -> String {
-    let root = Postgres.literal(&Postgres.table(plan, table));
+    let root = table_literal(plan, table);
     format!(
         "(SELECT relid AS leaf FROM pg_partition_tree(to_regclass({root})) WHERE isleaf) AS leaves"
     )

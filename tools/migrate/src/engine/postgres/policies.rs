@@ -3,6 +3,7 @@
 //! The migration only prints the result. A policy may compare an id with a setting or a function,
 //! and only the operator knows when those give new ids.
 
+use super::names::literals;
 use super::{Dialect, FACTS, Postgres, comparisons};
 use crate::Error;
 use crate::engine::SAFEGUARD;
@@ -14,8 +15,8 @@ use crate::session::{Row, Session};
 /// Describes each policy that uses an old column, with the statement that moves it to the new one.
 pub(super) async fn describe(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
     let columns = plan.carriers.iter().map(|carrier| {
-        let table = Postgres.literal(&Postgres.table(plan, carrier.table));
-        format!("(to_regclass({table}), {})", Postgres.literal(&carrier.column.name))
+        let [table, column, _] = literals(plan, carrier);
+        format!("(to_regclass({table}), {column})")
     });
     let query = format!(
         "SELECT quote_ident(p.polname), format('%I.%I', n.nspname, c.relname), m.nspname::text, r.relname::text, \

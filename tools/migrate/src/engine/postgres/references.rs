@@ -45,25 +45,16 @@ fn name_of(plan: &Plan, reference: &Reference, twin: bool) -> String {
 
 /// Returns the clause of ALTER TABLE that adds a foreign key or its twin.
 fn clause(plan: &Plan, reference: &Reference, twin: bool) -> String {
-    let Reference { table, columns, to, to_columns, clauses, cleared, .. } = reference;
-    let list = |table: usize, columns: &[String]| match twin {
-        true => Postgres.quote_all(&plan.twins(table, columns)),
-        false => Postgres.quote_all(&columns.iter().map(String::as_str).collect::<Vec<_>>()),
-    };
-    let mut clauses = clauses.clone();
+    let reference = if twin { &plan.twin_reference(reference) } else { reference };
+    let (mut clauses, cleared) =
+        (reference.clauses.clone(), Postgres.quote_all(&reference.cleared));
     if !cleared.is_empty() {
-        let actions = ["ON DELETE SET NULL", "ON DELETE SET DEFAULT"];
-        if let Some(action) = actions.iter().find(|action| clauses.contains(*action)) {
-            clauses = clauses.replace(action, &format!("{action} ({})", list(*table, cleared)));
+        for action in ["ON DELETE SET NULL", "ON DELETE SET DEFAULT"] {
+            clauses = clauses.replace(action, &format!("{action} ({cleared})"));
         }
     }
-    format!(
-        "ADD CONSTRAINT {} FOREIGN KEY ({}) REFERENCES {} ({}){clauses}",
-        Postgres.quote(&name_of(plan, reference, twin)),
-        list(*table, columns),
-        Postgres.table(plan, *to),
-        list(*to, to_columns)
-    )
+    let (name, key) = (Postgres.quote(&reference.name), Postgres.foreign_key(plan, reference));
+    format!("ADD CONSTRAINT {name} {key}{clauses}")
 }
 
 /// Returns SQL that adds a foreign key to a whole partitioned table, with its comment.

@@ -1,14 +1,11 @@
 //! Copies the rights, the comment and the statistics target of an old column to its new column.
 
-use super::names::block;
-use super::{Dialect, Postgres};
+use super::names::{block, literals};
 use crate::schema::{Carrier, Plan};
 
 /// The statement that copies the rights.
 pub(super) fn copy_privileges(plan: &Plan, carrier: &Carrier) -> String {
-    let table = Postgres.table(plan, carrier.table);
-    let (on, new) = (Postgres.literal(&table), Postgres.literal(&carrier.new));
-    let old = Postgres.literal(&carrier.column.name);
+    let [on, old, new] = literals(plan, carrier);
     block(&format!(
         "DECLARE
     given record;
@@ -25,9 +22,7 @@ END"
 
 /// The statement that copies the comment, the statistics target and options such as `n_distinct`.
 pub(super) fn copy_comment_and_statistics(plan: &Plan, carrier: &Carrier) -> String {
-    let table = Postgres.table(plan, carrier.table);
-    let (on, new) = (Postgres.literal(&table), Postgres.literal(&carrier.new));
-    let old = Postgres.literal(&carrier.column.name);
+    let [on, old, new] = literals(plan, carrier);
     block(&format!(
         "DECLARE
     found record;

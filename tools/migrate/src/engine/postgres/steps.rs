@@ -4,7 +4,7 @@ use super::constraints::{
     allow_null, constraint_exists, drop_not_null, keep_comments, not_null, rename_not_null,
     restore_comments,
 };
-use super::indexes::{analyze, bequeath, drop_index, index, keep_index, succeed};
+use super::indexes::{analyze, bequeath, drop_index, index, succeed};
 use super::locks::{lock_all, lock_both};
 use super::references::{act_after, add_reference, drop_reference, rename_twin, validation};
 use super::{
@@ -13,7 +13,7 @@ use super::{
 };
 use crate::Error;
 use crate::engine::conditions::Stage;
-use crate::engine::{Lock, Step, Work, mapping};
+use crate::engine::{Step, Work, mapping};
 use crate::schema::{Carrier, Index, Plan};
 use crate::target::Lanes;
 
@@ -21,78 +21,62 @@ use crate::target::Lanes;
 
 pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let functions = triggers::functions(plan, lanes, Stage::Filling)?;
-    let mut steps =
-        vec![Step { lock: Lock::None, ..Step::moment("create the trigger functions", functions) }];
+    let mut steps = vec![Step::unlocked("create the trigger functions", functions)];
     for table in 0..plan.tables.len() {
-        let mut sql = add_columns(plan, table);
-        sql.extend(triggers::triggers(plan, table, Stage::Filling));
-        steps.push(
-            Step::moment(format!("add columns and triggers to {}", plan.tables[table].name), sql)
-                .on([table]),
-        );
+        steps.push(add_columns(plan, table, triggers::triggers(plan, table, Stage::Filling)));
     }
     steps.extend(create_order_index(plan));
     Ok(steps)
 }
 
-/// The statements that add the new columns to a table.
-pub(super) fn add_columns(plan: &Plan, table: usize) -> Vec<String> {
-    let columns: Vec<_> = plan
-        .carriers_of(table)
-        .map(|carrier| {
-            let kind = Postgres.new_column(&plan.target, "").sql_type;
-            format!("ADD COLUMN IF NOT EXISTS {} {kind}", Postgres.quote(&carrier.new))
-        })
-        .collect();
-    let mut sql =
-        vec![format!("ALTER TABLE {} {}", Postgres.table(plan, table), columns.join(", "))];
-    sql.extend(plan.carriers_of(table).map(|carrier| rights::copy_privileges(plan, carrier)));
-    sql.extend(
-        plan.carriers_of(table).map(|carrier| rights::copy_comment_and_statistics(plan, carrier)),
-    );
-    sql
+/// Returns the step that adds the new columns to a table, and then runs `triggers`.
+pub(super) fn add_columns(plan: &Plan, table: usize, triggers: Vec<String>) -> Step {
+    let kind = Postgres.new_column(&plan.target, "").sql_type;
+    let add = |it: &Carrier| format!("ADD COLUMN IF NOT EXISTS {} {kind}", Postgres.quote(&it.new));
+    let mut sql = vec![alter_each(plan, table, add)];
+    sql.extend(plan.carriers_of(table).map(|it| rights::copy_privileges(plan, it)));
+    sql.extend(plan.carriers_of(table).map(|it| rights::copy_comment_and_statistics(plan, it)));
+    sql.extend(triggers);
+    Step::moment(format!("add columns and triggers to {}", plan.tables[table].name), sql)
+        .on([table])
+}
+
+/// Returns the ALTER TABLE that makes one change for each of a table's columns of ids.
+fn alter_each(plan: &Plan, table: usize, change: impl Fn(&Carrier) -> String) -> String {
+    let changes: Vec<_> = plan.carriers_of(table).map(change).collect();
+    format!("ALTER TABLE {} {}", Postgres.table(plan, table), changes.join(", "))
+}
+
+fn drop_column(name: &str) -> String {
+    format!("DROP COLUMN IF EXISTS {}", Postgres.quote(name))
 }
 
 /// Creates the index by which the backfill reads old rows in order.
 pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
-    let found = plan.order_index().into_iter();
-    found.flat_map(|(name, columns)| index(plan, 0, &name, &columns, false)).collect()
+    plan.backfill_index().iter().flat_map(|it| index(plan, it)).collect()
 }
 
 pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
-    let found = plan.order_index().into_iter();
-    found.map(|(name, columns)| drop_index(plan, 0, &name, &columns)).collect()
+    plan.backfill_index().iter().map(|it| drop_index(plan, it)).collect()
 }
 
 pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
     let mut steps = Vec::from_iter(wrapping::end(plan));
     for table in (0..plan.tables.len()).rev() {
         let mut sql = triggers::drop_triggers(plan, table);
-        let columns: Vec<_> = plan
-            .carriers_of(table)
-            .map(|carrier| format!("DROP COLUMN IF EXISTS {}", Postgres.quote(&carrier.new)))
-            .collect();
-        sql.push(format!("ALTER TABLE {} {}", Postgres.table(plan, table), columns.join(", ")));
-        steps.push(
-            Step::moment(format!("drop columns and triggers of {}", plan.tables[table].name), sql)
-                .on([table]),
-        );
+        sql.push(alter_each(plan, table, |carrier| drop_column(&carrier.new)));
+        let title = format!("drop columns and triggers of {}", plan.tables[table].name);
+        steps.push(Step::moment(title, sql).on([table]));
     }
     steps.extend(drop_order_index(plan));
-    let functions = triggers::drop_functions(plan);
-    steps.push(Step { lock: Lock::None, ..Step::moment("drop the trigger functions", functions) });
+    steps.push(Step::unlocked("drop the trigger functions", triggers::drop_functions(plan)));
     steps
 }
 
 // ---- constrained -------------------------------------------------------------------
 
 pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps = Vec::new();
-    for twin in &plan.indexes {
-        let columns = plan.twins(twin.table, &twin.columns);
-        steps.extend(index(plan, twin.table, &plan.twin_name(&twin.name), &columns, twin.unique));
-    }
-    steps.extend(plan.replaced().flat_map(|primary| keep_index(plan, primary)));
+    let mut steps: Vec<_> = plan.added_indexes().flat_map(|it| index(plan, &it)).collect();
     // A client can write a child row before its parent row. NOT NULL and the foreign keys on the
     // new ids would refuse the child row, unless the triggers are in the mode `Enforced`. So switch
     // the triggers first.
@@ -104,19 +88,10 @@ pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
         let mut sql = lock_both(plan, reference);
         sql.push(add_reference(plan, reference, true));
         sql.push(act_after(plan, reference, true));
-        steps.push(
-            Step::moment(
-                format!("add {}, not validated yet", plan.twin_name(&reference.name)),
-                sql,
-            )
-            .on(reference.tables())
-            .unless(constraint_exists(
-                plan,
-                reference.table,
-                &plan.twin_name(&reference.name),
-                "",
-            )),
-        );
+        let name = plan.twin_name(&reference.name);
+        let step =
+            Step::moment(format!("add {name}, not validated yet"), sql).on(reference.tables());
+        steps.push(step.unless(constraint_exists(plan, reference.table, &name, "")));
         steps.extend(validation(plan, reference, true, true));
     }
     steps.push(analyze(plan));
@@ -130,8 +105,8 @@ pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
 /// functions rely on a new AFTER trigger. If a child row is written before its parent row, that
 /// trigger fills in the parent's id later.
 fn switch_triggers(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<Step>, Error> {
-    let made = |title: &str, sql| Step { lock: Lock::None, ..Step::moment(title, sql) };
-    let functions = made("replace the trigger functions", triggers::functions(plan, lanes, stage)?);
+    let functions =
+        Step::unlocked("replace the trigger functions", triggers::functions(plan, lanes, stage)?);
     let triggers = (0..plan.tables.len()).map(|table| {
         let title = format!("replace the triggers of {}", plan.tables[table].name);
         Step::moment(title, triggers::triggers(plan, table, stage)).on([table])
@@ -140,8 +115,10 @@ fn switch_triggers(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<Step>
     if stage == Stage::Filling || settling.is_empty() {
         return Ok([functions].into_iter().chain(triggers).collect());
     }
-    let settling =
-        made("create the functions that complete references to rows written later", settling);
+    let settling = Step::unlocked(
+        "create the functions that complete references to rows written later",
+        settling,
+    );
     Ok([settling].into_iter().chain(triggers).chain([functions]).collect())
 }
 
@@ -163,14 +140,7 @@ pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Er
     steps.extend(plan.carriers.iter().map(|carrier| allow_null(plan, carrier)));
     // Switch back to the triggers that allow a reference to lack its new id.
     steps.extend(switch_triggers(plan, lanes, Stage::Filling)?);
-    for twin in &plan.indexes {
-        let columns = plan.twins(twin.table, &twin.columns);
-        steps.push(drop_index(plan, twin.table, &plan.twin_name(&twin.name), &columns));
-        if twin.primary && !plan.keep_key {
-            let columns: Vec<_> = twin.columns.iter().map(String::as_str).collect();
-            steps.push(drop_index(plan, twin.table, &plan.kept_name(&twin.name), &columns));
-        }
-    }
+    steps.extend(plan.added_indexes().map(|it| drop_index(plan, &it)));
     Ok(steps)
 }
 
@@ -199,11 +169,8 @@ pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 }
 
 pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps = Vec::new();
-    for primary in plan.primaries() {
-        let columns = plan.twins(primary.table, &primary.columns);
-        steps.extend(index(plan, primary.table, &plan.twin_name(&primary.name), &columns, true));
-    }
+    let mut steps: Vec<_> =
+        plan.primaries().flat_map(|it| index(plan, &plan.twin_index(it))).collect();
     let mut sql = lock_all(plan);
     sql.extend(keep_comments(plan));
     // Drop the foreign keys on both kinds of ids. Normally only the new ids have foreign keys here,
@@ -226,7 +193,7 @@ pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
         steps.extend(validation(plan, reference, false, false));
         steps.extend(validation(plan, reference, true, true));
     }
-    steps.extend(plan.primaries().flat_map(|primary| keep_index(plan, primary)));
+    steps.extend(plan.primaries().flat_map(|primary| index(plan, &plan.kept_index(primary))));
     let prepared = partition_indexes::primaries(plan);
     steps.extend(prepared.map(|primary| partition_indexes::unprepare_key(plan, primary)));
     Ok(steps)
@@ -272,7 +239,7 @@ pub(super) fn primary_has(plan: &Plan, primary: &Index, new: bool) -> String {
     format!(
         "SELECT 1 FROM pg_constraint k JOIN pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = ANY(k.conkey) \
          WHERE k.contype = 'p' AND k.conrelid = {}::regclass AND a.attname = {}",
-        Postgres.literal(&Postgres.table(plan, primary.table)),
+        names::table_literal(plan, primary.table),
         Postgres.literal(column)
     )
 }
@@ -295,24 +262,17 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     off.extend(key_default::statements(plan, lanes)?);
     let title = "drop the triggers, and allow NULL in old ids";
     let trigger = format!(
-        "SELECT 1 WHERE NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = {}::regclass AND tgname = {})",
-        Postgres.literal(&Postgres.table(plan, 0)),
+        "SELECT FROM pg_trigger WHERE tgrelid = {}::regclass AND tgname = {}",
+        names::table_literal(plan, 0),
         Postgres.literal(&names::trigger(plan, 0, "insert"))
     );
-    let mut steps = vec![Step::moment(title, off).on(0..plan.tables.len()).unless(trigger)];
+    let mut steps = vec![Step::moment(title, off).on(0..plan.tables.len()).only_if(&trigger)];
     steps.push(keep_mapping(plan));
     for table in (0..plan.tables.len()).rev() {
-        let name = Postgres.table(plan, table);
-        let columns: Vec<_> = plan
-            .carriers_of(table)
-            .map(|carrier| {
-                format!("DROP COLUMN IF EXISTS {}", Postgres.quote(&carrier.column.name))
-            })
-            .collect();
         let mut sql = partition_indexes::pass_names(plan, table);
         let twins = plan.indexes.iter().filter(|index| index.table == table && !index.primary);
         sql.extend(twins.clone().map(|it| bequeath(plan, it, &plan.twin_name(&it.name))));
-        sql.push(format!("ALTER TABLE {name} {}", columns.join(", ")));
+        sql.push(alter_each(plan, table, |carrier| drop_column(&carrier.column.name)));
         sql.extend(twins.filter_map(|original| succeed(plan, original)));
         let references = plan.references.iter().filter(|reference| reference.table == table);
         sql.extend(references.map(|reference| rename_twin(plan, reference)));
@@ -322,8 +282,7 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         steps.extend(checks::validations(plan, table));
     }
     steps.extend(drop_order_index(plan));
-    let functions = triggers::drop_functions(plan);
-    steps.push(Step { lock: Lock::None, ..Step::moment("drop the trigger functions", functions) });
+    steps.push(Step::unlocked("drop the trigger functions", triggers::drop_functions(plan)));
     Ok(steps)
 }
 
@@ -356,7 +315,7 @@ pub(super) fn lacks(plan: &Plan, table: usize, column: &str) -> String {
     format!(
         "SELECT 1 WHERE NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = {}::regclass \
          AND attname = {} AND NOT attisdropped)",
-        Postgres.literal(&Postgres.table(plan, table)),
+        names::table_literal(plan, table),
         Postgres.literal(column)
     )
 }
@@ -364,13 +323,7 @@ pub(super) fn lacks(plan: &Plan, table: usize, column: &str) -> String {
 /// Only the columns are left to rename: the last phase has renamed the indexes and constraints.
 pub(super) fn rename(plan: &Plan) -> Vec<Step> {
     let mut sql = lock_all(plan);
-    sql.extend(plan.carriers.iter().map(|carrier| {
-        format!(
-            "ALTER TABLE {} {}",
-            Postgres.table(plan, carrier.table),
-            Postgres.rename_column(carrier)
-        )
-    }));
+    sql.extend(plan.carriers.iter().map(|carrier| Postgres.rename_statement(plan, carrier)));
     sql.extend(plan.carriers.iter().map(|carrier| rename_not_null(plan, carrier)));
     sql.push(routines::recompile());
     let step = Step::moment("give the new columns the old names", sql).on(0..plan.tables.len());

@@ -9,7 +9,7 @@
 use super::constraints::{allow_null, keep_comments, not_null, rename_not_null, restore_comments};
 use super::indexes::{analyze, bequeath, drop_index, index, succeed};
 use super::locks::lock_all;
-use super::names::{block, create_function, function, trigger};
+use super::names::{block, create_function, function, literals, trigger};
 use super::partition_indexes::{pass_names, prepare_key, primaries, replace_key, unprepare_key};
 use super::references::{self, add_reference, drop_reference, validation};
 use super::{
@@ -75,10 +75,7 @@ impl Method for WiderKey {
         Ok(match to {
             Phase::Expanded => tables.map(|table| expand(plan, table)).collect(),
             Phase::Constrained => {
-                let indexes = twinned(plan).flat_map(|it| {
-                    let columns = plan.twins(it.table, &it.columns);
-                    index(plan, it.table, &plan.twin_name(&it.name), &columns, it.unique)
-                });
+                let indexes = twinned(plan).flat_map(|twin| index(plan, &twin));
                 let required = plan.carriers.iter().filter(|carrier| !carrier.column.nullable);
                 indexes
                     .chain(keys)
@@ -105,14 +102,7 @@ impl Method for WiderKey {
         Ok(match from {
             Phase::Expanded => steps::undo_expand(plan),
             Phase::Constrained => {
-                let indexes = twinned(plan).map(|it| {
-                    drop_index(
-                        plan,
-                        it.table,
-                        &plan.twin_name(&it.name),
-                        &plan.twins(it.table, &it.columns),
-                    )
-                });
+                let indexes = twinned(plan).map(|twin| drop_index(plan, &twin));
                 let indexes =
                     indexes.chain(primaries(plan).map(|primary| unprepare_key(plan, primary)));
                 plan.carriers
@@ -138,9 +128,10 @@ fn findings(plan: &Plan) -> Vec<Finding> {
     tables.map(finding).collect()
 }
 
-/// The indexes that get a twin. The primary key of a partitioned table only needs its pieces.
-fn twinned(plan: &Plan) -> impl Iterator<Item = &Index> {
-    plan.indexes.iter().filter(|index| !(index.primary && plan.is_partitioned(index.table)))
+/// The twins of the indexes. The primary key of a partitioned table only needs its pieces.
+fn twinned(plan: &Plan) -> impl Iterator<Item = Index> {
+    let twins = plan.indexes.iter().map(|original| plan.twin_index(original));
+    twins.filter(|twin| !(twin.primary && plan.is_partitioned(twin.table)))
 }
 
 /// A query that yields 1 once the copies have replaced the columns.
@@ -159,8 +150,7 @@ fn has_statistics(plan: &Plan) -> String {
 
 fn expand(plan: &Plan, table: usize) -> Step {
     let on = Postgres.table(plan, table);
-    let mut sql = steps::add_columns(plan, table);
-    sql.extend(triggers::drop_triggers(plan, table));
+    let mut sql = triggers::drop_triggers(plan, table);
     for (i, carrier) in plan.carriers.iter().enumerate().filter(|(_, it)| it.table == table) {
         let (old, new) = (Postgres.quote(&carrier.column.name), Postgres.quote(&carrier.new));
         let (function, name) = (function(plan, i), Postgres.quote(&trigger(plan, i, "insert")));
@@ -172,8 +162,7 @@ fn expand(plan: &Plan, table: usize) -> Step {
         // The copy must also follow clients that turn ordinary triggers off, as bulk loaders do.
         sql.push(format!("ALTER TABLE {on} ENABLE ALWAYS TRIGGER {name}"));
     }
-    let title = format!("add columns and triggers to {}", plan.tables[table].name);
-    Step::moment(title, sql).on([table])
+    steps::add_columns(plan, table, sql)
 }
 
 fn replace(plan: &Plan) -> Step {
@@ -188,12 +177,12 @@ fn replace(plan: &Plan) -> Step {
     sql.extend(primaries(plan).map(|primary| replace_key(plan, primary, true)));
     sql.extend(tables().flat_map(|table| pass_names(plan, table)));
     for carrier in &plan.carriers {
-        let table = Postgres.table(plan, carrier.table);
-        let (old, new) = (Postgres.quote(&carrier.column.name), Postgres.quote(&carrier.new));
+        let (table, old) =
+            (Postgres.table(plan, carrier.table), Postgres.quote(&carrier.column.name));
         sql.push(rights::copy_comment_and_statistics(plan, carrier));
         sql.push(move_default(plan, carrier));
         sql.push(format!("ALTER TABLE {table} DROP COLUMN {old}"));
-        sql.push(format!("ALTER TABLE {table} RENAME COLUMN {new} TO {old}"));
+        sql.push(Postgres.rename_statement(plan, carrier));
         sql.push(rename_not_null(plan, carrier));
     }
     sql.extend(plan.indexes.iter().filter_map(|original| succeed(plan, original)));
@@ -211,9 +200,7 @@ fn replace(plan: &Plan) -> Step {
 /// same settings, the same position and the same rights. `ALTER SEQUENCE` has locked the original
 /// by then, so no client can take a number in between.
 fn move_default(plan: &Plan, carrier: &Carrier) -> String {
-    let [table, old, new] =
-        [&Postgres.table(plan, carrier.table), &carrier.column.name, &carrier.new]
-            .map(|name| Postgres.literal(name));
+    let [table, old, new] = literals(plan, carrier);
     block(&format!(
         "DECLARE
     a record; s record; at record; given record;

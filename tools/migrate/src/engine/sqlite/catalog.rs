@@ -332,7 +332,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     let twins = plan.indexes.iter();
     let mut ours: Vec<_> =
         twins.flat_map(|i| [plan.twin_name(&i.name), plan.kept_name(&i.name)]).collect();
-    ours.extend(super::steps::order_index(plan).map(|(name, _)| name));
+    ours.extend(plan.order_index().map(|(name, _)| name));
     plan.definitions.retain(|definition| definition.what == Made::Table);
     for definition in
         found.definitions.into_iter().filter(|definition| definition.what != Made::Table)

@@ -29,7 +29,7 @@ pub(super) fn indexes(plan: &Plan, table: usize, form: Form) -> Vec<(String, Str
     }
     for index in plan.indexes.iter().filter(|index| index.table == table) {
         if form == Form::Both && index.primary {
-            all.push(old_key_index(plan, index));
+            all.push(plain(plan, &plan.kept_index(index)));
         } else {
             all.push(twin(plan, index));
         }
@@ -46,29 +46,21 @@ fn covered_text(sql: &str) -> &str {
 
 /// The name and the SQL of an index's copy on the new columns.
 pub(super) fn twin(plan: &Plan, index: &Index) -> (String, String) {
-    let name = plan.twin_name(&index.name);
+    let twin = plan.twin_index(index);
     let mut made = plan.definitions.iter().filter(|definition| definition.what == Made::Index);
-    let sql = match made
-        .find(|definition| definition.table == index.table && definition.name == index.name)
-    {
-        Some(definition) => twin_sql(plan, index.table, &definition.sql, Some(&name)),
+    match made.find(|it| it.table == index.table && it.name == index.name) {
+        Some(it) => (twin.name.clone(), twin_sql(plan, index.table, &it.sql, Some(&twin.name))),
         // The index of a constraint has no SQL of its own.
-        None => create_unique(plan, index.table, &name, &plan.twins(index.table, &index.columns)),
-    };
-    (name, sql)
+        None => plain(plan, &twin),
+    }
 }
 
-/// The index that keeps the old ids unique once they are no longer the primary key.
-fn old_key_index(plan: &Plan, index: &Index) -> (String, String) {
-    let name = plan.kept_name(&index.name);
-    let columns: Vec<_> = index.columns.iter().map(String::as_str).collect();
-    let sql = create_unique(plan, index.table, &name, &columns);
-    (name, sql)
-}
-
-fn create_unique(plan: &Plan, table: usize, name: &str, columns: &[&str]) -> String {
-    let (name, table) = (Sqlite.quote(name), Sqlite.table(plan, table));
-    format!("CREATE UNIQUE INDEX {name} ON {table} ({})", Sqlite.quote_all(columns))
+/// The name and the SQL of an index that is a plain list of columns.
+pub(super) fn plain(plan: &Plan, index: &Index) -> (String, String) {
+    let (name, table) = (Sqlite.quote(&index.name), Sqlite.table(plan, index.table));
+    let (unique, columns) =
+        (if index.unique { "UNIQUE " } else { "" }, Sqlite.quote_all(&index.columns));
+    (index.name.clone(), format!("CREATE {unique}INDEX {name} ON {table} ({columns})"))
 }
 
 /// Rewrites the CREATE INDEX statement `sql` to use the new id columns instead of the old ones. If

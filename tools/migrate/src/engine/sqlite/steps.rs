@@ -27,14 +27,9 @@ fn all_tables(plan: &Plan) -> std::ops::Range<usize> {
     0..plan.tables.len()
 }
 
-/// A query that yields 1 if the object exists in the schema. If `expected` is false, the test is
-/// reversed.
-fn exists(kind: &str, name: &str, expected: bool) -> String {
-    let not = if expected { "" } else { "NOT " };
-    format!(
-        "SELECT 1 WHERE {not}EXISTS (SELECT 1 FROM sqlite_schema WHERE type = '{kind}' AND name = {})",
-        Sqlite.literal(name)
-    )
+/// A query that yields 1 if the object exists in the schema.
+fn exists(kind: &str, name: &str) -> String {
+    format!("SELECT 1 FROM sqlite_schema WHERE type = '{kind}' AND name = {}", Sqlite.literal(name))
 }
 
 /// Returns a query that yields 1 if the migration's copy of `index` exists under `name`.
@@ -70,7 +65,7 @@ pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         let mut sql = table::add_columns(plan, table, &Sqlite.table(plan, table));
         sql.extend(triggers::triggers(plan, lanes, table, Stage::Filling)?);
         let title = format!("add columns and triggers to {}", plan.tables[table].name);
-        let made = exists("trigger", &triggers::trigger_name(plan, table, "update"), true);
+        let made = exists("trigger", &triggers::trigger_name(plan, table, "update"));
         steps.push(Step::moment(title, sql).on([table]).unless(made));
     }
     steps.extend(create_order_index(plan));
@@ -78,9 +73,8 @@ pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 }
 
 pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
-    let made = |(name, sql): (String, String)| {
-        index_step(0, &name, sql).unless(exists("index", &name, true))
-    };
+    let made =
+        |(name, sql): (String, String)| index_step(0, &name, sql).unless(exists("index", &name));
     order_index(plan).into_iter().map(made).collect()
 }
 
@@ -92,11 +86,8 @@ pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
 }
 
 /// The name and the SQL of the index by which the backfill reads old rows in order.
-pub(super) fn order_index(plan: &Plan) -> Option<(String, String)> {
-    let (name, columns) = plan.order_index()?;
-    let (quoted, table) = (Sqlite.quote(&name), Sqlite.table(plan, 0));
-    let sql = format!("CREATE INDEX {quoted} ON {table} ({})", Sqlite.quote_all(&columns));
-    Some((name, sql))
+fn order_index(plan: &Plan) -> Option<(String, String)> {
+    Some(index::plain(plan, &plan.backfill_index()?))
 }
 
 fn drop_index(name: &str) -> String {
@@ -109,15 +100,14 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
     let mut steps = vec![Step::moment("drop the triggers", off).on(all_tables(plan))];
     for table in all_tables(plan).rev() {
         let name = Sqlite.table(plan, table);
-        let drop = |new: &str| format!("ALTER TABLE {name} DROP COLUMN {}", Sqlite.quote(new));
-        let columns: Vec<_> = plan.carriers_of(table).map(|carrier| carrier.new.as_str()).collect();
-        let gone = format!(
-            "SELECT 1 WHERE NOT EXISTS ({})",
-            column_is(plan, table, columns.first().copied().unwrap_or_default(), "")
-        );
+        let mut columns = plan.carriers_of(table).map(|carrier| carrier.new.as_str()).peekable();
+        let exists = column_is(plan, table, columns.peek().unwrap_or(&""), "");
+        let sql =
+            columns.map(|new| format!("ALTER TABLE {name} DROP COLUMN {}", Sqlite.quote(new)));
         let title = format!("drop the new columns of {}", plan.tables[table].name);
-        let sql = columns.into_iter().map(drop).collect();
-        steps.push(writers_wait(title, sql).on([table]).doing(Work::Rewrite).unless(gone));
+        steps.push(
+            writers_wait(title, sql.collect()).on([table]).doing(Work::Rewrite).only_if(&exists),
+        );
     }
     let mut sql: Vec<_> = order_index(plan).iter().map(|(name, _)| drop_index(name)).collect();
     sql.extend(triggers::drop_counters(plan));
@@ -186,18 +176,12 @@ pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
     sql.extend(compile_checks(plan, false));
     let title = "recreate all tables without the old ids";
     let old = column_is(plan, 0, &plan.key().column.name, "");
-    Ok(rebuild_step(plan, title, sql)?.unless(format!("SELECT 1 WHERE NOT EXISTS ({old})")))
+    Ok(rebuild_step(plan, title, sql)?.only_if(&old))
 }
 
 /// Only the columns are left to rename. SQLite renames them in indexes, triggers and views too.
 pub(super) fn rename(plan: &Plan) -> Vec<Step> {
-    let sql = plan.carriers.iter().map(|carrier| {
-        format!(
-            "ALTER TABLE {} {}",
-            Sqlite.table(plan, carrier.table),
-            Sqlite.rename_column(carrier)
-        )
-    });
+    let sql = plan.carriers.iter().map(|carrier| Sqlite.rename_statement(plan, carrier));
     let step = Step::moment("give the new columns the old names", sql.collect());
     vec![step.on(all_tables(plan)).unless(column_is(plan, 0, &plan.key().column.name, ""))]
 }
@@ -230,24 +214,15 @@ fn triggers_show_swap(plan: &Plan, swapped: bool) -> String {
 /// at its end. `legacy_alter_table` keeps SQLite from rewriting views and triggers when a table is
 /// renamed.
 fn rebuild_step(plan: &Plan, title: &str, sql: Vec<String>) -> Result<Step, Error> {
-    let dangling: Vec<_> = plan
-        .tables
-        .iter()
-        .map(|table| {
-            format!(
-                "(SELECT count(*) FROM pragma_foreign_key_check({}))",
-                Sqlite.literal(&table.name)
-            )
-        })
-        .collect();
-    let mut step = writers_wait(title, sql).on(all_tables(plan)).doing(Work::Rewrite);
-    step.frame = Some((
-        "PRAGMA foreign_keys = OFF; PRAGMA legacy_alter_table = ON".into(),
-        "PRAGMA legacy_alter_table = OFF; PRAGMA foreign_keys = ON".into(),
-    ));
-    step.guard = Some(losses_query(plan)?);
-    step.none = Some(format!("SELECT {}", dangling.join(" + ")));
-    Ok(step)
+    let names = plan.tables.iter().map(|table| Sqlite.literal(&table.name));
+    let dangling =
+        names.map(|name| format!("(SELECT count(*) FROM pragma_foreign_key_check({name}))"));
+    let none = format!("SELECT {}", Vec::from_iter(dangling).join(" + "));
+    let step = writers_wait(title, sql).on(all_tables(plan)).doing(Work::Rewrite).framed(
+        "PRAGMA foreign_keys = OFF; PRAGMA legacy_alter_table = ON",
+        "PRAGMA legacy_alter_table = OFF; PRAGMA foreign_keys = ON",
+    );
+    Ok(Step { guard: Some(losses_query(plan)?), none: Some(none), ..step })
 }
 
 /// The statements that recreate every table in the given `form`, with its indexes and the app's

@@ -189,13 +189,16 @@ fn constraint(
         Some(name) => format!("CONSTRAINT {} ", Sqlite.quote(name)),
         None => String::new(),
     };
-    let (twins, tail) = (Sqlite.quote_all(&plan.twins(table, columns)), conflict_clause(clause));
+    let (twins, tail) =
+        (Sqlite.quote_all(&plan.twin_columns(table, columns)), conflict_clause(clause));
     match &clause.rule {
         Rule::PrimaryKey { .. } if carried => Some(format!("{name}PRIMARY KEY ({twins}){tail}")),
         Rule::Unique if carried && form == Form::New => {
             Some(format!("{name}UNIQUE ({twins}){tail}"))
         }
-        Rule::Unique if inline => Some(format!("{name}UNIQUE ({}){tail}", quote_columns(columns))),
+        Rule::Unique if inline => {
+            Some(format!("{name}UNIQUE ({}){tail}", Sqlite.quote_all(columns)))
+        }
         Rule::References { .. } if carried => {
             let Some(reference) = planned_reference(plan, table, columns, &clause.rule) else {
                 // This foreign key is on an old id column, but points to a column that is not being
@@ -203,18 +206,14 @@ fn constraint(
                 // table.
                 let text = format!(
                     "{name}FOREIGN KEY ({}) {}",
-                    quote_columns(columns),
+                    Sqlite.quote_all(columns),
                     without_name(clause)
                 );
                 let text = if inline { text } else { clause.text.clone() };
                 return (form == Form::Both).then_some(text);
             };
-            Some(format!(
-                "{name}FOREIGN KEY ({twins}) REFERENCES {} ({}){}",
-                Sqlite.table(plan, reference.to),
-                Sqlite.quote_all(&plan.twins(reference.to, &reference.to_columns)),
-                reference.clauses
-            ))
+            let key = Sqlite.foreign_key(plan, &plan.twin_reference(reference));
+            Some(format!("{name}{key}{}", reference.clauses))
         }
         _ if inline => None,
         _ => kept_clause(plan, table, clause, form),
@@ -246,10 +245,6 @@ fn planned_reference<'a>(
             && plan.tables[reference.to].name.eq_ignore_ascii_case(to)
             && (to_columns.is_empty() || same_names(&reference.to_columns, to_columns))
     })
-}
-
-fn quote_columns(columns: &[String]) -> String {
-    Sqlite.quote_all(&columns.iter().map(String::as_str).collect::<Vec<_>>())
 }
 
 /// Returns the columns to copy into the recreated table. These are the columns that the old and the

@@ -15,10 +15,12 @@ pub(super) use locks::run;
 use originals::{ForeignKey, Originals};
 use rows::Mode;
 
-use super::alter::{ONLINE, none_of};
+use super::alter::ONLINE;
+use super::lookup::{has_index, has_reference, has_table, next_number};
 use super::{Dialect, MariaDb, dependents, flavor, server};
 use crate::engine::method::Method;
 use crate::engine::reader::{self, Answer, Dependents};
+use crate::engine::step::none_of;
 use crate::engine::table_copies::TableCopies;
 use crate::engine::{Step, programs};
 use crate::schema::{Breakage, Plan};
@@ -140,9 +142,8 @@ impl<'a> Widening<'a> {
                 format!("CREATE TABLE IF NOT EXISTS {copy} LIKE {}", MariaDb.quote(name)),
                 format!("ALTER TABLE {copy} {}", changes.join(", ")),
             ];
-            let mut step = Step::beside(format!("create an empty 64-bit copy of {name}"), sql);
-            step.frame = Some((locks::LOOSEN.into(), locks::RESTORE.into()));
-            step.on([table])
+            let step = Step::beside(format!("create an empty 64-bit copy of {name}"), sql);
+            step.framed(locks::LOOSEN, locks::RESTORE).on([table])
         };
         self.tables().map(create).chain([self.repeat_writes()]).collect()
     }
@@ -229,14 +230,11 @@ impl<'a> Widening<'a> {
         }
         // The original's counter is ahead if its last rows were deleted.
         for table in self.tables() {
-            let name = MariaDb.literal(&self.plan.tables[table].name);
             let alter =
                 format!("ALTER TABLE {} AUTO_INCREMENT = ", MariaDb.quote(&copy(self.plan, table)));
-            sql.push(execute(&format!(
-                "coalesce(CONCAT({}, (SELECT auto_increment FROM information_schema.tables \
-                 WHERE table_schema = DATABASE() AND table_name = {name})), 'DO 0')",
-                MariaDb.literal(&alter)
-            )));
+            let (alter, next) =
+                (MariaDb.literal(&alter), next_number(&self.plan.tables[table].name));
+            sql.push(execute(&format!("coalesce(CONCAT({alter}, ({next})), 'DO 0')")));
         }
         sql
     }
@@ -263,7 +261,7 @@ impl<'a> Widening<'a> {
                 sql.push(drop_key(&retired, &key.name));
             }
             let changes = [drop_clause(&twin), key.clause(&key.name, &key.to)];
-            sql.push(only_if(&has_key(&key.table, &twin), &alter(&key.table, &changes)));
+            sql.push(only_if(&has_reference(&key.table, &twin), &alter(&key.table, &changes)));
             sql.extend(name_index(key));
         }
         sql
@@ -273,7 +271,7 @@ impl<'a> Widening<'a> {
     fn add_twin(&self, key: &ForeignKey, twin: &str, mut changes: Vec<String>) -> String {
         let table = self.copy_of(&key.table);
         changes.push(key.clause(twin, &self.copy_of(&key.to)));
-        only_if(&none_of(&has_key(&table, twin)), &alter(&table, &changes))
+        only_if(&none_of(&has_reference(&table, twin)), &alter(&table, &changes))
     }
 
     fn triggers(&self, mode: Mode) -> Vec<String> {
@@ -301,14 +299,7 @@ impl<'a> Widening<'a> {
 /// key again. Returns SQL that undoes this.
 fn name_index(key: &ForeignKey) -> Option<String> {
     let index = key.index.as_ref().filter(|index| **index != key.name)?;
-    let has = |name: &str| {
-        format!(
-            "SELECT 1 FROM information_schema.statistics WHERE table_schema = DATABASE() AND table_name = {} \
-             AND index_name = {}",
-            MariaDb.literal(&key.table),
-            MariaDb.literal(name)
-        )
-    };
+    let has = |name: &str| has_index(&key.table, name);
     let change = format!("RENAME INDEX {} TO {}", MariaDb.quote(&key.name), MariaDb.quote(index));
     Some(only_if(
         &format!("{} AND NOT EXISTS ({})", has(&key.name), has(index)),
@@ -325,23 +316,7 @@ fn drop_clause(name: &str) -> String {
 }
 
 fn drop_key(table: &str, name: &str) -> String {
-    only_if(&has_key(table, name), &alter(table, &[drop_clause(name)]))
-}
-
-fn has_key(table: &str, name: &str) -> String {
-    format!(
-        "SELECT 1 FROM information_schema.referential_constraints WHERE constraint_schema = DATABASE() \
-         AND table_name = {} AND constraint_name = {}",
-        MariaDb.literal(table),
-        MariaDb.literal(name)
-    )
-}
-
-fn has_table(name: &str) -> String {
-    let name = MariaDb.literal(name);
-    format!(
-        "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = {name}"
-    )
+    only_if(&has_reference(table, name), &alter(table, &[drop_clause(name)]))
 }
 
 /// Returns SQL that runs `statement` if `query` yields a row.

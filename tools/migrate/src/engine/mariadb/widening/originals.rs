@@ -3,8 +3,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::super::copies::{is_about, other_engine};
-use super::super::{Dialect, FACTS, MariaDb, flavor};
+use super::super::copies::other_engine;
+use super::super::lookup::is_about;
+use super::super::{Dialect, FACTS, MariaDb, catalog, flavor};
 use super::PREFIX;
 use crate::Error;
 use crate::check::DEPENDENTS;
@@ -54,14 +55,12 @@ impl ForeignKey {
 
     /// The clause that adds this foreign key with another name and referenced table.
     pub(super) fn clause(&self, name: &str, to: &str) -> String {
-        let list =
-            |names: &[String]| MariaDb.quote_all(&Vec::from_iter(names.iter().map(String::as_str)));
         format!(
             "ADD CONSTRAINT {} FOREIGN KEY ({}) REFERENCES {} ({}){}{}",
             MariaDb.quote(name),
-            list(&self.columns),
+            MariaDb.quote_all(&self.columns),
             MariaDb.quote(to),
-            list(&self.to_columns),
+            MariaDb.quote_all(&self.to_columns),
             action("DELETE", &self.on_delete),
             action("UPDATE", &self.on_update)
         )
@@ -161,8 +160,7 @@ async fn obstacles(session: &mut Session, plan: &Plan) -> Result<Vec<String>, Er
          AND (constraint_schema = DATABASE() AND table_name IN ({names}) \
          OR unique_constraint_schema = DATABASE() AND referenced_table_name IN ({names})) ORDER BY 1"
     );
-    let rows = [session.rows(&triggers, &[]).await?, session.rows(&keys, &[]).await?].concat();
-    rows.iter().map(|row| row.text(0)).collect()
+    Ok([session.texts(&triggers).await?, session.texts(&keys).await?].concat())
 }
 
 async fn original(session: &mut Session, plan: &Plan, table: usize) -> Result<Original, Error> {
@@ -185,10 +183,9 @@ async fn original(session: &mut Session, plan: &Plan, table: usize) -> Result<Or
     let query = format!(
         "SELECT column_name FROM information_schema.columns WHERE {} \
          AND coalesce(generation_expression, '') = '' ORDER BY ordinal_position",
-        is_about(plan, table)
+        is_about(&plan.tables[table].name)
     );
-    let columns =
-        session.rows(&query, &[]).await?.iter().filter_map(|row| row.optional(0)).collect();
+    let columns = session.texts(&query).await?;
     Ok(Original { definition: without_counter(&shown), widened, columns })
 }
 
@@ -213,17 +210,9 @@ fn without_counter(shown: &str) -> String {
 async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignKey>, Error> {
     let names = table_names(plan);
     let usual = flavor(plan).usual_action;
-    let query = format!(
-        "SELECT k.table_name, k.constraint_name, max(k.referenced_table_name), \
-         CONCAT('[', group_concat(JSON_QUOTE(k.column_name) ORDER BY k.ordinal_position), ']'), \
-         CONCAT('[', group_concat(JSON_QUOTE(k.referenced_column_name) ORDER BY k.ordinal_position), ']'), \
-         max(r.delete_rule), max(r.update_rule) \
-         FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r \
-         ON r.constraint_schema = k.constraint_schema AND r.constraint_name = k.constraint_name AND r.table_name = k.table_name \
-         WHERE k.table_schema = DATABASE() AND r.constraint_schema = DATABASE() AND k.referenced_table_schema = DATABASE() \
-         AND (k.table_name IN ({names}) OR k.referenced_table_name IN ({names})) \
-         GROUP BY k.table_name, k.constraint_name ORDER BY k.table_name, k.constraint_name"
-    );
+    let query = catalog::references_query(&format!(
+        "r.constraint_schema = DATABASE() AND (k.table_name IN ({names}) OR k.referenced_table_name IN ({names}))"
+    ));
     let widens = |table: &str, column: &String| {
         plan.carriers
             .iter()
@@ -236,7 +225,7 @@ async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignK
         let is_kept =
             columns.iter().zip(&to_columns).all(|(a, b)| widens(&table, a) == widens(&to, b));
         let [on_delete, on_update] =
-            [5, 6].map(|at| row.optional(at).filter(|rule| rule != usual).unwrap_or_default());
+            [6, 5].map(|at| row.optional(at).filter(|rule| rule != usual).unwrap_or_default());
         let name = row.text(1)?;
         let index = "SELECT index_name FROM information_schema.statistics WHERE table_schema = DATABASE() \
             AND table_name = ? GROUP BY index_name HAVING group_concat(column_name ORDER BY seq_in_index) = ? ORDER BY 1";

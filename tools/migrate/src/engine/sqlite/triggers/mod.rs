@@ -83,7 +83,6 @@ pub(super) fn triggers(
         references::refuse(plan, carrier, stage, &mut bodies);
     }
     let (columns, when) = fires_on(plan, table, stage);
-    let columns: Vec<_> = columns.iter().map(String::as_str).collect();
     let mut sql = drop_triggers(plan, table);
     sql.push(create(plan, table, "insert", "", "", &bodies.insert));
     // The update trigger must fire when the row's creation time changes. If that time is a

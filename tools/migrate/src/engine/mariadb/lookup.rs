@@ -1,0 +1,48 @@
+//! Queries of the information schema. Each `has_*` query yields 1 if its object exists.
+
+use super::{Dialect, MariaDb};
+use crate::schema::Plan;
+
+/// Returns a WHERE condition that selects the rows of a view that describe this table.
+pub(super) fn is_about(table: &str) -> String {
+    format!("table_schema = DATABASE() AND table_name = {}", MariaDb.literal(table))
+}
+
+/// Like `is_about`, for `information_schema.triggers`.
+pub(super) fn is_trigger_of(table: &str) -> String {
+    format!("event_object_schema = DATABASE() AND event_object_table = {}", MariaDb.literal(table))
+}
+
+pub(super) fn has_table(table: &str) -> String {
+    format!("SELECT 1 FROM information_schema.tables WHERE {}", is_about(table))
+}
+
+pub(super) fn has_column(table: &str, column: &str) -> String {
+    let (about, column) = (is_about(table), MariaDb.literal(column));
+    format!("SELECT 1 FROM information_schema.columns WHERE {about} AND column_name = {column}")
+}
+
+/// One statement adds or drops all old or all new columns of a table, so its first stands for all.
+pub(super) fn has_ids(plan: &Plan, table: usize, new: bool) -> String {
+    let first = plan.carriers_of(table).next();
+    let column = first.map_or("", |it| if new { &it.new } else { &it.column.name });
+    has_column(&plan.tables[table].name, column)
+}
+
+pub(super) fn has_index(table: &str, name: &str) -> String {
+    let (about, name) = (is_about(table), MariaDb.literal(name));
+    format!("SELECT 1 FROM information_schema.statistics WHERE {about} AND index_name = {name}")
+}
+
+pub(super) fn has_reference(table: &str, name: &str) -> String {
+    let [table, name] = [table, name].map(|it| MariaDb.literal(it));
+    format!(
+        "SELECT 1 FROM information_schema.referential_constraints WHERE constraint_schema = DATABASE() \
+         AND table_name = {table} AND constraint_name = {name}"
+    )
+}
+
+/// Returns SQL that selects the number that AUTO_INCREMENT gives next.
+pub(super) fn next_number(table: &str) -> String {
+    format!("SELECT auto_increment FROM information_schema.tables WHERE {}", is_about(table))
+}

@@ -1,0 +1,52 @@
+//! The indexes and foreign keys that a migration adds. A *twin* is a copy of an existing one that
+//! uses the new columns.
+
+use super::{Index, Plan, Property, Reference};
+
+impl Plan {
+    /// The indexes that the phase `constrained` adds.
+    pub(crate) fn added_indexes(&self) -> impl Iterator<Item = Index> {
+        let twins = self.indexes.iter().map(|original| self.twin_index(original));
+        twins.chain(self.replaced().map(|primary| self.kept_index(primary)))
+    }
+
+    pub(crate) fn twin_index(&self, original: &Index) -> Index {
+        let columns = self.twin_columns(original.table, &original.columns);
+        Index { name: self.twin_name(&original.name), columns, ..original.clone() }
+    }
+
+    /// The index that keeps the old ids unique once they are no longer the primary key.
+    pub(crate) fn kept_index(&self, primary: &Index) -> Index {
+        Index { name: self.kept_name(&primary.name), ..primary.clone() }
+    }
+
+    /// The index by which the backfill reads old rows in order: see [`Plan::order_index`].
+    pub(crate) fn backfill_index(&self) -> Option<Index> {
+        let (name, columns) = self.order_index()?;
+        let columns = columns.into_iter().map(String::from).collect();
+        Some(Index { table: 0, name, columns, primary: false, unique: false, constraint: false })
+    }
+
+    /// Returns the SQL that follows the table name in the definition of the index `twin`. Returns `None` if the index is a
+    /// plain list of columns.
+    pub(crate) fn shape_of_twin(&self, table: usize, twin: &str) -> Option<&str> {
+        let is_original =
+            |index: &&Index| index.table == table && self.twin_name(&index.name) == twin;
+        self.text_of(Property::Shape(table, &self.indexes.iter().find(is_original)?.name))
+    }
+
+    pub(crate) fn twin_reference(&self, original: &Reference) -> Reference {
+        Reference {
+            name: self.twin_name(&original.name),
+            columns: self.twin_columns(original.table, &original.columns),
+            to_columns: self.twin_columns(original.to, &original.to_columns),
+            cleared: self.twin_columns(original.table, &original.cleared),
+            ..original.clone()
+        }
+    }
+
+    /// Like [`Plan::twins`], with owned names.
+    pub(crate) fn twin_columns(&self, table: usize, columns: &[String]) -> Vec<String> {
+        columns.iter().map(|column| self.twin(table, column).into()).collect()
+    }
+}

@@ -22,38 +22,25 @@ pub(crate) enum Stage {
     Swapped,
 }
 
-/// Returns an SQL condition that is true if the row's value in the column `carrier` must refer to
-/// an existing row.
+/// Returns `AND` and an SQL condition that is true if the row's value in the column `carrier` must
+/// refer to an existing row.
 ///
 /// This matters for a composite foreign key, which the database does not check if any of its
 /// columns is NULL. So the condition tests that the key's other columns are not NULL.
 ///
-/// The result is `None` if no condition is needed, for example if the foreign key has only one
+/// The result is empty if no condition is needed, for example if the foreign key has only one
 /// column. The callback `cell` returns the SQL for a column of the row.
-pub(crate) fn refers(
-    plan: &Plan,
-    carrier: &Carrier,
-    cell: &dyn Fn(&str) -> String,
-) -> Option<String> {
-    if plan.widens() {
-        return None;
-    }
-    let column = &carrier.column.name;
+pub(crate) fn and_refers(plan: &Plan, carrier: &Carrier, cell: &dyn Fn(&str) -> String) -> String {
     let mut cases = Vec::new();
     for reference in plan.references_through(carrier) {
-        let others = reference.columns.iter().filter(|other| *other != column);
+        let others = reference.columns.iter().filter(|other| **other != carrier.column.name);
         let others: Vec<_> = others.map(|other| format!("{} IS NOT NULL", cell(other))).collect();
-        if others.is_empty() || !carrier.column.nullable {
-            return None;
+        if others.is_empty() || !carrier.column.nullable || plan.widens() {
+            return String::new();
         }
         cases.push(format!("({})", others.join(" AND ")));
     }
-    (!cases.is_empty()).then(|| format!("({})", cases.join(" OR ")))
-}
-
-/// Like `refers`, with a leading AND.
-pub(crate) fn and_refers(plan: &Plan, carrier: &Carrier, cell: &dyn Fn(&str) -> String) -> String {
-    refers(plan, carrier, cell).map(|refers| format!(" AND {refers}")).unwrap_or_default()
+    if cases.is_empty() { String::new() } else { format!(" AND ({})", cases.join(" OR ")) }
 }
 
 /// Returns an SQL condition for a declared reference. It is true if the value in the column `known`
@@ -90,10 +77,37 @@ pub(crate) fn type_constant(plan: &Plan, column: &Column, value: &str) -> String
     }
 }
 
-/// Like `passes`, for the row that a trigger writes.
-pub(crate) fn new_row_passes(plan: &Plan, carrier: &Carrier, known: &str) -> Option<String> {
-    let cell = |column: &str| format!("NEW.{}", super::dialect(plan.engine).quote(column));
-    passes(plan, carrier, &cell, known)
+/// One of the two ids of a row or a reference.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Side {
+    Old,
+    New,
+}
+
+/// The quoted names with which a trigger looks up one id of a reference from the other.
+pub(crate) struct Lookup {
+    /// The reference's column that has its id, and the one that gets it.
+    pub(crate) known: String,
+    pub(crate) other: String,
+    /// The migrated table, and its columns that match `known` and `other`.
+    pub(crate) root: String,
+    pub(crate) key: String,
+    pub(crate) other_key: String,
+    /// The result of [`passes`] for the row that the trigger writes.
+    pub(crate) passes: Option<String>,
+}
+
+impl Lookup {
+    pub(crate) fn new(sql: &dyn Dialect, plan: &Plan, carrier: &Carrier, given: Side) -> Self {
+        let [mut own, mut keys] = [carrier, plan.key()].map(|it| [&it.column.name, &it.new]);
+        if given == Side::New {
+            own.reverse();
+            keys.reverse();
+        }
+        let passes = passes(plan, carrier, &|column| format!("NEW.{}", sql.quote(column)), own[0]);
+        let [[known, other], [key, other_key]] = [own, keys].map(|it| it.map(|it| sql.quote(it)));
+        Self { known, other, root: sql.table(plan, 0), key, other_key, passes }
+    }
 }
 
 /// Returns an SQL condition that is true if an update changes the row that a reference's old id

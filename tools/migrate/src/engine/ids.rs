@@ -25,15 +25,18 @@ pub(crate) trait Pieces {
     fn random(&self, digits: usize) -> String;
     /// Returns SQL that joins the pieces into a UUID. Together they have 32 hexadecimal digits.
     fn uuid(&self, pieces: &[String]) -> String;
-    /// Returns SQL that extracts the tick from a position (tick and sequence as one integer).
-    fn quotient(&self, position: &str, per_tick: i64) -> String;
 }
 
 /// Returns the SQL expression with which a trigger computes a new id. The expression reads the SQL
 /// variable `p`, which must hold the id's position (its tick and sequence as one integer).
-pub(crate) fn of_position(lanes: &Lanes, pieces: &dyn Pieces) -> Result<String, Error> {
+pub(crate) fn of_position(
+    sql: &dyn Dialect,
+    lanes: &Lanes,
+    pieces: &dyn Pieces,
+) -> Result<String, Error> {
     let per_tick = lanes.per_tick();
-    of_parts(lanes, pieces, &pieces.quotient("p", per_tick), &format!("(p % {per_tick})"))
+    let tick = sql.quotient("p", per_tick.unsigned_abs().into());
+    of_parts(lanes, pieces, &tick, &format!("(p % {per_tick})"))
 }
 
 /// Returns the SQL expression for the id with this tick and this sequence number.

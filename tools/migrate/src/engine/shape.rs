@@ -2,7 +2,7 @@
 //! called the *twin*, has the original's SQL with each old column replaced by its new column.
 
 use super::Dialect;
-use super::tokens::{Token, tokens_of};
+use super::tokens::{Token, replaced, tokens_of};
 use crate::schema::Plan;
 
 /// The definition of an index on the new columns.
@@ -21,40 +21,36 @@ impl Twin {
     /// Rewrites an index for the new columns. `shape` is the original's SQL after the table name,
     /// as the server prints it.
     pub(crate) fn rewrite(sql: &dyn Dialect, plan: &Plan, table: usize, shape: &str) -> Self {
-        let all = tokens_of(super::dialect(plan.engine).facts().syntax, shape);
-        let (mut twin, mut copied) = (Self { shape: String::new(), is_exact: true }, 0);
-        for (i, token) in all.iter().enumerate() {
-            let Some(name) = token.name() else { continue };
+        let (all, mut is_exact) = (tokens_of(sql.facts().syntax, shape), true);
+        let shape = replaced(shape, &all, |i| {
+            let name = all[i].name()?;
             let (new, before, after) = (plan.twin(table, &name), &all[..i], &all[i + 1..]);
             // Skip a type, a function or a schema that happens to have the same name as a column.
             let is_other = is_any(before.last(), &[":", "."]) || is_any(after.first(), &["(", "."]);
-            if new == name || is_other {
-                continue;
-            }
-            twin.is_exact &= plan.widens() || is_listed(before, after) || is_test_for_null(after);
-            twin.shape += &shape[copied..token.start];
-            twin.shape += &sql.quote(new);
-            copied = token.end();
-        }
-        twin.shape += &shape[copied..];
-        twin
+            (new != name && !is_other).then(|| {
+                is_exact &= plan.widens() || is_listed(before, after) || is_test_for_null(after);
+                sql.quote(new)
+            })
+        });
+        Self { shape, is_exact }
     }
 }
 
-/// Rewrites the text of a CHECK constraint for the new columns. `new_name` returns the quoted new
-/// column for the name of an old one.
+/// Rewrites the text of a CHECK constraint for the new columns. `is_same` compares two names.
 ///
 /// Returns `None` if the check uses the value of an old id. Only a test for NULL means the same on
 /// the new ids.
 pub(super) fn twin_of_check(
-    sql: &dyn Dialect,
+    plan: &Plan,
+    table: usize,
     check: &str,
-    new_name: &dyn Fn(&str) -> Option<String>,
+    is_same: fn(&str, &str) -> bool,
 ) -> Option<String> {
-    let all = tokens_of(sql.facts().syntax, check);
-    let (mut twin, mut copied) = (String::new(), 0);
-    for (i, token) in all.iter().enumerate() {
-        let Some(new) = token.name().and_then(|name| new_name(&name)) else { continue };
+    let sql = super::dialect(plan.engine);
+    let (all, mut is_exact) = (tokens_of(sql.facts().syntax, check), true);
+    let twin = replaced(check, &all, |i| {
+        let name = all[i].name()?;
+        let new = &plan.carriers_of(table).find(|it| is_same(&it.column.name, &name))?.new;
         let (before, after) = (&all[..i], &all[i + 1..]);
         let begins = is_any(before.last(), &["(", ",", "AND", "OR", "NOT", "WHEN", "THEN", "ELSE"]);
         let is_tested = is_test_for_null(after) || is_any(after.first(), &["ISNULL", "NOTNULL"]);
@@ -62,14 +58,10 @@ pub(super) fn twin_of_check(
         let is_counted = is_any(outwards.next(), &["("])
             && is_any(outwards.next(), &["num_nulls", "num_nonnulls"])
             && is_any(after.first(), &[",", ")"]);
-        if !(begins && (is_tested || is_counted)) {
-            return None;
-        }
-        twin += &check[copied..token.start];
-        twin += &new;
-        copied = token.end();
-    }
-    Some(twin + &check[copied..])
+        is_exact &= begins && (is_tested || is_counted);
+        Some(sql.quote(new))
+    });
+    is_exact.then_some(twin)
 }
 
 fn is_any(token: Option<&Token<'_>>, words: &[&str]) -> bool {

@@ -79,6 +79,24 @@ pub(super) fn tokens_of(syntax: Syntax, sql: &str) -> Vec<Token<'_>> {
     found
 }
 
+/// Returns `sql` with some of its tokens replaced. `with` receives the index of each token, and
+/// returns the replacement, or `None` to keep the token.
+pub(super) fn replaced(
+    sql: &str,
+    tokens: &[Token<'_>],
+    mut with: impl FnMut(usize) -> Option<String>,
+) -> String {
+    let (mut text, mut at) = (String::new(), 0);
+    for (i, token) in tokens.iter().enumerate() {
+        if let Some(other) = with(i) {
+            text += &sql[at..token.start];
+            text += &other;
+            at = token.end();
+        }
+    }
+    text + &sql[at..]
+}
+
 fn length_of(first: char, rest: &str) -> usize {
     let word = |text: &str| text.find(|c| !is_of_word(c)).unwrap_or(text.len());
     let next = rest[first.len_utf8()..].chars().next();

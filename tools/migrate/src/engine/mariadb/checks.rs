@@ -35,11 +35,7 @@ struct Check {
 impl Check {
     /// The condition on the new ids, if it means the same there.
     fn twin(&self, plan: &Plan, table: usize) -> Option<String> {
-        let new_name = |name: &str| {
-            let new = plan.twin(table, name);
-            (new != name).then(|| MariaDb.quote(new))
-        };
-        twin_of_check(&MariaDb, &self.sql, &new_name)
+        twin_of_check(plan, table, &self.sql, str::eq)
     }
 
     fn names_old_ids(&self, plan: &Plan, table: usize) -> bool {

@@ -3,6 +3,7 @@
 use super::positions::Uuid;
 use super::{Dialect, MariaDb, flavor, own_name};
 use crate::engine::ids::{self, Pieces};
+use crate::engine::numbers::Numbers;
 use crate::schema::{Kind, Plan, Property, suffixed};
 
 /// How many times a trigger tries to generate an unused old id before it raises an error. The limit
@@ -17,7 +18,7 @@ fn sequence(plan: &Plan) -> String {
 /// app's numbers. It starts at -1, or one below the maximum if the type is unsigned. The maximum is
 /// reserved as the column's default, from which triggers can tell that an INSERT gave no id.
 fn first(plan: &Plan) -> i64 {
-    greatest_unsigned(&plan.key().column.sql_type).map_or(-1, |top| top - 1)
+    greatest_unsigned(plan).map_or(-1, |top| top - 1)
 }
 
 /// Returns SQL that creates the sequence of old ids.
@@ -31,7 +32,7 @@ pub(super) fn create_sequence(plan: &Plan) -> String {
             sequence(plan)
         );
     }
-    let (top, least): (i64, i64) = match greatest_unsigned(&plan.key().column.sql_type) {
+    let (top, least): (i64, i64) = match greatest_unsigned(plan) {
         Some(top) => (top, 1),
         None => (-1, -9_223_372_036_854_775_806),
     };
@@ -63,18 +64,12 @@ fn take_number(plan: &Plan) -> String {
     )
 }
 
-/// The greatest value of an unsigned type, capped at what a sequence can hold. `None` for signed
+/// The greatest value of an unsigned key, capped at what a sequence can hold. `None` for signed
 /// types.
-fn greatest_unsigned(sql_type: &str) -> Option<i64> {
-    let sql_type = sql_type.to_ascii_lowercase();
-    let is_type = |name: &str| sql_type.starts_with(name);
-    super::is_unsigned(&sql_type).then(|| match () {
-        () if is_type("tinyint") => u8::MAX.into(),
-        () if is_type("smallint") => u16::MAX.into(),
-        () if is_type("mediumint") => 16_777_215,
-        () if is_type("int") => u32::MAX.into(),
-        () => 9_223_372_036_854_775_806,
-    })
+fn greatest_unsigned(plan: &Plan) -> Option<i64> {
+    let key = &plan.key().column;
+    let greatest = i64::try_from(MariaDb.greatest(key)).unwrap_or(i64::MAX - 1);
+    super::is_unsigned(&key.sql_type).then_some(greatest)
 }
 
 /// Returns trigger code that gives the row an old id, or `None` if the column is AUTO_INCREMENT.
@@ -93,42 +88,34 @@ fn assignment(plan: &Plan) -> Option<String> {
     Some(format!("SET NEW.{} = {made}", MariaDb.quote(&column.name)))
 }
 
-/// Returns the part of a trigger that generates a missing old id. The trigger skips ids that are
-/// already in use, because an earlier attempt at the migration may have generated them.
-pub(super) fn generate_old_id(plan: &Plan) -> String {
-    let Some(assign) = assignment(plan) else { return String::new() };
-    let key = &plan.key().column;
-    let (old, root) = (MariaDb.quote(&key.name), MariaDb.table(plan, 0));
-    if key.default.is_none() {
-        return format!(
-            "\
-IF NEW.{old} IS NULL THEN
-BEGIN
-REPEAT {assign};
-UNTIL NOT EXISTS (SELECT 1 FROM {root} r WHERE r.{old} = NEW.{old}) END REPEAT;
-END;
-END IF;
-"
-        );
-    }
-    let column = suffixed(&format!("{}.{}", plan.root().name, key.name), "");
-    let message = MariaDb.literal(&format!(
-        "idgen: the DEFAULT of {column} gave no unused old id in {ATTEMPTS} attempts"
-    ));
+/// Returns trigger code that runs `body` until the row has an unused old id. An earlier attempt at
+/// the migration may have generated the same ids.
+fn until_unused(plan: &Plan, body: &str) -> String {
+    let (old, root) = (MariaDb.quote(&plan.key().column.name), MariaDb.table(plan, 0));
     format!(
-        "\
-IF NEW.{old} IS NULL THEN
-BEGIN
-DECLARE made INT DEFAULT 0;
-REPEAT {assign};
+        "REPEAT {body};\nUNTIL NOT EXISTS (SELECT 1 FROM {root} r WHERE r.{old} = NEW.{old}) END REPEAT;\n"
+    )
+}
+
+/// Returns the part of a trigger that generates a missing old id.
+pub(super) fn generate_old_id(plan: &Plan) -> String {
+    let Some(mut body) = assignment(plan) else { return String::new() };
+    let (key, mut declaration) = (&plan.key().column, "");
+    if key.default.is_some() {
+        let column = suffixed(&format!("{}.{}", plan.root().name, key.name), "");
+        let message = MariaDb.literal(&format!(
+            "idgen: the DEFAULT of {column} gave no unused old id in {ATTEMPTS} attempts"
+        ));
+        declaration = "DECLARE made INT DEFAULT 0;\n";
+        body += &format!(
+            ";
 SET made = made + 1;
 IF made > {ATTEMPTS} THEN SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = {message};
-END IF;
-UNTIL NOT EXISTS (SELECT 1 FROM {root} r WHERE r.{old} = NEW.{old}) END REPEAT;
-END;
-END IF;
-"
-    )
+END IF"
+        );
+    }
+    let (old, repeat) = (MariaDb.quote(&key.name), until_unused(plan, &body));
+    format!("IF NEW.{old} IS NULL THEN\nBEGIN\n{declaration}{repeat}END;\nEND IF;\n")
 }
 
 /// Returns the part of a trigger that spares an AUTO_INCREMENT that is about to run out. A row that
@@ -139,13 +126,6 @@ pub(super) fn spare_counter(plan: &Plan) -> String {
         return String::new();
     }
     let (old, new) = (MariaDb.quote(&plan.key().column.name), MariaDb.quote(&plan.key().new));
-    let (root, assign) = (MariaDb.table(plan, 0), take_number(plan));
-    format!(
-        "\
-IF NEW.{new} IS NOT NULL AND coalesce(NEW.{old}, 0) = 0 THEN
-REPEAT {assign};
-UNTIL NOT EXISTS (SELECT 1 FROM {root} r WHERE r.{old} = NEW.{old}) END REPEAT;
-END IF;
-"
-    )
+    let repeat = until_unused(plan, &take_number(plan));
+    format!("IF NEW.{new} IS NOT NULL AND coalesce(NEW.{old}, 0) = 0 THEN\n{repeat}END IF;\n")
 }

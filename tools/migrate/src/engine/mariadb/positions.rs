@@ -6,7 +6,7 @@
 //! ends. Different connections use different rows where possible, so that they rarely wait for each
 //! other.
 
-use super::own_name;
+use super::{MariaDb, own_name};
 use crate::Error;
 use crate::engine::ids::{self, Pieces};
 use crate::schema::{Plan, Property};
@@ -51,7 +51,7 @@ pub(super) fn last_tick(plan: &Plan, lanes: &Lanes) -> String {
 /// That is safe, because the first use of the id was never committed.
 pub(super) fn give_id(plan: &Plan, lanes: &Lanes, new: &str) -> Result<String, Error> {
     let (table, per_tick, each) = (table(plan), lanes.per_tick(), shards(lanes).1);
-    let (take, id) = (begin_and_take(plan, lanes), ids::of_position(lanes, &Uuid)?);
+    let (take, id) = (begin_and_take(plan, lanes), ids::of_position(&MariaDb, lanes, &Uuid)?);
     Ok(format!(
         "{take}\
 SET p = (SELECT last FROM {table} WHERE shard = s);
@@ -109,10 +109,6 @@ impl Pieces for Uuid {
 
     fn uuid(&self, pieces: &[String]) -> String {
         format!("unhex(concat({}))", pieces.join(", "))
-    }
-
-    fn quotient(&self, position: &str, per_tick: i64) -> String {
-        format!("({position} DIV {per_tick})")
     }
 }
 

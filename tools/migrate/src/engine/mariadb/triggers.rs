@@ -10,7 +10,7 @@ use super::defaults::omitted;
 use super::{Dialect, MariaDb, blanks, flavor, old_ids, positions};
 use crate::Error;
 use crate::engine::Step;
-use crate::engine::conditions::{self, Stage};
+use crate::engine::conditions::{self, Lookup, Side, Stage};
 use crate::schema::{Carrier, Plan, Property, suffixed};
 use crate::target::Lanes;
 
@@ -88,9 +88,9 @@ pub(super) fn triggers(
         update += &update_key(plan, lanes, stage)?;
     }
     for carrier in plan.carriers.iter().skip(1).filter(|carrier| carrier.table == table) {
-        let reference = Reference::new(plan, lanes, carrier, stage);
-        insert += &reference.insert();
-        update += &reference.update();
+        let [on_insert, on_update] = reference(plan, lanes, carrier, stage);
+        insert += &on_insert;
+        update += &on_update;
     }
     let on = MariaDb.table(plan, table);
     let create = |event: &str, body: &str| {
@@ -144,181 +144,116 @@ fn update_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error>
     let moved = conditions::changes_order(plan, changed);
     let backfilled = conditions::is_backfilled(&MariaDb, plan, lanes)?;
     let record = conditions::record_edited(&MariaDb, plan, "INSERT IGNORE INTO");
+    let give_id = format!(
+        "IF OLD.{new} IS NULL AND NEW.{new} IS NULL AND ({moved}) THEN\n{give_id}END IF;\n"
+    );
+    let record = format!("IF {backfilled} AND ({moved}) THEN\n{record};\nEND IF;\n");
     Ok(match stage {
         // If a client changes a new id, the trigger restores it.
         Stage::Filling | Stage::Enforced => format!(
-            "\
-IF OLD.{new} IS NULL AND NEW.{new} IS NULL AND ({moved}) THEN
-{give_id}END IF;
-IF OLD.{new} IS NOT NULL THEN SET NEW.{new} = OLD.{new};
-END IF;
-IF {backfilled} AND ({moved}) THEN
-{record};
-END IF;
-"
+            "{give_id}IF OLD.{new} IS NOT NULL THEN SET NEW.{new} = OLD.{new};\nEND IF;\n{record}"
         ),
         // The last IF detects a client that still writes only the old id. It records the write by
         // advancing the triggers' id counter. The check `old-writers` later reads that counter to
         // see when such a write last happened.
         Stage::Swapped => format!(
-            "\
-IF OLD.{new} IS NULL AND NEW.{new} IS NULL AND ({moved}) THEN
-{give_id}END IF;
-IF {backfilled} AND ({moved}) THEN
-{record};
-END IF;
-IF NEW.{new} <=> OLD.{new} AND NOT (NEW.{old} <=> OLD.{old}) THEN
-{}END IF;
-",
+            "{give_id}{record}IF NEW.{new} <=> OLD.{new} AND NOT (NEW.{old} <=> OLD.{old}) THEN\n{}END IF;\n",
             positions::take(plan, lanes)
         ),
     })
 }
 
-/// Builds the trigger code for a *reference*: a column that refers to the migrated table, such as
-/// `orders.customer_id`. A client may write the old id or the new id, and the trigger fills in the
-/// other one.
-struct Reference<'a> {
-    plan: &'a Plan,
-    carrier: &'a Carrier,
-    stage: Stage,
-    /// SQL that looks up the new id from the old one.
-    new_from_old: String,
-    /// SQL that looks up the old id from the new one.
-    old_from_new: String,
-    /// SQL that records that a client wrote only the old id. It does so by advancing the triggers'
-    /// id counter, which the check `old-writers` later reads.
-    take_position: String,
-}
-
-impl<'a> Reference<'a> {
-    fn new(plan: &'a Plan, lanes: &Lanes, carrier: &'a Carrier, stage: Stage) -> Self {
-        let key = plan.key();
-        let (old, new) = (carrier.column.name.as_str(), carrier.new.as_str());
-        let keys = [key.column.name.as_str(), &key.new];
-        // While the backfill runs, the referenced row may not have its new id yet.
-        let may_be_missing = stage == Stage::Filling;
-        Self {
-            plan,
-            carrier,
-            stage,
-            new_from_old: other_id(plan, carrier, [old, new], keys, may_be_missing),
-            old_from_new: other_id(plan, carrier, [new, old], [keys[1], keys[0]], false),
-            take_position: positions::take(plan, lanes),
-        }
-    }
-
-    /// Returns SQL that fills in the reference's missing id in an inserted row.
-    ///
-    /// The old column may have a default. If the INSERT leaves that column out, the trigger sees
-    /// the default there. The SQL must not mistake this value for an id that the client wrote.
-    fn insert(&self) -> String {
-        let Self { new_from_old, old_from_new, take_position, .. } = self;
-        let (old, new) =
-            (MariaDb.quote(&self.carrier.column.name), MariaDb.quote(&self.carrier.new));
-        match (omitted(&self.carrier.column), self.stage) {
-            (None, Stage::Filling | Stage::Enforced) => format!(
+/// Returns the code of the insert trigger and of the update trigger for a *reference*: a column that
+/// refers to the migrated table, such as `orders.customer_id`. A client may write the old id or the
+/// new id, and the trigger fills in the other one.
+///
+/// The old column may have a default. If an INSERT leaves that column out, the trigger sees the
+/// default there. The code must not mistake this value for an id that the client wrote.
+fn reference(plan: &Plan, lanes: &Lanes, carrier: &Carrier, stage: Stage) -> [String; 2] {
+    let Lookup { known: old, other: new, root, key: id, other_key: id_new, .. } =
+        Lookup::new(&MariaDb, plan, carrier, Side::Old);
+    let [new_from_old, old_from_new] =
+        [Side::Old, Side::New].map(|given| other_id(plan, carrier, stage, given));
+    let (default, new_changed) = (omitted(&carrier.column), changed(&carrier.new));
+    if stage == Stage::Swapped {
+        // This SQL records that a client wrote only the old id. It does so by advancing the triggers'
+        // id counter, which the check `old-writers` later reads.
+        let by_old = format!("{new_from_old}{}", positions::take(plan, lanes));
+        // If the new id is NULL and the old id is the column's default, the INSERT probably left out
+        // both columns. That does not show that the app still writes old ids.
+        let by_default =
+            default.map(|it| format!("ELSEIF NEW.{old} <=> {it} THEN\n{new_from_old}"));
+        let by_default = by_default.unwrap_or_default();
+        let old_changed = conditions::old_changed(plan, carrier, changed);
+        return [
+            format!(
                 "\
+IF NEW.{new} IS NOT NULL OR NEW.{old} IS NULL THEN
+{old_from_new}{by_default}ELSE
+{by_old}END IF;
+"
+            ),
+            format!(
+                "\
+IF {new_changed} THEN
+{old_from_new}ELSEIF {old_changed} THEN
+{by_old}END IF;
+"
+            ),
+        ];
+    }
+    let insert = match default {
+        None => format!(
+            "\
 IF NEW.{old} IS NOT NULL OR NEW.{new} IS NULL THEN
 {new_from_old}ELSE
 {old_from_new}END IF;
 "
-            ),
-            (None, Stage::Swapped) => format!(
-                "\
-IF NEW.{new} IS NOT NULL OR NEW.{old} IS NULL THEN
-{old_from_new}ELSE
-{new_from_old}{take_position}END IF;
-"
-            ),
-            (Some(default), Stage::Filling | Stage::Enforced) => {
-                let key = self.plan.key();
-                let (id, id_new) = (MariaDb.quote(&key.column.name), MariaDb.quote(&key.new));
-                let root = MariaDb.table(self.plan, 0);
-                format!(
-                    "\
+        ),
+        Some(default) => format!(
+            "\
 IF NEW.{new} IS NOT NULL AND (NEW.{old} IS NULL OR NEW.{old} <=> {default} AND NOT (NEW.{new} <=> \
 (SELECT r.{id_new} FROM {root} r WHERE r.{id} = NEW.{old} LOCK IN SHARE MODE))) THEN
 {old_from_new}ELSE
 {new_from_old}END IF;
 "
-                )
-            }
-            // The ELSEIF handles a row whose new id is NULL and whose old id is the column's
-            // default. The INSERT probably left out both columns, which does not show that the app
-            // still writes old ids. So that branch omits `take_position`, the SQL that records such
-            // writes.
-            (Some(default), Stage::Swapped) => format!(
-                "\
-IF NEW.{new} IS NOT NULL OR NEW.{old} IS NULL THEN
-{old_from_new}ELSEIF NEW.{old} <=> {default} THEN
-{new_from_old}ELSE
-{new_from_old}{take_position}END IF;
-"
-            ),
+        ),
+    };
+    let old_wins = conditions::old_wins(plan, carrier, changed);
+    let new_wins = match stage {
+        Stage::Filling => {
+            format!("{} AND {new_changed}", conditions::is_not_backfill(&MariaDb, carrier))
         }
-    }
-
-    /// Returns SQL that keeps the reference's old and new ids consistent when a row is updated.
-    fn update(&self) -> String {
-        let Self { new_from_old, old_from_new, take_position, .. } = self;
-        let (old_changed, new_changed) =
-            (conditions::old_changed(self.plan, self.carrier, changed), changed(&self.carrier.new));
-        let old_wins = conditions::old_wins(self.plan, self.carrier, changed);
-        match self.stage {
-            Stage::Filling => {
-                let by_client = conditions::is_not_backfill(&MariaDb, self.carrier);
-                format!(
-                    "\
+        _ => new_changed,
+    };
+    let update = format!(
+        "\
 IF {old_wins} THEN
-{new_from_old}ELSEIF {by_client} AND {new_changed} THEN
+{new_from_old}ELSEIF {new_wins} THEN
 {old_from_new}END IF;
 "
-                )
-            }
-            Stage::Enforced => format!(
-                "\
-IF {old_wins} THEN
-{new_from_old}ELSEIF {new_changed} THEN
-{old_from_new}END IF;
-"
-            ),
-            Stage::Swapped => format!(
-                "\
-IF {new_changed} THEN
-{old_from_new}ELSEIF {old_changed} THEN
-{new_from_old}{take_position}END IF;
-"
-            ),
-        }
-    }
+    );
+    [insert, update]
 }
 
 /// Returns SQL that fills in one id of a reference, given its other id. For example, the SQL finds
 /// the customer with the old id `NEW.customer_id`, and copies that customer's new id into
 /// `NEW.customer_id_new`. It works in either direction.
 ///
-/// `columns` are the reference's two columns, and `keys` are the matching columns of the migrated
-/// table. Both arrays have the known id first and the wanted id second. If no row has the known id,
-/// the trigger raises an error, unless `may_be_missing` is set.
-fn other_id(
-    plan: &Plan,
-    carrier: &Carrier,
-    columns: [&str; 2],
-    keys: [&str; 2],
-    may_be_missing: bool,
-) -> String {
-    let [known, other] = columns.map(|column| MariaDb.quote(column));
-    let [key, other_key] = keys.map(|key| MariaDb.quote(key));
-    let root = MariaDb.table(plan, 0);
+/// If no row has the known id, the trigger raises an error.
+fn other_id(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> String {
+    let Lookup { known, other, root, key, other_key, passes } =
+        Lookup::new(&MariaDb, plan, carrier, given);
     // A row that refers to itself is not in the table yet, so take the id from NEW.
     let itself = match carrier.table {
         0 => format!("ELSEIF NEW.{known} = NEW.{key} THEN SET NEW.{other} = NEW.{other_key};\n"),
         _ => String::new(),
     };
-    let passes = conditions::new_row_passes(plan, carrier, columns[0])
+    let passes = passes
         .map(|passes| format!("ELSEIF {passes} THEN SET NEW.{other} = NEW.{known};\n"))
         .unwrap_or_default();
+    // While the backfill runs, the referenced row may not have its new id yet.
+    let may_be_missing = stage == Stage::Filling && given == Side::Old;
     let refuse = if may_be_missing { String::new() } else { refuse(plan, carrier, &other) };
     // LOCK IN SHARE MODE locks the referenced row. This causes no extra waiting, because the
     // foreign key check would take the same lock at the end of the statement.

@@ -35,17 +35,13 @@ pub(super) fn of(plan: &Plan, table: usize) -> Vec<Twin> {
 /// phase still has to validate it.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
-        let new_name = |name: &str| {
-            let new = plan.twin(table, name);
-            (new != name).then(|| Postgres.quote(new))
-        };
         let (mut known, mut twins) = (of(plan, table), Vec::new());
         for row in session.rows(CHECKS, &[Postgres.table(plan, table).into()]).await? {
             let (name, sql) = (row.text(0)?, row.text(1)?);
             let sql = sql.strip_suffix(" NOT VALID").unwrap_or(&sql);
             let was_valid = known.iter().any(|known| known.name == name && known.is_valid);
             let (is_valid, comment) = (row.integer(2)? == 1, row.optional(3));
-            match twin_of_check(&Postgres, sql, &new_name) {
+            match twin_of_check(plan, table, sql, str::eq) {
                 Some(twin) if twin == sql => {
                     twins.extend(known.extract_if(.., |known| known.name == name));
                 }

@@ -30,7 +30,7 @@ pub(super) fn create_next(
     function: &str,
     sequence: &str,
 ) -> Result<String, Error> {
-    let (lock, id) = (lock_key(plan), ids::of_position(lanes, &Uuid)?);
+    let (lock, id) = (lock_key(plan), ids::of_position(&Postgres, lanes, &Uuid)?);
     let sql_type = Postgres.new_column(&plan.target, "").sql_type;
     let body = dollar_quoted(&format!(
         "{DECLARATIONS}BEGIN
@@ -63,7 +63,7 @@ pub(super) fn assign(plan: &Plan, lanes: &Lanes, target: &str) -> Result<String,
         "{}\n    {target} := CASE WHEN p IS NULL THEN {}() ELSE {} END;",
         try_advance(plan, lanes, &positions(plan)),
         next_function(plan),
-        ids::of_position(lanes, &Uuid)?
+        ids::of_position(&Postgres, lanes, &Uuid)?
     ))
 }
 
@@ -139,9 +139,5 @@ impl Pieces for Uuid {
 
     fn uuid(&self, pieces: &[String]) -> String {
         format!("({})::uuid", pieces.join(" || "))
-    }
-
-    fn quotient(&self, position: &str, per_tick: i64) -> String {
-        format!("({position} / {per_tick})")
     }
 }

@@ -18,7 +18,7 @@
 use super::late::late;
 use super::names::{create_function, settling_function, settling_trigger};
 use super::{Dialect, Postgres};
-use crate::engine::conditions::{self, Stage};
+use crate::engine::conditions::{self, Side, Stage};
 use crate::engine::numbers::Numbers;
 use crate::schema::{Carrier, Column, Kind, Plan, Property};
 
@@ -50,8 +50,8 @@ pub(super) fn trigger(plan: &Plan, i: usize, stage: Stage) -> Option<String> {
         }
     };
     if !carrier.column.nullable {
-        let for_new = new_stand_in(plan, &format!("NEW.{old}"));
-        let for_old = stand_in(&carrier.column, &format!("NEW.{new}"));
+        let [for_new, for_old] =
+            [Side::Old, Side::New].map(|it| stand_in_of(plan, carrier, "NEW", it));
         lacks += &format!(" OR NEW.{new} = {for_new} OR NEW.{old} = {for_old}");
     }
     // Defer the trigger until commit if the referenced row can arrive in a later statement. That
@@ -68,27 +68,28 @@ pub(super) fn trigger(plan: &Plan, i: usize, stage: Stage) -> Option<String> {
     ))
 }
 
-/// Returns `AND` and an SQL condition: an inserted reference's new id is not a stand-in. If `new` is
-/// false, the condition is about the old id.
+/// Returns `AND` and an SQL condition: the id of an inserted reference that is not `given` is no
+/// stand-in.
 ///
 /// Only a partitioned table needs this. A row that moves to another partition is inserted there with
 /// the ids that our triggers have given it.
-pub(super) fn and_is_real(plan: &Plan, carrier: &Carrier, new: bool) -> String {
+pub(super) fn and_is_real(plan: &Plan, carrier: &Carrier, given: Side) -> String {
     if carrier.column.nullable || !plan.is_partitioned(carrier.table) {
         return String::new();
     }
-    let [old_id, new_id] =
-        [&carrier.column.name, &carrier.new].map(|it| format!("NEW.{}", Postgres.quote(it)));
-    match new {
-        true => format!(" AND ({new_id} = {}) IS NOT TRUE", new_stand_in(plan, &old_id)),
-        false => format!(" AND ({old_id} = {}) IS NOT TRUE", stand_in(&carrier.column, &new_id)),
-    }
+    let other =
+        Postgres.quote(if given == Side::Old { &carrier.new } else { &carrier.column.name });
+    format!(" AND (NEW.{other} = {}) IS NOT TRUE", stand_in_of(plan, carrier, "NEW", given))
 }
 
-/// Returns SQL for the placeholder of a missing new id, derived from the old id. The placeholder is
-/// a negative number, which no scheme generates, or a UUID that looks random.
-pub(super) fn new_stand_in(plan: &Plan, old: &str) -> String {
-    stand_in(&Postgres.new_column(&plan.target, ""), old)
+/// Returns SQL for the placeholder of the id that `row` lacks, derived from the id that is `given`.
+/// That of a new id is a negative number, which no scheme generates, or a UUID that looks random.
+pub(super) fn stand_in_of(plan: &Plan, carrier: &Carrier, row: &str, given: Side) -> String {
+    let (column, other) = match given {
+        Side::Old => (&Postgres.new_column(&plan.target, ""), &carrier.column.name),
+        Side::New => (&carrier.column, &carrier.new),
+    };
+    stand_in(column, &format!("{row}.{}", Postgres.quote(other)))
 }
 
 /// Returns SQL for the placeholder that `column` holds while its id is not known yet.
@@ -133,8 +134,8 @@ fn complete(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) -> String {
         true => format!("t.{column} IS NULL"),
         false => format!("(t.{column} IS NULL OR t.{column} = {stand_in})"),
     };
-    let lacks_new = lacks(&new, new_stand_in(plan, &format!("t.{old}")));
-    let lacks_old = lacks(&old, stand_in(&carrier.column, &format!("t.{new}")));
+    let lacks_new = lacks(&new, stand_in_of(plan, carrier, "t", Side::Old));
+    let lacks_old = lacks(&old, stand_in_of(plan, carrier, "t", Side::New));
     let mut body = format!(
         "    UPDATE {table} AS t SET {new} = r.{id_new} FROM {root} AS r
         WHERE {is_this_row} AND {lacks_new} AND r.{id} = t.{old} AND r.{id_new} IS NOT NULL;

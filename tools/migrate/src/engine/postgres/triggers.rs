@@ -6,7 +6,7 @@ use super::names::{
 };
 use super::{Dialect, Postgres, generated, next, old_ids, rekey, settle};
 use crate::Error;
-use crate::engine::conditions::{self, Stage};
+use crate::engine::conditions::{self, Lookup, Side, Stage};
 use crate::schema::{Carrier, Plan, Property};
 use crate::target::Lanes;
 
@@ -217,22 +217,22 @@ fn complete_reference(
     stage: Stage,
 ) -> String {
     let new_changed = changed(&carrier.new);
+    let [new_from_old, old_from_new] =
+        [Side::Old, Side::New].map(|it| other_id(plan, carrier, stage, it));
     let body = match stage {
         Stage::Filling | Stage::Enforced => format!(
             "    IF TG_OP = 'INSERT' THEN wins := {}{};
     ELSE wins := {};
     END IF;
     IF wins THEN
-    {}
+    {new_from_old}
     ELSE
-    {}
+    {old_from_new}
     END IF;
 ",
             conditions::old_is_given(&Postgres, carrier),
-            settle::and_is_real(plan, carrier, false),
-            conditions::old_wins(plan, carrier, changed),
-            new_from_old(plan, carrier, stage),
-            old_from_new(plan, carrier, stage)
+            settle::and_is_real(plan, carrier, Side::New),
+            conditions::old_wins(plan, carrier, changed)
         ),
         // If a client writes only the old id, the trigger generates an id and discards it. This
         // advances the id counter to the current time. From the counter, the check `old-writers`
@@ -242,18 +242,16 @@ fn complete_reference(
     ELSE wins := {new_changed};
     END IF;
     IF wins THEN
-    {}
+    {old_from_new}
     ELSE
-    {}
+    {new_from_old}
     IF {new_changed} AND (TG_OP = 'UPDATE' OR TRUE{not_default}) AND {is_behind} THEN
         PERFORM {}();
     END IF;
     END IF;
 ",
-            old_from_new(plan, carrier, stage),
-            new_from_old(plan, carrier, stage),
             next_function(plan),
-            is_real = settle::and_is_real(plan, carrier, true),
+            is_real = settle::and_is_real(plan, carrier, Side::Old),
             is_behind = next::is_behind(plan, lanes),
             not_default = conditions::and_not_default(&Postgres, carrier),
             old = Postgres.quote(&carrier.column.name),
@@ -263,83 +261,33 @@ fn complete_reference(
     create_function(&function(plan, i), "DECLARE\n    wins boolean;\n", &body)
 }
 
-/// Returns SQL that looks up a reference's new id from its old one.
-fn new_from_old(plan: &Plan, carrier: &Carrier, stage: Stage) -> String {
-    let key = plan.key();
-    let missing = match stage {
-        Stage::Filling => String::new(),
-        Stage::Enforced | Stage::Swapped => {
-            let old = format!("NEW.{}", Postgres.quote(&carrier.column.name));
-            stand_in(carrier, &carrier.new, &settle::new_stand_in(plan, &old))
-        }
-    };
-    let (known, found) = (&carrier.column.name, &key.column.name);
-    other_id(plan, carrier, stage, [known, &carrier.new], [found, &key.new], &missing)
-}
-
-/// Returns SQL that looks up a reference's old id from its new one.
-fn old_from_new(plan: &Plan, carrier: &Carrier, stage: Stage) -> String {
-    let key = plan.key();
-    let old = Postgres.quote(&carrier.column.name);
-    let missing = match stage {
-        Stage::Filling => {
-            let cell = |column: &str| format!("NEW.{}", Postgres.quote(column));
-            let refers = conditions::and_refers(plan, carrier, &cell);
-            let refuse = settle::refuse(plan, carrier);
-            format!("\n        IF NEW.{old} IS NULL{refers} THEN {refuse} END IF;")
-        }
-        Stage::Enforced | Stage::Swapped => {
-            let new = format!("NEW.{}", Postgres.quote(&carrier.new));
-            stand_in(carrier, &carrier.column.name, &settle::stand_in(&carrier.column, &new))
-        }
-    };
-    let (known, found) = (&carrier.new, &key.new);
-    other_id(
-        plan,
-        carrier,
-        stage,
-        [known, &carrier.column.name],
-        [found, &key.column.name],
-        &missing,
-    )
-}
-
-/// Returns SQL that puts a placeholder into a NOT NULL column if the lookup found no referenced
-/// row.
-///
-/// A missing row is not an error yet, because the transaction may still insert it. An AFTER trigger
-/// (see `settle`) then replaces the placeholder with the real id.
-fn stand_in(carrier: &Carrier, column: &str, value: &str) -> String {
-    if carrier.column.nullable {
-        return String::new();
-    }
-    let column = Postgres.quote(column);
-    format!("\n        IF NEW.{column} IS NULL THEN NEW.{column} := {value}; END IF;")
-}
-
 /// Returns SQL that looks up one id of a reference from the other: the new id from the old, or the
 /// old id from the new.
-///
-/// `columns` are the reference's two columns, and `keys` are the matching columns of the migrated
-/// table. Both arrays have the known id first and the wanted id second. `missing` is SQL that runs
-/// after the lookup, to handle the case that no row was found.
-fn other_id(
-    plan: &Plan,
-    carrier: &Carrier,
-    stage: Stage,
-    columns: [&str; 2],
-    keys: [&str; 2],
-    missing: &str,
-) -> String {
-    let [known, other] = columns.map(|column| Postgres.quote(column));
-    let [key, other_key] = keys.map(|key| Postgres.quote(key));
-    let root = Postgres.table(plan, 0);
+fn other_id(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> String {
+    let Lookup { known, other, root, key, other_key, passes } =
+        Lookup::new(&Postgres, plan, carrier, given);
+    let if_missing = |then: String| format!("\n        IF NEW.{other} IS NULL{then} END IF;");
+    let missing = match (stage, given) {
+        (Stage::Filling, Side::Old) => String::new(),
+        (Stage::Filling, Side::New) => {
+            let cell = |column: &str| format!("NEW.{}", Postgres.quote(column));
+            let refers = conditions::and_refers(plan, carrier, &cell);
+            if_missing(format!("{refers} THEN {}", settle::refuse(plan, carrier)))
+        }
+        _ if carrier.column.nullable => String::new(),
+        // A missing row is not an error yet, because the transaction may still insert it. An AFTER
+        // trigger (see `settle`) then replaces the placeholder with the real id.
+        _ => {
+            let stand_in = settle::stand_in_of(plan, carrier, "NEW", given);
+            if_missing(format!(" THEN NEW.{other} := {stand_in};"))
+        }
+    };
     // A row that refers to itself is not in the table yet, so take the id from NEW.
     let itself = match carrier.table {
         0 => format!("ELSIF NEW.{known} = NEW.{key} THEN NEW.{other} := NEW.{other_key}; "),
         _ => String::new(),
     };
-    let passes = conditions::new_row_passes(plan, carrier, columns[0])
+    let passes = passes
         .map(|passes| format!("ELSIF {passes} THEN NEW.{other} := NEW.{known}; "))
         .unwrap_or_default();
     // After the swap, another transaction may be changing the old id of the referenced row, and we

@@ -2,9 +2,9 @@
 //! copy, called its *twin*, which has a new name and uses the new columns.
 
 use super::table::{Form, carrier, mentions_old};
-use super::tokens::{replaced, tokens};
+use super::tokens::tokens;
 use super::{Dialect, Sqlite};
-use crate::engine::tokens::Token;
+use crate::engine::tokens::{Token, replaced};
 use crate::schema::{Index, Made, Plan};
 
 /// Returns the name and the SQL of each index of a table. `form` selects the version of the table:
@@ -68,10 +68,10 @@ pub(super) fn plain(plan: &Plan, index: &Index) -> (String, String) {
 fn twin_sql(plan: &Plan, table: usize, sql: &str, name: Option<&str>) -> String {
     let all = tokens(sql);
     let place = all.iter().position(|token| token.is_word("INDEX")).map_or(0, |i| i + 1);
-    replaced(sql, |i, token: &Token<'_>| match i {
+    replaced(sql, &all, |i| match i {
         _ if i == place => name.map(|name| Sqlite.quote(name)),
         _ if i > place + 2 => {
-            let old = if is_column(&all, i) { token.label() } else { token.name() };
+            let old = if is_column(&all, i) { all[i].label() } else { all[i].name() };
             carrier(plan, table, &old?).map(|carrier| Sqlite.quote(&carrier.new))
         }
         _ => None,

@@ -117,8 +117,8 @@ pub(super) fn moved_check(
     let all = tokens(text);
     let end = all.iter().rfind(|token| token.is_word(")"))?.end();
     let old = &text[all.get(1)?.start..end];
-    let new_name = |name: &str| carrier(plan, table, name).map(|it| Sqlite.quote(&it.new));
-    let new = twin_of_check(&Sqlite, old, &new_name)?;
+
+    let new = twin_of_check(plan, table, old, str::eq_ignore_ascii_case)?;
     let name = &clause.text[..clause.text.len() - text.len()];
     Some(match form {
         Form::New => format!("{name}CHECK {new}"),

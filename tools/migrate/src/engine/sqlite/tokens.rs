@@ -1,4 +1,4 @@
-//! Splits SQL into tokens by SQLite's syntax, and replaces tokens.
+//! Splits SQL into tokens by SQLite's syntax.
 
 use super::FACTS;
 use crate::engine::tokens::{Token, tokens_of};
@@ -8,24 +8,10 @@ pub(super) fn tokens(sql: &str) -> Vec<Token<'_>> {
     tokens_of(FACTS.syntax, sql)
 }
 
-/// Returns `sql` with some tokens replaced. `with` receives each token and its index, and returns
-/// the replacement, or `None` to keep the token.
-pub(super) fn replaced(sql: &str, with: impl Fn(usize, &Token<'_>) -> Option<String>) -> String {
-    let mut text = String::new();
-    let mut at = 0;
-    for (i, token) in tokens(sql).iter().enumerate() {
-        if let Some(other) = with(i, token) {
-            text += &sql[at..token.start];
-            text += &other;
-            at = token.end();
-        }
-    }
-    text + &sql[at..]
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::engine::tokens::replaced;
 
     fn texts(sql: &str) -> Vec<&str> {
         tokens(sql).iter().map(|token| token.text).collect()
@@ -40,7 +26,7 @@ mod tests {
         assert_eq!(names, ["a", "b \"c", "f g", "h"]);
         let labels: Vec<_> = tokens(sql).iter().filter_map(Token::label).collect();
         assert_eq!(labels, ["a", "b \"c", "it's", "f g", "h"]);
-        let text = replaced(sql, |_, token| (token.name()? == "f g").then(|| "x".into()));
+        let text = replaced(sql, &tokens(sql), |i| (all[i] == "[f g]").then(|| "x".into()));
         assert_eq!(text, sql.replace("[f g]", "x"));
     }
 

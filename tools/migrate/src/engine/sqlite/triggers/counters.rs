@@ -80,7 +80,7 @@ pub(super) fn take_position(plan: &Plan, lanes: &Lanes, condition: &str) -> Stri
     let (fence, per_tick) = (plan.fence.unwrap_or(0), lanes.per_tick());
     // This reads the clock twice, for the seconds and for the milliseconds. That is safe, because
     // `'now'` does not change within a statement.
-    let millis = "CAST(strftime('%s', 'now') AS INTEGER) * 1000 + CAST(substr(strftime('%f', 'now'), 4) AS INTEGER)";
+    let millis = Sqlite.facts().now;
     format!(
         "UPDATE {} SET last = max(last + 1, max({fence}, ({millis} - ({epoch})) * 1000000 / {tick}) * {per_tick}) \
          WHERE {condition}",

@@ -122,7 +122,7 @@ fn generate_old_id(plan: &Plan, old: &str) -> Vec<String> {
 /// jumps to the current tick instead. The second statement builds the id from the counter.
 fn give_id(plan: &Plan, lanes: &Lanes, condition: &str) -> Result<[String; 2], Error> {
     let (root, new) = (Sqlite.table(plan, 0), Sqlite.quote(&plan.key().new));
-    let dressed = ids::of_position(lanes, &Hex { is_utf16: plan.has(Property::Utf16) })?;
+    let dressed = ids::of_position(&Sqlite, lanes, &Hex { is_utf16: plan.has(Property::Utf16) })?;
     let position = position(plan);
     Ok([
         take_position(plan, lanes, condition),
@@ -167,9 +167,5 @@ impl Pieces for Hex {
         format!(
             "(SELECT CAST({bytes} AS BLOB) FROM (SELECT lower({digits}) AS h, '123456789abcdef' AS d, x'{all}' AS b))"
         )
-    }
-
-    fn quotient(&self, position: &str, per_tick: i64) -> String {
-        format!("({position} / {per_tick})")
     }
 }

@@ -5,7 +5,7 @@
 use super::super::{Dialect, Sqlite, changed};
 use super::Bodies;
 use super::counters::take_position;
-use crate::engine::conditions::{self, Stage};
+use crate::engine::conditions::{self, Lookup, Side, Stage};
 use crate::schema::{Carrier, Plan};
 use crate::target::Lanes;
 
@@ -18,10 +18,8 @@ pub(super) fn complete(
     Bodies { insert, update }: &mut Bodies,
 ) {
     let (old, new) = (Sqlite.quote(&carrier.column.name), Sqlite.quote(&carrier.new));
-    let key = plan.key();
     let table = Sqlite.table(plan, carrier.table);
-    let correct_id = other_id(plan, carrier, &carrier.column.name, [&key.column.name, &key.new]);
-    let correct_old_id = other_id(plan, carrier, &carrier.new, [&key.new, &key.column.name]);
+    let [correct_id, correct_old_id] = [Side::Old, Side::New].map(|it| other_id(plan, carrier, it));
     // Builds an UPDATE that fills the column `set`. It writes nothing if `set` is already correct.
     let follow = |set: &str, found: &str, condition: &str| {
         format!(
@@ -70,14 +68,13 @@ pub(super) fn complete(
     }
 }
 
-/// Returns SQL for one id of a reference, given its other id in the column `known`. `keys` are the
-/// columns of the migrated table that hold the known and the wanted id.
-fn other_id(plan: &Plan, carrier: &Carrier, known: &str, keys: [&str; 2]) -> String {
-    let [key, wanted] = keys.map(|key| Sqlite.quote(key));
-    let (root, value) = (Sqlite.table(plan, 0), format!("NEW.{}", Sqlite.quote(known)));
-    let found = format!("(SELECT r.{wanted} FROM {root} r WHERE r.{key} = {value})");
-    match conditions::new_row_passes(plan, carrier, known) {
-        Some(passes) => format!("CASE WHEN {passes} THEN {value} ELSE {found} END"),
+/// Returns SQL that looks up one id of a reference from the other.
+fn other_id(plan: &Plan, carrier: &Carrier, given: Side) -> String {
+    let Lookup { known, root, key, other_key, passes, .. } =
+        Lookup::new(&Sqlite, plan, carrier, given);
+    let found = format!("(SELECT r.{other_key} FROM {root} r WHERE r.{key} = NEW.{known})");
+    match passes {
+        Some(passes) => format!("CASE WHEN {passes} THEN NEW.{known} ELSE {found} END"),
         None => found,
     }
 }

@@ -127,4 +127,16 @@ impl Check {
         debug_assert!(names.concat().contains(&name), "{name} is missing in the names of checks");
         Self { name, found: found.into(), open }
     }
+
+    /// Creates a check that passes with the text `fine` if `found` is empty. Otherwise `fault` gets
+    /// the list, and returns the text of the failure.
+    pub(crate) fn of_list(
+        name: &'static str,
+        found: &[String],
+        fine: &str,
+        fault: impl FnOnce(String) -> String,
+    ) -> Self {
+        let text = if found.is_empty() { fine.into() } else { fault(found.join(", ")) };
+        Self::new(name, found.is_empty(), text)
+    }
 }

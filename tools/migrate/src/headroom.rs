@@ -5,7 +5,6 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::Error;
-use crate::engine::dialect;
 use crate::schema::{Catalog, Column, Kind, Reference, Table};
 use crate::session::Session;
 
@@ -39,7 +38,7 @@ impl Headroom {
     /// # Errors
     /// If the database's schema cannot be read.
     pub async fn read(session: &mut Session) -> Result<Vec<Self>, Error> {
-        let sql = dialect(session.engine());
+        let sql = session.sql();
         let catalog = sql.catalog(session).await?;
         let entry = |table: &Table, column: &Column, refers_to, last, greatest| Self {
             schema: table.schema.clone(),
@@ -107,7 +106,7 @@ async fn key(
     table: &Table,
     column: &Column,
 ) -> Result<Option<(Option<i128>, i128)>, Error> {
-    let sql = dialect(session.engine());
+    let sql = session.sql();
     let is_it = |it: &Reference| Some(it.table) == number && it.columns == [column.name.as_str()];
     let is_primary = catalog.is_primary_key(table, column);
     let counted = match is_primary || column.default.is_some() {

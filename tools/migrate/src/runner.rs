@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::engine::{Dialect, Lock, Step, dialect};
+use crate::engine::{Dialect, Lock, Step};
 use crate::options::Options;
 use crate::session::Session;
 use crate::{Error, plural};
@@ -63,7 +63,7 @@ async fn run(session: &mut Session, step: &Step, options: &Options) -> Result<Do
     options.watch.step(&step.title);
     let done = until_done(session, step, options).await;
     // Restore the usual lock timeout for later statements.
-    let usual = dialect(session.engine()).wait_for_locks(whole_millis(USUAL_WAIT));
+    let usual = session.sql().wait_for_locks(whole_millis(USUAL_WAIT));
     let reset = session.run(&usual).await;
     let done = done?;
     reset?;
@@ -91,8 +91,7 @@ async fn check_no_conflicts(session: &mut Session, step: &Step) -> Result<(), Er
 /// plan.
 async fn check_nothing_lost(session: &mut Session, step: &Step) -> Result<(), Error> {
     let Some(query) = &step.guard else { return Ok(()) };
-    let rows = session.rows(query, &[]).await?;
-    let lost: Vec<_> = rows.iter().filter_map(|row| row.optional(0)).collect();
+    let lost = session.texts(query).await?;
     if lost.is_empty() {
         return Ok(());
     }
@@ -114,7 +113,7 @@ async fn until_done(session: &mut Session, step: &Step, options: &Options) -> Re
     if yields_one(session, step.done.as_deref()).await? {
         return Ok(done);
     }
-    let sql = dialect(session.engine());
+    let sql = session.sql();
     let mut in_all = Duration::ZERO;
     for attempt in 0..options.ladder.attempts.max(1) {
         let wait = wait(sql, step, options, attempt);
@@ -186,7 +185,7 @@ async fn attempt_once(session: &mut Session, step: &Step, options: &Options) -> 
     let Some((before, after)) = &step.frame else {
         return attempt_inside(session, step, options).await;
     };
-    dialect(session.engine()).run(session, before).await?;
+    session.sql().run(session, before).await?;
     let ended = attempt_inside(session, step, options).await;
     session.run(after).await?;
     ended
@@ -200,25 +199,14 @@ async fn attempt_inside(
     if !step.transaction {
         return statements(session, step, options).await;
     }
-    session.run(dialect(session.engine()).facts().begin).await?;
-    match in_transaction(session, step, options).await {
-        Ok(()) => session.commit().await,
-        Err(error) => {
-            // Ignore a failed ROLLBACK, so that the caller sees the original error.
-            let _ = session.run("ROLLBACK").await;
-            Err(error)
-        }
-    }
-}
-
-async fn in_transaction(
-    session: &mut Session,
-    step: &Step,
-    options: &Options,
-) -> Result<(), Error> {
-    check_nothing_lost(session, step).await?;
-    statements(session, step, options).await?;
-    check_no_conflicts(session, step).await
+    session.run(session.sql().facts().begin).await?;
+    let done = async {
+        check_nothing_lost(session, step).await?;
+        statements(session, step, options).await?;
+        check_no_conflicts(session, step).await
+    };
+    let done = done.await;
+    session.end(done).await
 }
 
 /// Runs the statements of a step. If the step is interrupted and is not a transaction, the
@@ -241,7 +229,7 @@ async fn statements(session: &mut Session, step: &Step, options: &Options) -> Re
         if number > 0 && !step.transaction {
             options.pass(format!("within: {}, {number}", step.title))?;
         }
-        dialect(session.engine()).run(session, statement).await?;
+        session.sql().run(session, statement).await?;
     }
     Ok(())
 }
@@ -254,7 +242,7 @@ async fn yields_one(session: &mut Session, query: Option<&str>) -> Result<bool, 
 }
 
 async fn holders(session: &mut Session, step: &Step) -> String {
-    let Some(query) = dialect(session.engine()).lock_holders(&step.sql.join(";")) else {
+    let Some(query) = session.sql().lock_holders(&step.sql.join(";")) else {
         return "this database cannot show what holds the lock".into();
     };
     let Ok(rows) = session.rows(&query, &[]).await else {

@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use crate::Error;
-use crate::engine::dialect;
 use crate::options::Options;
 use crate::session::{Session, Value};
 use crate::store::State;
@@ -15,7 +14,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(150);
 
 /// Waits until every transaction that is open now has ended.
 pub(super) async fn wait_for_open(session: &mut Session, options: &Options) -> Result<(), Error> {
-    let Some(queries) = &dialect(session.engine()).facts().old_transactions else { return Ok(()) };
+    let Some(queries) = &session.sql().facts().old_transactions else { return Ok(()) };
     let Some(mark) = session.row(queries.mark, &[]).await? else { return Ok(()) };
     wait(session, queries.older, mark.text(0)?.into(), options).await
 }

@@ -169,15 +169,10 @@ async fn fill(pass: &Pass, session: &mut Session, chunk: &mut Chunk) -> Result<(
     pass.options.pass("chunk begins")?;
     let began = pass.options.clock.monotonic();
     session.run(dialect(pass.plan.engine).facts().begin).await?;
-    let done = in_transaction(pass, session, chunk, began).await;
-    match done {
-        Ok(()) => session.commit().await?,
+    match in_transaction(pass, session, chunk, began).await {
         // A failpoint simulates a crash, so skip the cleanup.
         Err(error) if error.is_failpoint() => return Err(error),
-        Err(error) => {
-            let _ = session.run("ROLLBACK").await;
-            return Err(error);
-        }
+        done => session.end(done).await?,
     }
     pass.options.pass("chunk committed")
 }

@@ -82,6 +82,13 @@ impl Plan {
     }
 }
 
+impl Session {
+    /// The SQL dialect of this session's database.
+    pub(crate) fn sql(&self) -> &'static dyn Dialect {
+        dialect(self.engine())
+    }
+}
+
 /// Returns the SQL dialect of an engine.
 ///
 /// # Panics

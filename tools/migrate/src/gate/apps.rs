@@ -25,28 +25,17 @@ pub(super) async fn instances(
         );
         return Ok(Check::new(INSTANCES, true, found));
     }
-    let late: Vec<_> = here.iter().filter(|instance| instance.phase != state.phase).collect();
-    let names: Vec<_> = late
-        .iter()
-        .map(|instance| format!("{} at {}", instance.instance, instance.phase))
-        .collect();
-    Ok(match names.is_empty() {
-        true => {
-            let count = plural::counted_as(here.len(), "instance is", "instances are");
-            Check::new(INSTANCES, true, format!("{count} at {}", state.phase))
-        }
-        false => Check::new(
-            INSTANCES,
-            false,
-            format!(
-                "not yet at {}: {}; the gate opens when each instance has reached that phase, or \
-                 has been silent for {:?}",
-                state.phase,
-                names.join(", "),
-                options.instance_gone
-            ),
-        ),
-    })
+    let late = here.iter().filter(|instance| instance.phase != state.phase);
+    let names: Vec<_> =
+        late.map(|instance| format!("{} at {}", instance.instance, instance.phase)).collect();
+    let (phase, gone) = (state.phase, options.instance_gone);
+    let count = plural::counted_as(here.len(), "instance is", "instances are");
+    Ok(Check::of_list(INSTANCES, &names, &format!("{count} at {phase}"), |names| {
+        format!(
+            "not yet at {phase}: {names}; the gate opens when each instance has reached that \
+             phase, or has been silent for {gone:?}"
+        )
+    }))
 }
 
 /// Checks that apps can generate new ids now.
@@ -94,18 +83,10 @@ pub(crate) async fn forget(
     options: &Options,
 ) -> Result<Check, Error> {
     let here = present(session, state, options).await?;
-    let names: Vec<_> = here.iter().map(|instance| instance.instance.as_str()).collect();
-    Ok(match names.is_empty() {
-        true => Check::new(INSTANCES, true, "no instance uses the migration any more"),
-        false => {
-            let found = format!(
-                "the migration is still used by {}: deploy a version of the app that does not use \
-                 it",
-                names.join(", ")
-            );
-            Check::new(INSTANCES, false, found)
-        }
-    })
+    let names: Vec<_> = here.into_iter().map(|instance| instance.instance).collect();
+    let advice = "deploy a version of the app that does not use it";
+    let fault = |names| format!("the migration is still used by {names}: {advice}");
+    Ok(Check::of_list(INSTANCES, &names, "no instance uses the migration any more", fault))
 }
 
 /// Returns how long an app instance has been silent, in milliseconds.

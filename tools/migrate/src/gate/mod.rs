@@ -150,10 +150,8 @@ async fn fired(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
     let fired = plan.fired(session).await?.into_iter();
     let added: Vec<_> =
         fired.filter(|it| !plan.stops_at(ON_UPDATE, &it.trigger)).map(|it| it.what).collect();
-    Ok(match added.is_empty() {
-        true => Check::new(ON_UPDATE, true, "the backfill fires no trigger that was not accepted"),
-        false => Check::new(ON_UPDATE, false, added.join("; ")),
-    })
+    let fine = "the backfill fires no trigger that was not accepted";
+    Ok(Check::of_list(ON_UPDATE, &added, fine, |_| added.join("; ")))
 }
 
 /// Runs the checks that must pass before a rollback. The slow checks that read every table are left
@@ -163,7 +161,7 @@ pub(crate) async fn back(
     state: &State,
     options: &Options,
 ) -> Result<Vec<Check>, Error> {
-    let gone = gone(state, &dialect(session.engine()).catalog(session).await?);
+    let gone = gone(state, &session.sql().catalog(session).await?);
     let mut checks = vec![schema_check(&gone, RECREATE_ADVICE)];
     if state.plan.has_phase(Phase::DualWrite) {
         checks.push(apps::instances(session, state, options).await?);
@@ -179,14 +177,14 @@ pub(crate) async fn back(
 
 /// Checks, before the first step, that the schema is exactly the one for which the plan was made.
 pub(crate) async fn as_planned(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
-    let catalog = dialect(session.engine()).catalog(session).await?;
+    let catalog = session.sql().catalog(session).await?;
     Ok(schema_check(&schema::changes(plan, &catalog), "plan again"))
 }
 
 /// Checks the schema once the migration is under way. Every object that later steps need must still
 /// exist. Objects that were created after the plan was made must not depend on old ids.
 async fn as_needed(session: &mut Session, state: &State) -> Result<Check, Error> {
-    let catalog = dialect(session.engine()).catalog(session).await?;
+    let catalog = session.sql().catalog(session).await?;
     let gone = gone(state, &catalog);
     if !gone.is_empty() {
         return Ok(schema_check(&gone, RECREATE_ADVICE));
@@ -211,13 +209,8 @@ const RECREATE_ADVICE: &str = "create it again as it was; if a table is no longe
 /// Builds the result of the schema check, which fails if there are any `changes`. `advice` tells
 /// the operator what to do about them.
 fn schema_check(changes: &[String], advice: &str) -> Check {
-    match changes {
-        [] => Check::new(SCHEMA, true, "the schema matches the plan"),
-        changes => {
-            let found = format!("{} after the plan was made: {advice}", changes.join(", "));
-            Check::new(SCHEMA, false, found)
-        }
-    }
+    let fault = |changes| format!("{changes} after the plan was made: {advice}");
+    Check::of_list(SCHEMA, changes, "the schema matches the plan", fault)
 }
 
 async fn filled(session: &mut Session, state: &State, number: usize) -> Result<Check, Error> {
@@ -230,22 +223,14 @@ async fn shadow(session: &mut Session, state: &State) -> Result<Check, Error> {
     let all = store::instances(session, &state.plan.name).await?;
     let compared: i64 = all.iter().map(|instance| instance.compared).sum();
     let mismatches: i64 = all.iter().map(|instance| instance.mismatches).sum();
-    Ok(match compared {
-        0 => {
-            let found =
-                "no shadow read was compared: have the app make shadow reads, or accept this check";
-            Check::new(SHADOW, false, found)
-        }
-        _ => Check::new(
-            SHADOW,
-            mismatches == 0,
-            format!(
-                "{mismatches} of {} {}",
-                plural::counted_as(compared, "shadow read", "shadow reads"),
-                plural::form(mismatches, "differs", "differ")
-            ),
-        ),
-    })
+    if compared == 0 {
+        let found =
+            "no shadow read was compared: have the app make shadow reads, or accept this check";
+        return Ok(Check::new(SHADOW, false, found));
+    }
+    let reads = plural::counted_as(compared, "shadow read", "shadow reads");
+    let differ = plural::form(mismatches, "differs", "differ");
+    Ok(Check::new(SHADOW, mismatches == 0, format!("{mismatches} of {reads} {differ}")))
 }
 
 /// Checks that all clients write new ids. The check fails if, within the last `options.quiet`, a

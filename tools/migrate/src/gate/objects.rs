@@ -21,15 +21,9 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
     ] {
         let objects =
             found.iter().filter(|(kind, what)| kind == name && !plan.stops_at(name, what));
-        let names: Vec<_> = objects.map(|(_, what)| what.as_str()).collect();
-        checks.push(match names.is_empty() {
-            true => Check::new(name, true, none),
-            false => Check::new(
-                name,
-                false,
-                format!("old ids are used by {}: {advice}", names.join(", ")),
-            ),
-        });
+        let names: Vec<_> = objects.map(|(_, what)| what.clone()).collect();
+        let fault = |names| format!("old ids are used by {names}: {advice}");
+        checks.push(Check::of_list(name, &names, none, fault));
     }
     let safeguards = found.iter().filter(|(kind, _)| kind == SAFEGUARD);
     checks.extend(safeguards.map(|(_, what)| Check::new(DEPENDENTS, false, what)));
@@ -60,17 +54,9 @@ pub(super) async fn key_dependents(
     new: bool,
 ) -> Result<Check, Error> {
     let found = plan.key_dependents(session, new).await?;
-    Ok(match found.is_empty() {
-        true => Check::new(DEPENDENTS, true, "no object depends on the primary keys alone"),
-        false => {
-            let advice = "list all selected columns in its GROUP BY, or drop it";
-            Check::new(
-                DEPENDENTS,
-                false,
-                format!("{} depends on a primary key: {advice}", found.join(", ")),
-            )
-        }
-    })
+    let advice = "list all selected columns in its GROUP BY, or drop it";
+    let fault = |names| format!("{names} depends on a primary key: {advice}");
+    Ok(Check::of_list(DEPENDENTS, &found, "no object depends on the primary keys alone", fault))
 }
 
 /// Returns a failed check if an object of the app needs the new columns, which a rollback drops.
@@ -98,10 +84,8 @@ pub(super) async fn outside(session: &mut Session, plan: &Plan) -> Result<Vec<Ch
 /// Checks that no stored program fails once the new columns exist.
 pub(super) async fn column_counts(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
     let found = engine::column_counts(session, plan).await?;
-    Ok(match found.is_empty() {
-        true => Check::new(COLUMNS, true, "no trigger or routine relies on the number of columns"),
-        false => Check::new(COLUMNS, false, found.join("; ")),
-    })
+    let fine = "no trigger or routine relies on the number of columns";
+    Ok(Check::of_list(COLUMNS, &found, fine, |_| found.join("; ")))
 }
 
 /// Checks that no column without a foreign key holds old ids, except for those that the operator
@@ -158,15 +142,7 @@ pub(crate) async fn new_names(session: &mut Session, plan: &Plan) -> Result<Chec
     };
     let names: Vec<_> =
         found.into_iter().filter(|(kind, _)| kind == READERS).map(|it| it.1).collect();
-    Ok(match names.is_empty() {
-        true => Check::new(READERS, true, "no trigger or routine breaks when the names change"),
-        false => {
-            let advice = "drop it, and create it again with the old names afterwards";
-            Check::new(
-                READERS,
-                false,
-                format!("the new names are used by {}: {advice}", names.join(", ")),
-            )
-        }
-    })
+    let advice = "drop it, and create it again with the old names afterwards";
+    let fault = |names| format!("the new names are used by {names}: {advice}");
+    Ok(Check::of_list(READERS, &names, "no trigger or routine breaks when the names change", fault))
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use crate::backfill;
 use crate::check::Check;
-use crate::engine::{Step, dialect};
+use crate::engine::Step;
 use crate::evidence::Evidence;
 use crate::gate;
 use crate::options::Options;
@@ -362,7 +362,7 @@ async fn refresh(session: &mut Session, state: &mut State) -> Result<(), Error> 
 /// Stores a new migration, unless another migration changes the same columns. No other migration
 /// can begin between the check and the insert.
 async fn create(session: &mut Session, address: &str, plan: &Plan) -> Result<(), Error> {
-    let sql = dialect(session.engine());
+    let sql = session.sql();
     // Keep other operators from beginning a migration at the same time. On an engine with one
     // writer at a time, the transaction below does that. Other engines need a lock, which is
     // released when `lock_session` is dropped.

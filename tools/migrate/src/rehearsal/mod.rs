@@ -167,10 +167,8 @@ impl Rehearsal {
         phase: Phase,
         set_aside: &mut Vec<Row>,
     ) -> Result<(), Error> {
-        let evidence = match (
-            migration.advance().await,
-            dialect(session.engine()).facts().rehearsing.blocking,
-        ) {
+        let evidence = match (migration.advance().await, session.sql().facts().rehearsing.blocking)
+        {
             (Err(error), Some(query)) if phase >= Phase::Swapped && set_aside.is_empty() => {
                 *set_aside = session.batch(query, "").await?;
                 if set_aside.is_empty() {

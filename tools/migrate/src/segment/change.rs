@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::{Source, Stage, cache};
 use crate::check::{ABOVE, Check, OLD_WRITERS};
-use crate::engine::{Step, dialect};
+use crate::engine::Step;
 use crate::gate;
 use crate::options::Options;
 use crate::session::Session;
@@ -76,7 +76,7 @@ impl Change {
         gate::check_accepted_names(&options)?;
         let mut session = Session::connect(address).await?;
         store::prepare(&mut session).await?;
-        let sql = dialect(session.engine());
+        let sql = session.sql();
         let (kept, text) = (sql.own_name("segment"), sql.facts().long_text);
         session
             .run(&format!(
@@ -218,9 +218,7 @@ impl Change {
         runner::carry_out(&mut self.session, &steps, &self.options).await?;
         let entry = Note::new(&self.options, "segments: forgotten", "{}");
         store::note(&mut self.session, &self.name, &entry).await?;
-        let kept = dialect(self.session.engine()).own_name("segment");
-        let delete = format!("DELETE FROM {kept} WHERE name = ?");
-        self.session.execute(&delete, &[self.name.as_str().into()]).await.map(drop)
+        store::delete(&mut self.session, &self.name, &["segment"]).await
     }
 
     async fn hold(&mut self) -> Result<(), Error> {
@@ -280,14 +278,14 @@ impl Change {
     /// The switch's record is locked meanwhile, so that no app can take a segment between the reads
     /// of `granted` and `position`.
     async fn read_counter(&mut self) -> Result<(i64, i64, i64), Error> {
-        let sql = dialect(self.session.engine());
+        let sql = self.session.sql();
         self.session.run(sql.facts().begin).await?;
         let measured = self.read_counter_in_transaction().await;
         self.session.end(measured).await
     }
 
     async fn read_counter_in_transaction(&mut self) -> Result<(i64, i64, i64), Error> {
-        let kept = dialect(self.session.engine()).own_name("segment");
+        let kept = self.session.sql().own_name("segment");
         let lock = format!("UPDATE {kept} SET granted = granted WHERE name = ?");
         self.session.execute(&lock, &[self.name.as_str().into()]).await?;
         let granted = load(&mut self.session, &self.name).await?.granted;
@@ -307,11 +305,13 @@ impl Change {
         let found = self.found(checks, done);
         let event = format!("segments: {} -> {to}", self.kept.stage);
         let entry = Note::new(&self.options, event, store::json(&found)?);
-        let set =
-            format!("UPDATE {} SET stage = ?", dialect(self.session.engine()).own_name("segment"));
+        let set = format!("UPDATE {} SET stage = ?", self.session.sql().own_name("segment"));
         let (session, version) = (&mut self.session, self.kept.version);
-        store::compare_and_set(session, &set, &[to.name().into()], &self.name, version, &entry)
-            .await?;
+        session.run(session.sql().facts().begin).await?;
+        let values = [to.name().into()];
+        let done =
+            store::compare_and_set(session, &set, &values, &self.name, version, &entry).await;
+        session.end(done).await?;
         self.kept = load(&mut self.session, &self.name).await?;
         self.options.pass("after the state")?;
         Ok(Found { stage: to, ..found })
@@ -324,7 +324,7 @@ impl Change {
 }
 
 pub(super) async fn load(session: &mut Session, name: &str) -> Result<Kept, Error> {
-    let kept = dialect(session.engine()).own_name("segment");
+    let kept = session.sql().own_name("segment");
     let query =
         format!("SELECT stage, version, size, granted, claims, source FROM {kept} WHERE name = ?");
     let unknown =

@@ -27,19 +27,12 @@ pub(super) trait Driver: fmt::Debug + Send + Sync {
         parameters: &'a [Value],
     ) -> BoxFuture<'a, sqlx::Result<u64>>;
 
-    /// Calls `each` for every row of a query.
+    /// Calls `each` for every row of a query. If `parameters` is `None`, `sql` is not prepared, and
+    /// may contain several statements.
     fn stream<'a>(
         &'a mut self,
         sql: &'a str,
-        parameters: &'a [Value],
-        each: &'a mut Each<'a>,
-    ) -> BoxFuture<'a, Result<(), Error>>;
-
-    /// Runs `sql`, which may contain several statements but no parameters. Calls `each` for every
-    /// row that they return.
-    fn batch<'a>(
-        &'a mut self,
-        sql: &'a str,
+        parameters: Option<&'a [Value]>,
         each: &'a mut Each<'a>,
     ) -> BoxFuture<'a, Result<(), Error>>;
 
@@ -104,34 +97,21 @@ pub(super) struct WriteBehind {
     pub(super) value: &'static str,
 }
 
-/// Tries once to take a lock on the server. The query `take` must return 1 if it got the lock.
-/// Otherwise the query `holder` runs, to describe the session that has the lock.
+/// Tries once to take a lock on the server. `take` is an SQL condition that is true if it got the
+/// lock. `holder` is an expression that describes the session that has the lock.
 pub(super) async fn take_lock(
     driver: &mut dyn Driver,
     take: &str,
     holder: &str,
     parameters: &[Value],
 ) -> Result<Option<String>, Error> {
-    if let Some(row) = first(driver, take, parameters).await?
-        && row.integer(0).is_ok_and(|taken| taken == 1)
-    {
-        return Ok(None);
-    }
-    let holder = first(driver, holder, parameters).await?;
-    Ok(Some(holder.and_then(|row| row.optional(0)).unwrap_or_else(|| "unknown".into())))
-}
-
-async fn first(
-    driver: &mut dyn Driver,
-    sql: &str,
-    parameters: &[Value],
-) -> Result<Option<Row>, Error> {
+    let query = format!("SELECT CASE WHEN {take} THEN NULL ELSE coalesce({holder}, 'unknown') END");
     let mut found = None;
-    let mut keep = |row| {
-        found.get_or_insert(row);
+    let mut keep = |row: Row| {
+        found = row.optional(0);
         Ok(())
     };
-    driver.stream(sql, parameters, &mut keep).await?;
+    driver.stream(&query, Some(parameters), &mut keep).await?;
     Ok(found)
 }
 
@@ -171,27 +151,19 @@ macro_rules! driver {
             fn stream<'a>(
                 &'a mut self,
                 sql: &'a str,
-                parameters: &'a [Value],
+                parameters: Option<&'a [Value]>,
                 each: &'a mut super::driver::Each<'a>,
             ) -> BoxFuture<'a, Result<(), Error>> {
                 Box::pin(async move {
-                    let text = statement(sql);
-                    drain(sql, bound(&text, parameters).fetch(&mut self.connection), value, each)
-                        .await
+                    let (text, connection) = (statement(sql), &mut self.connection);
+                    match parameters {
+                        Some(it) => drain(sql, bound(&text, it).fetch(connection), value, each),
+                        None => {
+                            drain(sql, sqlx::raw_sql(sql).fetch(connection), value_or_hex, each)
+                        }
+                    }
+                    .await
                 })
-            }
-
-            fn batch<'a>(
-                &'a mut self,
-                sql: &'a str,
-                each: &'a mut super::driver::Each<'a>,
-            ) -> BoxFuture<'a, Result<(), Error>> {
-                Box::pin(drain(
-                    sql,
-                    sqlx::raw_sql(sql).fetch(&mut self.connection),
-                    value_or_hex,
-                    each,
-                ))
             }
 
             fn try_lock<'a>(

@@ -139,31 +139,18 @@ impl Session {
             .map_err(Error::database(shortened(sql)))
     }
 
-    /// Commits a transaction. If the database refuses, the transaction is rolled back.
-    ///
-    /// # Errors
-    /// If the database refuses.
-    pub(crate) async fn commit(&mut self) -> Result<(), Error> {
-        let ended = self.run("COMMIT").await;
+    /// Ends a transaction: commits if `done` is `Ok`, and rolls back otherwise.
+    pub(crate) async fn end<T>(&mut self, done: Result<T, Error>) -> Result<T, Error> {
+        let ended = match done {
+            Ok(found) => self.run("COMMIT").await.map(|()| found),
+            Err(error) => Err(error),
+        };
         if ended.is_err() {
-            // If SQLite is busy, the COMMIT fails and leaves the transaction open, so roll it back.
-            // Ignore an error from the ROLLBACK, because the error from the COMMIT is the one to
-            // report.
+            // If SQLite is busy, a COMMIT fails and leaves the transaction open too. Report the
+            // original error, even if the ROLLBACK fails.
             let _ = self.run("ROLLBACK").await;
         }
         ended
-    }
-
-    /// Ends a transaction: commits if `done` is `Ok`, and rolls back otherwise.
-    pub(crate) async fn end<T>(&mut self, done: Result<T, Error>) -> Result<T, Error> {
-        match done {
-            Ok(found) => self.commit().await.map(|()| found),
-            Err(error) => {
-                // Report the original error, even if the ROLLBACK fails too.
-                let _ = self.run("ROLLBACK").await;
-                Err(error)
-            }
-        }
     }
 
     /// Lets commits return before they are on the disk, if the engine can do that safely.
@@ -225,7 +212,7 @@ impl Session {
         parameters: &[Value],
         each: &mut (dyn FnMut(Row) -> Result<(), Error> + Send),
     ) -> Result<(), Error> {
-        in_time(self.patience.clone(), self.connection.stream(sql, parameters, each)).await
+        in_time(self.patience.clone(), self.connection.stream(sql, Some(parameters), each)).await
     }
 
     /// Runs several statements without parameters in one round trip, and returns their rows. If a
@@ -250,7 +237,7 @@ impl Session {
         sql: &str,
         each: &mut (dyn FnMut(Row) -> Result<(), Error> + Send),
     ) -> Result<(), Error> {
-        in_time(self.patience.clone(), self.connection.batch(sql, each)).await
+        in_time(self.patience.clone(), self.connection.stream(sql, None, each)).await
     }
 
     /// The rows of a query.

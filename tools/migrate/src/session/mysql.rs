@@ -96,9 +96,9 @@ async fn try_lock(connected: &mut Connected, name: &str) -> Result<Option<String
         true => "concat('idgen migrate ', left(sha2(concat(DATABASE(), '/', ?), 256), 40))",
         false => "concat('idgen migrate ', sha1(concat(DATABASE(), '/', ?)))",
     };
-    let take = format!("SELECT GET_LOCK({lock}, 0)");
-    let holder = format!("SELECT CONCAT('connection ', IS_USED_LOCK({lock}))");
-    take_lock(connected, &take, &holder, &[name.into()]).await
+    let take = format!("GET_LOCK({lock}, 0) = 1");
+    let holder = format!("CONCAT('connection ', IS_USED_LOCK({lock}))");
+    take_lock(connected, &take, &holder, &[name.into(), name.into()]).await
 }
 
 /// Whether a version string comes from MariaDB, such as `10.11.19-MariaDB-0+deb12u1`.

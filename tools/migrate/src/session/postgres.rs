@@ -111,11 +111,11 @@ async fn is_shared(connection: &mut PgConnection, address: &str) -> sqlx::Result
 /// apart from the migration's other advisory locks, whose keys use a different word.
 async fn try_lock(connected: &mut Connected, name: &str) -> Result<Option<String>, Error> {
     let key = fnv::hash(format!("idgen-migrate operator {name}").bytes());
-    let take = format!("SELECT pg_try_advisory_lock({})", key.cast_signed());
+    let take = format!("pg_try_advisory_lock({})", key.cast_signed());
     let holder = format!(
-        "SELECT string_agg('pid ' || a.pid || ', since ' || a.backend_start::text, '; ') \
+        "(SELECT string_agg('pid ' || a.pid || ', since ' || a.backend_start::text, '; ') \
          FROM pg_locks l JOIN pg_stat_activity a USING (pid) WHERE l.locktype = 'advisory' AND l.granted \
-         AND l.classid::bigint = {} AND l.objid::bigint = {}",
+         AND l.classid::bigint = {} AND l.objid::bigint = {})",
         key >> 32,
         key & 0xffff_ffff
     );

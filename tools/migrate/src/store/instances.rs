@@ -4,7 +4,6 @@
 use serde::Serialize;
 
 use super::phase;
-use crate::engine::dialect;
 use crate::session::{Row, Session};
 use crate::{Error, Phase};
 
@@ -45,7 +44,7 @@ pub(crate) struct Report<'a> {
 }
 
 pub(crate) async fn instances(session: &mut Session, name: &str) -> Result<Vec<Instance>, Error> {
-    let table = dialect(session.engine()).own_name("instance");
+    let table = session.sql().own_name("instance");
     let query = format!(
         "SELECT instance, phase, seen_millis, wall_millis, compared, mismatches FROM {table} WHERE name = ? ORDER BY instance"
     );
@@ -71,8 +70,8 @@ pub(crate) async fn report(
     name: &str,
     sent: &Report<'_>,
 ) -> Result<(), Error> {
-    let table = dialect(session.engine()).own_name("instance");
-    let now = dialect(session.engine()).facts().now;
+    let table = session.sql().own_name("instance");
+    let now = session.sql().facts().now;
     let values = [
         sent.phase.name().into(),
         sent.wall_millis.into(),
@@ -98,7 +97,7 @@ pub(crate) async fn report(
 /// Resets the counts of shadow reads to 0. Every rollback does this. Otherwise old mismatches would
 /// block the migration even after their cause was fixed.
 pub(super) async fn forget_compared(session: &mut Session, name: &str) -> Result<(), Error> {
-    let table = dialect(session.engine()).own_name("instance");
+    let table = session.sql().own_name("instance");
     let forget = format!("UPDATE {table} SET compared = 0, mismatches = 0 WHERE name = ?");
     session.execute(&forget, &[name.into()]).await.map(drop)
 }

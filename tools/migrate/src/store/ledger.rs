@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::{json, parsed};
 use crate::Error;
-use crate::engine::{Dialect, dialect};
+use crate::engine::Dialect;
 use crate::session::{Row, Session, Value};
 use crate::slot::Start;
 
@@ -49,7 +49,7 @@ pub(crate) async fn keep_chunks(
     name: &str,
     chunks: &[Chunk],
 ) -> Result<(), Error> {
-    let sql = dialect(session.engine());
+    let sql = session.sql();
     let insert = insert_chunk_sql(sql);
     session.run(sql.facts().begin).await?;
     for chunk in chunks {
@@ -80,7 +80,7 @@ pub(crate) async fn chunks(
     let query = format!(
         "SELECT chunk, low, high, first_index, carry, rows_planned, last_slot, done, filled, digest, micros \
          FROM {} WHERE name = ? AND pass = ? ORDER BY chunk",
-        dialect(session.engine()).own_name("ledger")
+        session.sql().own_name("ledger")
     );
     let bound = |row: &Row, column| row.optional(column).map(|text| parsed(&text)).transpose();
     let chunk = |row: &Row| {
@@ -143,7 +143,7 @@ pub(crate) async fn finish_chunk(
     version: i64,
     chunk: &Chunk,
 ) -> Result<(), Error> {
-    let sql = dialect(session.engine());
+    let sql = session.sql();
     let found: [Value; 3] = [chunk.filled.into(), chunk.digest.into(), chunk.micros.into()];
     let which: [Value; 4] = [name.into(), chunk.pass.into(), chunk.number.into(), version.into()];
     if session.execute(&finish_chunk_sql(sql), &[found.as_slice(), &which].concat()).await? == 1 {
@@ -163,17 +163,7 @@ pub(crate) async fn finish_chunk(
 /// Counts the rows whose key or time of creation changed after they got their new id. The triggers
 /// record such rows.
 pub(crate) async fn edited(session: &mut Session, name: &str) -> Result<i64, Error> {
-    let edited = dialect(session.engine()).own_name("edited");
+    let edited = session.sql().own_name("edited");
     let query = format!("SELECT count(*) FROM {edited} WHERE name = ?");
     session.number(&query, &[name.into()]).await
-}
-
-/// Deletes all chunks and the records of edited rows. Called after a rollback has dropped the new
-/// columns.
-pub(crate) async fn forget_chunks(session: &mut Session, name: &str) -> Result<(), Error> {
-    for table in ["ledger", "edited"] {
-        let table = dialect(session.engine()).own_name(table);
-        session.execute(&format!("DELETE FROM {table} WHERE name = ?"), &[name.into()]).await?;
-    }
-    Ok(())
 }

@@ -13,14 +13,14 @@ pub use instances::Instance;
 pub(crate) use instances::{Report, instances, report};
 pub use ledger::Chunk;
 pub(crate) use ledger::{
-    chunks, edited, finish_chunk, finish_chunk_sql, forget_chunks, insert_chunk_sql, keep_chunks,
+    chunks, edited, finish_chunk, finish_chunk_sql, insert_chunk_sql, keep_chunks,
 };
 pub use trail::Entry;
 pub(crate) use trail::{Note, note, trail};
 
 use serde::Serialize;
 
-use crate::engine::{Dialect, dialect};
+use crate::engine::Dialect;
 use crate::schema::Plan;
 use crate::session::{Session, Value};
 use crate::{Error, Phase};
@@ -104,13 +104,8 @@ pub(crate) struct Transition<'a> {
 const MERGE_GAP_MILLIS: i64 = 60_000;
 
 fn tables(sql: &dyn Dialect) -> Vec<String> {
-    let (state, ledger, audit, instance) = (
-        sql.own_name("state"),
-        sql.own_name("ledger"),
-        sql.own_name("audit"),
-        sql.own_name("instance"),
-    );
-    let edited = sql.own_name("edited");
+    let [state, ledger, audit, instance, edited] =
+        ["state", "ledger", "audit", "instance", "edited"].map(|name| sql.own_name(name));
     let text = sql.facts().long_text;
     let name = "name VARCHAR(120) NOT NULL";
     vec![
@@ -143,14 +138,14 @@ fn tables(sql: &dyn Dialect) -> Vec<String> {
 
 /// Creates the migrations' own tables, if they do not exist.
 pub(crate) async fn prepare(session: &mut Session) -> Result<(), Error> {
-    let sql = dialect(session.engine());
+    let sql = session.sql();
     let tables = tables(sql).into_iter().map(|table| table + sql.facts().table_options);
     for statement in sql.facts().prepare.map(String::from).into_iter().chain(tables) {
         session.run(&statement).await?;
     }
     if let Some(query) = sql.facts().table_upgrades {
-        for row in session.rows(query, &[]).await? {
-            session.run(&row.text(0)?).await?;
+        for upgrade in session.texts(query).await? {
+            session.run(&upgrade).await?;
         }
     }
     Ok(())
@@ -162,7 +157,7 @@ pub(crate) async fn prepare(session: &mut Session) -> Result<(), Error> {
 /// `false` would make an app instance think that there is no migration, and write only old ids
 /// again.
 async fn is_prepared(session: &mut Session) -> Result<bool, Error> {
-    let query = format!("SELECT count(*) FROM {}", dialect(session.engine()).own_name("state"));
+    let query = format!("SELECT count(*) FROM {}", session.sql().own_name("state"));
     match session.number(&query, &[]).await {
         Ok(_) => Ok(true),
         Err(error) if error.is_no_table() => Ok(false),
@@ -175,10 +170,8 @@ pub(crate) async fn all(session: &mut Session) -> Result<Vec<(String, Phase)>, E
     if !is_prepared(session).await? {
         return Ok(Vec::new());
     }
-    let query = format!(
-        "SELECT name, phase FROM {} ORDER BY name",
-        dialect(session.engine()).own_name("state")
-    );
+    let query =
+        format!("SELECT name, phase FROM {} ORDER BY name", session.sql().own_name("state"));
     let rows = session.rows(&query, &[]).await?;
     rows.iter().map(|row| Ok((row.text(0)?, phase(&row.text(1)?)?))).collect()
 }
@@ -194,12 +187,12 @@ pub(crate) async fn states(session: &mut Session) -> Result<Vec<State>, Error> {
 
 /// The database's clock, in Unix milliseconds.
 pub(crate) async fn now(session: &mut Session) -> Result<i64, Error> {
-    let query = format!("SELECT {}", dialect(session.engine()).facts().now);
+    let query = format!("SELECT {}", session.sql().facts().now);
     session.number(&query, &[]).await
 }
 
 pub(crate) async fn create(session: &mut Session, plan: &Plan) -> Result<(), Error> {
-    let sql = dialect(session.engine());
+    let sql = session.sql();
     let (state, audit) = (sql.own_name("state"), sql.own_name("audit"));
     if let Some(found) = find(session, &plan.name).await? {
         return Err(Error::Exists { name: plan.name.clone(), phase: found.phase });
@@ -219,15 +212,30 @@ pub(crate) async fn create(session: &mut Session, plan: &Plan) -> Result<(), Err
 
 /// Deletes everything that is stored about a migration, except for the audit trail.
 pub(crate) async fn remove(session: &mut Session, name: &str) -> Result<(), Error> {
-    for table in ["ledger", "edited", "instance", "state"] {
-        let table = dialect(session.engine()).own_name(table);
+    delete(session, name, &["ledger", "edited", "instance", "state"]).await
+}
+
+/// Deletes all chunks and the records of edited rows. Called after a rollback has dropped the new
+/// columns.
+pub(crate) async fn forget_chunks(session: &mut Session, name: &str) -> Result<(), Error> {
+    delete(session, name, &["ledger", "edited"]).await
+}
+
+/// Deletes the rows of a migration from these tables of ours.
+pub(crate) async fn delete(
+    session: &mut Session,
+    name: &str,
+    tables: &[&str],
+) -> Result<(), Error> {
+    for table in tables {
+        let table = session.sql().own_name(table);
         session.execute(&format!("DELETE FROM {table} WHERE name = ?"), &[name.into()]).await?;
     }
     Ok(())
 }
 
 pub(crate) async fn find(session: &mut Session, name: &str) -> Result<Option<State>, Error> {
-    let state = dialect(session.engine()).own_name("state");
+    let state = session.sql().own_name("state");
     let query = format!(
         "SELECT phase, version, paused, plan, under_way, steps_began, steps_ended FROM {state} WHERE name = ?"
     );
@@ -258,8 +266,7 @@ pub(crate) async fn shift(
     why: &Note,
 ) -> Result<State, Error> {
     let Transition { phase, under_way, plan, resets_shadow_reads } = *to;
-    let (state, now) =
-        (dialect(session.engine()).own_name("state"), dialect(session.engine()).facts().now);
+    let (state, now) = (session.sql().own_name("state"), session.sql().facts().now);
     let mut set = format!("UPDATE {state} SET phase = ?, under_way = ?, plan = ?");
     match (seen.under_way, under_way) {
         (None, Some(_)) => {
@@ -272,8 +279,8 @@ pub(crate) async fn shift(
     }
     let values =
         [phase.name().into(), under_way.map(Phase::name).into(), format::write(plan)?.into()];
-    session.run(dialect(session.engine()).facts().begin).await?;
-    let done = match set_where_seen(session, &set, &values, &plan.name, seen.version, why).await {
+    session.run(session.sql().facts().begin).await?;
+    let done = match compare_and_set(session, &set, &values, &plan.name, seen.version, why).await {
         Ok(()) if resets_shadow_reads => instances::forget_compared(session, &plan.name).await,
         done => done,
     };
@@ -282,22 +289,8 @@ pub(crate) async fn shift(
 }
 
 /// Runs the update `set` on the record `name`, provided that the stored version still equals
-/// `version`. Writes the reason into the audit trail.
+/// `version`. Writes the reason into the audit trail. The caller must have begun a transaction.
 pub(crate) async fn compare_and_set(
-    session: &mut Session,
-    set: &str,
-    values: &[Value],
-    name: &str,
-    version: i64,
-    why: &Note,
-) -> Result<(), Error> {
-    session.run(dialect(session.engine()).facts().begin).await?;
-    let done = set_where_seen(session, set, values, name, version, why).await;
-    session.end(done).await
-}
-
-/// Like `compare_and_set`, inside an open transaction.
-async fn set_where_seen(
     session: &mut Session,
     set: &str,
     values: &[Value],
@@ -320,7 +313,7 @@ pub(crate) async fn set_paused(
     paused: bool,
     why: &Note,
 ) -> Result<(), Error> {
-    let sql = dialect(session.engine());
+    let sql = session.sql();
     session.run(sql.facts().begin).await?;
     let statement = format!("UPDATE {} SET paused = ? WHERE name = ?", sql.own_name("state"));
     // The update locks the state row until the transaction ends, so that concurrent audit entries
@@ -333,11 +326,8 @@ pub(crate) async fn set_paused(
 }
 
 pub(crate) async fn is_paused(session: &mut Session, name: &str) -> Result<bool, Error> {
-    let state = dialect(session.engine()).own_name("state");
-    Ok(session
-        .number(&format!("SELECT paused FROM {state} WHERE name = ?"), &[name.into()])
-        .await?
-        != 0)
+    let query = format!("SELECT paused FROM {} WHERE name = ?", session.sql().own_name("state"));
+    Ok(session.number(&query, &[name.into()]).await? != 0)
 }
 
 fn phase(name: &str) -> Result<Phase, Error> {

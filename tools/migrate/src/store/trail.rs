@@ -3,7 +3,6 @@
 use serde::Serialize;
 
 use crate::Error;
-use crate::engine::dialect;
 use crate::options::Options;
 use crate::session::{Row, Session};
 
@@ -41,8 +40,7 @@ impl Note {
 
 /// Appends an entry to the audit trail.
 pub(crate) async fn note(session: &mut Session, name: &str, entry: &Note) -> Result<(), Error> {
-    let (audit, now) =
-        (dialect(session.engine()).own_name("audit"), dialect(session.engine()).facts().now);
+    let (audit, now) = (session.sql().own_name("audit"), session.sql().facts().now);
     let next = format!("SELECT coalesce(max(entry), 0) + 1 FROM {audit} WHERE name = ?");
     let number = session.number(&next, &[name.into()]).await?;
     let sql = format!(
@@ -60,7 +58,7 @@ pub(crate) async fn note(session: &mut Session, name: &str, entry: &Note) -> Res
 
 /// The audit trail, the oldest entry first.
 pub(crate) async fn trail(session: &mut Session, name: &str) -> Result<Vec<Entry>, Error> {
-    let audit = dialect(session.engine()).own_name("audit");
+    let audit = session.sql().own_name("audit");
     let query =
         format!("SELECT at_millis, who, event, detail FROM {audit} WHERE name = ? ORDER BY entry");
     let entry = |row: &Row| {

@@ -29,7 +29,7 @@ use rows::look_at_rows;
 
 use crate::Error;
 use crate::check::ON_UPDATE;
-use crate::engine::{column_counts, dialect};
+use crate::engine::column_counts;
 use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table, check_name};
 use crate::session::Session;
 use crate::target::{Target, TargetError};
@@ -114,7 +114,7 @@ pub async fn survey_with(
     links: &Links,
     clock: &dyn Clock,
 ) -> Result<Plan, Error> {
-    let catalog = dialect(session.engine()).catalog(session).await?;
+    let catalog = session.sql().catalog(session).await?;
     let root = find_table(&catalog, &wish.table)?;
     let key = find_key(&catalog, root, wish.key.as_deref())?;
     if matches!(key.kind, Kind::Time | Kind::Other) {
@@ -163,7 +163,7 @@ pub(crate) async fn locate(
     table: &str,
     key: Option<&str>,
 ) -> Result<(Table, Column), Error> {
-    let catalog = dialect(session.engine()).catalog(session).await?;
+    let catalog = session.sql().catalog(session).await?;
     let root = find_table(&catalog, table)?;
     if catalog.is_partitioned(root) {
         let what = "is partitioned, and segments do not support that; keep its sequence";

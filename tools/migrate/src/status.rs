@@ -185,18 +185,11 @@ mod tests {
     #[test]
     fn a_rate_includes_rests_and_forgets_old_chunks() {
         let chunk = |done_millis| Chunk {
-            pass: 0,
-            number: 0,
-            low: None,
-            high: None,
-            start: Start::FIRST,
             rows: 1_000,
-            last_slot: 0,
             done: done_millis > 0,
             done_millis,
-            filled: 1_000,
-            digest: 0,
             micros: 500_000,
+            ..Chunk::new(0, 0, None, Start::FIRST)
         };
         let chunks = [chunk(100_000), chunk(200_500), chunk(205_000), chunk(0)];
         // At 210 s, only the second and the third chunk were finished within the last minute. The

@@ -137,7 +137,9 @@ pub(crate) async fn verify(session: &mut Session, plan: &Plan) -> Result<Report,
         unchanged_chunks: 0,
         digest: String::new(),
     };
-    report.out_of_order = out_of_order(session, plan, &lanes, report.edited > 0).await?;
+    let fence = lanes.scheme().format(lanes.least_of(plan.fence.unwrap_or(0))?).to_string();
+    report.out_of_order =
+        session.number(&ordering(plan, report.edited > 0), &[fence.into()]).await?;
     for number in 1..plan.carriers.len() {
         report.references.push(referring(session, plan, number).await?);
     }
@@ -169,18 +171,6 @@ fn counting(plan: &Plan) -> String {
     let sql = dialect(plan.engine);
     let (table, new) = (sql.table(plan, 0), sql.quote(&plan.key().new));
     format!("SELECT count(*), count({new}), count(DISTINCT {new}) FROM {table}")
-}
-
-/// Checks that the backfilled ids increase in the order in which their rows were created. Returns
-/// the number of rows whose new id is not greater than the previous row's.
-async fn out_of_order(
-    session: &mut Session,
-    plan: &Plan,
-    lanes: &Lanes,
-    edited: bool,
-) -> Result<i64, Error> {
-    let fence = lanes.scheme().format(lanes.least_of(plan.fence.unwrap_or(0))?).to_string();
-    session.number(&ordering(plan, edited), &[fence.into()]).await
 }
 
 /// Returns SQL that counts the backfilled rows whose new id is not greater than the previous row's.
@@ -330,12 +320,11 @@ fn pairing(plan: &Plan) -> String {
     let sql = dialect(plan.engine);
     let key = plan.key();
     let new = sql.new_column(&plan.target, &key.new);
+    let (old_id, new_id) = (sql.quote(&key.column.name), sql.quote(&key.new));
     format!(
-        "SELECT {}, {} FROM {} WHERE {} IS NOT NULL AND {} IS NOT NULL",
-        sql.read(&sql.quote(&key.column.name), key.column.kind),
-        sql.read(&sql.quote(&new.name), new.kind),
-        sql.table(plan, 0),
-        sql.quote(&key.column.name),
-        sql.quote(&new.name)
+        "SELECT {}, {} FROM {} WHERE {old_id} IS NOT NULL AND {new_id} IS NOT NULL",
+        sql.read(&old_id, key.column.kind),
+        sql.read(&new_id, new.kind),
+        sql.table(plan, 0)
     )
 }

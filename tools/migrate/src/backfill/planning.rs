@@ -7,7 +7,7 @@ use crate::Error;
 use crate::engine::{between, dialect};
 use crate::options::Options;
 use crate::schema::{Column, Plan};
-use crate::session::{Row, Session, Value};
+use crate::session::{Row, Session};
 use crate::slot::{Slots, Start};
 use crate::store::{self, Chunk};
 
@@ -69,7 +69,7 @@ impl Planner {
         let slot = self.slots.next(begin);
         let number = pass_of(self.chunks.len());
         let low = self.chunks.last().and_then(|chunk| chunk.high.clone());
-        let open = self.open.get_or_insert_with(|| empty(0, number, low, start));
+        let open = self.open.get_or_insert_with(|| Chunk::new(0, number, low, start));
         open.rows += 1;
         open.last_slot = slot;
         open.high = Some(place);
@@ -81,23 +81,6 @@ impl Planner {
     fn finish(mut self) -> Vec<Chunk> {
         self.chunks.extend(self.open.take());
         self.chunks
-    }
-}
-
-fn empty(pass: i64, number: i64, low: Option<Vec<String>>, start: Start) -> Chunk {
-    Chunk {
-        pass,
-        number,
-        low,
-        high: None,
-        start,
-        rows: 0,
-        last_slot: 0,
-        done: false,
-        done_millis: 0,
-        filled: 0,
-        digest: 0,
-        micros: 0,
     }
 }
 
@@ -116,28 +99,24 @@ pub(crate) async fn plan_reference(
     let table = plan.carriers[number].table;
     let chunk_rows = options.chunk_rows.max(1);
     let ends = match places(plan, table, chunk_rows).filter(|_| plan.tables[table].key.is_empty()) {
-        Some((_, query)) => {
-            let rows = session.rows(&query, &[]).await?;
-            rows.iter().map(|row| Ok(vec![row.text(0)?])).collect::<Result<_, Error>>()?
-        }
+        Some((_, query)) => session.texts(&query).await?.into_iter().map(|end| vec![end]).collect(),
         None => chunk_ends(session, plan, table, chunk_rows).await?,
     };
-    let mut chunks = Vec::new();
-    let mut low: Option<Vec<String>> = None;
-    for high in ends {
-        let mut chunk = empty(pass, pass_of(chunks.len()), low, Start::FIRST);
-        chunk.rows = chunk_rows;
-        chunk.high = Some(high.clone());
-        chunks.push(chunk);
-        low = Some(high);
-    }
-    // The last chunk has no upper bound, so that it also covers rows that were inserted after the
-    // query above.
     let count = format!("SELECT count(*) FROM {}", sql.table(plan, table));
-    let planned: i64 = chunks.iter().map(|chunk| chunk.rows).sum();
-    let mut last = empty(pass, pass_of(chunks.len()), low, Start::FIRST);
-    last.rows = (session.number(&count, &[] as &[Value]).await? - planned).max(0);
-    chunks.push(last);
+    let mut left = session.number(&count, &[]).await?;
+    let mut chunks: Vec<Chunk> = Vec::new();
+    // The last chunk has no upper bound, so that it also covers rows that were inserted after the
+    // ends were read.
+    for high in ends.into_iter().map(Some).chain([None]) {
+        let low = chunks.last().and_then(|chunk| chunk.high.clone());
+        let rows = if high.is_some() { chunk_rows } else { left.max(0) };
+        left -= rows;
+        chunks.push(Chunk {
+            high,
+            rows,
+            ..Chunk::new(pass, pass_of(chunks.len()), low, Start::FIRST)
+        });
+    }
     store::keep_chunks(session, &plan.name, &chunks).await
 }
 

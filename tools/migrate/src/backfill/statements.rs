@@ -42,8 +42,7 @@ fn in_order(plan: &Plan, fields: &[String], and: &str, order: &str) -> String {
 /// The statement that gives rows their new ids.
 pub(super) fn assigning(plan: &Plan) -> String {
     let sql = dialect(plan.engine);
-    let new = sql.new_column(&plan.target, &plan.key().new);
-    sql.assign(plan, 0, &plan.key().column, &new)
+    sql.assign(plan, &sql.new_column(&plan.target, &plan.key().new))
 }
 
 /// Returns SQL that fills the referring column `plan.carriers[number]` in the rows that match

@@ -43,7 +43,6 @@ impl Timeline {
         let leg = |phase| course.iter().find(|leg| leg.phase == phase);
         let worked = |phase| leg(phase).filter(|leg| !leg.on.is_empty());
         let facts = dialect(plan.engine).facts();
-        let locks = if facts.writes_alone { locks_of_one_writer } else { locks };
         let bars = plan.phases().map(|phase| Bar {
             phase,
             seconds: worked(phase).map(|leg| leg.seconds),
@@ -51,11 +50,10 @@ impl Timeline {
             what: what_widens(phase, plan.table_copies().is_some())
                 .filter(|_| plan.widens())
                 .unwrap_or(what(phase, facts.constraints)),
-            locks: locks(if plan.widens() && phase.is_destructive() {
-                Phase::Swapped
-            } else {
-                phase
-            }),
+            locks: match phase {
+                Phase::Contracted if plan.widens() => locks(Phase::Swapped, facts.writes_alone),
+                _ => locks(phase, facts.writes_alone),
+            },
             steps: worked(phase).map_or_else(Vec::new, steps),
         });
         Self { name: plan.name.clone(), bars: bars.collect() }
@@ -146,24 +144,16 @@ fn what_widens(phase: Phase, copies_tables: bool) -> Option<&'static str> {
     })
 }
 
-fn locks(phase: Phase) -> &'static str {
+/// Describes a phase's locks. `one_writer` is true on single-writer engines.
+fn locks(phase: Phase, one_writer: bool) -> &'static str {
     match phase {
-        Phase::Expanded => "each table for a moment",
+        Phase::Expanded if one_writer => "writers for a moment",
+        Phase::Backfilled if one_writer => "writers for each chunk",
+        Phase::Constrained if one_writer => "writers while an index is built",
+        Phase::Swapped | Phase::Contracted if one_writer => "writers while tables are copied",
+        Phase::Expanded | Phase::Constrained | Phase::Contracted => "each table for a moment",
         Phase::Backfilled => "rows of a chunk",
-        Phase::Constrained => "each table for a moment",
         Phase::Swapped => "all tables at once for a moment",
-        Phase::Contracted => "each table for a moment",
-        _ => NO_LOCKS,
-    }
-}
-
-/// Describes a phase's locks on single-writer engines.
-fn locks_of_one_writer(phase: Phase) -> &'static str {
-    match phase {
-        Phase::Expanded => "writers for a moment",
-        Phase::Backfilled => "writers for each chunk",
-        Phase::Constrained => "writers while an index is built",
-        Phase::Swapped | Phase::Contracted => "writers while tables are copied",
         _ => NO_LOCKS,
     }
 }

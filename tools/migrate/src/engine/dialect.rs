@@ -71,13 +71,13 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         None
     }
 
-    /// Returns SQL that writes new ids into the column `new` of `plan.tables[to]`, where that
+    /// Returns SQL that writes new ids into the column `new` of the migrated table, where that
     /// column is NULL.
     ///
     /// The statement's only parameter is a JSON list of pairs of strings. The first string
-    /// identifies a row, by [`Facts::row_locator`] or by its value in `old`. The second string is
+    /// identifies a row, by [`Facts::row_locator`] or by its old id. The second string is
     /// the row's new id.
-    fn assign(&self, plan: &Plan, to: usize, old: &Column, new: &Column) -> String;
+    fn assign(&self, plan: &Plan, new: &Column) -> String;
 
     /// Returns an UPDATE that copies new ids from the migrated table into a referring table. It
     /// changes only the rows that lack their new id and match `condition`. In `condition`, the
@@ -96,13 +96,8 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         )
     }
 
-    /// Returns a `condition` for [`follow`](Self::follow) that limits the update to `rows` rows.
-    fn at_most(&self, link: &Link<'_>, rows: i64) -> String;
-
     /// Like [`follow`](Self::follow), for at most `rows` rows anywhere in the table.
-    fn sweep(&self, _plan: &Plan, link: &Link<'_>, rows: i64) -> String {
-        self.follow(link, &self.at_most(link, rows))
-    }
+    fn sweep(&self, plan: &Plan, link: &Link<'_>, rows: i64) -> String;
 
     /// Whether a foreign key is MATCH FULL, which means that it also checks rows in which only some
     /// of its columns are NULL.

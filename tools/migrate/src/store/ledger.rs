@@ -43,6 +43,26 @@ pub struct Chunk {
     pub micros: i64,
 }
 
+impl Chunk {
+    /// Creates a chunk that has no rows and no upper bound yet.
+    pub(crate) fn new(pass: i64, number: i64, low: Option<Vec<String>>, start: Start) -> Self {
+        Self {
+            pass,
+            number,
+            low,
+            high: None,
+            start,
+            rows: 0,
+            last_slot: 0,
+            done: false,
+            done_millis: 0,
+            filled: 0,
+            digest: 0,
+            micros: 0,
+        }
+    }
+}
+
 /// Stores the planned chunks of one column in one transaction.
 pub(crate) async fn keep_chunks(
     session: &mut Session,

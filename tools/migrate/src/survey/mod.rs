@@ -209,31 +209,11 @@ fn readings(name: &str) -> Vec<(Option<String>, String)> {
 
 /// Parses a quoted name such as `"a.b"` or `"a.b"."c"`. A quote inside a name is doubled.
 fn unquoted(name: &str) -> Option<(Option<String>, String)> {
-    let mut parts = Vec::new();
-    let mut rest = name.strip_prefix('"')?;
-    loop {
-        let mut part = String::new();
-        loop {
-            let (before, after) = rest.split_once('"')?;
-            part += before;
-            let Some(after) = after.strip_prefix('"') else {
-                rest = after;
-                break;
-            };
-            part.push('"');
-            rest = after;
-        }
-        parts.push(part);
-        if rest.is_empty() {
-            break;
-        }
-        rest = rest.strip_prefix(".\"")?;
-    }
-    let bare = parts.pop()?;
-    match (parts.pop(), parts.pop()) {
-        (schema, None) => Some((schema, bare)),
-        _ => None,
-    }
+    let inner = name.strip_prefix('"')?.strip_suffix('"')?;
+    let plain =
+        |part: &str| (!part.replace("\"\"", "").contains('"')).then(|| part.replace("\"\"", "\""));
+    let split = |(at, _)| Some((Some(plain(&inner[..at])?), plain(&inner[at + 3..])?));
+    plain(inner).map(|bare| (None, bare)).or_else(|| inner.match_indices("\".\"").find_map(split))
 }
 
 fn find_key(catalog: &Catalog, root: usize, name: Option<&str>) -> Result<Column, Error> {

@@ -36,7 +36,15 @@ pub(super) async fn look_at_rows(session: &mut Session, plan: &mut Plan) -> Resu
         }
         Order::Key { .. } => return Ok(()),
     };
-    has_times(plan, &column)?;
+    if !can_hold_time(plan.engine, &column) {
+        return Err(Error::Schema(format!(
+            "{} of {} is of type {}, which cannot hold a time; choose a column of integers (whole \
+             seconds or milliseconds of Unix time), dates or times",
+            column.name,
+            plan.root().name,
+            column.sql_type
+        )));
+    }
     let at = sql.millis(&sql.quote(&column.name), &column);
     let query = format!(
         "SELECT count(*) - count({at}), min({at}), max({at}), \
@@ -118,20 +126,6 @@ pub(super) async fn cheaper_way(
 /// Whether a column can hold a time. If the engine does not enforce types, any column can.
 pub(super) fn can_hold_time(engine: Engine, column: &Column) -> bool {
     !dialect(engine).facts().enforces_types || matches!(column.kind, Kind::Integer | Kind::Time)
-}
-
-/// Checks that a column can hold a time.
-fn has_times(plan: &Plan, column: &Column) -> Result<(), Error> {
-    if can_hold_time(plan.engine, column) {
-        return Ok(());
-    }
-    Err(Error::Schema(format!(
-        "{} of {} is of type {}, which cannot hold a time; choose a column of integers (whole \
-         seconds or milliseconds of Unix time), dates or times",
-        column.name,
-        plan.root().name,
-        column.sql_type
-    )))
 }
 
 /// Checks that every row has an old id. A UNIQUE column, unlike a primary key, can contain NULL.

@@ -154,15 +154,16 @@ impl Dialect for MariaDb {
         }
     }
 
-    fn assign(&self, plan: &Plan, to: usize, old: &Column, new: &Column) -> String {
+    fn assign(&self, plan: &Plan, new: &Column) -> String {
+        let old = &plan.key().column;
         let (old_name, new_name) = (self.quote(&old.name), self.quote(&new.name));
         format!(
             "UPDATE JSON_TABLE(?, '$[*]' COLUMNS (o VARCHAR(3072) CHARACTER SET utf8mb4 PATH '$[0]', n VARCHAR(40) PATH '$[1]')) v \
              STRAIGHT_JOIN {} t ON t.{old_name} = {} SET t.{new_name} = {}{} WHERE t.{new_name} IS NULL",
-            self.table(plan, to),
+            self.table(plan, 0),
             self.write("v.o", old),
             self.write("v.n", new),
-            untouched("t", &plan.tables[to].touched),
+            untouched("t", &plan.root().touched),
         )
     }
 
@@ -188,12 +189,6 @@ impl Dialect for MariaDb {
         )
     }
 
-    /// Limits an UPDATE to `rows` rows, by appending LIMIT to a condition that is always true. This
-    /// is valid SQL because `follow` puts the condition at the very end of the statement.
-    fn at_most(&self, _link: &Link<'_>, rows: i64) -> String {
-        format!("1 = 1 LIMIT {rows}")
-    }
-
     /// MySQL allows no LIMIT in an UPDATE with a join.
     fn sweep(&self, plan: &Plan, link: &Link<'_>, rows: i64) -> String {
         let Link { child, reference, new, touched, root, root_old, root_new, .. } = link;
@@ -203,7 +198,8 @@ impl Dialect for MariaDb {
             return self.follow(link, &format!("c.{root_old} IN (SELECT * FROM ({keys}) k)"));
         }
         if limits_joins || link.mixed("c").is_some() {
-            return self.follow(link, &self.at_most(link, rows));
+            // `follow` puts the condition at the very end of the statement.
+            return self.follow(link, &format!("1 = 1 LIMIT {rows}"));
         }
         let value =
             format!("(SELECT r.{root_new} FROM {root} r WHERE r.{root_old} = c.{reference})");

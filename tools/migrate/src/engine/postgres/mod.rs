@@ -177,8 +177,8 @@ impl Dialect for Postgres {
         Some((Column::new("ctid", "tid", Kind::Other), ends))
     }
 
-    fn assign(&self, plan: &Plan, to: usize, old: &Column, new: &Column) -> String {
-        let to = self.table(plan, to);
+    fn assign(&self, plan: &Plan, new: &Column) -> String {
+        let (to, old) = (self.table(plan, 0), &plan.key().column);
         let (old_name, new_name) = (self.quote(&old.name), self.quote(&new.name));
         format!(
             "UPDATE {to} AS t SET {new_name} = v.n FROM (SELECT {} AS o, {} AS n \
@@ -191,8 +191,8 @@ impl Dialect for Postgres {
 
     /// Selects the rows by `ctid`, their physical location. A concurrent update can move a row, so
     /// that this statement misses it. The row then stays unfilled, and the next attempt finds it.
-    fn at_most(&self, link: &Link<'_>, rows: i64) -> String {
-        format!("c.ctid = ANY (ARRAY ({}))", link.open_rows("ctid", rows))
+    fn sweep(&self, _: &Plan, link: &Link<'_>, rows: i64) -> String {
+        self.follow(link, &format!("c.ctid = ANY (ARRAY ({}))", link.open_rows("ctid", rows)))
     }
 
     fn trigger_tick(&self, plan: &Plan, lanes: &Lanes) -> String {

@@ -133,8 +133,7 @@ async fn kind_of_ids(session: &mut Session, plan: &Plan) -> Result<Kind, Error> 
 
 /// Adds a finding if readers and writers wait for each other in this journal mode.
 async fn check_journal(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    let mode = session.row("PRAGMA journal_mode", &[]).await?;
-    let mode = mode.and_then(|row| row.optional(0)).unwrap_or_default();
+    let mode = session.texts("PRAGMA journal_mode").await?.concat();
     if mode != "wal" {
         plan.findings.push(Finding::care(format!(
             "the journal mode is {mode}, in which readers and writers wait for each other: set \
@@ -157,9 +156,7 @@ async fn stored(
 ) -> Result<Option<Kind>, Error> {
     let name = Sqlite.quote(&column.name);
     let query = format!("SELECT DISTINCT typeof({name}) FROM {}", Sqlite.quote(table));
-    let rows = session.rows(&query, &[]).await?;
-    let kinds = rows.iter().map(|row| row.text(0)).collect::<Result<Vec<_>, _>>()?;
-    Ok(match kinds.as_slice() {
+    Ok(match session.texts(&query).await?.as_slice() {
         [] => Some(column.kind),
         [kind] if kind == "integer" => Some(Kind::Integer),
         [kind] if kind == "text" => Some(Kind::Text),

@@ -26,14 +26,18 @@ fn findings_of_table(plan: &Plan, number: usize, findings: &mut Vec<Finding>) ->
     let is_old =
         |column: &String| plan.carriers_of(number).any(|carrier| carrier.column.name == *column);
     for (columns, clause) in table::definition(plan, number)?.clauses() {
-        let of_old = columns.iter().any(is_old);
+        let (of_old, listed) = (columns.iter().any(is_old), columns.join(", "));
         let names_old = of_old || table::constrains_old(plan, number, clause);
         match (&clause.rule, &clause.conflict) {
             (Rule::Generated, _) if of_old => {
-                findings.push(Finding::stop(DEPENDENTS, computed_id(&columns, name)));
+                let what = "holds ids and is computed, so triggers cannot fill it in: make it an \
+                    ordinary column, or drop it";
+                findings.push(Finding::stop(DEPENDENTS, format!("{listed} of {name} {what}")));
             }
             (Rule::Generated, _) if names_old && !plan.keep_key => {
-                findings.push(Finding::stop(DEPENDENTS, computed(&columns, name)));
+                let what = "is computed from old ids, which will be dropped: drop the column, and \
+                    recreate it from the new ids later";
+                findings.push(Finding::stop(DEPENDENTS, format!("{listed} of {name} {what}")));
             }
             (Rule::Check, _) if table::moved_check(plan, number, clause, Form::New).is_some() => {}
             (Rule::Check, _) if names_old && !plan.keep_key => {
@@ -47,7 +51,7 @@ fn findings_of_table(plan: &Plan, number: usize, findings: &mut Vec<Finding>) ->
             // lost.
             (Rule::NotNull, Some(_)) if plan.keep_key => {}
             (_, Some(conflict)) if of_old && conflict != "ABORT" => {
-                findings.push(Finding::stop(LOST, on_conflict(&columns, clause, conflict, name)));
+                findings.push(Finding::stop(LOST, on_conflict(&listed, clause, conflict, name)));
             }
             _ => {}
         }
@@ -55,24 +59,8 @@ fn findings_of_table(plan: &Plan, number: usize, findings: &mut Vec<Finding>) ->
     Ok(())
 }
 
-fn computed_id(columns: &[String], table: &str) -> String {
-    let column = columns.join(", ");
-    format!(
-        "{column} of {table} holds ids and is computed, so triggers cannot fill it in: make it an \
-         ordinary column, or drop it"
-    )
-}
-
-fn computed(columns: &[String], table: &str) -> String {
-    let column = columns.join(", ");
-    format!(
-        "{column} of {table} is computed from old ids, which will be dropped: drop the column, and \
-         recreate it from the new ids later"
-    )
-}
-
-fn on_conflict(columns: &[String], clause: &Clause, conflict: &str, table: &str) -> String {
-    let (rule, columns) = (clause.rule.words(), columns.join(", "));
+fn on_conflict(columns: &str, clause: &Clause, conflict: &str, table: &str) -> String {
+    let rule = clause.rule.words();
     let (since, way) = match clause.rule {
         Rule::NotNull => (
             "swapped",

@@ -144,9 +144,8 @@ impl Dialect for Sqlite {
         Some((Column::new("rowid", "INTEGER", Kind::Integer), ends))
     }
 
-    fn assign(&self, plan: &Plan, to: usize, _old: &Column, new: &Column) -> String {
-        let to = self.table(plan, to);
-        let new_name = self.quote(&new.name);
+    fn assign(&self, plan: &Plan, new: &Column) -> String {
+        let (to, new_name) = (self.table(plan, 0), self.quote(&new.name));
         format!(
             "UPDATE {to} AS t SET {new_name} = v.n \
              FROM (SELECT CAST((e.value ->> 0) AS INTEGER) AS o, {} AS n FROM json_each(?) AS e) AS v \
@@ -155,8 +154,8 @@ impl Dialect for Sqlite {
         )
     }
 
-    fn at_most(&self, link: &Link<'_>, rows: i64) -> String {
-        format!("c.rowid IN ({})", link.open_rows("rowid", rows))
+    fn sweep(&self, _: &Plan, link: &Link<'_>, rows: i64) -> String {
+        self.follow(link, &format!("c.rowid IN ({})", link.open_rows("rowid", rows)))
     }
 
     fn trigger_tick(&self, plan: &Plan, lanes: &Lanes) -> String {

@@ -61,7 +61,8 @@ impl Plan {
         self.method().table_copies()
     }
 
-    /// Lists the app's triggers that the backfill would fire. Copying a table updates none of its rows.
+    /// Lists the app's triggers that the backfill would fire. Copying a table updates none of its
+    /// rows.
     pub(crate) async fn fired(&self, session: &mut Session) -> Result<Vec<Firing>, Error> {
         match self.table_copies() {
             Some(_) => Ok(Vec::new()),

@@ -36,9 +36,9 @@ pub(crate) trait Reader {
     /// Lists the app's triggers that an update of the new columns would fire.
     fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>>;
 
-    /// Returns SQL that lists the app's objects that depend on the primary key constraints, which the
-    /// migration replaces. `new` selects the constraints: those on the new columns if true, and those
-    /// on the old columns if false.
+    /// Returns SQL that lists the app's objects that depend on the primary key constraints, which
+    /// the migration replaces. `new` selects the constraints: those on the new columns if true, and
+    /// those on the old columns if false.
     fn key_dependents(&self, _plan: &Plan, _new: bool) -> Option<String> {
         None
     }

@@ -27,8 +27,8 @@ impl Plan {
         Some(Index { table: 0, name, columns, primary: false, unique: false, constraint: false })
     }
 
-    /// Returns the SQL that follows the table name in the definition of the index `twin`. Returns `None` if the index is a
-    /// plain list of columns.
+    /// Returns the SQL that follows the table name in the definition of the index `twin`. Returns
+    /// `None` if the index is a plain list of columns.
     pub(crate) fn shape_of_twin(&self, table: usize, twin: &str) -> Option<&str> {
         let is_original =
             |index: &&Index| index.table == table && self.twin_name(&index.name) == twin;

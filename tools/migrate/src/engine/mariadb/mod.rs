@@ -4,7 +4,6 @@
 
 mod alter;
 mod blanks;
-mod breakages;
 mod cascades;
 mod catalog;
 mod checks;

@@ -9,7 +9,7 @@ use crate::engine::conditions::Stage;
 use crate::engine::method::Method;
 use crate::engine::reader::{self, Answer, Dependents};
 use crate::engine::{Step, programs};
-use crate::schema::{Breakage, Kind, Plan};
+use crate::schema::{Breakage, Kind, Plan, Property};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -18,7 +18,18 @@ pub(super) struct NewIds;
 
 impl Method for NewIds {
     fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
-        super::breakages::of_new_ids(plan)
+        let (table, mut all) = (&plan.root().name, vec![prepared(plan)]);
+        if !flavor(plan).drops_in_place && plan.has(Property::NearlyFull) {
+            all.push(Breakage {
+                name: "counter",
+                from: Phase::Contracted,
+                what: format!(
+                    "while the last phase copies {table}, each INSERT needs a number of the old key \
+                     again, and fails if none is left: widen the key first, with --to bigint"
+                ),
+            });
+        }
+        all
     }
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
@@ -98,6 +109,12 @@ fn ids_are_uuids(plan: &Plan) -> Result<(), Error> {
         )));
     }
     Ok(())
+}
+
+/// The breakage that any change of a table causes.
+pub(super) fn prepared(plan: &Plan) -> Breakage {
+    let (name, what) = flavor(plan).prepared;
+    Breakage { name, from: Phase::Expanded, what: what(&plan.root().name) }
 }
 
 #[cfg(test)]

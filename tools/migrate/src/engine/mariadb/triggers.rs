@@ -163,9 +163,9 @@ fn update_key(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<String, Error>
     })
 }
 
-/// Returns the code of the insert trigger and of the update trigger for a *reference*: a column that
-/// refers to the migrated table, such as `orders.customer_id`. A client may write the old id or the
-/// new id, and the trigger fills in the other one.
+/// Returns the code of the insert trigger and of the update trigger for a *reference*: a column
+/// that refers to the migrated table, such as `orders.customer_id`. A client may write the old id
+/// or the new id, and the trigger fills in the other one.
 ///
 /// The old column may have a default. If an INSERT leaves that column out, the trigger sees the
 /// default there. The code must not mistake this value for an id that the client wrote.
@@ -176,11 +176,11 @@ fn reference(plan: &Plan, lanes: &Lanes, carrier: &Carrier, stage: Stage) -> [St
         [Side::Old, Side::New].map(|given| other_id(plan, carrier, stage, given));
     let (default, new_changed) = (omitted(&carrier.column), changed(&carrier.new));
     if stage == Stage::Swapped {
-        // This SQL records that a client wrote only the old id. It does so by advancing the triggers'
-        // id counter, which the check `old-writers` later reads.
+        // This SQL records that a client wrote only the old id. It does so by advancing the
+        // triggers' id counter, which the check `old-writers` later reads.
         let by_old = format!("{new_from_old}{}", positions::take(plan, lanes));
-        // If the new id is NULL and the old id is the column's default, the INSERT probably left out
-        // both columns. That does not show that the app still writes old ids.
+        // If the new id is NULL and the old id is the column's default, the INSERT probably left
+        // out both columns. That does not show that the app still writes old ids.
         let by_default =
             default.map(|it| format!("ELSEIF NEW.{old} <=> {it} THEN\n{new_from_old}"));
         let by_default = by_default.unwrap_or_default();

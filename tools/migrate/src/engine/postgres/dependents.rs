@@ -25,9 +25,9 @@ impl Reader for Postgres {
     }
 
     /// Returns SQL that selects the source text of the app's triggers, functions and procedures.
-    /// [`readers`](crate::engine::programs::readers) searches that text for uses of old ids. Trigger
-    /// arguments and parameter types are added to the text, because they can also name tables and
-    /// columns. Transition tables are added as common table expressions.
+    /// [`readers`](crate::engine::programs::readers) searches that text for uses of old ids.
+    /// Trigger arguments and parameter types are added to the text, because they can also name
+    /// tables and columns. Transition tables are added as common table expressions.
     fn programs(&self) -> String {
         format!(
             "SELECT 'trigger ' || g.tgname || ' on table ' || g.tgrelid::regclass::text, \

@@ -1,6 +1,5 @@
 //! The SQL and the migration steps for PostgreSQL.
 
-mod breakages;
 mod catalog;
 mod checks;
 mod comparisons;

@@ -16,7 +16,27 @@ pub(super) struct NewIds;
 
 impl Method for NewIds {
     fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
-        super::breakages::of_new_ids(plan)
+        let (table, key) = (&plan.root().name, &plan.key().column.name);
+        let mut all = vec![
+            prepared_star(),
+            Breakage {
+                name: "group-by-key",
+                from: Phase::Swapped,
+                what: format!(
+                    "`GROUP BY {table}.{key}` fails if the query selects other columns of {table} \
+                     (error 42803), as Django's annotate() with an aggregate does: list all selected \
+                     columns in GROUP BY"
+                ),
+            },
+        ];
+        if plan.key().column.is_counted() {
+            let what = format!(
+                "lastval() and currval() no longer give the id of a new row of {table}, and lastval() \
+                 may give another number without an error: use RETURNING"
+            );
+            all.push(Breakage { name: "last-value", from: Phase::Contracted, what });
+        }
+        all
     }
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
@@ -74,5 +94,16 @@ impl Method for NewIds {
             Phase::Swapped => steps::swap_back(plan, lanes)?,
             _ => Vec::new(),
         })
+    }
+}
+
+/// The breakage that any new column causes.
+pub(super) fn prepared_star() -> Breakage {
+    Breakage {
+        name: "prepared-star",
+        from: Phase::Expanded,
+        what: "a prepared `SELECT *` of these tables fails until it is prepared again \
+               (error 0A000): name the columns, or reconnect"
+            .into(),
     }
 }

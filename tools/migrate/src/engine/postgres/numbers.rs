@@ -87,8 +87,8 @@ impl Numbers for Postgres {
     }
 
     fn position(&self, source: &Source) -> Result<(String, i64), Error> {
-        // Also read the sequence's last value, because `nextval` may return a much older number from
-        // this session's cache.
+        // Also read the sequence's last value, because `nextval` may return a much older number
+        // from this session's cache.
         let sequence = self.literal(sequence(source)?);
         let query = format!(
             "SELECT greatest(nextval(seqrelid), CASE WHEN seqcache > 1 THEN pg_sequence_last_value(seqrelid) END) \

@@ -94,8 +94,8 @@ pub(super) fn drop(plan: &Plan, table: usize, name: &str, ours: &str) -> Step {
     Step::moment(format!("drop index {name}"), sql).on([table]).unless(done)
 }
 
-/// Returns the name and the quoted columns of the pieces that will become a primary key: on the new ids if
-/// `new` is true, and on the old ids otherwise.
+/// Returns the name and the quoted columns of the pieces that will become a primary key: on the new
+/// ids if `new` is true, and on the old ids otherwise.
 fn key(plan: &Plan, primary: &Index, new: bool) -> (String, String) {
     let index = if new { plan.twin_index(primary) } else { plan.kept_index(primary) };
     (suffixed(&index.name, "_pk"), Postgres.quote_all(&index.columns))

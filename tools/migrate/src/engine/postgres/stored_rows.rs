@@ -10,8 +10,8 @@ use crate::schema::Plan;
 use crate::session::Session;
 
 /// Returns SQL that lists each such column: its description, a query that yields 1 if it holds a
-/// value, and the way out. The values are compared as text, because `IS NOT NULL` is false for a row
-/// that has a NULL field.
+/// value, and the way out. The values are compared as text, because `IS NOT NULL` is false for a
+/// row that has a NULL field.
 fn columns(tree: &str) -> String {
     format!(
         "WITH RECURSIVE holding (oid) AS (SELECT reltype FROM pg_class WHERE oid IN {tree} \

@@ -10,6 +10,7 @@ use super::constraints::{allow_null, keep_comments, not_null, rename_not_null, r
 use super::indexes::{analyze, bequeath, drop_index, index, succeed};
 use super::locks::lock_all;
 use super::names::{block, create_function, function, literals, trigger};
+use super::new_ids::prepared_star;
 use super::partition_indexes::{pass_names, prepare_key, primaries, replace_key, unprepare_key};
 use super::references::{self, add_reference, drop_reference, validation};
 use super::{
@@ -33,7 +34,20 @@ impl Method for WiderKey {
     }
 
     fn breakages(&self, _: &Plan) -> Vec<Breakage> {
-        super::breakages::of_wider_key()
+        let upserts = "if two sessions upsert the same new row at once, and ON CONFLICT names an \
+            id, one may fail on the copy's index (error 23505): retry it, and go on to the last \
+            phase soon";
+        let order = "the widened columns come last, so an INSERT or COPY without column names puts \
+            values into the wrong columns: name the columns";
+        let types = "a prepared statement that returns an id fails until it is prepared again \
+            (error 0A000), and an app that treats ids as 32-bit numbers fails once they pass 2^31: \
+            reconnect, and declare the ids as 64-bit numbers";
+        vec![
+            prepared_star(),
+            Breakage { name: "racing-upserts", from: Phase::Constrained, what: upserts.into() },
+            Breakage { name: "column-order", from: Phase::Contracted, what: order.into() },
+            Breakage { name: "column-type", from: Phase::Contracted, what: types.into() },
+        ]
     }
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
@@ -70,7 +84,8 @@ impl Method for WiderKey {
 
     fn enter(&self, plan: &Plan, _: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
         let tables = 0..plan.tables.len();
-        // The last phase repeats these steps for the partitions that have arrived since `constrained`.
+        // The last phase repeats these steps for the partitions that have arrived since
+        // `constrained`.
         let keys = primaries(plan).map(|primary| prepare_key(plan, primary, true));
         Ok(match to {
             Phase::Expanded => tables.map(|table| expand(plan, table)).collect(),

@@ -36,7 +36,8 @@ struct Program {
     /// `v.id` reads `orders.id`. So we treat `v` as another name for the table.
     exposed_as: Option<String>,
     words: Vec<Word>,
-    /// The place of each `(`, with the words within it. Of inner parentheses, only the `)` is there.
+    /// The place of each `(`, with the words within it. Of inner parentheses, only the `)` is
+    /// there.
     groups: Vec<(usize, Vec<Word>)>,
     /// The type that a routine returns, or the types of its OUT parameters.
     result: Vec<Word>,
@@ -80,8 +81,8 @@ pub(super) async fn readers(
     Ok(as_readers(found))
 }
 
-/// Like [`readers`], for a widening: finds the programs that may put an id into a narrow integer, or
-/// that rely on an order of the columns that the widening changes.
+/// Like [`readers`], for a widening: finds the programs that may put an id into a narrow integer,
+/// or that rely on an order of the columns that the widening changes.
 pub(super) async fn narrow_readers(
     session: &mut Session,
     plan: &Plan,

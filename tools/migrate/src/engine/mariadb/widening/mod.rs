@@ -17,6 +17,7 @@ use rows::Mode;
 
 use super::alter::ONLINE;
 use super::lookup::{has_index, has_reference, has_table, next_number};
+use super::new_ids::prepared;
 use super::{Dialect, MariaDb, dependents, flavor, server};
 use crate::engine::method::Method;
 use crate::engine::reader::{self, Answer, Dependents};
@@ -36,7 +37,10 @@ pub(super) struct WiderKey;
 
 impl Method for WiderKey {
     fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
-        super::breakages::of_wider_key(plan)
+        let what = "an app that treats ids as 32-bit numbers fails once they pass 2^31: declare \
+            the ids as 64-bit numbers";
+        let types = Breakage { name: "column-type", from: Phase::Contracted, what: what.into() };
+        vec![prepared(plan), types]
     }
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {

@@ -116,20 +116,7 @@ impl Check {
 
     /// The first twelve of [`ACCEPTABLE`](Self::ACCEPTABLE). This array cannot grow, because its
     /// length is part of its type.
-    pub const NAMES: [&str; 12] = [
-        SCHEMA,
-        ON_UPDATE,
-        INSTANCES,
-        FENCE,
-        MISSING,
-        REFERENCES,
-        DUPLICATES,
-        ORDER,
-        SHADOW,
-        OLD_WRITERS,
-        READERS,
-        LOST,
-    ];
+    pub const NAMES: [&str; 12] = *Self::ACCEPTABLE.first_chunk().unwrap();
 
     /// The names of the checks whose failure the operator may override with `--accept`, when a
     /// table switches to segments (ranges of numbers that the app hands out itself).
@@ -139,5 +126,17 @@ impl Check {
         let names = [Self::ACCEPTABLE, &Self::OF_SEGMENTS, &FIRM];
         debug_assert!(names.concat().contains(&name), "{name} is missing in the names of checks");
         Self { name, found: found.into(), open }
+    }
+
+    /// Creates a check that passes with the text `fine` if `found` is empty. Otherwise `fault` gets
+    /// the list, and returns the text of the failure.
+    pub(crate) fn of_list(
+        name: &'static str,
+        found: &[String],
+        fine: &str,
+        fault: impl FnOnce(String) -> String,
+    ) -> Self {
+        let text = if found.is_empty() { fine.into() } else { fault(found.join(", ")) };
+        Self::new(name, found.is_empty(), text)
     }
 }

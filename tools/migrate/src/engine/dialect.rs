@@ -6,7 +6,7 @@ use super::reader::{Answer, Reader};
 use super::rehearsing::Rehearsing;
 use super::step::Step;
 use super::tokens::Syntax;
-use crate::schema::{Carrier, Column, Kind, Plan, Reference};
+use crate::schema::{Carrier, Column, Kind, Plan, Reference, Table};
 use crate::session::Session;
 use crate::target::{Lanes, Target};
 
@@ -35,12 +35,6 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
     /// for its own use.
     fn own_name(&self, name: &str) -> String;
 
-    /// Returns the statements that must run before this crate can create its own tables, such as
-    /// CREATE SCHEMA. Each statement is idempotent.
-    fn prepare(&self) -> Vec<String> {
-        Vec::new()
-    }
-
     /// Returns SQL that reads a column as text or as an integer.
     fn read(&self, expression: &str, kind: Kind) -> String;
 
@@ -54,7 +48,12 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
 
     /// Returns the definition of a column that holds new ids. Its SQL type depends on the engine,
     /// and on whether `target` is a UUID or a 64-bit id.
-    fn new_column(&self, target: &Target, name: &str) -> Column;
+    fn new_column(&self, target: &Target, name: &str) -> Column {
+        let Facts { uuid_type, integer_type, .. } = *self.facts();
+        let (sql_type, kind) =
+            if target.is_uuid() { uuid_type } else { (integer_type, Kind::Integer) };
+        Column::new(name, sql_type, kind)
+    }
 
     /// Returns SQL that converts a column to Unix milliseconds, rounded down. The column holds
     /// timestamps, or numbers as in [`millis_of_number`].
@@ -72,13 +71,13 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         None
     }
 
-    /// Returns SQL that writes new ids into the column `new` of `plan.tables[to]`, where that
+    /// Returns SQL that writes new ids into the column `new` of the migrated table, where that
     /// column is NULL.
     ///
     /// The statement's only parameter is a JSON list of pairs of strings. The first string
-    /// identifies a row, by [`Facts::row_locator`] or by its value in `old`. The second string is
+    /// identifies a row, by [`Facts::row_locator`] or by its old id. The second string is
     /// the row's new id.
-    fn assign(&self, plan: &Plan, to: usize, old: &Column, new: &Column) -> String;
+    fn assign(&self, plan: &Plan, new: &Column) -> String;
 
     /// Returns an UPDATE that copies new ids from the migrated table into a referring table. It
     /// changes only the rows that lack their new id and match `condition`. In `condition`, the
@@ -97,17 +96,17 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         )
     }
 
-    /// Returns a `condition` for [`follow`](Self::follow) that limits the update to `rows` rows.
-    fn at_most(&self, link: &Link<'_>, rows: i64) -> String;
-
     /// Like [`follow`](Self::follow), for at most `rows` rows anywhere in the table.
-    fn sweep(&self, _plan: &Plan, link: &Link<'_>, rows: i64) -> String {
-        self.follow(link, &self.at_most(link, rows))
-    }
+    fn sweep(&self, plan: &Plan, link: &Link<'_>, rows: i64) -> String;
 
     /// Whether a foreign key is MATCH FULL, which means that it also checks rows in which only some
     /// of its columns are NULL.
     fn matches_fully(&self, _reference: &Reference) -> bool {
+        false
+    }
+
+    /// Whether a built-in function with this many arguments takes an `integer`, but no `bigint`.
+    fn takes_no_bigint(&self, _function: &str, _arguments: usize) -> bool {
         false
     }
 
@@ -152,7 +151,11 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
 
     /// Returns the quoted name of `plan.tables[table]`, with its schema.
     fn table(&self, plan: &Plan, table: usize) -> String {
-        let table = &plan.tables[table];
+        self.name_of(&plan.tables[table])
+    }
+
+    /// Returns a table's quoted name, with its schema.
+    fn name_of(&self, table: &Table) -> String {
         self.full_name(table.schema.as_deref(), &table.name)
     }
 
@@ -166,16 +169,40 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
 
     /// Returns the clause of ALTER TABLE that gives a new column the name of the old one.
     fn rename_column(&self, carrier: &Carrier) -> String {
-        format!(
-            "RENAME COLUMN {} TO {}",
-            self.quote(&carrier.new),
-            self.quote(&carrier.column.name)
-        )
+        let (old, new) = (self.quote(&carrier.column.name), self.quote(&carrier.new));
+        format!("RENAME COLUMN {new} TO {old}")
+    }
+
+    /// Like `rename_column`, as a statement of its own.
+    fn rename_statement(&self, plan: &Plan, carrier: &Carrier) -> String {
+        format!("ALTER TABLE {} {}", self.table(plan, carrier.table), self.rename_column(carrier))
     }
 
     /// Names, quoted and separated by commas.
-    fn quote_all(&self, names: &[&str]) -> String {
+    fn quote_all(&self, names: &[String]) -> String {
         names.iter().map(|name| self.quote(name)).collect::<Vec<_>>().join(", ")
+    }
+
+    /// Returns the definition of a foreign key, without its name and its clauses.
+    fn foreign_key(&self, plan: &Plan, reference: &Reference) -> String {
+        let [from, to] = [&reference.columns, &reference.to_columns].map(|it| self.quote_all(it));
+        format!("FOREIGN KEY ({from}) REFERENCES {} ({to})", self.table(plan, reference.to))
+    }
+
+    /// Returns SQL that counts the rows that violate a foreign key.
+    fn dangling(&self, plan: &Plan, reference: &Reference) -> String {
+        let pairs = reference.columns.iter().zip(&reference.to_columns);
+        let (not_null, same): (Vec<_>, Vec<_>) = pairs
+            .map(|(from, to)| (self.quote(from), self.quote(to)))
+            .map(|(from, to)| (format!("c.{from} IS NOT NULL"), format!("p.{to} = c.{from}")))
+            .unzip();
+        format!(
+            "SELECT count(*) FROM {} c WHERE ({}) AND NOT EXISTS (SELECT 1 FROM {} p WHERE {})",
+            self.table(plan, reference.table),
+            not_null.join(if self.matches_fully(reference) { " OR " } else { " AND " }),
+            self.table(plan, reference.to),
+            same.join(" AND ")
+        )
     }
 }
 
@@ -189,6 +216,12 @@ pub(crate) struct Facts {
     pub(crate) begin: &'static str,
     /// SQL for the current time in Unix milliseconds.
     pub(crate) now: &'static str,
+    /// The type of a column of new UUIDs, and the kind of its values.
+    pub(crate) uuid_type: (&'static str, Kind),
+    /// The type of a column of new 64-bit ids.
+    pub(crate) integer_type: &'static str,
+    /// An idempotent statement that must run before this crate can create its own tables.
+    pub(crate) prepare: Option<&'static str>,
     /// The type of texts of any length.
     pub(crate) long_text: &'static str,
     /// The options that end the CREATE TABLE statements for this crate's own tables.
@@ -198,6 +231,8 @@ pub(crate) struct Facts {
     /// The warning that the plan shows for the phase `expanded`: how the new columns and triggers
     /// affect apps.
     pub(crate) expanding: &'static str,
+    /// Whether `SELECT *` leaves out the new columns until the last phase.
+    pub(crate) hides_new_columns: bool,
     /// Whether an INSERT without a list of columns fails once the new columns exist.
     pub(crate) inserts_need_names: bool,
     /// Whether a single INTEGER primary key always auto-increments, even if the app did not ask for
@@ -251,10 +286,6 @@ pub(crate) struct Link<'a> {
     pub(crate) new: &'a str,
     /// The referring table's columns with ON UPDATE CURRENT_TIMESTAMP. An update changes them
     /// unless it assigns them explicitly.
-    #[cfg_attr(
-        not(feature = "mysql"),
-        allow(dead_code, reason = "other engines have no such columns")
-    )]
     pub(crate) touched: &'a [String],
     pub(crate) root: &'a str,
     pub(crate) root_old: &'a str,

@@ -3,7 +3,7 @@
 use super::reader::Answer;
 use crate::Error;
 use crate::schema::{Column, Counter, Source, Table};
-use crate::session::{Row, Session};
+use crate::session::Session;
 
 /// Access to an engine's counters, such as sequences and AUTO_INCREMENT.
 pub(crate) trait Numbers {
@@ -36,18 +36,13 @@ pub(crate) trait Numbers {
         i64::MAX.into()
     }
 
-    /// Reserves a segment (a range of numbers for one app) and records that it was granted, in one
-    /// atomic operation.
+    /// Returns SQL that reserves a segment (a range of numbers for one app) and records that it was
+    /// granted, in one atomic operation. The second result is SQL that cleans up after a failure.
     ///
     /// Depending on the engine, each result row holds either one number, or the first and last
     /// number of a range. In the stage `planned`, segments are not enabled yet, so the result is
     /// empty.
-    fn take<'a>(
-        &self,
-        session: &'a mut Session,
-        source: &'a Source,
-        grant: &'a Grant,
-    ) -> Answer<'a, Vec<Row>>;
+    fn take(&self, source: &Source, grant: &Grant) -> Result<(String, &'static str), Error>;
 
     /// Returns a query that reads the counter's last value. The second result is how many numbers
     /// the query uses up, such as 1 if it calls `nextval`.
@@ -70,7 +65,6 @@ pub(crate) trait Numbers {
 
 /// The SQL that reads and sets a counter's cache size: how many numbers each session reserves in
 /// advance.
-#[cfg_attr(not(feature = "postgres"), allow(dead_code, reason = "only PostgreSQL has one"))]
 pub(crate) struct Cache {
     /// SQL that reads the cache size.
     pub(crate) size: String,
@@ -80,7 +74,6 @@ pub(crate) struct Cache {
 }
 
 /// An app's request for a segment: a range of numbers that the app hands out itself.
-#[cfg_attr(not(feature = "mysql"), allow(dead_code, reason = "only MariaDB needs all of it"))]
 pub(crate) struct Grant {
     /// How many numbers the segment has.
     pub(crate) size: i64,
@@ -93,7 +86,6 @@ pub(crate) struct Grant {
 }
 
 /// Checks that the counter steps by one and never wraps around.
-#[cfg(any(feature = "postgres", feature = "mysql"))]
 pub(super) fn check_increment(name: &str, step: i64, cycles: bool) -> Result<(), Error> {
     if step == 1 && !cycles {
         return Ok(());

@@ -17,11 +17,10 @@ mod property;
 mod source;
 mod subjects;
 mod table;
+mod twins;
 
 pub use breakage::Breakage;
-#[cfg(any(feature = "postgres", feature = "mysql"))]
-pub(crate) use catalog::Odd;
-pub(crate) use catalog::{Catalog, FoundIndex};
+pub(crate) use catalog::{Catalog, FoundIndex, Odd};
 pub(crate) use changes::{changes, gone, left_behind, outside, outside_partitioned};
 pub(crate) use declared::Declared;
 #[cfg(test)]

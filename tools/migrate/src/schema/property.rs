@@ -8,10 +8,6 @@
 /// Most properties are either present or absent. Some also have a value, called the *stored text*
 /// below, which `Plan::text_of` returns.
 #[derive(Clone, Copy, Debug)]
-#[cfg_attr(
-    not(all(feature = "postgres", feature = "mysql", feature = "sqlite")),
-    allow(dead_code, reason = "each engine uses some")
-)]
 pub(crate) enum Property<'a> {
     /// The index with this name is not just a plain list of columns. The stored text is the SQL
     /// that defines the equivalent index on the new id columns.
@@ -53,6 +49,8 @@ pub(crate) enum Property<'a> {
     Partitioned(usize),
     /// The foreign key with this name belongs to a partitioned table. The stored text is its comment.
     Comment(usize, &'a str),
+    /// The foreign key with this name is NOT VALID, so its twin is not validated either.
+    NotValid(usize, &'a str),
     /// A subscription writes this table.
     Subscribed(usize),
     /// The rows' creation time is in a generated column. The stored text is a JSON list of the
@@ -103,6 +101,7 @@ impl Property<'_> {
             Self::IdentityIndex(table) => format!("identity-index {table}"),
             Self::Partitioned(table) => format!("partitioned {table}"),
             Self::Comment(table, name) => format!("comment {table} {name}"),
+            Self::NotValid(table, name) => format!("not-valid {table} {name}"),
             Self::Subscribed(table) => format!("subscribed {table}"),
             Self::TimeInputs => "time-inputs".into(),
             Self::Utf16 => "utf-16".into(),

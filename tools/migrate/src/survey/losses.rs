@@ -2,7 +2,7 @@
 //! *twin* (a copy on the new columns).
 
 use crate::Error;
-use crate::check::{DEFAULTS, DEPENDENTS, LOST, ON_UPDATE, ROOM};
+use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
 use crate::engine::{SAFEGUARD, Twin, dialect};
 use crate::schema::{Carrier, Catalog, Column, Finding, Index, Plan, Reference};
 use crate::session::Session;
@@ -187,7 +187,7 @@ pub(super) async fn find_dependents(session: &mut Session, plan: &mut Plan) -> R
     if plan.widens() {
         return Ok(());
     }
-    for what in dialect(plan.engine).key_dependents(session, plan, false).await? {
+    for what in plan.key_dependents(session, false).await? {
         plan.findings.push(Finding::care(format!(
             "{what} groups by the primary key alone: list all its columns in GROUP BY before the \
              phase swapped"
@@ -196,41 +196,15 @@ pub(super) async fn find_dependents(session: &mut Session, plan: &mut Plan) -> R
     Ok(())
 }
 
-/// Adds findings about stored programs that would fail once the new columns exist.
-pub(super) async fn find_column_counts(
-    session: &mut Session,
-    plan: &mut Plan,
-) -> Result<(), Error> {
-    let found = dialect(plan.engine).column_counts(session, plan).await?;
-    plan.findings.extend(found.into_iter().map(Finding::care));
-    Ok(())
-}
-
-/// Adds findings about the app's own triggers that the backfill would fire.
-pub(super) async fn find_fired(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    for fired in plan.method().fired(session, plan).await? {
-        plan.stop_at(ON_UPDATE, &fired.trigger, fired.what);
-    }
-    Ok(())
-}
-
 /// Checks that the names of the new indexes and foreign keys are unused. If an object with such a
 /// name already existed, the step that creates it would assume that its work was done.
 pub(super) fn check_names_unused(plan: &Plan, catalog: &Catalog) -> Result<(), Error> {
     let facts = dialect(plan.engine).facts();
-    let mut names: Vec<(usize, String)> = Vec::new();
-    for index in &plan.indexes {
-        names.push((index.table, plan.twin_name(&index.name)));
-        if index.primary && !plan.keep_key {
-            names.push((index.table, plan.kept_name(&index.name)));
-        }
-    }
-    names.extend(plan.order_index().map(|(name, _)| (0, name)));
-    for (table, name) in &names {
-        let planned = &plan.tables[*table];
+    for Index { table, name, .. } in plan.added_indexes().chain(plan.backfill_index()) {
+        let planned = &plan.tables[table];
         let taken = catalog.indexes.iter().map(|found| &found.index).find(|index| {
             let owner = &catalog.tables[index.table];
-            index.name.eq_ignore_ascii_case(name)
+            index.name.eq_ignore_ascii_case(&name)
                 && owner.schema == planned.schema
                 && (!facts.indexes_are_named_by_table || owner.name == planned.name)
         });

@@ -23,13 +23,14 @@ use idgen_core::clock::Clock;
 use idgen_core::{IdScheme, Scheme};
 
 use graph::graph;
-use losses::{check_names_unused, find_dependents, find_fired};
+use losses::{check_names_unused, find_dependents};
 use order::find_order;
 use rows::look_at_rows;
 
 use crate::Error;
-use crate::engine::dialect;
-use crate::schema::{Catalog, Column, Kind, Plan, Table, check_name};
+use crate::check::ON_UPDATE;
+use crate::engine::column_counts;
+use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table, check_name};
 use crate::session::Session;
 use crate::target::{Target, TargetError};
 
@@ -113,7 +114,7 @@ pub async fn survey_with(
     links: &Links,
     clock: &dyn Clock,
 ) -> Result<Plan, Error> {
-    let catalog = dialect(session.engine()).catalog(session).await?;
+    let catalog = session.sql().catalog(session).await?;
     let root = find_table(&catalog, &wish.table)?;
     let key = find_key(&catalog, root, wish.key.as_deref())?;
     if matches!(key.kind, Kind::Time | Kind::Other) {
@@ -131,7 +132,7 @@ pub async fn survey_with(
     if plan.widens() {
         widening::check(session, &plan, wish).await?;
     } else {
-        let columns: Vec<_> = columns_of(&catalog, root).collect();
+        let columns: Vec<_> = catalog.columns_of(root).collect();
         let (order, findings) = find_order(session, &columns, wish, &plan, clock).await?;
         plan.order = order;
         passed_over.extend(findings);
@@ -140,9 +141,12 @@ pub async fn survey_with(
     plan.method().complete(session, &mut plan).await?;
     links::record(session, &catalog, links, &mut plan).await?;
     losses::find_defaults(&mut plan);
-    losses::find_column_counts(session, &mut plan).await?;
+    let failing = column_counts(session, &plan).await?;
+    plan.findings.extend(failing.into_iter().map(Finding::care));
     find_dependents(session, &mut plan).await?;
-    find_fired(session, &mut plan).await?;
+    for fired in plan.fired(session).await? {
+        plan.stop_at(ON_UPDATE, &fired.trigger, fired.what);
+    }
     dangling::find_dangling(session, &mut plan).await?;
     look_at_rows(session, &mut plan).await?;
     plan.findings.extend(passed_over);
@@ -159,7 +163,7 @@ pub(crate) async fn locate(
     table: &str,
     key: Option<&str>,
 ) -> Result<(Table, Column), Error> {
-    let catalog = dialect(session.engine()).catalog(session).await?;
+    let catalog = session.sql().catalog(session).await?;
     let root = find_table(&catalog, table)?;
     if catalog.is_partitioned(root) {
         let what = "is partitioned, and segments do not support that; keep its sequence";
@@ -205,35 +209,11 @@ fn readings(name: &str) -> Vec<(Option<String>, String)> {
 
 /// Parses a quoted name such as `"a.b"` or `"a.b"."c"`. A quote inside a name is doubled.
 fn unquoted(name: &str) -> Option<(Option<String>, String)> {
-    let mut parts = Vec::new();
-    let mut rest = name.strip_prefix('"')?;
-    loop {
-        let mut part = String::new();
-        loop {
-            let (before, after) = rest.split_once('"')?;
-            part += before;
-            let Some(after) = after.strip_prefix('"') else {
-                rest = after;
-                break;
-            };
-            part.push('"');
-            rest = after;
-        }
-        parts.push(part);
-        if rest.is_empty() {
-            break;
-        }
-        rest = rest.strip_prefix(".\"")?;
-    }
-    let bare = parts.pop()?;
-    match (parts.pop(), parts.pop()) {
-        (schema, None) => Some((schema, bare)),
-        _ => None,
-    }
-}
-
-fn columns_of(catalog: &Catalog, table: usize) -> impl Iterator<Item = &Column> {
-    catalog.columns.iter().filter(move |(number, _)| *number == table).map(|(_, column)| column)
+    let inner = name.strip_prefix('"')?.strip_suffix('"')?;
+    let plain =
+        |part: &str| (!part.replace("\"\"", "").contains('"')).then(|| part.replace("\"\"", "\""));
+    let split = |(at, _)| Some((Some(plain(&inner[..at])?), plain(&inner[at + 3..])?));
+    plain(inner).map(|bare| (None, bare)).or_else(|| inner.match_indices("\".\"").find_map(split))
 }
 
 fn find_key(catalog: &Catalog, root: usize, name: Option<&str>) -> Result<Column, Error> {
@@ -263,7 +243,7 @@ fn find_key(catalog: &Catalog, root: usize, name: Option<&str>) -> Result<Column
             "{table} does not have {what}{besides}; choose a column that has a unique index of its own"
         ))
     })?;
-    let column = columns_of(catalog, root).find(|column| column.name == *chosen);
+    let column = catalog.columns_of(root).find(|column| column.name == *chosen);
     column.cloned().ok_or_else(|| Error::Schema(format!("{table} has no column {chosen}")))
 }
 

@@ -8,7 +8,7 @@ use idgen_migrate::session::Engine::{self, MariaDb, Postgres};
 use idgen_migrate::target::Target;
 use idgen_migrate::{Error, Headroom, Migration, Options, Phase};
 
-use crate::course::advance_to;
+use crate::course::{advance_to, back_to_planned};
 use crate::dump::{self, rows};
 use crate::every_engine;
 use crate::obstacles::closed;
@@ -264,8 +264,31 @@ async fn postgres_indirect_uses_of_ids_close_the_last_gate() {
     for (target, more) in [(Target::bigint(), good), (flakes(), "")] {
         let schema = [include_str!("../schemas/indirect-uses.sql"), more].concat();
         let trial = Trial::of(Postgres, &schema, "shelves", target).await;
-        stopped_by(&trial, &["column whole", "column nested", "trigger archive", "lock_all()"])
-            .await;
+        stopped_by(&trial, &["trigger archive", "lock_all()"]).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_stored_rows_are_a_loss_only_if_there_are_any() {
+    let schema = format!(
+        "{PAIR}; CREATE TYPE change AS (before p[]); CREATE VIEW good_rows AS SELECT p FROM p; \
+         CREATE TABLE history (whole p, nested change, good_null p, good_list p[] DEFAULT '{{}}')"
+    );
+    for target in [Target::bigint(), flakes()] {
+        let mut trial = Trial::of(Postgres, &schema, "p", target).await;
+        let mut migration = trial.begin(&[]).await;
+        trial.run("INSERT INTO history SELECT p, ROW(ARRAY[p])::change FROM p").await;
+        trial.assert_finding("lost", "column whole").await;
+        let before_last = migration.plan().phases().filter(|it| !it.is_destructive()).last();
+        advance_to(&mut migration, before_last.unwrap()).await;
+        let reasons = closed(&mut migration).await;
+        assert!(reasons.contains("column nested") && !reasons.contains("good_"), "{reasons}");
+        trial.run(reasons.split('`').find(|it| it.contains("ALTER whole")).unwrap()).await;
+        drop(migration);
+        let address = &trial.database.address;
+        finish(Migration::open(address, "p", accepting(&["lost"])).await.unwrap()).await;
+        assert_eq!(trial.count("history WHERE whole ->> 'id' = '2'").await, 1);
     }
 }
 
@@ -277,6 +300,64 @@ async fn postgres_the_plan_names_a_check_that_rows_violate() {
     trial.assert_finding("", "violate the check large").await;
     trial.run("UPDATE a SET x = 2").await;
     assert!(!format!("{:?}", trial.plan().await.findings).contains("violate"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_a_missing_right_is_no_violation_of_a_check() {
+    let schema = format!(
+        "{PAIR}; CREATE FUNCTION fits(x INT) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN true; END'; \
+         ALTER TABLE a ADD CONSTRAINT fitting CHECK (fits(x)) NOT VALID; \
+         REVOKE EXECUTE ON FUNCTION fits FROM PUBLIC; GRANT SELECT ON p, a TO PUBLIC; SET ROLE pg_monitor"
+    );
+    let mut trial = Trial::new(Postgres, &schema).await;
+    let plan = survey(&mut trial.session, &trial.wish, &SystemClock).await.unwrap();
+    let text = format!("{:?}", plan.findings);
+    assert!(
+        text.contains("fitting of a could not be tested") && !text.contains("violate"),
+        "{text}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_a_foreign_key_that_is_not_valid_stays_so() {
+    // Only a widening can keep a reference to a missing row of `p`.
+    for (target, parent) in [(flakes(), 2), (Target::bigint(), 7)] {
+        let schema = format!(
+            "{PAIR}; CREATE UNIQUE INDEX ON a (p, x); CREATE TABLE b (p INT, x INT); \
+             INSERT INTO b VALUES ({parent}, 7); ALTER TABLE b ADD FOREIGN KEY (p) REFERENCES p NOT VALID, \
+             ADD FOREIGN KEY (p, x) REFERENCES a (p, x) NOT VALID"
+        );
+        let mut trial = Trial::of(Postgres, &schema, "p", target).await;
+        let mut migration = trial.begin(&[]).await;
+        assert!(!format!("{:?}", migration.plan().findings).contains("no row"));
+        let before_last = migration.plan().phases().filter(|it| !it.is_destructive()).last();
+        advance_to(&mut migration, before_last.unwrap()).await;
+        back_to_planned(&mut migration).await;
+        finish(migration).await;
+        assert_eq!(trial.count("pg_constraint WHERE contype = 'f' AND NOT convalidated").await, 2);
+        assert_eq!(trial.count("pg_constraint WHERE contype = 'f' AND convalidated").await, 1);
+        assert_eq!(trial.count("b WHERE p IS NOT NULL").await, 1);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL 18: scripts/test latest"]
+async fn postgres_18_a_foreign_key_of_a_partitioned_table_stays_not_valid() {
+    let schema = format!(
+        "{PAIR}; CREATE TABLE b (p INT, x INT) PARTITION BY HASH (x); \
+         CREATE TABLE b0 PARTITION OF b FOR VALUES WITH (MODULUS 1, REMAINDER 0); \
+         INSERT INTO b VALUES (1, 1); ALTER TABLE b ADD CONSTRAINT lax FOREIGN KEY (p) REFERENCES p NOT VALID"
+    );
+    for target in [flakes(), Target::bigint()] {
+        let mut trial = Trial::of(Postgres, &schema, "p", target).await;
+        finish(trial.begin(&[]).await).await;
+        assert_eq!(
+            trial.count("pg_constraint WHERE conname = 'lax' AND NOT convalidated").await,
+            2
+        );
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

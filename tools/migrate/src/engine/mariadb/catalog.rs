@@ -43,16 +43,6 @@ SELECT table_name, index_name, max(non_unique) = 0,
 FROM information_schema.statistics WHERE table_schema = DATABASE()
 GROUP BY table_name, index_name ORDER BY table_name, index_name";
 
-const REFERENCES: &str = "
-SELECT k.table_name, k.constraint_name, max(k.referenced_table_name),
-    CONCAT('[', group_concat(JSON_QUOTE(k.column_name) ORDER BY k.ordinal_position), ']'),
-    CONCAT('[', group_concat(JSON_QUOTE(k.referenced_column_name) ORDER BY k.ordinal_position), ']'),
-    max(r.update_rule), max(r.delete_rule)
-FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r
-    ON r.constraint_schema = k.constraint_schema AND r.constraint_name = k.constraint_name AND r.table_name = k.table_name
-WHERE k.table_schema = DATABASE() AND k.referenced_table_schema = DATABASE()
-GROUP BY k.table_name, k.constraint_name ORDER BY k.table_name, k.constraint_name";
-
 const OUTSIDE_REFERENCES: &str = "
 SELECT constraint_name, CONCAT(table_schema, '.', table_name), max(referenced_table_name),
     CONCAT('[', group_concat(JSON_QUOTE(referenced_column_name) ORDER BY ordinal_position), ']')
@@ -79,7 +69,7 @@ async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<Known, E
             rows: row.integer(1)?,
             bytes: row.integer(2)?,
             rewritten: row.integer(3)? == 1,
-            ..named(row.text(0)?)
+            ..Table::new(None, row.text(0)?)
         });
     }
     find_touched(session, &mut catalog.tables).await?;
@@ -87,14 +77,8 @@ async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<Known, E
     Ok(named.map(|(number, table)| (table.name.clone(), number)).collect())
 }
 
-fn named(name: String) -> Table {
-    let (key, touched) = (Vec::new(), Vec::new());
-    Table { schema: None, name, rows: 0, bytes: 0, key, rewritten: false, touched }
-}
-
 async fn columns(session: &mut Session, catalog: &mut Catalog, known: &Known) -> Result<(), Error> {
-    let all = session.rows(ALL_TABLES, &[]).await?;
-    let all: Vec<_> = all.iter().filter_map(|row| row.optional(0)).collect();
+    let all = session.texts(ALL_TABLES).await?;
     for row in session.rows(COLUMNS, &[]).await? {
         let (name, kind) = (row.text(0)?, kind(&row.text(5)?));
         let extra = row.optional(6).unwrap_or_default();
@@ -108,7 +92,9 @@ async fn columns(session: &mut Session, catalog: &mut Catalog, known: &Known) ->
         };
         match known.get(&name) {
             Some(&table) => catalog.columns.push((table, column)),
-            None if all.contains(&name) => catalog.unmigratable.push((named(name), column)),
+            None if all.contains(&name) => {
+                catalog.unmigratable.push((Table::new(None, name), column))
+            }
             None => {}
         }
     }
@@ -191,6 +177,20 @@ fn directed(columns: &[String], directions: &str) -> String {
     format!("({})", each.collect::<Vec<_>>().join(", "))
 }
 
+/// Returns SQL that lists the foreign keys within this database that meet `condition`.
+pub(super) fn references_query(condition: &str) -> String {
+    format!(
+        "SELECT k.table_name, k.constraint_name, max(k.referenced_table_name), \
+         CONCAT('[', group_concat(JSON_QUOTE(k.column_name) ORDER BY k.ordinal_position), ']'), \
+         CONCAT('[', group_concat(JSON_QUOTE(k.referenced_column_name) ORDER BY k.ordinal_position), ']'), \
+         max(r.update_rule), max(r.delete_rule) \
+         FROM information_schema.key_column_usage k JOIN information_schema.referential_constraints r \
+         ON r.constraint_schema = k.constraint_schema AND r.constraint_name = k.constraint_name AND r.table_name = k.table_name \
+         WHERE k.table_schema = DATABASE() AND k.referenced_table_schema = DATABASE() AND {condition} \
+         GROUP BY k.table_name, k.constraint_name ORDER BY k.table_name, k.constraint_name"
+    )
+}
+
 async fn references(
     session: &mut Session,
     catalog: &mut Catalog,
@@ -200,7 +200,7 @@ async fn references(
         "RESTRICT" | "NO ACTION" => String::new(),
         rule => format!(" ON {event} {rule}"),
     };
-    for row in session.rows(REFERENCES, &[]).await? {
+    for row in session.rows(&references_query("TRUE"), &[]).await? {
         let (from, name, to_columns) = (row.text(0)?, row.text(1)?, row.texts(4)?);
         let Some(&to) = known.get(&row.text(2)?) else { continue };
         let Some(&table) = known.get(&from) else {

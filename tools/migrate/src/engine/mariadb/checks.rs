@@ -6,13 +6,15 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::alter::{ONLINE, SERVER_CHOICE, alter, moment, none_of, rewritten, titled};
-use super::constraints::has_column;
+use super::alter::{ONLINE, SERVER_CHOICE, quick, rewritten, titled};
+use super::lookup::has_ids;
 use super::{Dialect, MariaDb, flavor};
 use crate::Error;
 use crate::check::{DEPENDENTS, LOCKED};
 use crate::engine::Step;
+use crate::engine::reader::Dependents;
 use crate::engine::shape::twin_of_check;
+use crate::engine::step::none_of;
 use crate::schema::{Finding, Plan, Property};
 use crate::session::Session;
 
@@ -33,11 +35,7 @@ struct Check {
 impl Check {
     /// The condition on the new ids, if it means the same there.
     fn twin(&self, plan: &Plan, table: usize) -> Option<String> {
-        let new_name = |name: &str| {
-            let new = plan.twin(table, name);
-            (new != name).then(|| MariaDb.quote(new))
-        };
-        twin_of_check(&MariaDb, &self.sql, &new_name)
+        twin_of_check(plan, table, &self.sql, str::eq)
     }
 
     fn names_old_ids(&self, plan: &Plan, table: usize) -> bool {
@@ -69,8 +67,7 @@ async fn read(session: &mut Session, plan: &Plan, table: usize) -> Result<Vec<Ch
 
 /// The checks of a table that move, or have moved, as they were on the old ids.
 fn moving(plan: &Plan, table: usize) -> Vec<Check> {
-    let text = plan.text_of(Property::Checks(table));
-    text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+    plan.json_of(Property::Checks(table)).unwrap_or_default()
 }
 
 /// Stores the checks that move in a new plan.
@@ -86,13 +83,8 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
 /// the plan before it moves a check, so [`around_rename`] later knows the checks that have moved.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
-        let new = plan.carriers_of(table).next().map_or("", |carrier| &carrier.new);
-        let has_both = format!(
-            "{} AND EXISTS ({})",
-            has_old_column(plan, table),
-            has_column(plan, table, new)
-        );
-        if session.number(&has_both, &[]).await? == 1 {
+        let [old, new] = [false, true].map(|new| has_ids(plan, table, new));
+        if session.number(&format!("{old} AND EXISTS ({new})"), &[]).await? == 1 {
             find(session, plan, table).await?;
         }
     }
@@ -113,10 +105,6 @@ async fn find(session: &mut Session, plan: &mut Plan, table: usize) -> Result<()
     Ok(())
 }
 
-fn has_old_column(plan: &Plan, table: usize) -> String {
-    has_column(plan, table, plan.carriers_of(table).next().map_or("", |it| &it.column.name))
-}
-
 /// Returns a finding for each check that moves in a table with more than a few rows.
 fn findings(plan: &Plan) -> Vec<Finding> {
     let large = plan.tables.iter().enumerate().filter(|(_, table)| table.rows > FEW_ROWS);
@@ -131,10 +119,7 @@ fn findings(plan: &Plan) -> Vec<Finding> {
 }
 
 /// Lists the checks that name old ids and cannot move, for `Method::dependents`.
-pub(super) async fn dependents(
-    session: &mut Session,
-    plan: &Plan,
-) -> Result<Vec<(String, String)>, Error> {
+pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Dependents, Error> {
     let mut found = Vec::new();
     for (number, table) in plan.tables.iter().enumerate() {
         let checks = read(session, plan, number).await?.into_iter();
@@ -171,9 +156,8 @@ pub(super) fn replace(plan: &Plan, table: usize) -> Option<Step> {
         format!("INSTR(check_clause, {})", MariaDb.literal(&MariaDb.quote(&carrier.column.name)))
     });
     let names_old = names_old.collect::<Vec<_>>().join(" OR ");
-    let step =
-        rewritten(table, titled("move the checks of", plan, table), alter(plan, table, &changes));
-    Some(step.unless(none_of(&format!("{} AND ({names_old})", any_of(plan, table, &checks)))))
+    let step = rewritten(plan, table, titled("move the checks of", plan, table), &changes);
+    Some(step.only_if(&format!("{} AND ({names_old})", any_of(plan, table, &checks))))
 }
 
 /// Returns the steps before and after a table's columns get their old names. MySQL renames no column
@@ -185,15 +169,10 @@ pub(super) fn around_rename(plan: &Plan, table: usize) -> (Option<Step>, Option<
     }
     let exists = any_of(plan, table, &checks);
     let dropped: Vec<_> = checks.iter().map(drop).chain([ONLINE.into()]).collect();
-    let before = moment(
-        table,
-        titled("drop the checks of", plan, table),
-        vec![alter(plan, table, &dropped)],
-    );
-    let is_dropped = format!("{} OR EXISTS ({})", none_of(&exists), has_old_column(plan, table));
+    let before = quick(plan, table, titled("drop the checks of", plan, table), &dropped);
+    let is_dropped = format!("{} OR EXISTS ({})", none_of(&exists), has_ids(plan, table, false));
     let added: Vec<_> =
         checks.iter().map(|it| add(it, &it.sql)).chain([SERVER_CHOICE.into()]).collect();
-    let after =
-        rewritten(table, titled("add the checks of", plan, table), alter(plan, table, &added));
+    let after = rewritten(plan, table, titled("add the checks of", plan, table), &added);
     (Some(before.unless(is_dropped)), Some(after.unless(format!("SELECT EXISTS ({exists})"))))
 }

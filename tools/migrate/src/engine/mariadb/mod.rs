@@ -4,7 +4,6 @@
 
 mod alter;
 mod blanks;
-mod breakages;
 mod cascades;
 mod catalog;
 mod checks;
@@ -13,14 +12,14 @@ mod contract;
 mod copies;
 mod defaults;
 mod dependents;
-mod fired;
 mod flavor;
 mod indexes;
+mod lookup;
 mod names;
+mod new_ids;
 mod numbers;
 mod old_ids;
 mod positions;
-mod reader;
 mod rehearsing;
 mod server;
 mod steps;
@@ -34,7 +33,7 @@ use super::step::Step;
 use super::tokens::Syntax;
 use crate::schema::{Column, Kind, Plan, suffixed};
 use crate::session::Session;
-use crate::target::{Lanes, Target};
+use crate::target::Lanes;
 use flavor::flavor;
 
 /// MariaDB's SQL.
@@ -45,6 +44,9 @@ static FACTS: Facts = Facts {
     rehearsing: rehearsing::QUERIES,
     begin: "START TRANSACTION",
     now: "(TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)) DIV 1000)",
+    uuid_type: ("BINARY(16)", Kind::Bytes),
+    integer_type: "BIGINT",
+    prepare: None,
     long_text: "LONGTEXT",
     table_options: " ENGINE = InnoDB CHARACTER SET utf8mb4",
     table_upgrades: Some(
@@ -56,6 +58,7 @@ static FACTS: Facts = Facts {
         advances the migration, so writes fail if that user is dropped (error 1449); new columns \
         are INVISIBLE until the phase contracted (permanently with --keep-key), so INSERT without \
         column names works, and SELECT * leaves them out",
+    hides_new_columns: true,
     inserts_need_names: false,
     integer_keys_count: false,
     row_locator: None,
@@ -78,11 +81,11 @@ impl Dialect for MariaDb {
     }
 
     fn new_ids(&self) -> &'static dyn Method {
-        &reader::NewIds
+        &new_ids::NewIds
     }
 
     fn wider_key(&self) -> Option<&'static dyn Method> {
-        Some(&reader::WiderKey)
+        Some(&widening::WiderKey)
     }
 
     fn quote(&self, name: &str) -> String {
@@ -141,19 +144,6 @@ impl Dialect for MariaDb {
         }
     }
 
-    fn new_column(&self, target: &Target, name: &str) -> Column {
-        let (sql_type, kind) =
-            if target.is_uuid() { ("BINARY(16)", Kind::Bytes) } else { ("BIGINT", Kind::Integer) };
-        Column {
-            name: name.into(),
-            sql_type: sql_type.into(),
-            base: None,
-            kind,
-            nullable: true,
-            default: None,
-        }
-    }
-
     fn millis(&self, expression: &str, column: &Column) -> String {
         match column.kind {
             Kind::Time => {
@@ -163,15 +153,16 @@ impl Dialect for MariaDb {
         }
     }
 
-    fn assign(&self, plan: &Plan, to: usize, old: &Column, new: &Column) -> String {
+    fn assign(&self, plan: &Plan, new: &Column) -> String {
+        let old = &plan.key().column;
         let (old_name, new_name) = (self.quote(&old.name), self.quote(&new.name));
         format!(
             "UPDATE JSON_TABLE(?, '$[*]' COLUMNS (o VARCHAR(3072) CHARACTER SET utf8mb4 PATH '$[0]', n VARCHAR(40) PATH '$[1]')) v \
              STRAIGHT_JOIN {} t ON t.{old_name} = {} SET t.{new_name} = {}{} WHERE t.{new_name} IS NULL",
-            self.table(plan, to),
+            self.table(plan, 0),
             self.write("v.o", old),
             self.write("v.n", new),
-            untouched("t", &plan.tables[to].touched),
+            untouched("t", &plan.root().touched),
         )
     }
 
@@ -197,12 +188,6 @@ impl Dialect for MariaDb {
         )
     }
 
-    /// Limits an UPDATE to `rows` rows, by appending LIMIT to a condition that is always true. This
-    /// is valid SQL because `follow` puts the condition at the very end of the statement.
-    fn at_most(&self, _link: &Link<'_>, rows: i64) -> String {
-        format!("1 = 1 LIMIT {rows}")
-    }
-
     /// MySQL allows no LIMIT in an UPDATE with a join.
     fn sweep(&self, plan: &Plan, link: &Link<'_>, rows: i64) -> String {
         let Link { child, reference, new, touched, root, root_old, root_new, .. } = link;
@@ -212,7 +197,8 @@ impl Dialect for MariaDb {
             return self.follow(link, &format!("c.{root_old} IN (SELECT * FROM ({keys}) k)"));
         }
         if limits_joins || link.mixed("c").is_some() {
-            return self.follow(link, &self.at_most(link, rows));
+            // `follow` puts the condition at the very end of the statement.
+            return self.follow(link, &format!("1 = 1 LIMIT {rows}"));
         }
         let value =
             format!("(SELECT r.{root_new} FROM {root} r WHERE r.{root_old} = c.{reference})");

@@ -28,25 +28,20 @@ const CHECKS: &str = "SELECT conname::text, pg_get_constraintdef(oid), convalida
     WHERE conrelid = to_regclass(?::text) AND contype = 'c' ORDER BY 1";
 
 pub(super) fn of(plan: &Plan, table: usize) -> Vec<Twin> {
-    let text = plan.text_of(Property::Checks(table));
-    text.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+    plan.json_of(Property::Checks(table)).unwrap_or_default()
 }
 
 /// Reads the checks again. A check that has moved stays in the plan, because an interrupted last
 /// phase still has to validate it.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
-        let new_name = |name: &str| {
-            let new = plan.twin(table, name);
-            (new != name).then(|| Postgres.quote(new))
-        };
         let (mut known, mut twins) = (of(plan, table), Vec::new());
         for row in session.rows(CHECKS, &[Postgres.table(plan, table).into()]).await? {
             let (name, sql) = (row.text(0)?, row.text(1)?);
             let sql = sql.strip_suffix(" NOT VALID").unwrap_or(&sql);
             let was_valid = known.iter().any(|known| known.name == name && known.is_valid);
             let (is_valid, comment) = (row.integer(2)? == 1, row.optional(3));
-            match twin_of_check(&Postgres, sql, &new_name) {
+            match twin_of_check(plan, table, sql, str::eq) {
                 Some(twin) if twin == sql => {
                     twins.extend(known.extract_if(.., |known| known.name == name));
                 }
@@ -74,15 +69,20 @@ pub(super) async fn find_violated(session: &mut Session, plan: &mut Plan) -> Res
         let on = Postgres.table(plan, table);
         for row in session.rows(unproven, &[on.as_str().into()]).await? {
             let violating = format!("SELECT 1 FROM {on} WHERE NOT ({}) LIMIT 1", row.text(1)?);
-            // A condition that fails on a row stops the backfill too.
-            if !session.batch(&violating, "").await.is_ok_and(|rows| rows.is_empty()) {
-                plan.findings.push(Finding::care(format!(
-                    "rows of {} violate the check {}, so the backfill fails on them: mend them, or \
-                     drop the check until the migration has ended",
-                    plan.tables[table].name,
-                    row.text(0)?
-                )));
-            }
+            let (name, check) = (&plan.tables[table].name, row.text(0)?);
+            let what = match session.batch(&violating, "").await {
+                Ok(rows) if rows.is_empty() => continue,
+                Ok(_) => format!(
+                    "rows of {name} violate the check {check}, so the backfill fails on them: mend \
+                     them, or drop the check until the migration has ended"
+                ),
+                Err(error) if error.is_connection_lost() => return Err(error),
+                Err(error) => format!(
+                    "the check {check} of {name} could not be tested ({error}): the backfill fails \
+                     on each row that does not pass it"
+                ),
+            };
+            plan.findings.push(Finding::care(what));
         }
     }
     Ok(())

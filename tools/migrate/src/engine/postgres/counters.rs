@@ -2,7 +2,7 @@
 //!
 //! In this SQL, `a` is the column's row of `pg_attribute`.
 
-use super::{Dialect, Postgres};
+use super::names::literals;
 use crate::Error;
 use crate::check::READERS;
 use crate::schema::Plan;
@@ -50,7 +50,7 @@ async fn among(session: &mut Session, plan: &Plan, objects: &str) -> Result<Vec<
         "SELECT s.relname::text FROM pg_attribute a, pg_class s WHERE {} AND s.relkind = 'S' AND s.oid IN {objects}",
         is_column(plan, 0)
     );
-    session.rows(&query, &[]).await?.iter().map(|row| row.text(0)).collect()
+    session.texts(&query).await
 }
 
 /// Returns a query for the sequences and defaults that a widening leaves narrow, as dependents.
@@ -72,10 +72,6 @@ pub(super) fn staying_narrow(plan: &Plan) -> String {
 }
 
 fn is_column(plan: &Plan, carrier: usize) -> String {
-    let carrier = &plan.carriers[carrier];
-    let table = Postgres.literal(&Postgres.table(plan, carrier.table));
-    format!(
-        "a.attrelid = to_regclass({table}) AND a.attname = {}",
-        Postgres.literal(&carrier.column.name)
-    )
+    let [table, column, _] = literals(plan, &plan.carriers[carrier]);
+    format!("a.attrelid = to_regclass({table}) AND a.attname = {column}")
 }

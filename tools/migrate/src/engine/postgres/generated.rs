@@ -1,7 +1,7 @@
 //! Handles a key or a creation time that is a generated column. The server computes such columns
 //! only after the BEFORE triggers have run, so our triggers cannot read them.
 
-use super::names::changed;
+use super::names::{changed, table_literal};
 use super::{Dialect, Postgres};
 use crate::Error;
 use crate::check::DEPENDENTS;
@@ -16,9 +16,9 @@ async fn columns(session: &mut Session, plan: &Plan, ways: &str) -> Result<Vec<S
     let query = format!(
         "SELECT attname::text FROM pg_attribute WHERE attrelid = to_regclass({}) AND attnum > 0 \
          AND attgenerated IN ({ways}) ORDER BY attnum",
-        Postgres.literal(&Postgres.table(plan, 0))
+        table_literal(plan, 0)
     );
-    session.rows(&query, &[]).await?.iter().map(|row| row.text(0)).collect()
+    session.texts(&query).await
 }
 
 /// If the creation time is a generated column, finds the columns that it is computed from.
@@ -56,8 +56,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
 /// Returns an SQL condition for use in a BEFORE trigger. The condition is true if an UPDATE might
 /// change the row's key or its creation time.
 pub(super) fn may_move(plan: &Plan) -> String {
-    let inputs = plan.text_of(Property::TimeInputs);
-    let Some(Ok(inputs)) = inputs.map(serde_json::from_str::<Vec<String>>) else {
+    let Some(inputs) = plan.json_of::<Vec<String>>(Property::TimeInputs) else {
         return conditions::changes_order(plan, changed);
     };
     // Compare the inputs as text, since types such as json have no equality operator.

@@ -1,6 +1,5 @@
 //! The SQL and the migration steps for PostgreSQL.
 
-mod breakages;
 mod catalog;
 mod checks;
 mod comparisons;
@@ -16,22 +15,22 @@ mod late;
 mod locks;
 mod logical;
 mod names;
+mod new_ids;
 mod next;
 mod numbers;
 mod old_ids;
 mod partition_indexes;
 mod partitions;
 mod policies;
-mod reader;
 mod references;
 mod rehearsing;
 mod rekey;
-mod replicas;
 mod rights;
 mod routines;
 mod server;
 mod settle;
 mod steps;
+mod stored_rows;
 mod trial;
 mod triggers;
 mod widening;
@@ -42,7 +41,7 @@ use super::method::Method;
 use super::step::Step;
 use super::tokens::Syntax;
 use crate::schema::{Column, Kind, Plan, Reference};
-use crate::target::{Lanes, Target};
+use crate::target::Lanes;
 
 /// PostgreSQL's SQL.
 pub(super) struct Postgres;
@@ -55,10 +54,14 @@ static FACTS: Facts = Facts {
     rehearsing: rehearsing::QUERIES,
     begin: "BEGIN",
     now: "floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint",
+    uuid_type: ("uuid", Kind::Uuid),
+    integer_type: "bigint",
+    prepare: Some("CREATE SCHEMA IF NOT EXISTS idgen_migrate"),
     long_text: "TEXT",
     table_options: "",
     table_upgrades: None,
     expanding: "each write calls a trigger from now on",
+    hides_new_columns: false,
     inserts_need_names: false,
     integer_keys_count: false,
     row_locator: None,
@@ -94,11 +97,11 @@ impl Dialect for Postgres {
     }
 
     fn new_ids(&self) -> &'static dyn Method {
-        &reader::NewIds
+        &new_ids::NewIds
     }
 
     fn wider_key(&self) -> Option<&'static dyn Method> {
-        Some(&reader::WiderKey)
+        Some(&widening::WiderKey)
     }
 
     fn quote(&self, name: &str) -> String {
@@ -119,12 +122,16 @@ impl Dialect for Postgres {
         reference.clauses.contains("MATCH FULL")
     }
 
-    fn own_name(&self, name: &str) -> String {
-        format!("{SCHEMA}.{}", self.quote(name))
+    fn takes_no_bigint(&self, function: &str, arguments: usize) -> bool {
+        const USUAL: &str = "chr hashint4 left lpad make_date make_interval repeat right rpad \
+            split_part substr substring";
+        // An advisory lock takes one `bigint`, or two `integer`s.
+        let is_lock = function.starts_with("pg_") && function.contains("_advisory_");
+        USUAL.split(' ').any(|it| it == function) || is_lock && arguments == 2
     }
 
-    fn prepare(&self) -> Vec<String> {
-        vec![format!("CREATE SCHEMA IF NOT EXISTS {SCHEMA}")]
+    fn own_name(&self, name: &str) -> String {
+        format!("{SCHEMA}.{}", self.quote(name))
     }
 
     fn read(&self, expression: &str, kind: Kind) -> String {
@@ -140,19 +147,6 @@ impl Dialect for Postgres {
         // type instead. The parameter may be just the boundary of a chunk, and a boundary need not
         // satisfy the domain's constraints.
         format!("{parameter}::text::{}", column.stored_type())
-    }
-
-    fn new_column(&self, target: &Target, name: &str) -> Column {
-        let (sql_type, kind) =
-            if target.is_uuid() { ("uuid", Kind::Uuid) } else { ("bigint", Kind::Integer) };
-        Column {
-            name: name.into(),
-            sql_type: sql_type.into(),
-            base: None,
-            kind,
-            nullable: true,
-            default: None,
-        }
     }
 
     fn millis(&self, expression: &str, column: &Column) -> String {
@@ -172,14 +166,6 @@ impl Dialect for Postgres {
     /// would read all remaining rows. In a partitioned table, a chunk has the same range of each
     /// partition.
     fn row_places(&self, table: &str, chunk_rows: i64) -> Option<(Column, String)> {
-        let place = Column {
-            name: "ctid".into(),
-            sql_type: "tid".into(),
-            base: None,
-            kind: Kind::Other,
-            nullable: false,
-            default: None,
-        };
         let ends = format!(
             "SELECT format('(%s,0)', page) FROM (SELECT (SELECT count(*) FROM {table}) AS rows, \
              (SELECT max(pg_relation_size(part)) FROM {} AS tree (part)) / current_setting('block_size')::bigint AS pages) AS of, \
@@ -187,11 +173,11 @@ impl Dialect for Postgres {
              generate_series(each, pages - 1, each) AS page",
             partitions::tree(table)
         );
-        Some((place, ends))
+        Some((Column::new("ctid", "tid", Kind::Other), ends))
     }
 
-    fn assign(&self, plan: &Plan, to: usize, old: &Column, new: &Column) -> String {
-        let to = self.table(plan, to);
+    fn assign(&self, plan: &Plan, new: &Column) -> String {
+        let (to, old) = (self.table(plan, 0), &plan.key().column);
         let (old_name, new_name) = (self.quote(&old.name), self.quote(&new.name));
         format!(
             "UPDATE {to} AS t SET {new_name} = v.n FROM (SELECT {} AS o, {} AS n \
@@ -204,8 +190,8 @@ impl Dialect for Postgres {
 
     /// Selects the rows by `ctid`, their physical location. A concurrent update can move a row, so
     /// that this statement misses it. The row then stays unfilled, and the next attempt finds it.
-    fn at_most(&self, link: &Link<'_>, rows: i64) -> String {
-        format!("c.ctid = ANY (ARRAY ({}))", link.open_rows("ctid", rows))
+    fn sweep(&self, _: &Plan, link: &Link<'_>, rows: i64) -> String {
+        self.follow(link, &format!("c.ctid = ANY (ARRAY ({}))", link.open_rows("ctid", rows)))
     }
 
     fn trigger_tick(&self, plan: &Plan, lanes: &Lanes) -> String {

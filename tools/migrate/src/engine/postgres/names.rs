@@ -2,7 +2,7 @@
 //! functions share.
 
 use super::{Dialect, Postgres};
-use crate::schema::{Plan, suffixed};
+use crate::schema::{Carrier, Plan, suffixed};
 
 /// The name prefix of our triggers that must fire last. A table's triggers fire in the order of
 /// their names, so the app's triggers fire before these.
@@ -11,6 +11,15 @@ pub(super) const LAST: &str = "zz_idgen_";
 /// The name prefix of our AFTER triggers that fill in a row's references. They must fire before the
 /// server's own triggers check the foreign keys, so this prefix sorts first.
 pub(super) const FIRST: &str = "00_idgen_";
+
+/// Returns an SQL condition that is true if the trigger with the alias `g` belongs to a migration.
+pub(super) fn is_ours() -> String {
+    let ours = [LAST, FIRST].map(|prefix| {
+        let length = prefix.len();
+        format!("left(g.tgname, {length}) = '{prefix}'")
+    });
+    format!("({})", ours.join(" OR "))
+}
 
 /// The name of the trigger that handles `event` for a column of ids. It contains the migration's
 /// name, so it differs from the trigger names of all other migrations.
@@ -71,6 +80,16 @@ pub(super) fn create_function(function: &str, declarations: &str, body: &str) ->
         "CREATE OR REPLACE FUNCTION {function}() RETURNS trigger LANGUAGE plpgsql \
          SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS {body}"
     )
+}
+
+/// Returns the quoted name of `plan.tables[table]` as a literal, which can be cast to `regclass`.
+pub(super) fn table_literal(plan: &Plan, table: usize) -> String {
+    Postgres.literal(&Postgres.table(plan, table))
+}
+
+/// Returns the names of a column's table, of the old column and of the new one, as literals.
+pub(super) fn literals(plan: &Plan, Carrier { table, column, new }: &Carrier) -> [String; 3] {
+    [table_literal(plan, *table), Postgres.literal(&column.name), Postgres.literal(new)]
 }
 
 /// Wraps PL/pgSQL code in a `DO` statement.

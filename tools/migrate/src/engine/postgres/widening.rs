@@ -9,18 +9,131 @@
 use super::constraints::{allow_null, keep_comments, not_null, rename_not_null, restore_comments};
 use super::indexes::{analyze, bequeath, drop_index, index, succeed};
 use super::locks::lock_all;
-use super::names::{block, create_function, function, trigger};
+use super::names::{block, create_function, function, literals, trigger};
+use super::new_ids::prepared_star;
 use super::partition_indexes::{pass_names, prepare_key, primaries, replace_key, unprepare_key};
-use super::references::{add_reference, drop_reference, validation};
-use super::{Dialect, Postgres, checks, partitions, rights, routines, steps, triggers};
-use crate::Phase;
+use super::references::{self, add_reference, drop_reference, validation};
+use super::{
+    Dialect, Postgres, checks, counters, dependents, generated, logical, partitions, rights,
+    routines, server, steps, trial, triggers,
+};
 use crate::check::DEPENDENTS;
-use crate::engine::Step;
-use crate::schema::{Carrier, Finding, Index, Plan, Property};
+use crate::engine::method::Method;
+use crate::engine::reader::{self, Answer, Dependents};
+use crate::engine::{Step, programs};
+use crate::schema::{Breakage, Carrier, Finding, Index, Plan, Property};
+use crate::session::Session;
+use crate::target::Lanes;
+use crate::{Error, Phase};
+
+pub(super) struct WiderKey;
+
+impl Method for WiderKey {
+    fn counters<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<String>> {
+        Box::pin(counters::names(session, plan))
+    }
+
+    fn breakages(&self, _: &Plan) -> Vec<Breakage> {
+        let upserts = "if two sessions upsert the same new row at once, and ON CONFLICT names an \
+            id, one may fail on the copy's index (error 23505): retry it, and go on to the last \
+            phase soon";
+        let order = "the widened columns come last, so an INSERT or COPY without column names puts \
+            values into the wrong columns: name the columns";
+        let types = "a prepared statement that returns an id fails until it is prepared again \
+            (error 0A000), and an app that treats ids as 32-bit numbers fails once they pass 2^31: \
+            reconnect, and declare the ids as 64-bit numbers";
+        vec![
+            prepared_star(),
+            Breakage { name: "racing-upserts", from: Phase::Constrained, what: upserts.into() },
+            Breakage { name: "column-order", from: Phase::Contracted, what: order.into() },
+            Breakage { name: "column-type", from: Phase::Contracted, what: types.into() },
+        ]
+    }
+
+    fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            server::inspect(session, plan).await?;
+            generated::inspect(session, plan).await?;
+            checks::find_violated(session, plan).await?;
+            Self.refresh(session, plan).await?;
+            plan.findings.extend(findings(plan));
+            trial::indexes(session, plan).await?;
+            routines::inspect(session, plan).await
+        })
+    }
+
+    fn refresh<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            partitions::refresh(session, plan).await?;
+            references::refresh(session, plan).await?;
+            logical::refresh(session, plan).await?;
+            checks::refresh(session, plan).await
+        })
+    }
+
+    fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
+        Box::pin(async {
+            let mut found = dependents::of_old_columns(session, plan).await?;
+            let counters = counters::names(session, plan).await?;
+            found.extend(programs::narrow_readers(session, plan, &counters).await?);
+            found.extend(reader::dependents(session, &counters::staying_narrow(plan)).await?);
+            found.extend(trial::checks(session, plan).await?);
+            Ok(found)
+        })
+    }
+
+    fn enter(&self, plan: &Plan, _: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
+        let tables = 0..plan.tables.len();
+        // The last phase repeats these steps for the partitions that have arrived since
+        // `constrained`.
+        let keys = primaries(plan).map(|primary| prepare_key(plan, primary, true));
+        Ok(match to {
+            Phase::Expanded => tables.map(|table| expand(plan, table)).collect(),
+            Phase::Constrained => {
+                let indexes = twinned(plan).flat_map(|twin| index(plan, &twin));
+                let required = plan.carriers.iter().filter(|carrier| !carrier.column.nullable);
+                indexes
+                    .chain(keys)
+                    .chain(required.flat_map(|carrier| not_null(plan, carrier)))
+                    .chain([analyze(plan)])
+                    .collect()
+            }
+            Phase::Contracted => {
+                let references =
+                    plan.references.iter().flat_map(|it| validation(plan, it, false, false));
+                let checks = tables.flat_map(|table| checks::validations(plan, table));
+                let keys = keys.map(|step| step.unless(is_replaced(plan)));
+                // An earlier release has not analyzed the copies.
+                keys.chain([replace(plan), analyze(plan).unless(has_statistics(plan))])
+                    .chain(references)
+                    .chain(checks)
+                    .collect()
+            }
+            _ => Vec::new(),
+        })
+    }
+
+    fn leave(&self, plan: &Plan, _: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
+        Ok(match from {
+            Phase::Expanded => steps::undo_expand(plan),
+            Phase::Constrained => {
+                let indexes = twinned(plan).map(|twin| drop_index(plan, &twin));
+                let indexes =
+                    indexes.chain(primaries(plan).map(|primary| unprepare_key(plan, primary)));
+                plan.carriers
+                    .iter()
+                    .map(|carrier| allow_null(plan, carrier))
+                    .chain(indexes)
+                    .collect()
+            }
+            _ => Vec::new(),
+        })
+    }
+}
 
 /// Returns a finding for each table that takes part in logical replication. The other side would
 /// have to add and rename its columns at the same moments.
-pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
+fn findings(plan: &Plan) -> Vec<Finding> {
     let tables = (0..plan.tables.len()).filter(|table| plan.has(Property::Replicated(*table)));
     let finding = |table: usize| {
         let what = "is published, is subscribed or has an index as its replica identity, which a \
@@ -30,62 +143,10 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
     tables.map(finding).collect()
 }
 
-pub(super) fn enter(plan: &Plan, to: Phase) -> Vec<Step> {
-    let tables = 0..plan.tables.len();
-    // The last phase repeats these steps for the partitions that have arrived since `constrained`.
-    let keys = primaries(plan).map(|primary| prepare_key(plan, primary, true));
-    match to {
-        Phase::Expanded => tables.map(|table| expand(plan, table)).collect(),
-        Phase::Constrained => {
-            let indexes = twinned(plan).flat_map(|it| {
-                let columns = plan.twins(it.table, &it.columns);
-                index(plan, it.table, &plan.twin_name(&it.name), &columns, it.unique)
-            });
-            let required = plan.carriers.iter().filter(|carrier| !carrier.column.nullable);
-            indexes
-                .chain(keys)
-                .chain(required.flat_map(|carrier| not_null(plan, carrier)))
-                .chain([analyze(plan)])
-                .collect()
-        }
-        Phase::Contracted => {
-            let references =
-                plan.references.iter().flat_map(|it| validation(plan, it, false, false));
-            let checks = tables.flat_map(|table| checks::validations(plan, table));
-            let keys = keys.map(|step| step.unless(is_replaced(plan)));
-            // An earlier release has not analyzed the copies.
-            keys.chain([replace(plan), analyze(plan).unless(has_statistics(plan))])
-                .chain(references)
-                .chain(checks)
-                .collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-pub(super) fn leave(plan: &Plan, from: Phase) -> Vec<Step> {
-    match from {
-        Phase::Expanded => steps::undo_expand(plan),
-        Phase::Constrained => {
-            let indexes = twinned(plan).map(|it| {
-                drop_index(
-                    plan,
-                    it.table,
-                    &plan.twin_name(&it.name),
-                    &plan.twins(it.table, &it.columns),
-                )
-            });
-            let indexes =
-                indexes.chain(primaries(plan).map(|primary| unprepare_key(plan, primary)));
-            plan.carriers.iter().map(|carrier| allow_null(plan, carrier)).chain(indexes).collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-/// The indexes that get a twin. The primary key of a partitioned table only needs its pieces.
-fn twinned(plan: &Plan) -> impl Iterator<Item = &Index> {
-    plan.indexes.iter().filter(|index| !(index.primary && plan.is_partitioned(index.table)))
+/// The twins of the indexes. The primary key of a partitioned table only needs its pieces.
+fn twinned(plan: &Plan) -> impl Iterator<Item = Index> {
+    let twins = plan.indexes.iter().map(|original| plan.twin_index(original));
+    twins.filter(|twin| !(twin.primary && plan.is_partitioned(twin.table)))
 }
 
 /// A query that yields 1 once the copies have replaced the columns.
@@ -104,8 +165,7 @@ fn has_statistics(plan: &Plan) -> String {
 
 fn expand(plan: &Plan, table: usize) -> Step {
     let on = Postgres.table(plan, table);
-    let mut sql = steps::add_columns(plan, table);
-    sql.extend(triggers::drop_triggers(plan, table));
+    let mut sql = triggers::drop_triggers(plan, table);
     for (i, carrier) in plan.carriers.iter().enumerate().filter(|(_, it)| it.table == table) {
         let (old, new) = (Postgres.quote(&carrier.column.name), Postgres.quote(&carrier.new));
         let (function, name) = (function(plan, i), Postgres.quote(&trigger(plan, i, "insert")));
@@ -117,8 +177,7 @@ fn expand(plan: &Plan, table: usize) -> Step {
         // The copy must also follow clients that turn ordinary triggers off, as bulk loaders do.
         sql.push(format!("ALTER TABLE {on} ENABLE ALWAYS TRIGGER {name}"));
     }
-    let title = format!("add columns and triggers to {}", plan.tables[table].name);
-    Step::moment(title, sql).on([table])
+    steps::add_columns(plan, table, sql)
 }
 
 fn replace(plan: &Plan) -> Step {
@@ -133,12 +192,12 @@ fn replace(plan: &Plan) -> Step {
     sql.extend(primaries(plan).map(|primary| replace_key(plan, primary, true)));
     sql.extend(tables().flat_map(|table| pass_names(plan, table)));
     for carrier in &plan.carriers {
-        let table = Postgres.table(plan, carrier.table);
-        let (old, new) = (Postgres.quote(&carrier.column.name), Postgres.quote(&carrier.new));
+        let (table, old) =
+            (Postgres.table(plan, carrier.table), Postgres.quote(&carrier.column.name));
         sql.push(rights::copy_comment_and_statistics(plan, carrier));
         sql.push(move_default(plan, carrier));
         sql.push(format!("ALTER TABLE {table} DROP COLUMN {old}"));
-        sql.push(format!("ALTER TABLE {table} RENAME COLUMN {new} TO {old}"));
+        sql.push(Postgres.rename_statement(plan, carrier));
         sql.push(rename_not_null(plan, carrier));
     }
     sql.extend(plan.indexes.iter().filter_map(|original| succeed(plan, original)));
@@ -156,9 +215,7 @@ fn replace(plan: &Plan) -> Step {
 /// same settings, the same position and the same rights. `ALTER SEQUENCE` has locked the original
 /// by then, so no client can take a number in between.
 fn move_default(plan: &Plan, carrier: &Carrier) -> String {
-    let [table, old, new] =
-        [&Postgres.table(plan, carrier.table), &carrier.column.name, &carrier.new]
-            .map(|name| Postgres.literal(name));
+    let [table, old, new] = literals(plan, carrier);
     block(&format!(
         "DECLARE
     a record; s record; at record; given record;

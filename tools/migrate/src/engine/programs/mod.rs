@@ -8,6 +8,7 @@
 mod groups;
 mod positions;
 
+use super::reader::Dependents;
 use super::tokens::{Syntax, Token, tokens_of};
 use crate::Error;
 use crate::check::READERS;
@@ -18,7 +19,6 @@ use crate::session::Session;
 const BEFORE_TABLE: [&str; 3] = ["FROM", "JOIN", "UPDATE"];
 
 /// The integer types that have fewer than 64 bits.
-#[cfg(any(feature = "postgres", feature = "mysql"))]
 const NARROW: [&str; 7] = ["int", "integer", "int4", "int2", "smallint", "mediumint", "serial"];
 
 /// The functions that reach a counter without its name.
@@ -36,17 +36,17 @@ struct Program {
     /// `v.id` reads `orders.id`. So we treat `v` as another name for the table.
     exposed_as: Option<String>,
     words: Vec<Word>,
+    /// The place of each `(`, with the words within it. Of inner parentheses, only the `)` is
+    /// there.
+    groups: Vec<(usize, Vec<Word>)>,
     /// The type that a routine returns, or the types of its OUT parameters.
     result: Vec<Word>,
     /// The name of a routine or a type that takes an integer of fewer than 64 bits.
-    #[cfg_attr(
-        not(any(feature = "postgres", feature = "mysql")),
-        allow(dead_code, reason = "SQLite widens no key")
-    )]
     narrow_name: Option<String>,
 }
 
 /// A token of SQL in lower case: a name without its quotes, a keyword, a literal or punctuation.
+#[derive(Clone)]
 struct Word(String);
 
 impl Word {
@@ -64,23 +64,13 @@ impl Word {
 /// Finds the programs that read old ids, and returns them as
 /// [dependents](super::method::Method::dependents).
 ///
-/// `query` must return one row for each program, with these fields:
-///
-/// 1. The program's kind and name, for messages.
-/// 2. Its SQL text, or NULL if the operator may not read it.
-/// 3. For a trigger, its table.
-/// 4. For a view or a function, its name.
-/// 5. For a routine, the type of its result.
-/// 6. For a routine or a type that takes an integer of fewer than 64 bits, its name.
-///
 /// `counters` names the sequences that make the old ids.
 pub(super) async fn readers(
     session: &mut Session,
     plan: &Plan,
-    query: &str,
     counters: &[String],
-) -> Result<Vec<(String, String)>, Error> {
-    let (programs, mut found) = read(session, plan, query).await?;
+) -> Result<Dependents, Error> {
+    let (programs, mut found) = read(session, plan).await?;
     for carrier in &plan.carriers {
         let tables = sources(plan, carrier, &programs);
         let reads = |program: &&Program| {
@@ -91,17 +81,15 @@ pub(super) async fn readers(
     Ok(as_readers(found))
 }
 
-/// Like [`readers`], for a widening: finds the programs that may put an id into a narrow integer. If
-/// `is_postgres` is true, also finds those that rely on the order of the columns, or on a narrow built-in.
-#[cfg(any(feature = "postgres", feature = "mysql"))]
+/// Like [`readers`], for a widening: finds the programs that may put an id into a narrow integer,
+/// or that rely on an order of the columns that the widening changes.
 pub(super) async fn narrow_readers(
     session: &mut Session,
     plan: &Plan,
-    query: &str,
     counters: &[String],
-    is_postgres: bool,
-) -> Result<Vec<(String, String)>, Error> {
-    let (programs, mut found) = (read(session, plan, query).await?.0, Vec::new());
+) -> Result<Dependents, Error> {
+    let (programs, mut found) = (read(session, plan).await?.0, Vec::new());
+    let (sql, moves_columns) = (super::dialect(plan.engine), plan.table_copies().is_none());
     for carrier in &plan.carriers {
         let tables = sources(plan, carrier, &programs);
         for program in &programs {
@@ -109,10 +97,10 @@ pub(super) async fn narrow_readers(
                 continue;
             }
             let what = &program.what;
-            if is_postgres && program.relies_on_order(&tables) {
+            if moves_columns && program.relies_on_order(&tables) {
                 found.push(format!("{what} (relies on the order of columns)"));
             }
-            let calls = program.narrow_calls(&carrier.column.name).filter(|_| is_postgres);
+            let calls = program.narrow_calls(sql, &carrier.column.name);
             found.extend(calls.map(|name| format!("{what} (may pass an id to {name})")));
             if program.names(&NARROW) || program.result.iter().any(|word| word.is_any(&NARROW)) {
                 found.push(format!("{what} (has ids and narrow integers)"));
@@ -127,7 +115,7 @@ pub(super) async fn narrow_readers(
     Ok(as_readers(found))
 }
 
-fn as_readers(mut found: Vec<String>) -> Vec<(String, String)> {
+fn as_readers(mut found: Vec<String>) -> Dependents {
     found.sort();
     found.dedup();
     found.into_iter().map(|what| (READERS.to_owned(), what)).collect()
@@ -135,20 +123,21 @@ fn as_readers(mut found: Vec<String>) -> Vec<(String, String)> {
 
 /// Describes the programs that may fail when the migration adds its columns.
 /// An example is `INSERT INTO archive SELECT * FROM orders`, which relies on the number of columns.
-#[cfg(any(feature = "postgres", feature = "sqlite"))]
-pub(super) async fn column_counts(
+pub(crate) async fn column_counts(
     session: &mut Session,
     plan: &Plan,
-    query: &str,
 ) -> Result<Vec<String>, Error> {
-    let inserts_need_names = super::dialect(plan.engine).facts().inserts_need_names;
+    let facts = super::dialect(plan.engine).facts();
+    if facts.hides_new_columns {
+        return Ok(Vec::new());
+    }
     let mut found = Vec::new();
-    for program in read(session, plan, query).await?.0 {
+    for program in read(session, plan).await?.0 {
         for table in plan.tables.iter().map(|table| table.name.as_str()) {
             let names = program.with_aliases(&[table]);
             let does = match () {
                 () if program.copies_rows(&names) => "may insert the result of `SELECT *` from",
-                () if inserts_need_names && program.inserts_unnamed(&[table]) => {
+                () if facts.inserts_need_names && program.inserts_unnamed(&[table]) => {
                     "inserts without column names into"
                 }
                 () if program.fixes_width(&names) => "relies on the number of columns of",
@@ -163,33 +152,22 @@ pub(super) async fn column_counts(
     Ok(found)
 }
 
-/// Runs the query and returns two lists: the programs that we can read, and descriptions of the
+/// Returns two lists: the programs that we can read, and descriptions of the
 /// programs whose text is hidden from this user.
-async fn read(
-    session: &mut Session,
-    plan: &Plan,
-    query: &str,
-) -> Result<(Vec<Program>, Vec<String>), Error> {
-    let (mut programs, mut hidden) = (Vec::new(), Vec::new());
-    for row in session.rows(query, &[]).await? {
+async fn read(session: &mut Session, plan: &Plan) -> Result<(Vec<Program>, Vec<String>), Error> {
+    let (sql, mut programs, mut hidden) = (super::dialect(plan.engine), Vec::new(), Vec::new());
+    for row in session.rows(&sql.programs(), &[]).await? {
         let what = row.text(0)?;
         let Some(text) = row.optional(1) else {
             hidden.push(format!("{what} (possibly; this user may not read its definition)"));
             continue;
         };
-        let syntax = super::dialect(plan.engine).facts().syntax;
-        let result = words(syntax, &row.optional(4).unwrap_or_default());
-        let words = words(syntax, &text);
+        let program =
+            Program::parse(sql.facts().syntax, &text, &row.optional(4).unwrap_or_default());
         let is_star = |pair: &[Word]| pair[1].spells("*") && !pair[0].spells("(");
-        let exposed_as = row.optional(3).filter(|_| words.windows(2).any(is_star));
-        programs.push(Program {
-            what,
-            table: row.optional(2),
-            exposed_as,
-            words,
-            result,
-            narrow_name: row.optional(5),
-        });
+        let exposed_as = row.optional(3).filter(|_| program.words.windows(2).any(is_star));
+        let (table, narrow_name) = (row.optional(2), row.optional(5));
+        programs.push(Program { what, table, exposed_as, narrow_name, ..program });
     }
     Ok((programs, hidden))
 }
@@ -230,6 +208,11 @@ fn lower(text: &str) -> impl Iterator<Item = char> {
 }
 
 impl Program {
+    fn parse(syntax: Syntax, text: &str, result: &str) -> Self {
+        let [words, result] = [text, result].map(|it| words(syntax, it));
+        Self { groups: groups::of(&words), words, result, ..Self::default() }
+    }
+
     fn is_at(&self, place: usize, names: &[&str]) -> bool {
         self.words.get(place).is_some_and(|word| word.is_any(names))
     }
@@ -357,8 +340,8 @@ mod tests {
             ("UPDATE p SET n = NEW.id", false),
         ] {
             let syntax = Syntax { brackets_quote: false, quotes_of_code: &['\''] };
-            let (words, table) = (words(syntax, text), Some("other".into()));
-            let program = Program { table, words, ..Program::default() };
+            let program =
+                Program { table: Some("other".into()), ..Program::parse(syntax, text, "") };
             assert_eq!(program.reads(&["p"], "id"), reads, "{text}");
         }
     }

@@ -1,16 +1,14 @@
 //! The SQL and the migration steps for SQLite.
 
-mod breakages;
 mod catalog;
 mod contents;
 mod definition;
 mod fired;
 mod index;
-mod late;
 mod losses;
+mod new_ids;
 mod numbers;
 mod parser;
-mod reader;
 #[cfg(test)]
 mod real;
 mod rehearsing;
@@ -26,23 +24,29 @@ use super::method::Method;
 use super::step::Step;
 use super::tokens::Syntax;
 use crate::schema::{Column, Kind, Plan};
-use crate::target::{Lanes, Target};
+use crate::target::Lanes;
 
 /// SQLite's SQL.
 pub(super) struct Sqlite;
 
 static FACTS: Facts = Facts {
     syntax: Syntax { brackets_quote: true, quotes_of_code: &[] },
+    rehearsing: rehearsing::QUERIES,
     // IMMEDIATE takes the write lock at the start. Otherwise, a transaction that reads and then
     // writes would fail if another transaction wrote in between.
-    rehearsing: rehearsing::QUERIES,
     begin: "BEGIN IMMEDIATE",
     now: "CAST(strftime('%s', 'now') AS INTEGER) * 1000 + CAST(substr(strftime('%f', 'now'), 4) AS INTEGER)",
+    uuid_type: ("BLOB", Kind::Bytes),
+    // An INTEGER primary key would be an alias for the rowid, so SQLite would make up a number for
+    // any row that is inserted without an id.
+    integer_type: "INT",
+    prepare: None,
     long_text: "TEXT",
     table_options: "",
     table_upgrades: None,
     expanding: "each write calls a trigger from now on; INSERT without column names fails, \
         so name the columns first",
+    hides_new_columns: false,
     inserts_need_names: true,
     integer_keys_count: true,
     row_locator: Some("rowid"),
@@ -64,12 +68,12 @@ impl Dialect for Sqlite {
         &FACTS
     }
 
-    /// Leaves a name unquoted if possible, and otherwise uses backticks. Double quotes are unsafe:
-    /// if the name matches no column, SQLite treats it as a string.
     fn new_ids(&self) -> &'static dyn Method {
-        &reader::NewIds
+        &new_ids::NewIds
     }
 
+    /// Leaves a name unquoted if possible, and otherwise uses backticks. Double quotes are unsafe:
+    /// if the name matches no column, SQLite treats it as a string.
     fn quote(&self, name: &str) -> String {
         let plain = name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
             && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
@@ -118,21 +122,6 @@ impl Dialect for Sqlite {
         }
     }
 
-    /// Declares integer ids as INT, not INTEGER. An INTEGER primary key would be an alias for the
-    /// rowid, so SQLite would make up a number for any row that is inserted without an id.
-    fn new_column(&self, target: &Target, name: &str) -> Column {
-        let (sql_type, kind) =
-            if target.is_uuid() { ("BLOB", Kind::Bytes) } else { ("INT", Kind::Integer) };
-        Column {
-            name: name.into(),
-            sql_type: sql_type.into(),
-            base: None,
-            kind,
-            nullable: true,
-            default: None,
-        }
-    }
-
     /// Converts a value to Unix milliseconds. Text is parsed as a date, and an integer is read as
     /// Unix time.
     ///
@@ -148,24 +137,15 @@ impl Dialect for Sqlite {
     }
 
     fn row_places(&self, table: &str, chunk_rows: i64) -> Option<(Column, String)> {
-        let place = Column {
-            name: "rowid".into(),
-            sql_type: "INTEGER".into(),
-            base: None,
-            kind: Kind::Integer,
-            nullable: false,
-            default: None,
-        };
         let ends = format!(
             "SELECT rowid FROM (SELECT rowid, row_number() OVER (ORDER BY rowid) AS n FROM {table}) \
              WHERE n % {chunk_rows} = 0 ORDER BY rowid"
         );
-        Some((place, ends))
+        Some((Column::new("rowid", "INTEGER", Kind::Integer), ends))
     }
 
-    fn assign(&self, plan: &Plan, to: usize, _old: &Column, new: &Column) -> String {
-        let to = self.table(plan, to);
-        let new_name = self.quote(&new.name);
+    fn assign(&self, plan: &Plan, new: &Column) -> String {
+        let (to, new_name) = (self.table(plan, 0), self.quote(&new.name));
         format!(
             "UPDATE {to} AS t SET {new_name} = v.n \
              FROM (SELECT CAST((e.value ->> 0) AS INTEGER) AS o, {} AS n FROM json_each(?) AS e) AS v \
@@ -174,8 +154,8 @@ impl Dialect for Sqlite {
         )
     }
 
-    fn at_most(&self, link: &Link<'_>, rows: i64) -> String {
-        format!("c.rowid IN ({})", link.open_rows("rowid", rows))
+    fn sweep(&self, _: &Plan, link: &Link<'_>, rows: i64) -> String {
+        self.follow(link, &format!("c.rowid IN ({})", link.open_rows("rowid", rows)))
     }
 
     fn trigger_tick(&self, plan: &Plan, lanes: &Lanes) -> String {

@@ -9,32 +9,11 @@ use std::collections::BTreeSet;
 
 use super::table::{self, Form};
 use super::{Dialect, Sqlite, index, triggers};
+use crate::Error;
 use crate::engine::conditions::{Stage, and_refers};
 use crate::engine::{Lock, Step, Work, mapping};
 use crate::schema::{Index, Made, Plan};
 use crate::target::Lanes;
-use crate::{Error, Phase};
-
-pub(super) fn enter(plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
-    Ok(match to {
-        Phase::Expanded => expand(plan, lanes)?,
-        Phase::Constrained => constrain(plan, lanes)?,
-        Phase::ReadingNew if plan.keep_key => drop_order_index(plan),
-        Phase::Swapped => vec![swap(plan, lanes)?],
-        Phase::Contracted => vec![contract(plan)?],
-        _ => Vec::new(),
-    })
-}
-
-pub(super) fn leave(plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
-    Ok(match from {
-        Phase::Expanded => undo_expand(plan),
-        Phase::Constrained => undo_constrain(plan, lanes)?,
-        Phase::ReadingNew if plan.keep_key => create_order_index(plan),
-        Phase::Swapped => vec![swap_back(plan, lanes)?],
-        _ => Vec::new(),
-    })
-}
 
 fn writers_wait(title: impl Into<String>, sql: Vec<String>) -> Step {
     Step { lock: Lock::Writers, ..Step::moment(title, sql) }
@@ -48,14 +27,9 @@ fn all_tables(plan: &Plan) -> std::ops::Range<usize> {
     0..plan.tables.len()
 }
 
-/// A query that yields 1 if the object exists in the schema. If `expected` is false, the test is
-/// reversed.
-fn exists(kind: &str, name: &str, expected: bool) -> String {
-    let not = if expected { "" } else { "NOT " };
-    format!(
-        "SELECT 1 WHERE {not}EXISTS (SELECT 1 FROM sqlite_schema WHERE type = '{kind}' AND name = {})",
-        Sqlite.literal(name)
-    )
+/// A query that yields 1 if the object exists in the schema.
+fn exists(kind: &str, name: &str) -> String {
+    format!("SELECT 1 FROM sqlite_schema WHERE type = '{kind}' AND name = {}", Sqlite.literal(name))
 }
 
 /// Returns a query that yields 1 if the migration's copy of `index` exists under `name`.
@@ -85,27 +59,26 @@ fn column_is(plan: &Plan, table: usize, column: &str, condition: &str) -> String
 
 // ---- expanded ----------------------------------------------------------------------
 
-fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = vec![Step::moment("create the triggers' counter", triggers::counter(plan))];
     for table in all_tables(plan) {
         let mut sql = table::add_columns(plan, table, &Sqlite.table(plan, table));
         sql.extend(triggers::triggers(plan, lanes, table, Stage::Filling)?);
         let title = format!("add columns and triggers to {}", plan.tables[table].name);
-        let made = exists("trigger", &triggers::trigger_name(plan, table, "update"), true);
+        let made = exists("trigger", &triggers::trigger_name(plan, table, "update"));
         steps.push(Step::moment(title, sql).on([table]).unless(made));
     }
     steps.extend(create_order_index(plan));
     Ok(steps)
 }
 
-fn create_order_index(plan: &Plan) -> Vec<Step> {
-    let made = |(name, sql): (String, String)| {
-        index_step(0, &name, sql).unless(exists("index", &name, true))
-    };
+pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
+    let made =
+        |(name, sql): (String, String)| index_step(0, &name, sql).unless(exists("index", &name));
     order_index(plan).into_iter().map(made).collect()
 }
 
-fn drop_order_index(plan: &Plan) -> Vec<Step> {
+pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
     let drop_step = |(name, _): (String, String)| {
         writers_wait(format!("drop index {name}"), vec![drop_index(&name)]).on([0])
     };
@@ -113,32 +86,28 @@ fn drop_order_index(plan: &Plan) -> Vec<Step> {
 }
 
 /// The name and the SQL of the index by which the backfill reads old rows in order.
-pub(super) fn order_index(plan: &Plan) -> Option<(String, String)> {
-    let (name, columns) = plan.order_index()?;
-    let (quoted, table) = (Sqlite.quote(&name), Sqlite.table(plan, 0));
-    let sql = format!("CREATE INDEX {quoted} ON {table} ({})", Sqlite.quote_all(&columns));
-    Some((name, sql))
+fn order_index(plan: &Plan) -> Option<(String, String)> {
+    Some(index::plain(plan, &plan.backfill_index()?))
 }
 
 fn drop_index(name: &str) -> String {
     format!("DROP INDEX IF EXISTS {}", Sqlite.quote(name))
 }
 
-fn undo_expand(plan: &Plan) -> Vec<Step> {
+pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
     // A column can be dropped only if no trigger names it.
     let off = all_tables(plan).flat_map(|table| triggers::drop_triggers(plan, table)).collect();
     let mut steps = vec![Step::moment("drop the triggers", off).on(all_tables(plan))];
     for table in all_tables(plan).rev() {
         let name = Sqlite.table(plan, table);
-        let drop = |new: &str| format!("ALTER TABLE {name} DROP COLUMN {}", Sqlite.quote(new));
-        let columns: Vec<_> = plan.carriers_of(table).map(|carrier| carrier.new.as_str()).collect();
-        let gone = format!(
-            "SELECT 1 WHERE NOT EXISTS ({})",
-            column_is(plan, table, columns.first().copied().unwrap_or_default(), "")
-        );
+        let mut columns = plan.carriers_of(table).map(|carrier| carrier.new.as_str()).peekable();
+        let exists = column_is(plan, table, columns.peek().unwrap_or(&""), "");
+        let sql =
+            columns.map(|new| format!("ALTER TABLE {name} DROP COLUMN {}", Sqlite.quote(new)));
         let title = format!("drop the new columns of {}", plan.tables[table].name);
-        let sql = columns.into_iter().map(drop).collect();
-        steps.push(writers_wait(title, sql).on([table]).doing(Work::Rewrite).unless(gone));
+        steps.push(
+            writers_wait(title, sql.collect()).on([table]).doing(Work::Rewrite).only_if(&exists),
+        );
     }
     let mut sql: Vec<_> = order_index(plan).iter().map(|(name, _)| drop_index(name)).collect();
     sql.extend(triggers::drop_counters(plan));
@@ -148,7 +117,7 @@ fn undo_expand(plan: &Plan) -> Vec<Step> {
 
 // ---- constrained -------------------------------------------------------------------
 
-fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = Vec::new();
     for original in &plan.indexes {
         let (name, sql) = index::twin(plan, original);
@@ -169,7 +138,7 @@ fn all_triggers(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<String>,
     Ok(each.collect::<Result<Vec<_>, _>>()?.concat())
 }
 
-fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps = vec![switch_triggers(plan, lanes, Stage::Filling)?];
     let twins = plan.indexes.iter().map(|index| drop_index(&plan.twin_name(&index.name)));
     let drop_step = Step::moment("drop the indexes on the new ids", twins.collect());
@@ -179,7 +148,7 @@ fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 
 // ---- swapped, contracted -----------------------------------------------------------
 
-fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
+pub(super) fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     let mut sql = triggers::old_ids(plan, table::definition(plan, 0)?.autoincrements());
     sql.extend(rebuilt(plan, Form::Both)?);
     sql.extend(all_triggers(plan, lanes, Stage::Swapped)?);
@@ -188,7 +157,7 @@ fn swap(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     Ok(rebuild_step(plan, title, sql)?.unless(has_key(plan, true)))
 }
 
-fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
+pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     let mut sql = rebuilt(plan, Form::Original)?;
     sql.extend(all_triggers(plan, lanes, Stage::Enforced)?);
     sql.extend(compile_checks(plan, true));
@@ -196,7 +165,7 @@ fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
     Ok(rebuild_step(plan, title, sql)?.unless(has_key(plan, false)))
 }
 
-fn contract(plan: &Plan) -> Result<Step, Error> {
+pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
     let kept = mapping::table(plan);
     let mut sql = vec![
         format!("CREATE TABLE {kept} (old_id PRIMARY KEY, new_id) WITHOUT ROWID"),
@@ -207,18 +176,12 @@ fn contract(plan: &Plan) -> Result<Step, Error> {
     sql.extend(compile_checks(plan, false));
     let title = "recreate all tables without the old ids";
     let old = column_is(plan, 0, &plan.key().column.name, "");
-    Ok(rebuild_step(plan, title, sql)?.unless(format!("SELECT 1 WHERE NOT EXISTS ({old})")))
+    Ok(rebuild_step(plan, title, sql)?.only_if(&old))
 }
 
 /// Only the columns are left to rename. SQLite renames them in indexes, triggers and views too.
 pub(super) fn rename(plan: &Plan) -> Vec<Step> {
-    let sql = plan.carriers.iter().map(|carrier| {
-        format!(
-            "ALTER TABLE {} {}",
-            Sqlite.table(plan, carrier.table),
-            Sqlite.rename_column(carrier)
-        )
-    });
+    let sql = plan.carriers.iter().map(|carrier| Sqlite.rename_statement(plan, carrier));
     let step = Step::moment("give the new columns the old names", sql.collect());
     vec![step.on(all_tables(plan)).unless(column_is(plan, 0, &plan.key().column.name, ""))]
 }
@@ -251,24 +214,15 @@ fn triggers_show_swap(plan: &Plan, swapped: bool) -> String {
 /// at its end. `legacy_alter_table` keeps SQLite from rewriting views and triggers when a table is
 /// renamed.
 fn rebuild_step(plan: &Plan, title: &str, sql: Vec<String>) -> Result<Step, Error> {
-    let dangling: Vec<_> = plan
-        .tables
-        .iter()
-        .map(|table| {
-            format!(
-                "(SELECT count(*) FROM pragma_foreign_key_check({}))",
-                Sqlite.literal(&table.name)
-            )
-        })
-        .collect();
-    let mut step = writers_wait(title, sql).on(all_tables(plan)).doing(Work::Rewrite);
-    step.frame = Some((
-        "PRAGMA foreign_keys = OFF; PRAGMA legacy_alter_table = ON".into(),
-        "PRAGMA legacy_alter_table = OFF; PRAGMA foreign_keys = ON".into(),
-    ));
-    step.guard = Some(losses_query(plan)?);
-    step.none = Some(format!("SELECT {}", dangling.join(" + ")));
-    Ok(step)
+    let names = plan.tables.iter().map(|table| Sqlite.literal(&table.name));
+    let dangling =
+        names.map(|name| format!("(SELECT count(*) FROM pragma_foreign_key_check({name}))"));
+    let none = format!("SELECT {}", Vec::from_iter(dangling).join(" + "));
+    let step = writers_wait(title, sql).on(all_tables(plan)).doing(Work::Rewrite).framed(
+        "PRAGMA foreign_keys = OFF; PRAGMA legacy_alter_table = ON",
+        "PRAGMA legacy_alter_table = OFF; PRAGMA foreign_keys = ON",
+    );
+    Ok(Step { guard: Some(losses_query(plan)?), none: Some(none), ..step })
 }
 
 /// The statements that recreate every table in the given `form`, with its indexes and the app's
@@ -285,9 +239,7 @@ fn rebuilt(plan: &Plan, form: Form) -> Result<Vec<String>, Error> {
             "INSERT INTO {quoted} ({columns}) SELECT {columns} FROM {old} ORDER BY rowid"
         ));
         let keeps_counting = form == Form::Original
-            || !plan
-                .carriers_of(table)
-                .any(|carrier| carrier.column.default.as_deref() == Some("identity"));
+            || !plan.carriers_of(table).any(|carrier| carrier.column.is_identity());
         if keeps_counting && table::definition(plan, table)?.autoincrements() {
             sql.extend(copy_autoincrement(plan, table, &made));
         }
@@ -349,7 +301,8 @@ fn losses_query(plan: &Plan) -> Result<String, Error> {
     let each = all_tables(plan).map(|table| {
         let name = Sqlite.literal(&plan.tables[table].name);
         let new = plan.carriers_of(table).map(|carrier| carrier.new.clone());
-        let columns = table::column_names(plan, table)?.into_iter().chain(new);
+        let definition = table::definition(plan, table)?;
+        let columns = definition.columns().map(|column| column.name.clone()).chain(new);
         let made = plan.definitions.iter().filter(|definition| definition.table == table);
         let made = made.filter(|definition| matches!(definition.what, Made::Index | Made::Trigger));
         let made = made.map(|definition| format!("({}, {})", Sqlite.literal(&definition.name), Sqlite.literal(&definition.sql)));

@@ -74,15 +74,6 @@ pub(super) fn create(
     Ok(vec![format!("CREATE TABLE {quoted} (\n    {}\n){options}", columns.join(",\n    "))])
 }
 
-/// The names of a table's columns, as the plan found them.
-pub(super) fn column_names(plan: &Plan, table: usize) -> Result<Vec<String>, Error> {
-    let name = |item| match item {
-        Item::Column(column) => Some(column.name),
-        Item::Constraint(_) => None,
-    };
-    Ok(definition(plan, table)?.items.into_iter().filter_map(name).collect())
-}
-
 /// The statements that add the new columns to a table.
 pub(super) fn add_columns(plan: &Plan, table: usize, quoted: &str) -> Vec<String> {
     let add = |carrier| format!("ALTER TABLE {quoted} ADD COLUMN {}", new_column(plan, carrier));
@@ -126,8 +117,8 @@ pub(super) fn moved_check(
     let all = tokens(text);
     let end = all.iter().rfind(|token| token.is_word(")"))?.end();
     let old = &text[all.get(1)?.start..end];
-    let new_name = |name: &str| carrier(plan, table, name).map(|it| Sqlite.quote(&it.new));
-    let new = twin_of_check(&Sqlite, old, &new_name)?;
+
+    let new = twin_of_check(plan, table, old, str::eq_ignore_ascii_case)?;
     let name = &clause.text[..clause.text.len() - text.len()];
     Some(match form {
         Form::New => format!("{name}CHECK {new}"),
@@ -198,13 +189,16 @@ fn constraint(
         Some(name) => format!("CONSTRAINT {} ", Sqlite.quote(name)),
         None => String::new(),
     };
-    let (twins, tail) = (Sqlite.quote_all(&plan.twins(table, columns)), conflict_clause(clause));
+    let (twins, tail) =
+        (Sqlite.quote_all(&plan.twin_columns(table, columns)), conflict_clause(clause));
     match &clause.rule {
         Rule::PrimaryKey { .. } if carried => Some(format!("{name}PRIMARY KEY ({twins}){tail}")),
         Rule::Unique if carried && form == Form::New => {
             Some(format!("{name}UNIQUE ({twins}){tail}"))
         }
-        Rule::Unique if inline => Some(format!("{name}UNIQUE ({}){tail}", quote_columns(columns))),
+        Rule::Unique if inline => {
+            Some(format!("{name}UNIQUE ({}){tail}", Sqlite.quote_all(columns)))
+        }
         Rule::References { .. } if carried => {
             let Some(reference) = planned_reference(plan, table, columns, &clause.rule) else {
                 // This foreign key is on an old id column, but points to a column that is not being
@@ -212,18 +206,14 @@ fn constraint(
                 // table.
                 let text = format!(
                     "{name}FOREIGN KEY ({}) {}",
-                    quote_columns(columns),
+                    Sqlite.quote_all(columns),
                     without_name(clause)
                 );
                 let text = if inline { text } else { clause.text.clone() };
                 return (form == Form::Both).then_some(text);
             };
-            Some(format!(
-                "{name}FOREIGN KEY ({twins}) REFERENCES {} ({}){}",
-                Sqlite.table(plan, reference.to),
-                Sqlite.quote_all(&plan.twins(reference.to, &reference.to_columns)),
-                reference.clauses
-            ))
+            let key = Sqlite.foreign_key(plan, &plan.twin_reference(reference));
+            Some(format!("{name}{key}{}", reference.clauses))
         }
         _ if inline => None,
         _ => kept_clause(plan, table, clause, form),
@@ -257,18 +247,13 @@ fn planned_reference<'a>(
     })
 }
 
-fn quote_columns(columns: &[String]) -> String {
-    Sqlite.quote_all(&columns.iter().map(String::as_str).collect::<Vec<_>>())
-}
-
 /// Returns the columns to copy into the recreated table. These are the columns that the old and the
 /// new table share, except for generated columns. The list also includes `rowid`, unless one of the
 /// columns is an alias of the rowid.
 pub(super) fn copied_columns(plan: &Plan, table: usize, form: Form) -> Result<Vec<String>, Error> {
     let found = definition(plan, table)?;
     let mut columns = Vec::new();
-    for item in &found.items {
-        let Item::Column(column) = item else { continue };
+    for column in found.columns() {
         let computed = column.clauses.iter().any(|clause| clause.rule == Rule::Generated);
         if !computed && (form != Form::New || carrier(plan, table, &column.name).is_none()) {
             columns.push(Sqlite.quote(&column.name));
@@ -276,7 +261,7 @@ pub(super) fn copied_columns(plan: &Plan, table: usize, form: Form) -> Result<Ve
     }
     columns.extend(plan.carriers_of(table).map(|carrier| Sqlite.quote(&carrier.new)));
     let key = plan.tables[table].key.as_slice();
-    let is_rowid = matches!(key, [key] if key.default.as_deref() == Some("identity")
+    let is_rowid = matches!(key, [key] if key.is_identity()
         && (form == Form::Original || carrier(plan, table, &key.name).is_none()));
     if !is_rowid {
         columns.push("rowid".into());

@@ -11,44 +11,80 @@ mod originals;
 mod rows;
 
 pub(super) use locks::run;
-pub(super) use originals::inspect;
 
 use originals::{ForeignKey, Originals};
 use rows::Mode;
 
-use super::alter::{ONLINE, none_of};
-use super::{Dialect, MariaDb, flavor};
-use crate::engine::Step;
-use crate::schema::Plan;
+use super::alter::ONLINE;
+use super::lookup::{has_index, has_reference, has_table, next_number};
+use super::new_ids::prepared;
+use super::{Dialect, MariaDb, dependents, flavor, server};
+use crate::engine::method::Method;
+use crate::engine::reader::{self, Answer, Dependents};
+use crate::engine::step::none_of;
+use crate::engine::table_copies::TableCopies;
+use crate::engine::{Step, programs};
+use crate::schema::{Breakage, Plan};
+use crate::session::Session;
+use crate::target::Lanes;
 use crate::{Error, Phase, fnv};
 
 /// Marks the names of a widening's triggers.
 const PREFIX: &str = "repeat";
 
-pub(super) fn enter(plan: &Plan, to: Phase) -> Result<Vec<Step>, Error> {
-    let widening = Widening::of(plan)?;
-    Ok(match to {
-        Phase::Expanded => widening.expand(),
-        Phase::Constrained => widening.constrain(),
-        Phase::Contracted => widening.contract(),
-        _ => Vec::new(),
-    })
-}
+/// Widens a key through a copy of each table, which has all its columns, indexes and checks.
+pub(super) struct WiderKey;
 
-pub(super) fn leave(plan: &Plan, from: Phase) -> Result<Vec<Step>, Error> {
-    let widening = Widening::of(plan)?;
-    Ok(match from {
-        Phase::Expanded => widening.undo_expand(),
-        Phase::Constrained => vec![widening.undo_constrain()],
-        _ => Vec::new(),
-    })
-}
+impl Method for WiderKey {
+    fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
+        let what = "an app that treats ids as 32-bit numbers fails once they pass 2^31: declare \
+            the ids as 64-bit numbers";
+        let types = Breakage { name: "column-type", from: Phase::Contracted, what: what.into() };
+        vec![prepared(plan), types]
+    }
 
-/// Returns the step that creates the triggers of the backfill again.
-pub(super) fn read_triggers(plan: &Plan) -> Result<Step, Error> {
-    let widening = Widening::of(plan)?;
-    let sql = widening.triggers(Mode::Lenient);
-    Ok(widening.locked("create the triggers that repeat each write", copy, sql))
+    fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
+        Box::pin(async {
+            server::inspect(session, plan).await?;
+            originals::inspect(session, plan).await
+        })
+    }
+
+    fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
+        Box::pin(async {
+            let mut found = programs::narrow_readers(session, plan, &[]).await?;
+            found.extend(reader::dependents(session, &dependents::staying_narrow(plan)).await?);
+            Ok(found)
+        })
+    }
+
+    fn enter(&self, plan: &Plan, _: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
+        let widening = Widening::of(plan)?;
+        Ok(match to {
+            Phase::Expanded => widening.expand(),
+            Phase::Constrained => widening.constrain(),
+            Phase::Contracted => widening.contract(),
+            _ => Vec::new(),
+        })
+    }
+
+    fn leave(&self, plan: &Plan, _: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
+        let widening = Widening::of(plan)?;
+        Ok(match from {
+            Phase::Expanded => widening.undo_expand(),
+            Phase::Constrained => vec![widening.undo_constrain()],
+            _ => Vec::new(),
+        })
+    }
+
+    fn read_triggers(&self, plan: &Plan, _: &Lanes) -> Result<Vec<Step>, Error> {
+        let step = Widening::of(plan)?.repeat_writes();
+        Ok(Vec::from_iter(flavor(plan).replaces_triggers.then_some(step)))
+    }
+
+    fn table_copies(&self) -> Option<&'static dyn TableCopies> {
+        Some(&MariaDb)
+    }
 }
 
 /// Returns the name of one of the migration's objects. It is short, because the server derives the
@@ -110,13 +146,15 @@ impl<'a> Widening<'a> {
                 format!("CREATE TABLE IF NOT EXISTS {copy} LIKE {}", MariaDb.quote(name)),
                 format!("ALTER TABLE {copy} {}", changes.join(", ")),
             ];
-            let mut step = Step::beside(format!("create an empty 64-bit copy of {name}"), sql);
-            step.frame = Some((locks::LOOSEN.into(), locks::RESTORE.into()));
-            step.on([table])
+            let step = Step::beside(format!("create an empty 64-bit copy of {name}"), sql);
+            step.framed(locks::LOOSEN, locks::RESTORE).on([table])
         };
+        self.tables().map(create).chain([self.repeat_writes()]).collect()
+    }
+
+    fn repeat_writes(&self) -> Step {
         let sql = self.triggers(Mode::Lenient);
-        let triggers = self.locked("create the triggers that repeat each write", copy, sql);
-        self.tables().map(create).chain([triggers]).collect()
+        self.locked("create the triggers that repeat each write", copy, sql)
     }
 
     fn undo_expand(&self) -> Vec<Step> {
@@ -196,14 +234,11 @@ impl<'a> Widening<'a> {
         }
         // The original's counter is ahead if its last rows were deleted.
         for table in self.tables() {
-            let name = MariaDb.literal(&self.plan.tables[table].name);
             let alter =
                 format!("ALTER TABLE {} AUTO_INCREMENT = ", MariaDb.quote(&copy(self.plan, table)));
-            sql.push(execute(&format!(
-                "coalesce(CONCAT({}, (SELECT auto_increment FROM information_schema.tables \
-                 WHERE table_schema = DATABASE() AND table_name = {name})), 'DO 0')",
-                MariaDb.literal(&alter)
-            )));
+            let (alter, next) =
+                (MariaDb.literal(&alter), next_number(&self.plan.tables[table].name));
+            sql.push(execute(&format!("coalesce(CONCAT({alter}, ({next})), 'DO 0')")));
         }
         sql
     }
@@ -230,7 +265,7 @@ impl<'a> Widening<'a> {
                 sql.push(drop_key(&retired, &key.name));
             }
             let changes = [drop_clause(&twin), key.clause(&key.name, &key.to)];
-            sql.push(only_if(&has_key(&key.table, &twin), &alter(&key.table, &changes)));
+            sql.push(only_if(&has_reference(&key.table, &twin), &alter(&key.table, &changes)));
             sql.extend(name_index(key));
         }
         sql
@@ -240,7 +275,7 @@ impl<'a> Widening<'a> {
     fn add_twin(&self, key: &ForeignKey, twin: &str, mut changes: Vec<String>) -> String {
         let table = self.copy_of(&key.table);
         changes.push(key.clause(twin, &self.copy_of(&key.to)));
-        only_if(&none_of(&has_key(&table, twin)), &alter(&table, &changes))
+        only_if(&none_of(&has_reference(&table, twin)), &alter(&table, &changes))
     }
 
     fn triggers(&self, mode: Mode) -> Vec<String> {
@@ -268,14 +303,7 @@ impl<'a> Widening<'a> {
 /// key again. Returns SQL that undoes this.
 fn name_index(key: &ForeignKey) -> Option<String> {
     let index = key.index.as_ref().filter(|index| **index != key.name)?;
-    let has = |name: &str| {
-        format!(
-            "SELECT 1 FROM information_schema.statistics WHERE table_schema = DATABASE() AND table_name = {} \
-             AND index_name = {}",
-            MariaDb.literal(&key.table),
-            MariaDb.literal(name)
-        )
-    };
+    let has = |name: &str| has_index(&key.table, name);
     let change = format!("RENAME INDEX {} TO {}", MariaDb.quote(&key.name), MariaDb.quote(index));
     Some(only_if(
         &format!("{} AND NOT EXISTS ({})", has(&key.name), has(index)),
@@ -292,23 +320,7 @@ fn drop_clause(name: &str) -> String {
 }
 
 fn drop_key(table: &str, name: &str) -> String {
-    only_if(&has_key(table, name), &alter(table, &[drop_clause(name)]))
-}
-
-fn has_key(table: &str, name: &str) -> String {
-    format!(
-        "SELECT 1 FROM information_schema.referential_constraints WHERE constraint_schema = DATABASE() \
-         AND table_name = {} AND constraint_name = {}",
-        MariaDb.literal(table),
-        MariaDb.literal(name)
-    )
-}
-
-fn has_table(name: &str) -> String {
-    let name = MariaDb.literal(name);
-    format!(
-        "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = {name}"
-    )
+    only_if(&has_reference(table, name), &alter(table, &[drop_clause(name)]))
 }
 
 /// Returns SQL that runs `statement` if `query` yields a row.

@@ -2,19 +2,12 @@
 //! columns: the old id and the new id of the row that it points to. The triggers fill in one column
 //! from the other, and refuse references to missing rows.
 
-use super::super::late::is_late;
 use super::super::{Dialect, Sqlite, changed};
 use super::Bodies;
 use super::counters::take_position;
-use crate::engine::conditions::{self, Stage};
+use crate::engine::conditions::{self, Lookup, Side, Stage};
 use crate::schema::{Carrier, Plan};
 use crate::target::Lanes;
-
-/// Whether a referring column is an INTEGER PRIMARY KEY, which SQLite uses as the table's rowid.
-/// The column stops being the rowid when the migration swaps the old and new columns.
-pub(super) fn is_rowid(carrier: &Carrier) -> bool {
-    carrier.column.default.as_deref() == Some("identity")
-}
 
 /// Adds the statements that look up a reference's new id from its old id, and vice versa.
 pub(super) fn complete(
@@ -25,10 +18,8 @@ pub(super) fn complete(
     Bodies { insert, update }: &mut Bodies,
 ) {
     let (old, new) = (Sqlite.quote(&carrier.column.name), Sqlite.quote(&carrier.new));
-    let key = plan.key();
     let table = Sqlite.table(plan, carrier.table);
-    let correct_id = other_id(plan, carrier, &carrier.column.name, [&key.column.name, &key.new]);
-    let correct_old_id = other_id(plan, carrier, &carrier.new, [&key.new, &key.column.name]);
+    let [correct_id, correct_old_id] = [Side::Old, Side::New].map(|it| other_id(plan, carrier, it));
     // Builds an UPDATE that fills the column `set`. It writes nothing if `set` is already correct.
     let follow = |set: &str, found: &str, condition: &str| {
         format!(
@@ -56,7 +47,7 @@ pub(super) fn complete(
         update.push(old_from_new(&new_changed));
         update.push(new_from_old(&format!("NOT ({new_changed}) AND {old_changed}")));
     } else {
-        let given = match is_rowid(carrier) {
+        let given = match carrier.column.is_identity() {
             // The old column is the rowid. If the client writes only the new id, SQLite invents an
             // old id, and the trigger cannot tell that it is invented. So trust the old id only if
             // the new id is missing or points to the same row.
@@ -77,14 +68,13 @@ pub(super) fn complete(
     }
 }
 
-/// Returns SQL for one id of a reference, given its other id in the column `known`. `keys` are the
-/// columns of the migrated table that hold the known and the wanted id.
-fn other_id(plan: &Plan, carrier: &Carrier, known: &str, keys: [&str; 2]) -> String {
-    let [key, wanted] = keys.map(|key| Sqlite.quote(key));
-    let (root, value) = (Sqlite.table(plan, 0), format!("NEW.{}", Sqlite.quote(known)));
-    let found = format!("(SELECT r.{wanted} FROM {root} r WHERE r.{key} = {value})");
-    match conditions::new_row_passes(plan, carrier, known) {
-        Some(passes) => format!("CASE WHEN {passes} THEN {value} ELSE {found} END"),
+/// Returns SQL that looks up one id of a reference from the other.
+fn other_id(plan: &Plan, carrier: &Carrier, given: Side) -> String {
+    let Lookup { known, root, key, other_key, passes, .. } =
+        Lookup::new(&Sqlite, plan, carrier, given);
+    let found = format!("(SELECT r.{other_key} FROM {root} r WHERE r.{key} = NEW.{known})");
+    match passes {
+        Some(passes) => format!("CASE WHEN {passes} THEN NEW.{known} ELSE {found} END"),
         None => found,
     }
 }
@@ -116,11 +106,7 @@ pub(super) fn refuse(
 ///   refers to itself or the foreign key is deferred, the app can still insert the referenced row
 ///   later. Then nothing is refused, and this function returns `None`.
 fn refusal(plan: &Plan, carrier: &Carrier, stage: Stage) -> Option<String> {
-    let late = plan.references.iter().any(|reference| {
-        reference.table == carrier.table
-            && reference.columns.contains(&carrier.column.name)
-            && is_late(reference)
-    });
+    let late = plan.references_through(carrier).any(|reference| reference.is_deferred());
     let (old, new) = (Sqlite.quote(&carrier.column.name), Sqlite.quote(&carrier.new));
     let incomplete = match stage {
         Stage::Filling => format!("{old} IS NULL AND {new} IS NOT NULL"),

@@ -124,7 +124,9 @@ pub(crate) fn diagnose<W: Record>(
         evidence,
         remedy: cause.remedy(),
     };
-    if 2 * rounded > duplicates {
+    // Rounding gives equal ids to rows that differ otherwise.
+    let equal = suspects.iter().filter(|it| found.of(it.word).has_equal_rows == Some(true));
+    if 2 * rounded > duplicates && 2 * equal.count() <= suspects.len() {
         return vec![diagnosis(Cause::Rounding, rounded, "the ids end as rounded ones do".into())];
     }
     let most_times = suspects.iter().map(|it| it.times).max().unwrap_or(0);

@@ -114,3 +114,11 @@ fn the_other_columns_tell_a_repeated_row_from_a_collision() {
         assert_eq!(causes_in(&[text], idgen_input::Options::ids().column("id")), [cause]);
     }
 }
+
+#[test]
+fn rounding_makes_no_rows_equal() {
+    for (name, cause) in [("a", Cause::ExportedTwice), ("b", Cause::Rounding)] {
+        let text = format!("id,name,n\n1399697232492896512,a,1\n1399697232492896512,{name},1\n");
+        assert_eq!(causes_in(&[text], idgen_input::Options::ids().column("id")), [cause]);
+    }
+}

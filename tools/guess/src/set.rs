@@ -206,6 +206,7 @@ fn labelled_cost(nodes: &[(u64, f64)], sequences: &[(u64, f64)], layout: &Layout
         field_cost(&labels, |_| 0) + f64::from(layout.sequence_bits() - bits) * count
     };
     let above = either(&[field_cost(nodes, |_| 0), f64::from(layout.node_bits()) * count]);
+    // The label's width is unknown.
     RANDOM_COST + above + either(&[8, 10, layout.sequence_bits()].map(label))
 }
 

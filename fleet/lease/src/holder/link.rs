@@ -40,6 +40,7 @@ pub(crate) struct Link {
     /// This mutex is held during calls to the store, so a thread that must not block never locks it.
     /// It is locked before the switch.
     pub(crate) hold: Mutex<Option<Box<dyn Hold>>>,
+    /// The leased block of node ids.
     block: Block,
     /// The block's [term](Hold::term), which grows when the hold follows a move. Synchronised like `end`.
     term: AtomicU64,

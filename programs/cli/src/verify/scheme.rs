@@ -106,7 +106,7 @@ pub(super) fn first_guess(inputs: &[Input], form: Option<Form>) -> Result<Guess,
     let first = inputs.iter().find_map(|input| Some((&input.name, input.first.first()?)));
     let most =
         |are: &dyn Fn(&str) -> bool| 2 * ids.iter().filter(|it| are(&it.0)).count() > ids.len();
-    // Some of any short codes are Sqids or Hashids by chance.
+    // A few codes such as A0001 are valid Sqids by chance. Drop a format that rejects most ids.
     let is_chance =
         matches!(notation, Some(it @ Written::Hashed(_)) if most(&|id| it.word(id).is_none()));
     let guess = guess.filter(|_| !is_chance).and_then(|guess| Guess::from_set(guess, notation));

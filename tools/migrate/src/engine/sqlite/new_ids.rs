@@ -6,8 +6,7 @@ use crate::engine::fired::Firing;
 use crate::engine::method::Method;
 use crate::engine::programs;
 use crate::engine::reader::{Answer, Dependents, Reader};
-use crate::schema::Finding;
-use crate::schema::{Breakage, Catalog, Plan};
+use crate::schema::{Breakage, Catalog, Finding, Plan};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -48,8 +47,8 @@ impl Method for NewIds {
                 from: Phase::Swapped,
                 what: format!(
                     "`INSERT INTO {table} … RETURNING {key}` returns NULL if the database generates \
-                 the id, so after Django's save(), create() and bulk_create() the object has no \
-                 key: use last_insert_rowid(), or choose --keep-key"
+                     the id, so after Django's save(), create() and bulk_create() the object has no \
+                     key: use last_insert_rowid(), or choose --keep-key"
                 ),
             },
         ]

@@ -159,7 +159,7 @@ impl Rehearsal {
         Ok(questions)
     }
 
-    /// Enters a phase. If that fails, drops the views as the operator would, and tries once more.
+    /// Enters a phase. If that fails, drops views and triggers as the operator would, and tries once more.
     async fn enter(
         &mut self,
         migration: &mut Migration,

@@ -116,6 +116,22 @@ async fn postgres_probes_show_what_an_accepted_finding_breaks() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_a_trigger_on_an_old_column_is_set_aside() {
+    let schema = format!(
+        "{PAIR}; CREATE FUNCTION idle() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'; \
+         CREATE TRIGGER moved AFTER UPDATE OF p ON a FOR EACH ROW EXECUTE FUNCTION idle()"
+    );
+    for target in [Target::bigint(), flakes()] {
+        let mut trial = Trial::of(Postgres, &schema, "p", target).await;
+        let report = rehearse(&trial, &Links::default(), "SELECT p FROM a").await;
+        assert!(report.obstacles.concat().contains("set aside trigger moved"), "{report:#?}");
+        assert!(unplanned(&report).is_empty() && report.same == 1, "{report:#?}");
+        assert_eq!(trial.count("pg_trigger WHERE tgname = 'moved'").await, 1);
+    }
+}
+
 /// The operator does not own the trigger's function, so the last phase cannot cure open sessions.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test migrate"]

@@ -124,7 +124,12 @@ async fn postgres_a_trigger_on_an_old_column_is_set_aside() {
          CREATE TRIGGER moved AFTER UPDATE OF p ON a FOR EACH ROW EXECUTE FUNCTION idle()"
     );
     for target in [Target::bigint(), flakes()] {
+        let fault = match target == Target::bigint() {
+            true => "depends on old ids",
+            false => "misses an UPDATE that sets only p_new",
+        };
         let mut trial = Trial::of(Postgres, &schema, "p", target).await;
+        trial.assert_finding("", &format!("trigger moved on table a {fault}")).await;
         let report = rehearse(&trial, &Links::default(), "SELECT p FROM a").await;
         assert!(report.obstacles.concat().contains("set aside trigger moved"), "{report:#?}");
         assert!(unplanned(&report).is_empty() && report.same == 1, "{report:#?}");

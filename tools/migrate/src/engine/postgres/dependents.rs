@@ -113,10 +113,19 @@ fn query(plan: &Plan) -> String {
         let twinned = checks::of(plan, carrier.table).into_iter().map(|check| check.name);
         let twinned: Vec<_> = twinned.map(|name| Postgres.literal(&name)).collect();
         let twinned = twinned.join(", ");
+        // UPDATE OF goes by the statement's SET list, not by what our triggers fill in.
+        let (new, has_new_ids) = (Postgres.literal(&carrier.new), !plan.widens());
+        let misses_updates = format!(
+            "{has_new_ids} AND a.attnum = ANY (g.tgattr) AND NOT EXISTS (SELECT FROM pg_attribute \
+             WHERE attrelid = g.tgrelid AND attname = {new} AND attnum = ANY (g.tgattr))"
+        );
         format!(
             "SELECT CASE WHEN k.contype = 'c' OR d.classid = 'pg_statistic_ext'::regclass THEN '{LOST}' \
-             ELSE '{DEPENDENTS}' END AS kind, \
-             CASE WHEN w.rulename = '_RETURN' THEN pg_describe_object('pg_class'::regclass, w.ev_class, 0) \
+             WHEN {misses_updates} THEN '{SAFEGUARD}' ELSE '{DEPENDENTS}' END AS kind, \
+             CASE WHEN {misses_updates} THEN format('%s misses an UPDATE that sets only %I: add that \
+             column to its UPDATE OF after the backfill, before a client writes new ids alone; take %I \
+             out before the last phase', pg_describe_object(d.classid, d.objid, 0), {new}::text, a.attname) \
+             WHEN w.rulename = '_RETURN' THEN pg_describe_object('pg_class'::regclass, w.ev_class, 0) \
              ELSE pg_describe_object(d.classid, d.objid, d.objsubid) END AS what \
              FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \
              LEFT JOIN pg_constraint k ON d.classid = 'pg_constraint'::regclass AND k.oid = d.objid \

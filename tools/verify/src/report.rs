@@ -84,6 +84,10 @@ pub struct Duplicates {
 pub struct Duplicate {
     /// The id.
     pub id: String,
+    /// The id as one of its records writes it, for a search in the input. For binary input, this is
+    /// [`id`](Self::id).
+    #[serde(skip)]
+    pub written: String,
     /// The id as a number.
     #[serde(skip)]
     pub word: u128,

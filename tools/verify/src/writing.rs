@@ -68,8 +68,9 @@ impl Writing<'_> {
 
     pub(crate) fn duplicate(&self, word: u128, times: u64, copies: &Copies) -> Duplicate {
         let id = self.text(word).unwrap_or_else(|| copies.text.clone());
+        let written = if copies.text.is_empty() { &id } else { &copies.text }.clone();
         let places = copies.places.iter().map(|&(file, record)| self.place(file, record)).collect();
-        Duplicate { id, word, time: self.scheme.time(word), times, places }
+        Duplicate { id, written, word, time: self.scheme.time(word), times, places }
     }
 
     /// Writes the ids of the profile's events in the notation, if there is one.

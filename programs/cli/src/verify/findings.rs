@@ -148,7 +148,7 @@ impl<'a> Text<'a> {
         }
         for id in &found.first {
             let places: Vec<_> = id.places.iter().map(|place| self.place(place)).collect();
-            self.row("", &format!("{}, {} times: {}", id.id, id.times, places.join(", ")));
+            self.row("", &format!("{}, {} times: {}", id.written, id.times, places.join(", ")));
         }
     }
 

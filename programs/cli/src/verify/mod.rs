@@ -188,8 +188,10 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
     }
     let sample = checker.sample();
     let other_kinds = scheme::other_kinds(&scheme, &sample);
-    let caution = scheme::has_serial_part(&sample)
-        .then_some("two kinds of ids in one set: the small ones look serial, and hold no time");
+    let caution = scheme::has_serial_part(&sample).then_some(
+        "two kinds of ids in one set: the small ones look serial, and hold no time. For the \
+         causes of duplicates, name the scheme of the others with --scheme",
+    );
     let report = checker.finish();
     bar.finish_and_clear();
     Ok(Outcome {

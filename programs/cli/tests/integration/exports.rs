@@ -139,6 +139,18 @@ fn a_repeated_export_is_not_blamed_on_a_generator() {
 }
 
 #[test]
+fn different_rows_with_one_uuid_are_not_blamed_on_the_export() {
+    let uuid = "6f1c2a9e-3b7d-4c58-9a21-0e5d7b3f8c44";
+    let rows = format!("id,name,n\n{uuid},a,1\n{uuid},b,2\n");
+    expect("verify --column id", rows, 1, "one id used for different rows");
+}
+
+#[test]
+fn a_duplicate_is_shown_as_the_file_writes_it() {
+    expect("verify --scheme tsid", format!("{A}\n{A}\n"), 1, &format!("{A}, 2 times"));
+}
+
+#[test]
 fn seconds_in_the_upper_half_are_recognised() {
     for k in 0..30_u64 {
         let id = (32_260_076 + k * 400_009) << 32 | (k % 7);

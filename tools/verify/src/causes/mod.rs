@@ -35,6 +35,8 @@ pub enum Cause {
     GeneratorPerCall,
     /// Two generators ran with the same node id.
     SharedNode,
+    /// Different rows have the id, although no generator would have made it twice.
+    ReusedId,
 }
 
 /// A probable cause of duplicates.
@@ -61,6 +63,7 @@ impl Cause {
             Self::ClockSetBack => "a clock set back",
             Self::GeneratorPerCall => "a new generator for each call",
             Self::SharedNode => "two generators with one node id",
+            Self::ReusedId => "one id used for different rows",
         }
     }
 
@@ -81,6 +84,10 @@ impl Cause {
                  node id look the same, so also give each process its own node id"
             }
             Self::SharedNode => "give each process its own node id, or lease node ids from a store",
+            Self::ReusedId => {
+                "compare the rows before you delete one, and look for code that copies a row with \
+                 its id"
+            }
         }
     }
 }
@@ -92,6 +99,7 @@ enum Sign {
     CopiedRun,
     OneStretch,
     RandomBits,
+    OtherRows,
     StepBack,
     StillSequence,
     SameTick,
@@ -103,6 +111,7 @@ impl Sign {
             Self::EqualRows | Self::CopiedRun | Self::OneStretch | Self::RandomBits => {
                 Cause::ExportedTwice
             }
+            Self::OtherRows => Cause::ReusedId,
             Self::StepBack => Cause::ClockSetBack,
             Self::StillSequence => Cause::GeneratorPerCall,
             Self::SameTick => Cause::SharedNode,
@@ -167,11 +176,15 @@ impl<W: Record> Case<'_, W> {
         let is_still = node.sequences[0] == node.sequences[1] || node.sequences == [1, 2];
         // ObjectIds draw their node id and the start of their counter at random.
         let is_drawn = layout.node_bits() >= MANY_RANDOM_BITS && node.sequences[0] >> 16 > 0;
+        let is_random = layout.payload_bits() >= MANY_RANDOM_BITS || is_drawn;
         Some(match copies.has_equal_rows {
             Some(true) => Sign::EqualRows,
+            // A whole stretch was exported twice even if its rows differ, as in a line number.
+            Some(false) if suspect.is_copied && suspect.run == 1 => Sign::OtherRows,
             _ if suspect.is_copied => Sign::CopiedRun,
             None if is_all_again => Sign::CopiedRun,
-            _ if layout.payload_bits() >= MANY_RANDOM_BITS || is_drawn => Sign::RandomBits,
+            Some(false) if is_random => Sign::OtherRows,
+            _ if is_random => Sign::RandomBits,
             _ if layout.tick_bits() == 0 || layout.sequence_bits() == 0 => return None,
             _ if copies.is_late && has_clock_steps(node) => Sign::StepBack,
             _ if is_still && is_one_file && self.suggests_many_generators() => Sign::StillSequence,
@@ -225,11 +238,15 @@ impl<W: Record> Case<'_, W> {
                     .into()
             }
             Sign::RandomBits => {
-                let rows = match self.found.of(first.word).has_equal_rows {
-                    Some(false) => "The rows differ, so a program may have reused an id",
-                    _ => "A fork or a snapshot that copies a random generator looks the same",
-                };
-                format!("ids of this kind do not collide by chance. {rows}")
+                "ids of this kind do not collide by chance. A fork or a snapshot that copies a \
+                random generator looks the same"
+                    .into()
+            }
+            Sign::OtherRows => {
+                "the rows differ, and two generators would not have made just these ids twice. A \
+                join, a row that changed between two exports, and a random generator that a fork or \
+                a snapshot has copied look the same"
+                    .into()
             }
             Sign::StepBack => {
                 let (ticks, record) = node.longest;

@@ -116,6 +116,16 @@ fn the_other_columns_tell_a_repeated_row_from_a_collision() {
 }
 
 #[test]
+fn different_rows_were_not_exported_twice() {
+    let ids = generated(7, &[0; 50]);
+    let rows: String = ids.iter().map(|id| format!("{id},a,1\n")).collect();
+    for (name, cause) in [("a", Cause::ExportedTwice), ("b", Cause::ReusedId)] {
+        let text = format!("id,name,n\n{rows}{},{name},1\n", ids[21]);
+        assert_eq!(causes_in(&[text], idgen_input::Options::ids().column("id")), [cause]);
+    }
+}
+
+#[test]
 fn rounding_makes_no_rows_equal() {
     for (name, cause) in [("a", Cause::ExportedTwice), ("b", Cause::Rounding)] {
         let text = format!("id,name,n\n1399697232492896512,a,1\n1399697232492896512,{name},1\n");

@@ -148,7 +148,9 @@ impl<'a> Text<'a> {
         }
         for id in &found.first {
             let places: Vec<_> = id.places.iter().map(|place| self.place(place)).collect();
-            self.row("", &format!("{}, {} times: {}", id.written, id.times, places.join(", ")));
+            let written =
+                if id.written == id.id { String::new() } else { format!("{} = ", id.written) };
+            self.row("", &format!("{written}{}, {} times: {}", id.id, id.times, places.join(", ")));
         }
     }
 

@@ -147,7 +147,7 @@ fn different_rows_with_one_uuid_are_not_blamed_on_the_export() {
 
 #[test]
 fn a_duplicate_is_shown_as_the_file_writes_it() {
-    expect("verify --scheme tsid", format!("{A}\n{A}\n"), 1, &format!("{A}, 2 times"));
+    expect("verify --scheme tsid", format!("{A}\n{A}\n"), 1, &format!("{A} = "));
 }
 
 #[test]

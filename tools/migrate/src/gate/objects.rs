@@ -15,7 +15,7 @@ pub(super) async fn dependents(session: &mut Session, plan: &Plan) -> Result<Vec
     let mut checks = Vec::new();
     let found = plan.method().dependents(session, plan).await?;
     for (name, none, advice) in [
-        (DEPENDENTS, "no object has to be dropped", "drop it"),
+        (DEPENDENTS, "no object has to be dropped", "change or drop it"),
         (LOST, &accepted_losses(plan), "recreate it on the new ids by hand, or accept the loss"),
         (READERS, plan.goal().no_readers, plan.goal().reader_advice),
     ] {
@@ -142,7 +142,8 @@ pub(crate) async fn new_names(session: &mut Session, plan: &Plan) -> Result<Chec
     };
     let names: Vec<_> =
         found.into_iter().filter(|(kind, _)| kind == READERS).map(|it| it.1).collect();
-    let advice = "drop it, and create it again with the old names afterwards";
+    let advice = "drop it, and create it again with the old names afterwards; writes in between \
+        miss a dropped trigger, so pause them";
     let fault = |names| format!("the new names are used by {names}: {advice}");
     Ok(Check::of_list(READERS, &names, "no trigger or routine breaks when the names change", fault))
 }

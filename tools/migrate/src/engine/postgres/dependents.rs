@@ -124,7 +124,8 @@ fn query(plan: &Plan) -> String {
              WHEN {misses_updates} THEN '{SAFEGUARD}' ELSE '{DEPENDENTS}' END AS kind, \
              CASE WHEN {misses_updates} THEN format('%s misses an UPDATE that sets only %I: add that \
              column to its UPDATE OF after the backfill, before a client writes new ids alone; take %I \
-             out before the last phase', pg_describe_object(d.classid, d.objid, 0), {new}::text, a.attname) \
+             out just before the last phase', \
+             pg_describe_object(d.classid, d.objid, 0), {new}::text, a.attname) \
              WHEN w.rulename = '_RETURN' THEN pg_describe_object('pg_class'::regclass, w.ev_class, 0) \
              ELSE pg_describe_object(d.classid, d.objid, d.objsubid) END AS what \
              FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \

@@ -179,7 +179,7 @@ impl<W: Record> Case<'_, W> {
         let is_random = layout.payload_bits() >= MANY_RANDOM_BITS || is_drawn;
         Some(match copies.has_equal_rows {
             Some(true) => Sign::EqualRows,
-            // A whole stretch was exported twice even if its rows differ, as in a line number.
+            // Only for single ids: the rows of a repeated stretch may differ in a line number.
             Some(false) if suspect.is_copied && suspect.run == 1 => Sign::OtherRows,
             _ if suspect.is_copied => Sign::CopiedRun,
             None if is_all_again => Sign::CopiedRun,

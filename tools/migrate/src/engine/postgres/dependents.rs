@@ -113,7 +113,8 @@ fn query(plan: &Plan) -> String {
         let twinned = checks::of(plan, carrier.table).into_iter().map(|check| check.name);
         let twinned: Vec<_> = twinned.map(|name| Postgres.literal(&name)).collect();
         let twinned = twinned.join(", ");
-        // UPDATE OF goes by the statement's SET list, not by what our triggers fill in.
+        // A trigger with UPDATE OF fires only if the statement itself sets one of its columns. An old
+        // id that our triggers fill in does not count.
         let (new, has_new_ids) = (Postgres.literal(&carrier.new), !plan.widens());
         let misses_updates = format!(
             "{has_new_ids} AND a.attnum = ANY (g.tgattr) AND NOT EXISTS (SELECT FROM pg_attribute \

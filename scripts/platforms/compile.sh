@@ -53,6 +53,15 @@ compile() (
         --features idgen-command/man
 )
 
+# Prints the licences of the runtime code that Zig links into the binaries.
+zig_licences() {
+    local part
+    for part in Zig:LICENSE libunwind:lib/libunwind/LICENSE.TXT mingw-w64:lib/libc/mingw/COPYING musl:lib/libc/musl/COPYRIGHT; do
+        printf '\n==== %s\n\n' "${part%:*}"
+        cat "$cross"/venv/lib/python*/site-packages/ziglang/"${part#*:}"
+    done
+}
+
 # napi's build asks for libnode.dll, but our addon looks Node's functions up when it is loaded.
 without_libnode() {
     export LIBNODE_PATH=$cross/libnode

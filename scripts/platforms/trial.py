@@ -56,6 +56,17 @@ def package(pattern: str) -> Path:
     return path
 
 
+def install_for_node() -> None:
+    npm = ("npm", "--offline", "--prefix=.")
+    run(*npm, "install", f"idgen@file:{package('idgen-rs-[0-9]*.tgz')}")
+    if "npm" in GIVEN:
+        # No flag makes npm install another platform's package if it is optional.
+        run(*npm, "install", *GIVEN["npm"], package(f"idgen-rs-{PLATFORM}-[0-9]*.tgz"))
+    else:
+        run(*npm, "install", "--save-optional", *PACKAGES.glob("idgen-rs-*-*.tgz"))
+        run(*npm, "ci")
+
+
 def install() -> dict[str, list[str]]:
     """Installs into the working folder, and returns the command of each member."""
     for name, source in SOURCES.items():
@@ -71,8 +82,7 @@ def install() -> dict[str, list[str]]:
         run(sys.executable, "-m", "pip", "install", *flags, "idgen-rs")
         members["python"] = [*GIVEN["python"], "member.py"]
     if "node" in GIVEN:
-        files = [f"idgen@file:{package('idgen-rs-[0-9]*.tgz')}", str(package(f"idgen-rs-{PLATFORM}-[0-9]*.tgz"))]
-        run("npm", "install", "--offline", "--prefix=.", *GIVEN.get("npm", []), *files)
+        install_for_node()
         members["node"] = [*GIVEN["node"], "member.mjs"]
     if "java" in GIVEN:
         shutil.copy(package("idgen-rs-[0-9]*.jar"), "idgen.jar")

@@ -26,7 +26,10 @@ step_platforms() {
 # Checks the licences and the size of the wheel, and which libraries of the system each binary needs.
 check_binaries() {
     local file needed size built=$target_dir/cross/$triple/${IDGEN_PROFILE/#dev/debug}
-    python -m zipfile --list "$dist"/*"${wheel_tag%%.*}"*.whl | grep LICENSE-LIBRARIES
+    python -m zipfile --extract "$dist"/*"${wheel_tag%%.*}"*.whl "$scratch/$platform.wheel"
+    for needed in "Rust's standard library" mingw-w64 rustls; do
+        grep -rq --include=LICENSE-LIBRARIES "^==== $needed" "$scratch/$platform.wheel" || fail "no licence of $needed"
+    done
     size=$(stat -c %s "$built/$(library python)")
     echo "$platform: the wheel's library has $size bytes"
     [[ $platform != linux-x64 ]] || ((!thorough || size <= 10000000)) || fail "that is over 10 MB"
@@ -96,9 +99,9 @@ try_on_win32() (
     run "$wine" winecfg -v win10
     run python -m ziglang cc -target x86_64-windows-gnu -shared scripts/platforms/bcryptprimitives.c \
         -ladvapi32 -o "$programs/bcryptprimitives.dll"
-    # Under Wine, Node cannot write a warning to a pipe.
+    # Under Wine, Node cannot write a warning to a pipe, and Python does not start if its errors go to a file.
     trial "emulator=$wine" "python=$programs/python.exe" "node=$programs/node.exe --no-warnings" \
-        "java=$programs/Library/lib/jvm/bin/java.exe" "pip=--platform $wheel_tag" npm=--force
+        "java=$programs/Library/lib/jvm/bin/java.exe" "pip=--platform $wheel_tag" npm=--force 2>&1 | cat
 )
 
 # Nothing here runs programs for macOS, so this only links one.

@@ -41,8 +41,10 @@ make_archive() {
     if [[ $triple == *-windows-* ]]; then
         python3 -m zipfile --create "$packages/$name.zip" "$stage/$name"
     else
-        tar -C "$stage" --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 \
-            --numeric-owner -cf - "$name" | gzip -n >"$packages/$name.tar.gz"
+        # An entry for a folder would replace a link of that name in /usr/local, or change the folder's mode.
+        (cd "$stage" && find "$name" ! -type d) | LC_ALL=C sort |
+            tar -C "$stage" --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner -cf - -T - |
+            gzip -n >"$packages/$name.tar.gz"
     fi
     echo "$packages/$name".*
 }

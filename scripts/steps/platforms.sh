@@ -32,7 +32,7 @@ check_binaries() {
     done
     size=$(stat -c %s "$built/$(library python)")
     echo "$platform: the wheel's library has $size bytes"
-    [[ $platform != linux-x64 ]] || ((!thorough || size <= 10000000)) || fail "that is over 10 MB"
+    ((!thorough || size <= 10000000)) || fail "that is over 10 MB"
     for file in idgen $(library c) $(library python) $(library node) $(library java); do
         case $triple in
             *-linux-gnu)
@@ -53,6 +53,14 @@ check_imports() {
     llvm-objdump --macho --private-headers "$1" | grep -E 'minos 1[0-3]\.0' || fail "$1 needs a newer macOS"
 }
 
+# unpack_into PREFIX: installs the archive as the manual does. A link among the prefix's folders must stay.
+unpack_into() {
+    mkdir -p "$1/programs"
+    ln -s programs "$1/bin"
+    tar -C "$1" --strip-components=1 -xzf "$dist"/idgen-*-"$triple".tar.gz
+    [[ -x $1/programs/idgen ]] || fail "the archive has replaced a link"
+}
+
 # trial NAME=COMMAND...
 trial() {
     local target=${triple/-unknown/}
@@ -63,7 +71,7 @@ trial() {
 try_on_linux() {
     local root=$common/arm
     case $platform in
-        linux-x64) trial python=python node=node java=java ;;
+        linux-x64) unpack_into "$scratch/$platform"; trial python=python node=node java=java ;;
         linux-x64-musl) need_debian musl /lib/ld-musl-x86_64.so.1 && trial ;;
         linux-arm64-musl) once unpack_arm && trial "emulator=qemu-aarch64-static -L $root" ;;
         linux-arm64)
@@ -106,8 +114,7 @@ try_on_win32() (
 
 # Nothing here runs programs for macOS, so this only links one.
 try_on_darwin() {
-    mkdir "$scratch/$platform"
-    tar -C "$scratch/$platform" --strip-components=1 -xzf "$dist"/idgen-*-"$triple".tar.gz
+    unpack_into "$scratch/$platform"
     run python -m ziglang cc -target "${triple%%-*}-macos" scripts/platforms/member.c \
         -I "$scratch/$platform/include" -L "$scratch/$platform/lib" -lidgen -o "$scratch/member"
 }

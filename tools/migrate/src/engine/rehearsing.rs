@@ -7,7 +7,8 @@ use crate::Error;
 pub(crate) struct Rehearsing {
     /// Yields 1 if the database may be a replica.
     pub(crate) is_replica: &'static str,
-    /// Lists the name and the definition of each object that a `Catalog` leaves out.
+    /// Lists the name and the definition of each object that a `Catalog` leaves out. A third field
+    /// may give the full name of a column: the object does not outlast that column's old ids.
     pub(crate) objects: &'static str,
     /// Lists each view and routine, a query for its answer, and its number of arguments. The query
     /// passes 1 for each argument. It is NULL unless the routine is declared to have no side effects.

@@ -3,6 +3,7 @@
 //! **Invariant:** only `proof` gets a session with the real database.
 
 mod answers;
+mod contents;
 mod objects;
 mod proof;
 
@@ -12,7 +13,7 @@ use serde::Serialize;
 
 use crate::check::{COLUMNS, INSTANCES, KEY_DEFAULT, OLD_WRITERS, READERS, SHADOW};
 use crate::engine::{dialect, statements};
-use crate::schema::{Finding, Plan, Risk};
+use crate::schema::{Finding, Plan, Risk, full_name};
 use crate::session::{Row, Session, shortened};
 use crate::survey::{Links, Wish, survey_with};
 use crate::{Error, Migration, Options, Phase};
@@ -28,7 +29,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Rehearsal {
-    /// The answers and the objects of the catalog that differ.
+    /// The answers, the contents of tables and the objects of the catalog that differ.
     pub differences: Vec<Difference>,
     /// What would have stopped the real migration. The rehearsal went on.
     pub obstacles: Vec<String>,
@@ -42,7 +43,7 @@ pub struct Rehearsal {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Difference {
-    /// The view, the routine, the probe or the object of the catalog.
+    /// The view, the routine, the probe, the contents or the object of the catalog.
     pub object: String,
     /// Its answer or definition before the migration.
     pub before: String,
@@ -89,6 +90,7 @@ impl Rehearsal {
         let first = ask(&mut app, &questions).await?;
         tokio::time::sleep(PAUSE).await;
         let before = ask(&mut app, &questions).await?;
+        let contents = contents::read(&mut session, &plan).await?;
 
         let accepted = [Finding::ACCEPTABLE, &OF_APPS, &[READERS, COLUMNS, KEY_DEFAULT]].concat();
         options.accepted.extend(accepted.into_iter().map(String::from));
@@ -121,6 +123,7 @@ impl Rehearsal {
             }
         }
 
+        contents::compare(&mut report, &contents, &contents::read(&mut session, &plan).await?);
         let mut after = ask(&mut app, &questions).await?;
         if has_new_ids {
             answers::restore_ids(&mut migration, &mut after).await?;
@@ -223,4 +226,13 @@ impl Rehearsal {
     fn differs(&mut self, object: &str, before: String, after: String) {
         self.differences.push(Difference { object: object.into(), before, after, planned: false });
     }
+}
+
+/// Whether the plan replaces the values of a column, which is given with its table's full name.
+fn gets_new_ids(plan: &Plan, column: &str) -> bool {
+    let mut names = plan
+        .carriers
+        .iter()
+        .map(|it| format!("{}.{}", full_name(&plan.tables[it.table]), it.column.name));
+    plan.has_phase(Phase::Swapped) && names.any(|name| name == column)
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Difference;
+use super::{Difference, gets_new_ids};
 use crate::Error;
 use crate::engine::dialect;
 use crate::schema::{Plan, full_name};
@@ -51,7 +51,9 @@ pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Objects, 
         objects.insert(object, (format!("({}){}", it.to_columns.join(", "), it.clauses), false));
     }
     for row in session.batch(sql.facts().rehearsing.objects, "").await? {
-        objects.insert(row.text(0)?, (row.optional(1).unwrap_or_default(), false));
+        if !row.optional(2).is_some_and(|column| gets_new_ids(plan, &column)) {
+            objects.insert(row.text(0)?, (row.optional(1).unwrap_or_default(), false));
+        }
     }
     Ok(objects)
 }

@@ -72,6 +72,57 @@ async fn only_the_answers_that_change_are_reported(engine: Engine) {
     assert_eq!(trial.count("a").await, 1);
 }
 
+/// The app's trigger overwrites a column in each row that the backfill fills, and writes a log.
+async fn changed_contents_are_reported(engine: Engine) {
+    let trigger = match engine {
+        Postgres => {
+            "CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql AS \
+             'BEGIN NEW.x := 7; INSERT INTO public.log VALUES (1); RETURN NEW; END'; \
+             CREATE TRIGGER touch BEFORE UPDATE ON a FOR EACH ROW EXECUTE FUNCTION touch()"
+        }
+        MariaDb => {
+            "CREATE TRIGGER touch BEFORE UPDATE ON a FOR EACH ROW \
+             BEGIN SET NEW.x = 7; INSERT INTO log VALUES (1); END"
+        }
+        Engine::Sqlite => {
+            "CREATE TRIGGER touch AFTER UPDATE ON a WHEN NEW.x <> 7 \
+             BEGIN UPDATE a SET x = 7; INSERT INTO log VALUES (1); END"
+        }
+    };
+    let schema = format!("{PAIR}; CREATE INDEX by_p ON a (p, x DESC); CREATE TABLE log (n INT)");
+    // Only PostgreSQL updates rows in a widening.
+    let widening = (engine == Postgres).then(Target::bigint);
+    for target in [flakes()].into_iter().chain(widening) {
+        let mut trial = Trial::of(engine, &schema, "p", target).await;
+        trial.session.run(trigger).await.unwrap();
+        let found = unplanned(&rehearse(&trial, &Links::default(), "").await);
+        assert_eq!(
+            found.iter().map(|it| it.replace("public.", "")).collect::<Vec<_>>(),
+            [
+                "contents of a.x: the values of 1 row, such as 1 -> other values, such as 7",
+                "contents of log: 0 rows -> 1 row"
+            ]
+        );
+    }
+}
+
+/// An event trigger plays a migration that damages the catalog.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_lost_indexes_rights_and_comments_are_reported() {
+    let schema = format!(
+        "{PAIR}; CREATE MATERIALIZED VIEW m AS SELECT n FROM p; CREATE INDEX of_m ON m (n); \
+         CREATE VIEW v AS SELECT x FROM a; COMMENT ON VIEW v IS 'seen'; GRANT SELECT ON a TO PUBLIC; \
+         CREATE FUNCTION harm() RETURNS event_trigger LANGUAGE plpgsql AS $$BEGIN \
+         DROP INDEX IF EXISTS of_m; COMMENT ON VIEW v IS NULL; REVOKE ALL ON a FROM PUBLIC; END$$; \
+         CREATE EVENT TRIGGER harm ON ddl_command_end WHEN TAG IN ('ALTER TABLE') EXECUTE FUNCTION harm()"
+    );
+    let trial = Trial::of(Postgres, &schema, "p", Target::bigint()).await;
+    let report = rehearse(&trial, &Links::default(), "").await;
+    let found = report.differences.iter().filter(|it| !it.planned).map(|it| &it.object);
+    assert_eq!(found.collect::<Vec<_>>(), ["comment of v", "index of_m", "rights of a"]);
+}
+
 async fn uuids_are_compared_through_the_mapping(engine: Engine) {
     let trial = Trial::of(engine, PAIR, "p", Target::uuid()).await;
     let report = rehearse(&trial, &Links::default(), "SELECT id, n FROM p").await;
@@ -209,5 +260,6 @@ async fn mariadb_wordpress_keeps_its_answers_with_the_references_that_the_plan_n
 every_engine!(
     the_real_database_is_refused_under_another_address,
     only_the_answers_that_change_are_reported,
+    changed_contents_are_reported,
     uuids_are_compared_through_the_mapping
 );

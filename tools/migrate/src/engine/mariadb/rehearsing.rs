@@ -5,16 +5,26 @@ use crate::engine::rehearsing::Rehearsing;
 pub(super) const QUERIES: Rehearsing = Rehearsing {
     is_replica: "SELECT CONCAT(@@read_only) NOT IN ('0', 'OFF')",
     objects: "
-SELECT CONCAT('trigger ', trigger_name), action_statement FROM information_schema.triggers
-    WHERE trigger_schema = DATABASE();
+SELECT CONCAT('trigger ', trigger_name),
+    concat_ws(' ', definer, action_timing, event_manipulation, event_object_table, action_statement)
+    FROM information_schema.triggers WHERE trigger_schema = DATABASE();
 SELECT CONCAT('check ', check_clause), 'exists' FROM information_schema.check_constraints
     WHERE constraint_schema = DATABASE();
 SELECT CONCAT('index ', index_name, ' of ', table_name),
-    group_concat(concat_ws(' ', column_name, sub_part, collation, index_comment) ORDER BY seq_in_index)
+    group_concat(concat_ws(' ', column_name, sub_part, collation, index_type, index_comment) ORDER BY seq_in_index)
     FROM information_schema.statistics WHERE table_schema = DATABASE() GROUP BY table_name, index_name;
 SELECT CONCAT('comment of ', table_name, '.', column_name), column_comment FROM information_schema.columns
     WHERE table_schema = DATABASE() AND column_comment <> '';
-SELECT CONCAT('options of ', table_name), concat_ws(', ', engine, create_options, table_comment)
+SELECT CONCAT('settings of ', table_name, '.', column_name), concat_ws(', ', collation_name, extra, generation_expression),
+    CONCAT(table_name, '.', column_name) FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
+    WHERE table_schema = DATABASE() AND table_type <> 'VIEW';
+SELECT CONCAT('rights of ', grantee, ' on ', table_name), group_concat(privilege_type, ' ', is_grantable ORDER BY privilege_type)
+    FROM information_schema.table_privileges WHERE table_schema = DATABASE() GROUP BY grantee, table_name;
+SELECT CONCAT('rights of ', grantee, ' on ', table_name, '.', column_name), group_concat(privilege_type ORDER BY privilege_type)
+    FROM information_schema.column_privileges WHERE table_schema = DATABASE() GROUP BY grantee, table_name, column_name;
+SELECT CONCAT('options of ', table_name), concat_ws(', ', definer, security_type, check_option)
+    FROM information_schema.views WHERE table_schema = DATABASE();
+SELECT CONCAT('options of ', table_name), concat_ws(', ', engine, table_collation, create_options, table_comment)
     FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type <> 'VIEW'",
     questions: "
 SELECT CONCAT('view ', table_name), CONCAT('SELECT * FROM `', replace(table_name, '`', '``'), '`'), 0

@@ -6,21 +6,40 @@ pub(super) const QUERIES: Rehearsing = Rehearsing {
     is_replica: "SELECT pg_is_in_recovery()",
     objects: "
 WITH n AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$|idgen_migrate$)'),
-t AS (SELECT oid, oid::regclass::text AS name FROM pg_class WHERE relkind IN ('r', 'p') AND relnamespace IN (TABLE n))
+t AS (SELECT *, oid::regclass::text AS name FROM pg_class WHERE relkind IN ('r', 'p', 'v', 'm', 'S') AND relnamespace IN (TABLE n))
 SELECT 'index ' || indexrelid::regclass::text, concat_ws(', ', pg_get_indexdef(indexrelid),
     CASE WHEN indisclustered THEN 'CLUSTER ON' END, CASE WHEN indisreplident THEN 'REPLICA IDENTITY' END,
-    obj_description(indexrelid, 'pg_class')) FROM pg_index JOIN t ON t.oid = indrelid
+    CASE WHEN NOT indisvalid THEN 'INVALID' END, (SELECT 'TABLESPACE ' || spcname FROM pg_class i
+        JOIN pg_tablespace s ON s.oid = i.reltablespace WHERE i.oid = indexrelid),
+    obj_description(indexrelid, 'pg_class')), NULL FROM pg_index JOIN t ON t.oid = indrelid
 UNION ALL SELECT format('constraint %s of %s', conname, name),
-    concat_ws(', ', pg_get_constraintdef(k.oid), obj_description(k.oid, 'pg_constraint'))
+    concat_ws(', ', pg_get_constraintdef(k.oid), obj_description(k.oid, 'pg_constraint')), NULL
     FROM pg_constraint k JOIN t ON t.oid = conrelid WHERE contype <> 'n' AND conparentid = 0
+UNION ALL SELECT format('%s of %s', part, name), coalesce(nullif(said, ''), 'none'),
+    (SELECT concat_ws('.', nspname, c.relname, attname) FROM pg_depend d JOIN pg_class c ON c.oid = refobjid
+        JOIN pg_namespace s ON s.oid = c.relnamespace JOIN pg_attribute ON attrelid = c.oid AND attnum = refobjsubid
+        WHERE t.relkind = 'S' AND classid = 'pg_class'::regclass AND objid = t.oid AND refclassid = classid LIMIT 1)
+    FROM t, LATERAL (VALUES ('owner', relowner::regrole::text), ('comment', obj_description(t.oid, 'pg_class')),
+        ('rights', (SELECT string_agg(it::text, ', ' ORDER BY it::text) FROM unnest(coalesce(relacl,
+            acldefault(CASE relkind WHEN 'S' THEN 's' ELSE 'r' END::\"char\", relowner))) it)),
+        ('options', concat_ws(', ', reloptions, CASE WHEN relrowsecurity THEN 'ROW LEVEL SECURITY' END,
+            CASE WHEN relforcerowsecurity THEN 'FORCED' END, 'REPLICA IDENTITY ' || nullif(nullif(relreplident::text, 'd'), 'n')))
+    ) AS parts (part, said)
 UNION ALL SELECT format('settings of %s.%s', name, attname),
-    concat_ws(', ', attoptions, attacl, nullif(attstattarget, -1), col_description(attrelid, attnum))
-    FROM pg_attribute JOIN t ON t.oid = attrelid WHERE attnum > 0 AND NOT attisdropped
-UNION ALL SELECT format('trigger %s of %s', tgname, tgrelid::regclass), pg_get_triggerdef(oid)
+    concat_ws(', ', attoptions, (SELECT string_agg(it::text, ', ' ORDER BY it::text) FROM unnest(attacl) it),
+        nullif(attstattarget, -1), col_description(attrelid, attnum),
+        (SELECT 'DEFAULT ' || pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE relkind = 'v' AND adrelid = attrelid AND adnum = attnum)), NULL
+    FROM pg_attribute JOIN t ON t.oid = attrelid WHERE attnum > 0 AND NOT attisdropped AND relkind <> 'S'
+UNION ALL SELECT format('trigger %s of %s', tgname, tgrelid::regclass), concat_ws(', ', pg_get_triggerdef(oid),
+    CASE tgenabled WHEN 'D' THEN 'DISABLED' WHEN 'R' THEN 'REPLICA' WHEN 'A' THEN 'ALWAYS' END, obj_description(oid, 'pg_trigger')), NULL
     FROM pg_trigger WHERE NOT tgisinternal
-UNION ALL SELECT format('policy %s of %s.%s', policyname, schemaname, tablename), concat_ws(', ', qual, with_check)
-    FROM pg_policies
-UNION ALL SELECT 'statistics ' || stxname, pg_get_statisticsobjdef(oid) FROM pg_statistic_ext",
+UNION ALL SELECT format('rule %s of %s', rulename, name), pg_get_ruledef(w.oid), NULL
+    FROM pg_rewrite w JOIN t ON t.oid = ev_class WHERE rulename <> '_RETURN'
+UNION ALL SELECT format('policy %s of %s.%s', policyname, schemaname, tablename),
+    concat_ws(', ', permissive, cmd, roles, qual, with_check), NULL FROM pg_policies
+UNION ALL SELECT 'routine ' || oid::regprocedure::text, concat_ws(', ', proowner::regrole, proacl, proconfig,
+    CASE WHEN prosecdef THEN 'SECURITY DEFINER' END, obj_description(oid, 'pg_proc')), NULL FROM pg_proc WHERE pronamespace IN (TABLE n)
+UNION ALL SELECT 'statistics ' || stxname, pg_get_statisticsobjdef(oid), NULL FROM pg_statistic_ext",
     questions: "
 WITH n AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^(pg_|information_schema$|idgen_migrate$)'),
 extensions AS (SELECT objid FROM pg_depend WHERE deptype = 'e')

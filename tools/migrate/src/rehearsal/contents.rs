@@ -1,0 +1,129 @@
+//! Compares the contents of all tables before and after a rehearsal.
+//!
+//! Each column is reduced to a sum of hashes while its rows arrive. So neither the memory nor the
+//! result depends on the number or the order of the rows.
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use super::{Rehearsal, gets_new_ids};
+use crate::schema::{Plan, Table, full_name};
+use crate::session::{Row, Session};
+use crate::{Error, plural};
+
+/// How much of a value a report shows, in characters.
+const SHOWN: usize = 60;
+
+/// The digest of each table by its name, or the reason why it cannot be read.
+pub(super) type Contents = BTreeMap<String, Result<Digest, String>>;
+
+#[derive(Default)]
+pub(super) struct Digest {
+    count: usize,
+    /// The sum of the hashes of whole rows. It changes if two rows exchange a value.
+    rows: u64,
+    columns: BTreeMap<String, Values>,
+}
+
+#[derive(Default)]
+struct Values {
+    sum: u64,
+    /// The value that has the least hash, with that hash.
+    example: Option<(u64, String)>,
+}
+
+impl Digest {
+    /// Adds a row whose fields are in the order of `columns`.
+    fn add(&mut self, row: &Row) {
+        let mut whole = DefaultHasher::new();
+        for (at, values) in self.columns.values_mut().enumerate() {
+            let value = row.optional(at);
+            let mut hasher = DefaultHasher::new();
+            value.hash(&mut hasher);
+            let hash = hasher.finish();
+            whole.write_u64(hash);
+            values.sum = values.sum.wrapping_add(hash);
+            if values.example.as_ref().is_none_or(|(least, _)| hash < *least) {
+                let shown = format!("{:.SHOWN$}", value.as_deref().unwrap_or("NULL"));
+                values.example = Some((hash, shown));
+            }
+        }
+        self.count += 1;
+        self.rows = self.rows.wrapping_add(whole.finish());
+    }
+}
+
+/// Reads every table. The columns that get new ids are left to the gates, which compare each id.
+pub(super) async fn read(session: &mut Session, plan: &Plan) -> Result<Contents, Error> {
+    let sql = session.sql();
+    let catalog = sql.catalog(session).await?;
+    let mut tables: BTreeMap<String, (&Table, Digest)> = BTreeMap::new();
+    for (table, column) in catalog.all_columns() {
+        let name = full_name(table);
+        let is_compared = !gets_new_ids(plan, &format!("{name}.{}", column.name));
+        let (_, digest) = tables.entry(name).or_insert_with(|| (table, Digest::default()));
+        if is_compared {
+            digest.columns.insert(column.name.clone(), Values::default());
+        }
+    }
+    let mut contents = Contents::new();
+    for (name, (table, mut digest)) in tables {
+        // The constant stands in for the columns of a table that has only ids.
+        let fields: Vec<_> =
+            digest.columns.keys().map(|column| sql.quote(column)).chain(["1".into()]).collect();
+        let query = format!("SELECT {} FROM {}", fields.join(", "), sql.name_of(table));
+        let mut add = |row: Row| {
+            digest.add(&row);
+            Ok(())
+        };
+        let found = match session.stream_batch(&query, &mut add).await {
+            Err(error) if error.is_connection_lost() => return Err(error),
+            Err(error) => Err(error.to_string()),
+            Ok(()) => Ok(digest),
+        };
+        contents.insert(name, found);
+    }
+    Ok(contents)
+}
+
+/// Adds the differences to the report. The catalog's comparison lists what is gone.
+pub(super) fn compare(report: &mut Rehearsal, before: &Contents, after: &Contents) {
+    for (table, before) in before {
+        let object = format!("contents of {table}");
+        match (before, after.get(table)) {
+            (Err(error), _) => report.unchecked.push(format!("{object} cannot be read: {error}")),
+            (Ok(_), Some(Err(error))) => {
+                report.differs(&object, "can be read".into(), format!("fails: {error}"));
+            }
+            (Ok(before), Some(Ok(after))) => compare_table(report, &object, before, after),
+            (Ok(_), None) => {}
+        }
+    }
+}
+
+fn compare_table(report: &mut Rehearsal, object: &str, before: &Digest, after: &Digest) {
+    let [rows, later_rows] = [before, after].map(|it| plural::counted_as(it.count, "row", "rows"));
+    if before.count != after.count {
+        return report.differs(object, rows, later_rows);
+    }
+    let mut has_same_values = before.columns.keys().eq(after.columns.keys());
+    for (column, values) in &before.columns {
+        let Some(later) = after.columns.get(column).filter(|it| it.sum != values.sum) else {
+            continue;
+        };
+        has_same_values = false;
+        let [own, other] = [values, later].map(|it| it.example.as_ref().map(|(_, text)| text));
+        let (own, other) = match own.zip(other).filter(|(own, other)| own != other) {
+            Some((own, other)) => (format!(", such as {own}"), format!(", such as {other}")),
+            None => Default::default(),
+        };
+        report.differs(
+            &format!("{object}.{column}"),
+            format!("the values of {rows}{own}"),
+            format!("other values{other}"),
+        );
+    }
+    if has_same_values && before.rows != after.rows {
+        report.differs(object, rows, "the same values, but in other rows".into());
+    }
+}

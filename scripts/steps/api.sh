@@ -2,7 +2,7 @@
 
 # The releases whose commands run beside this one, the oldest first. The API is compared with the
 # last, which has everything that the earlier ones had.
-releases=(c8a9c35 ec6ade7)
+releases=(c8a9c35 ec6ade7 5182362f)
 
 # Changes that the check reports, but that break no program. A reported line is ignored if it begins
 # with one of these entries. Give the reason for each entry in a comment.

@@ -5,6 +5,8 @@
 
 #![allow(deprecated, reason = "this module is what the deprecated names stand for")]
 
+use std::fmt;
+use std::panic::RefUnwindSafe;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::Error;
@@ -21,6 +23,17 @@ use crate::Error;
 #[derive(Clone, Debug, Default)]
 pub struct Failpoints {
     state: Arc<Mutex<Passed>>,
+    visitor: Option<Visitor>,
+}
+
+/// A test's function, for which the migration pauses.
+#[derive(Clone)]
+struct Visitor(Arc<dyn Fn(&str) + Send + Sync + RefUnwindSafe>);
+
+impl fmt::Debug for Visitor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Visitor")
+    }
 }
 
 #[derive(Debug, Default)]
@@ -38,7 +51,23 @@ impl Failpoints {
     #[must_use]
     pub fn stop_at(number: usize) -> Self {
         let passed = Passed { stop_at: Some(number), ..Passed::default() };
-        Self { state: Arc::new(Mutex::new(passed)) }
+        Self { state: Arc::new(Mutex::new(passed)), visitor: None }
+    }
+
+    /// Lets the migration pause for a call of `visitor` at each place, and also between the
+    /// statements of a step's transaction. The argument is the name of the place.
+    #[must_use]
+    pub fn visited_by(
+        self,
+        visitor: impl Fn(&str) + Send + Sync + RefUnwindSafe + 'static,
+    ) -> Self {
+        Self { visitor: Some(Visitor(Arc::new(visitor))), ..self }
+    }
+
+    pub(crate) fn visit(&self, place: &str) {
+        if let Some(Visitor(visitor)) = &self.visitor {
+            visitor(place);
+        }
     }
 
     /// The names of the places that were passed, in order.
@@ -49,6 +78,7 @@ impl Failpoints {
     }
 
     pub(crate) fn pass(&self, place: String) -> Result<(), Error> {
+        self.visit(&place);
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         if state.stop_at.is_some_and(|number| state.order.len() >= number) {
             return Err(Error::Failpoint(place));

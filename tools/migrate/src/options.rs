@@ -166,6 +166,11 @@ impl Options {
     pub(crate) fn pass(&self, place: impl Into<String>) -> Result<(), Error> {
         self.failpoints.pass(place.into())
     }
+
+    /// Marks a place where a test may pause the migration, but not stop it.
+    pub(crate) fn visit(&self, place: &str) {
+        self.failpoints.visit(place);
+    }
 }
 
 impl fmt::Debug for Options {

@@ -226,8 +226,12 @@ async fn statements(session: &mut Session, step: &Step, options: &Options) -> Re
         return Ok(());
     }
     for (number, statement) in step.sql.iter().enumerate() {
-        if number > 0 && !step.transaction {
-            options.pass(format!("within: {}, {number}", step.title))?;
+        let place = format!("within: {}, {number}", step.title);
+        match number {
+            0 => {}
+            // A crash here would undo the whole transaction, so it needs no place of its own.
+            _ if step.transaction => options.visit(&place),
+            _ => options.pass(place)?,
         }
         session.sql().run(session, statement).await?;
     }

@@ -67,17 +67,16 @@ impl Plan {
     /// # Errors
     /// If the plan's target can make no ids.
     pub fn course(&self, basis: Settings) -> Result<Vec<Leg>, Error> {
-        let (sql, lanes) = (dialect(self.engine), self.target.lanes()?);
+        let sql = dialect(self.engine);
         let estimate = Estimate::of(self, basis);
         let planned = |steps: Vec<Step>| -> Vec<Planned> {
             steps.into_iter().map(|step| Planned::new(self, &estimate, step)).collect()
         };
         let leg = |phase: Phase| {
-            let mut steps = self.method().enter(self, &lanes, phase)?;
+            let mut steps = self.steps_into(phase)?.concat();
             steps.extend(work(self, phase));
             let on = planned(steps);
-            let back =
-                phase.previous().map(|_| self.method().leave(self, &lanes, phase)).transpose()?;
+            let back = phase.previous().map(|_| self.steps_out_of(phase)).transpose()?;
             let seconds = on.iter().map(|step| step.seconds).sum();
             let bytes = on.iter().map(|step| step.bytes).sum();
             let risk = hazard(phase, sql.facts(), self);

@@ -7,16 +7,25 @@ use crate::schema::Plan;
 /// The title of the step that fills the table.
 pub(super) const TITLE: &str = "keep the mapping from old to new ids";
 
-/// Returns the table's quoted name. The name contains the fence, so a later migration with the same
-/// name gets another table.
+/// The title of the step that drops the table in a rollback.
+#[cfg(any(feature = "postgres", feature = "mysql"))]
+pub(super) const DISCARDING: &str = "drop the mapping of an unfinished last phase";
+
+/// Returns the table's quoted name.
 pub(crate) fn table(plan: &Plan) -> String {
+    dialect(plan.engine).own_name(&name(plan))
+}
+
+/// Returns the table's name among the migration's own. The name contains the fence, so a later
+/// migration with the same name gets another table.
+pub(super) fn name(plan: &Plan) -> String {
     let plain =
         plan.name.chars().filter(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || *c == '_');
     let mut name: String = plain.take(16).collect();
     if name != plan.name {
         name += &format!("_{:08x}", fnv::hash(plan.name.bytes()) >> 32);
     }
-    dialect(plan.engine).own_name(&format!("mapping_{name}_{}", plan.fence.unwrap_or(0)))
+    format!("mapping_{name}_{}", plan.fence.unwrap_or(0))
 }
 
 /// Returns SQL that selects the table's rows from the migrated table. `cast` follows the old id.

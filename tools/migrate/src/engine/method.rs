@@ -40,6 +40,18 @@ pub(crate) trait Method: Sync {
     /// Returns the steps that roll the phase `from` back.
     fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error>;
 
+    /// Returns the steps that come before those of the last phase, and destroy nothing. If the last
+    /// phase does not follow, the next rollback undoes them.
+    fn prepare_end(&self, _plan: &Plan, _lanes: &Lanes) -> Result<Vec<Step>, Error> {
+        Ok(Vec::new())
+    }
+
+    /// Returns the steps that give triggers to all tables that still have old ids, when an
+    /// interrupted last phase goes on. Releases up to `5182362f` dropped the triggers first.
+    fn restore_triggers(&self, _plan: &Plan, _lanes: &Lanes) -> Result<Vec<Step>, Error> {
+        Ok(Vec::new())
+    }
+
     /// Returns steps that make the server reload the migration's triggers, by recreating them.
     ///
     /// The backfill needs this on MariaDB. If a connection is killed while it loads the triggers, a

@@ -45,15 +45,28 @@ pub use step::{Lock, Step, Work};
 use fired::Firing;
 use table_copies::TableCopies;
 
-use crate::Error;
 use crate::schema::Plan;
 use crate::session::{Engine, Session};
+use crate::{Error, Phase};
 
 impl Plan {
     /// Returns the code for this plan's kind of migration on its engine.
     pub(crate) fn method(&self) -> &'static dyn Method {
         let sql = dialect(self.engine);
         sql.wider_key().filter(|_| self.widens()).unwrap_or(sql.new_ids())
+    }
+
+    /// Returns the steps that prepare the phase `to`, and the steps that enter it.
+    pub(crate) fn steps_into(&self, to: Phase) -> Result<[Vec<Step>; 2], Error> {
+        let (method, lanes) = (self.method(), self.target.lanes()?);
+        let preparing =
+            if to.is_destructive() { method.prepare_end(self, &lanes)? } else { Vec::new() };
+        Ok([preparing, method.enter(self, &lanes, to)?])
+    }
+
+    /// Returns the steps that roll the phase `from` back.
+    pub(crate) fn steps_out_of(&self, from: Phase) -> Result<Vec<Step>, Error> {
+        self.method().leave(self, &self.target.lanes()?, from)
     }
 
     /// Returns the SQL for the copies, if this plan is a widening that copies whole tables.

@@ -62,7 +62,7 @@ pub(crate) async fn before(
         Phase::OldWritesStopped => checks.push(old_writers(session, state, options).await?),
         Phase::Contracted => {
             // If an interrupted `contracted` phase is being resumed, do not look for clients that
-            // write only old ids. It is too late for a rollback, and the triggers that detect those
+            // write only old ids. It is too late for a rollback, and the counter that shows those
             // clients may already have been dropped.
             if !state.is_contracting() && state.plan.has_phase(Phase::OldWritesStopped) {
                 checks.push(old_writers(session, state, options).await?);
@@ -94,6 +94,7 @@ pub(crate) fn row_checks(state: &State, from: Phase, to: Phase) -> &'static [&'s
         Phase::ReadingNew if state.plan.keep_key => &[MISSING, REFERENCES],
         Phase::Swapped => &[MISSING, REFERENCES],
         Phase::Contracted if !state.is_contracting() => &[MISSING, REFERENCES, UNLINKED],
+        Phase::Contracted if !state.plan.widens() && state.plan.has_old_ids(0) => &[REFERENCES],
         _ => &[],
     }
 }
@@ -115,17 +116,21 @@ pub(crate) async fn rows(
         checks.push(objects::unlinked(session, &state.plan).await?);
         return Ok(checks);
     }
-    for number in 0..state.plan.carriers.len() {
+    for (number, carrier) in state.plan.carriers.iter().enumerate() {
         if asks(MISSING) {
             checks.push(filled(session, state, number).await?);
         }
-        if asks(REFERENCES) && copies(&state.plan, number) {
+        if asks(REFERENCES) && copies(&state.plan, number) && state.plan.has_old_ids(carrier.table)
+        {
             let found = verify::referring(session, &state.plan, number).await?;
             let mismatched = found.mismatched();
             let [one, many, fault] = state.plan.goal().mismatch;
             let count = plural::counted_as(mismatched, one, many);
             let has = plural::form(mismatched, "has", "have");
-            let found = format!("{count} of {} {has} {fault}", found.column);
+            let mut found = format!("{count} of {} {has} {fault}", found.column);
+            if mismatched > 0 && state.is_contracting() {
+                found += UNWATCHED_ADVICE;
+            }
             checks.push(Check::new(REFERENCES, mismatched == 0, found));
         }
     }
@@ -143,6 +148,11 @@ pub(crate) async fn rows(
     }
     Ok(checks)
 }
+
+/// What the operator has to do about references that were written while no trigger watched them.
+const UNWATCHED_ADVICE: &str = "; clients wrote while the last phase was interrupted, so either id \
+    may be the later one: where a client wrote the old id, correct the new id; the other rows keep \
+    their new id";
 
 /// Checks that the backfill's updates will fire none of the app's triggers, except for those that
 /// the operator accepted with the plan.

@@ -119,6 +119,12 @@ impl Migration {
         self.hold().await?;
         let to = self.next()?;
         let from = self.state.phase;
+        if self.state.is_contracting() {
+            // The gate compares the old and the new ids, which only triggers keep consistent.
+            let plan = &self.state.plan;
+            let steps = plan.method().restore_triggers(plan, &plan.target.lanes()?)?;
+            runner::carry_out(&mut self.session, &steps, &self.options).await?;
+        }
         let checks = self.gate(from, to).await?;
         gate::pass(to.name(), &checks, &self.options)?;
         if to.is_destructive() {
@@ -127,8 +133,9 @@ impl Migration {
         // Choose the fence (the first tick that apps may use) now. The steps depend on it, so it
         // must be stored before they run.
         self.state.plan = self.plan_with_fence(to)?;
-        let (_, steps) = self.steps_on()?;
-        let steps = self.carry_out(to, &steps).await?;
+        let [preparing, entering] = self.state.plan.steps_into(to)?;
+        let mut steps = runner::carry_out(&mut self.session, &preparing, &self.options).await?;
+        steps.extend(self.carry_out(to, &entering).await?);
         let mut evidence = Evidence::new(from, to, checks, steps);
         self.work(to, &mut evidence).await?;
         self.shift(to, false, &evidence).await?;
@@ -356,6 +363,9 @@ impl Migration {
 /// Rereads the facts that may change during a migration, such as server settings and replication,
 /// and updates the plan with them.
 async fn refresh(session: &mut Session, state: &mut State) -> Result<(), Error> {
+    if state.is_contracting() {
+        state.plan.find_dropped(&session.sql().catalog(session).await?);
+    }
     state.plan.method().refresh(session, &mut state.plan).await
 }
 

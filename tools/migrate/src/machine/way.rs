@@ -18,8 +18,7 @@ impl Migration {
     /// If there is no next phase.
     pub fn steps_on(&self) -> Result<(Phase, Vec<Step>), Error> {
         let to = self.next()?;
-        let plan = self.plan_with_fence(to)?;
-        Ok((to, plan.method().enter(&plan, &plan.target.lanes()?, to)?))
+        Ok((to, self.plan_with_fence(to)?.steps_into(to)?.concat()))
     }
 
     /// Returns the statements that will fill or compare rows when the migration enters the next
@@ -42,9 +41,8 @@ impl Migration {
     /// # Errors
     /// If the migration cannot go back.
     pub fn steps_back(&self) -> Result<(Phase, Vec<Step>), Error> {
-        let plan = &self.state.plan;
         let (from, to) = self.way_back()?;
-        Ok((to, plan.method().leave(plan, &plan.target.lanes()?, from)?))
+        Ok((to, self.state.plan.steps_out_of(from)?))
     }
 
     pub(super) fn next(&self) -> Result<Phase, Error> {

@@ -3,9 +3,30 @@
 use std::collections::BTreeSet;
 
 use super::fingerprint::{column_fact, full_name, index_fact, reference_fact};
-use super::{Catalog, Fingerprint, Plan, Reference, Table};
+use super::{Catalog, Fingerprint, Plan, Property, Reference, Table};
 use crate::Phase;
 use crate::check::OUTSIDE;
+
+impl Plan {
+    /// Records which tables have lost their old ids in an interrupted last phase.
+    pub(crate) fn find_dropped(&mut self, catalog: &Catalog) {
+        for table in 0..self.tables.len() {
+            let has_old_ids = catalog.columns.iter().any(|(number, column)| {
+                catalog.tables[*number].is_same(&self.tables[table])
+                    && self.carriers_of(table).any(|it| it.column.name == column.name)
+            });
+            self.set(Property::Dropped(table), !has_old_ids);
+        }
+    }
+
+    pub(crate) fn has_old_ids(&self, table: usize) -> bool {
+        !self.has(Property::Dropped(table))
+    }
+
+    pub(crate) fn tables_with_old_ids(&self) -> impl DoubleEndedIterator<Item = usize> {
+        (0..self.tables.len()).filter(|table| self.has_old_ids(*table))
+    }
+}
 
 /// Lists the schema changes since the plan was made. Ignores the columns and the index that the
 /// migration itself adds in the phase `expanded`.

@@ -18,6 +18,9 @@ pub(crate) enum Property<'a> {
     Originals,
     /// The server cannot change this table without blocking writers.
     Locked(usize),
+    /// This table has no primary key, and InnoDB stores its rows in a unique index on old ids. The
+    /// server copies the table to drop that index.
+    Clustered(usize),
     /// This table has virtual columns.
     Virtual(usize),
     /// We do not know whether adding a column makes the server copy a table. InnoDB's catalog would
@@ -74,6 +77,8 @@ pub(crate) enum Property<'a> {
     Wraps,
     /// Nine tenths of the numbers of the key's AUTO_INCREMENT are used.
     NearlyFull,
+    /// An interrupted last phase has already dropped this table's old ids.
+    Dropped(usize),
     /// The plan has a finding of this name about this object.
     Subject(&'a str, &'a str),
     /// The plan records the subjects of its findings.
@@ -89,6 +94,7 @@ impl Property<'_> {
             Self::MySql => "mysql".into(),
             Self::Originals => "originals".into(),
             Self::Locked(table) => format!("locked {table}"),
+            Self::Clustered(table) => format!("clustered {table}"),
             Self::Virtual(table) => format!("virtual {table}"),
             Self::CopiesUnknown => "copies-unknown".into(),
             Self::Visible(table, column) => format!("visible {table} {column}"),
@@ -111,6 +117,7 @@ impl Property<'_> {
             Self::NarrowSequence => "narrow-sequence".into(),
             Self::Subject(name, subject) => format!("subject {name} {subject}"),
             Self::HasSubjects => "has-subjects".into(),
+            Self::Dropped(table) => format!("dropped {table}"),
             Self::Wraps => "wraps".into(),
             Self::NearlyFull => "nearly-full".into(),
         }

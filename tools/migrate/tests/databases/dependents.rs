@@ -187,7 +187,11 @@ async fn there_is_no_way_back_once_old_ids_are_dropped(engine: Engine) {
         let failpoints = Failpoints::stop_at(number);
         let mut migration = open(Options { failpoints, ..quick_options() }).await;
         match migration.advance().await.unwrap_err() {
-            Error::Failpoint(name) if name.starts_with("after: ") => break,
+            Error::Failpoint(name)
+                if name.starts_with("after: ") && name.contains("the old ids") =>
+            {
+                break;
+            }
             Error::Failpoint(_) => {}
             error => panic!("{error}"),
         }
@@ -201,4 +205,33 @@ async fn there_is_no_way_back_once_old_ids_are_dropped(engine: Engine) {
     advance_to(&mut migration, Phase::Contracted).await;
 }
 
-every_engine!(there_is_no_way_back_once_old_ids_are_dropped);
+async fn a_last_phase_that_has_only_copied_the_mapping_is_rolled_back(engine: Engine) {
+    let database = shop(engine).await;
+    let mut migration = begun(&database).await;
+    advance_to(&mut migration, Phase::OldWritesStopped).await;
+    drop(migration);
+    let open =
+        async |options: Options| Migration::open(&database.address, "c", options).await.unwrap();
+    for number in 0.. {
+        let failpoints = Failpoints::stop_at(number);
+        let error = open(Options { failpoints, ..quick_options() }).await.advance().await;
+        if matches!(error.unwrap_err(), Error::Failpoint(name) if name == "before it is under way")
+        {
+            break;
+        }
+    }
+    let mut migration = open(quick_options()).await;
+    let mapping = format!("mapping_c_{}", migration.plan().fence.unwrap());
+    migration.roll_back().await.unwrap();
+    let mut session = database.session().await;
+    let read = format!("SELECT * FROM {}", crate::instances::own(engine, &mapping));
+    assert!(session.run(&read).await.is_err(), "the mapping is left");
+    run(&mut session, "INSERT INTO c (id) VALUES (3); DELETE FROM c WHERE id = 3").await;
+    advance_to(&mut migration, Phase::Contracted).await;
+    assert_eq!(session.rows(&read, &[]).await.unwrap().len(), 2);
+}
+
+every_engine!(
+    there_is_no_way_back_once_old_ids_are_dropped,
+    a_last_phase_that_has_only_copied_the_mapping_is_rolled_back
+);

@@ -10,6 +10,7 @@
 mod acting;
 mod actor;
 mod afterwards;
+mod between;
 mod clocks;
 mod connections;
 mod copied;

@@ -1,11 +1,14 @@
 //! Tests behaviour specific to MariaDB: how long its server waits, how it changes tables and
 //! columns, and how it handles unsigned numbers.
 
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
 use idgen_migrate::plan::{Plan, Wish};
 use idgen_migrate::session::{Engine, Session};
-use idgen_migrate::{Error, Ladder, Migration, Options, Phase};
+use idgen_migrate::{Error, Failpoints, Ladder, Migration, Options, Phase};
+use tokio::runtime::Handle;
+use tokio::sync::Mutex;
 
 use crate::course::{advance_to, back_to_planned};
 use crate::heard::Heard;
@@ -326,36 +329,33 @@ async fn mariadb_a_half_done_drop_of_old_ids_cannot_be_rolled_back() {
     let mut session = database.session().await;
     for sql in [
         "CREATE TABLE c (id BIGINT NOT NULL AUTO_INCREMENT PRIMARY KEY)",
-        "CREATE TABLE x (n INTEGER PRIMARY KEY)",
+        "CREATE TABLE x (n INTEGER PRIMARY KEY, c BIGINT, FOREIGN KEY (c) REFERENCES c (id))",
         "INSERT INTO c VALUES (1), (2)",
     ] {
         run(&mut session, sql).await;
     }
     let mut migration = begun(&database).await;
     advance_to(&mut migration, Phase::OldWritesStopped).await;
-    let triggers = "SELECT trigger_name FROM information_schema.triggers WHERE trigger_schema = DATABASE() \
-        AND event_object_table = 'c' AND event_manipulation = 'UPDATE'";
-    let name = session.row(triggers, &[]).await.unwrap().unwrap().text(0).unwrap();
-    // Make a step fail halfway. The first step of the last phase drops two triggers by name.
-    // Recreate the second trigger on table `x`, and keep a transaction open on `x`. The step then
-    // drops the first trigger, but cannot get the lock to drop the second.
-    run(&mut session, &format!("DROP TRIGGER {name}")).await;
-    run(&mut session, &format!("CREATE TRIGGER {name} BEFORE UPDATE ON x FOR EACH ROW SET @x = 1"))
-        .await;
-    let mut other = database.session().await;
-    run(&mut other, "START TRANSACTION").await;
-    run(&mut other, "SELECT * FROM x").await;
+    // Once the first table has lost its old ids, another client keeps the next step from its lock.
+    let other = AssertUnwindSafe(Arc::new(Mutex::new(database.session().await)));
+    let holder = Arc::clone(&other);
+    let failpoints = Failpoints::default().visited_by(move |place| {
+        let other = &other;
+        if place == "after: drop the old ids of x permanently" {
+            let hold = async { run(&mut *other.lock().await, "BEGIN; SELECT * FROM c").await };
+            tokio::task::block_in_place(|| Handle::current().block_on(hold));
+        }
+    });
     drop(migration);
     let ladder = Ladder { attempts: 1, ..Ladder::default() };
-    let options = Options { ladder, ..quick_options() };
+    let options = Options { ladder, failpoints, ..quick_options() };
     let mut migration = Migration::open(&database.address, "c", options).await.unwrap();
     let error = migration.advance().await.unwrap_err();
     assert!(matches!(error, Error::Locked { .. }), "{error}");
-    let left = "SELECT count(*) FROM information_schema.triggers WHERE trigger_schema = DATABASE() \
-        AND event_object_table = 'c'";
-    assert_eq!(session.number(left, &[]).await.unwrap(), 0, "one trigger was dropped");
     let status = migration.status().await.unwrap();
     assert_eq!((status.under_way, status.back), (Some(Phase::Contracted), None));
-    run(&mut other, "COMMIT").await;
+    run(&mut *holder.lock().await, "COMMIT").await;
+    drop(migration);
+    let mut migration = Migration::open(&database.address, "c", quick_options()).await.unwrap();
     advance_to(&mut migration, Phase::Contracted).await;
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use idgen_migrate::segment::{Change, Number, Segments, Stage};
 use idgen_migrate::session::{Engine, Session};
@@ -27,29 +27,35 @@ struct Left {
 
 /// Restores each release's dump of a migration in this phase.
 async fn left(engine: Engine, phase: Phase) -> Vec<Left> {
-    let all = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures");
     let mut left = Vec::new();
-    for release in fs::read_dir(all).unwrap().map(|entry| entry.unwrap().path()) {
-        if !release.is_dir() {
-            continue;
+    for release in fs::read_dir(fixtures()).unwrap().map(|entry| entry.unwrap().path()) {
+        if release.is_dir() {
+            left.push(restore(engine, &release, phase.name()).await);
         }
-        let name = match engine {
-            Engine::Postgres => "postgres",
-            Engine::MariaDb => "mariadb",
-            Engine::Sqlite => "sqlite",
-        };
-        println!("{name} {phase} of {}", release.display());
-        let file = release.join(format!("{name}-{phase}"));
-        let database = Database::new(engine).await;
-        let dump = fs::read_to_string(file.with_extension("sql")).unwrap();
-        // Run the dump in a separate session, because it changes session settings.
-        run(&mut database.session().await, &dump).await;
-        let pairs = fs::read_to_string(file.with_extension("csv")).unwrap();
-        let pairs = pairs.lines().filter(|line| *line != "old,new").map(String::from).collect();
-        left.push(Left { database, pairs });
     }
     assert!(!left.is_empty(), "no release has fixtures");
     left
+}
+
+fn fixtures() -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures")
+}
+
+async fn restore(engine: Engine, release: &Path, phase: &str) -> Left {
+    let name = match engine {
+        Engine::Postgres => "postgres",
+        Engine::MariaDb => "mariadb",
+        Engine::Sqlite => "sqlite",
+    };
+    println!("{name} {phase} of {}", release.display());
+    let file = release.join(format!("{name}-{phase}"));
+    let database = Database::new(engine).await;
+    let dump = fs::read_to_string(file.with_extension("sql")).unwrap();
+    // Run the dump in a separate session, because it changes session settings.
+    run(&mut database.session().await, &dump).await;
+    let pairs = fs::read_to_string(file.with_extension("csv")).unwrap();
+    let pairs = pairs.lines().filter(|line| *line != "old,new").map(String::from).collect();
+    Left { database, pairs }
 }
 
 /// Lists the referrer and the orders of each customer. The tables are joined by old ids if `suffix`
@@ -156,6 +162,50 @@ async fn numbers_go_on_in_segments(engine: Engine) {
             assert!(last > id + 9, "{last} is of the segment of {id}");
         }
     }
+}
+
+async fn a_last_phase_without_triggers_is_finished_safely(engine: Engine) {
+    let Left { database, pairs } =
+        restore(engine, &fixtures().join("5182362f"), "contracting").await;
+    let mut session = database.session().await;
+    let referrer = |pair: Option<&String>| pair.unwrap().split(',').next().unwrap().to_owned();
+    let [first, last] = [pairs.first(), pairs.last()].map(referrer);
+    // No trigger sees these writes, and the mapping has been copied already.
+    let now = now(engine);
+    let insert = "INSERT INTO customers (id, id_new, referred_by, name, created_at) VALUES";
+    run(&mut session, &format!("{insert} (7000, 7001, {first}, 'unseen', {now})")).await;
+    run(&mut session, &format!("{insert} (NULL, 8001, NULL, 'by its new id', {now})")).await;
+    let mut migration =
+        Migration::open(&database.address, "customers", quick_options()).await.unwrap();
+    let error = migration.advance().await.unwrap_err().to_string();
+    assert!(error.contains("1 reference of customers.referred_by"), "{error}");
+
+    // The triggers are back, so these writes take effect.
+    run(&mut session, &format!("{insert} (9000, 9001, {last}, 'seen', {now})")).await;
+    let by_new = "INSERT INTO orders (customer_id_new, number) VALUES (8001, 1)";
+    run(&mut session, &format!("{by_new}; DELETE FROM orders WHERE customer_id_new = 8001")).await;
+    let new = pairs.first().unwrap().split_once(',').unwrap().1;
+    run(&mut session, &format!("UPDATE customers SET referred_by_new = {new} WHERE id = 7000"))
+        .await;
+    advance_to(&mut migration, Phase::Contracted).await;
+    let mapping = migration.mapping().await.unwrap().unwrap();
+    let referrers = format!(
+        "SELECT m.old_id FROM {mapping} own JOIN customers c ON c.id_new = own.new_id \
+         JOIN {mapping} m ON m.new_id = c.referred_by_new WHERE own.old_id IN (7000, 9000)"
+    );
+    assert_eq!(rows(&mut session, &referrers).await, [first, last]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_a_last_phase_without_triggers_is_finished_safely() {
+    a_last_phase_without_triggers_is_finished_safely(Engine::Postgres).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+async fn mariadb_a_last_phase_without_triggers_is_finished_safely() {
+    a_last_phase_without_triggers_is_finished_safely(Engine::MariaDb).await;
 }
 
 every_engine!(a_migration_goes_on_to_the_end, a_migration_goes_back, numbers_go_on_in_segments);

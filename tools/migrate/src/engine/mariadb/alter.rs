@@ -50,7 +50,8 @@ pub(super) fn columns(
     mut changes: Vec<String>,
     way: &str,
 ) -> Step {
-    if plan.tables[table].rewritten || way == ONLINE && flavor(plan).copies_if_allowed {
+    let copies = flavor(plan).copies_if_allowed || plan.has(Property::Clustered(table));
+    if plan.tables[table].rewritten || way == ONLINE && copies {
         changes.push(ONLINE.into());
         return rewritten(plan, table, title, &changes);
     }

@@ -15,6 +15,7 @@ mod dependents;
 mod flavor;
 mod indexes;
 mod lookup;
+mod mapping;
 mod names;
 mod new_ids;
 mod numbers;

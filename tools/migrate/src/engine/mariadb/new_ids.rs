@@ -1,15 +1,16 @@
 //! Gives a table new ids, in new columns.
 
 use super::alter::with_locks;
-use super::contract::contract;
+use super::contract::{contract, last_triggers};
 use super::{
-    cascades, catalog, checks, copies, defaults, dependents, flavor, numbers, server, steps,
+    cascades, catalog, checks, copies, defaults, dependents, flavor, mapping, numbers, server,
+    steps,
 };
 use crate::engine::conditions::Stage;
 use crate::engine::method::Method;
 use crate::engine::reader::{self, Answer, Dependents};
 use crate::engine::{Step, programs};
-use crate::schema::{Breakage, Kind, Plan, Property};
+use crate::schema::{Breakage, Kind, Plan};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -18,18 +19,7 @@ pub(super) struct NewIds;
 
 impl Method for NewIds {
     fn breakages(&self, plan: &Plan) -> Vec<Breakage> {
-        let (table, mut all) = (&plan.root().name, vec![prepared(plan)]);
-        if !flavor(plan).drops_in_place && plan.has(Property::NearlyFull) {
-            all.push(Breakage {
-                name: "counter",
-                from: Phase::Contracted,
-                what: format!(
-                    "while the last phase copies {table}, each INSERT needs a number of the old key \
-                     again, and fails if none is left: widen the key first, with --to bigint"
-                ),
-            });
-        }
-        all
+        vec![prepared(plan)]
     }
 
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
@@ -85,8 +75,19 @@ impl Method for NewIds {
                     .concat()
             }
             Phase::Swapped => steps::swap_back(plan, lanes)?,
+            Phase::OldWritesStopped => {
+                [vec![mapping::discard(plan)], steps::repair_triggers(plan, lanes, from)?].concat()
+            }
             _ => steps::repair_triggers(plan, lanes, from)?,
         }))
+    }
+
+    fn prepare_end(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+        Ok([last_triggers(plan, lanes)?, mapping::prepare(plan)].concat())
+    }
+
+    fn restore_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+        last_triggers(plan, lanes)
     }
 
     fn read_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {

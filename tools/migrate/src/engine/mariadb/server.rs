@@ -91,7 +91,7 @@ async fn refresh_columns(
     table: usize,
 ) -> Result<(), Error> {
     let query = format!(
-        "SELECT column_name, extra, column_default, nullif(column_comment, ''), is_nullable \
+        "SELECT column_name, extra, column_default, nullif(column_comment, ''), is_nullable, column_key \
          FROM information_schema.columns WHERE {}",
         is_about(&plan.tables[table].name)
     );
@@ -100,6 +100,12 @@ async fn refresh_columns(
     plan.set(Property::Virtual(table), rows.iter().any(|row| is_marked(row, "VIRTUAL")));
     plan.set(Property::LacksBlanks(table), false);
     let row_of = |name: &String| rows.iter().find(|row| row.optional(0).as_ref() == Some(name));
+    // The catalog marks the columns of such an index as if it were the primary key.
+    let is_marked_key = |row: &Row| row.optional(5).as_deref() == Some("PRI");
+    let is_in_key =
+        plan.carriers_of(table).any(|it| row_of(&it.column.name).is_some_and(is_marked_key));
+    let has_key = plan.primaries().any(|primary| primary.table == table);
+    plan.set(Property::Clustered(table), is_in_key && !has_key);
     let names = plan.carriers_of(table).map(|it| (it.column.name.clone(), it.new.clone()));
     for (old, new) in names.collect::<Vec<_>>() {
         let row = row_of(&new);

@@ -17,6 +17,10 @@ use crate::target::Lanes;
 /// The names of all our triggers begin with this.
 pub(super) const PREFIX: &str = "idgen_";
 
+/// Begins the body of a trigger that outlives the old columns. Once they are gone, the trigger ends
+/// quietly at its first use of one (error 1054).
+pub(super) const OUTLIVES_COLUMNS: &str = "DECLARE EXIT HANDLER FOR 1054 BEGIN END;\n";
+
 /// Returns the name of a table's trigger. The name is unique across migrations.
 ///
 /// It contains the table's number instead of the table's name, because names could be ambiguous:
@@ -48,7 +52,7 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Step {
     moment(table, title, names.iter().map(|name| drop(name)).collect())
 }
 
-fn drop(name: &str) -> String {
+pub(super) fn drop(name: &str) -> String {
     format!("DROP TRIGGER IF EXISTS {}", MariaDb.quote(name))
 }
 
@@ -82,7 +86,29 @@ pub(super) fn triggers(
     table: usize,
     stage: Stage,
 ) -> Result<Vec<String>, Error> {
-    let (mut insert, mut update) = (blanks::clear(plan, table, stage), String::new());
+    create(plan, lanes, table, stage, "")
+}
+
+/// Like `triggers`, for the last phase: the triggers keep working until the old columns are gone,
+/// and then do nothing.
+pub(super) fn last_triggers(
+    plan: &Plan,
+    lanes: &Lanes,
+    table: usize,
+) -> Result<Vec<String>, Error> {
+    create(plan, lanes, table, Stage::Swapped, OUTLIVES_COLUMNS)
+}
+
+/// The body of each trigger begins with `declarations`.
+fn create(
+    plan: &Plan,
+    lanes: &Lanes,
+    table: usize,
+    stage: Stage,
+    declarations: &str,
+) -> Result<Vec<String>, Error> {
+    let clear = declarations.to_owned() + &blanks::clear(plan, table, stage);
+    let (mut insert, mut update) = (clear.clone(), declarations.to_owned());
     if table == 0 {
         insert += &insert_key(plan, lanes, stage)?;
         update += &update_key(plan, lanes, stage)?;
@@ -107,8 +133,7 @@ pub(super) fn triggers(
         } else {
             format!("PRECEDES {} ", MariaDb.quote(first))
         };
-        let body = blanks::clear(plan, table, stage);
-        let definition = format!("BEFORE INSERT ON {on} FOR EACH ROW {order}BEGIN\n{body}END");
+        let definition = format!("BEFORE INSERT ON {on} FOR EACH ROW {order}BEGIN\n{clear}END");
         sql.extend(replace(plan, table, "blanks", &definition));
     }
     Ok(sql)
@@ -254,7 +279,17 @@ fn other_id(plan: &Plan, carrier: &Carrier, stage: Stage, given: Side) -> String
         .unwrap_or_default();
     // While the backfill runs, the referenced row may not have its new id yet.
     let may_be_missing = stage == Stage::Filling && given == Side::Old;
-    let refuse = if may_be_missing { String::new() } else { refuse(plan, carrier, &other) };
+    // In the last phase, a row may have been inserted without an old id.
+    let has_no_row = match (stage, given) {
+        (Stage::Swapped, Side::New) => {
+            format!(
+                " AND NOT EXISTS (SELECT 1 FROM {root} r WHERE r.{key} = NEW.{known} LOCK IN SHARE MODE)"
+            )
+        }
+        _ => String::new(),
+    };
+    let is_missing = format!("NEW.{other} IS NULL{has_no_row}");
+    let refuse = if may_be_missing { String::new() } else { refuse(plan, carrier, &is_missing) };
     // LOCK IN SHARE MODE locks the referenced row. This causes no extra waiting, because the
     // foreign key check would take the same lock at the end of the statement.
     format!(
@@ -267,9 +302,8 @@ IF NEW.{known} IS NULL THEN SET NEW.{other} = NULL;
     )
 }
 
-/// Returns SQL that raises a foreign key error if the lookup of the referenced row found no id for
-/// the column `other`.
-fn refuse(plan: &Plan, carrier: &Carrier, other: &str) -> String {
+/// Returns SQL that raises a foreign key error if the condition `is_missing` holds.
+fn refuse(plan: &Plan, carrier: &Carrier, is_missing: &str) -> String {
     // Shorten the column's name, because an error message has at most 128 characters.
     let column = format!("{}.{}", plan.tables[carrier.table].name, carrier.column.name);
     let column = suffixed(&column, "");
@@ -279,7 +313,7 @@ fn refuse(plan: &Plan, carrier: &Carrier, other: &str) -> String {
     let refers = conditions::and_refers(plan, carrier, &cell);
     format!(
         "\
-IF NEW.{other} IS NULL{refers} THEN SIGNAL SQLSTATE '23000' SET MYSQL_ERRNO = 1452, MESSAGE_TEXT = {message};
+IF {is_missing}{refers} THEN SIGNAL SQLSTATE '23000' SET MYSQL_ERRNO = 1452, MESSAGE_TEXT = {message};
 END IF;
 "
     )

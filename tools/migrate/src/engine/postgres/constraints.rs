@@ -116,7 +116,7 @@ pub(super) fn not_null(plan: &Plan, carrier: &Carrier) -> [Step; 3] {
 
 /// Returns SQL that allows NULL in a column. In PostgreSQL 18, a partition can have a NOT NULL
 /// constraint of its own, which outlasts that of the whole table.
-pub(super) fn drop_not_null(plan: &Plan, table: usize, column: &str) -> String {
+fn drop_not_null(plan: &Plan, table: usize, column: &str) -> String {
     let (on, clause) = (
         Postgres.table(plan, table),
         format!("ALTER COLUMN {} DROP NOT NULL", Postgres.quote(column)),

@@ -1,8 +1,8 @@
 //! Gives a table new ids, in new columns.
 
 use super::{
-    checks, counters, dependents, domains, generated, late, logical, partitions, references,
-    server, steps, wrapping,
+    checks, contract, counters, dependents, domains, generated, late, logical, mapping, partitions,
+    references, server, steps, wrapping,
 };
 use crate::engine::method::Method;
 use crate::engine::reader::{Answer, Dependents};
@@ -80,7 +80,7 @@ impl Method for NewIds {
             Phase::Constrained => steps::constrain(plan, lanes)?,
             Phase::ReadingNew if plan.keep_key => steps::drop_order_index(plan),
             Phase::Swapped => steps::swap(plan, lanes)?,
-            Phase::Contracted => steps::contract(plan, lanes)?,
+            Phase::Contracted => contract::contract(plan, lanes)?,
             _ => Vec::new(),
         };
         Ok(steps.into_iter().chain(wrapping::begin(plan, to)).collect())
@@ -92,8 +92,17 @@ impl Method for NewIds {
             Phase::Constrained => steps::undo_constrain(plan, lanes)?,
             Phase::ReadingNew if plan.keep_key => steps::create_order_index(plan),
             Phase::Swapped => steps::swap_back(plan, lanes)?,
+            Phase::OldWritesStopped => vec![mapping::discard(plan)],
             _ => Vec::new(),
         })
+    }
+
+    fn prepare_end(&self, plan: &Plan, _: &Lanes) -> Result<Vec<Step>, Error> {
+        Ok(mapping::prepare(plan))
+    }
+
+    fn restore_triggers(&self, plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+        Ok(vec![contract::restore_triggers(plan, lanes)?])
     }
 }
 

@@ -78,7 +78,7 @@ pub(super) fn inspect(plan: &mut Plan) {
 /// Returns statements that fail if a partition has arrived since the last gate began, and lacks new
 /// ids. No trigger has seen the rows of an attached partition. The caller must hold all locks.
 pub(super) fn check_latecomers(plan: &Plan) -> Vec<String> {
-    let each = plan.carriers.iter().filter_map(|carrier| {
+    let each = plan.carriers.iter().filter(|it| plan.has_old_ids(it.table)).filter_map(|carrier| {
         let known = Postgres.literal(plan.text_of(Property::Partitioned(carrier.table))?);
         let (old, new) = (Postgres.quote(&carrier.column.name), Postgres.quote(&carrier.new));
         let lacks = match plan.widens() {

@@ -1,19 +1,18 @@
 //! Builds the steps that take a PostgreSQL migration into each phase, and the steps that undo them.
 
 use super::constraints::{
-    allow_null, constraint_exists, drop_not_null, keep_comments, not_null, rename_not_null,
-    restore_comments,
+    allow_null, constraint_exists, keep_comments, not_null, rename_not_null, restore_comments,
 };
-use super::indexes::{analyze, bequeath, drop_index, index, succeed};
+use super::indexes::{analyze, bequeath, drop_index, index};
 use super::locks::{lock_all, lock_both};
-use super::references::{act_after, add_reference, drop_reference, rename_twin, validation};
+use super::references::{act_after, add_reference, drop_reference, validation};
 use super::{
-    Dialect, Postgres, checks, key_default, logical, names, partition_indexes, partitions, rekey,
-    rights, routines, settle, triggers, wrapping,
+    Dialect, Postgres, logical, names, partition_indexes, rekey, rights, routines, settle,
+    triggers, wrapping,
 };
 use crate::Error;
+use crate::engine::Step;
 use crate::engine::conditions::Stage;
-use crate::engine::{Step, Work, mapping};
 use crate::schema::{Carrier, Index, Plan};
 use crate::target::Lanes;
 
@@ -42,12 +41,12 @@ pub(super) fn add_columns(plan: &Plan, table: usize, triggers: Vec<String>) -> S
 }
 
 /// Returns the ALTER TABLE that makes one change for each of a table's columns of ids.
-fn alter_each(plan: &Plan, table: usize, change: impl Fn(&Carrier) -> String) -> String {
+pub(super) fn alter_each(plan: &Plan, table: usize, change: impl Fn(&Carrier) -> String) -> String {
     let changes: Vec<_> = plan.carriers_of(table).map(change).collect();
     format!("ALTER TABLE {} {}", Postgres.table(plan, table), changes.join(", "))
 }
 
-fn drop_column(name: &str) -> String {
+pub(super) fn drop_column(name: &str) -> String {
     format!("DROP COLUMN IF EXISTS {}", Postgres.quote(name))
 }
 
@@ -244,71 +243,7 @@ pub(super) fn primary_has(plan: &Plan, primary: &Index, new: bool) -> String {
     )
 }
 
-// ---- contracted --------------------------------------------------------------------
-
-pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    // Without the triggers, nothing fills in old ids, so the old columns must allow NULL.
-    let free = |carrier: &Carrier| {
-        let free = !carrier.column.nullable && !carrier.column.is_identity();
-        free.then(|| drop_not_null(plan, carrier.table, &carrier.column.name))
-    };
-    let mut off = lock_all(plan);
-    off.extend(partitions::check_latecomers(plan));
-    off.extend(plan.indexes.iter().filter_map(|index| logical::move_identity(plan, index)));
-    off.extend(plan.carriers.iter().filter_map(free));
-    off.extend((0..plan.tables.len()).flat_map(|table| triggers::drop_triggers(plan, table)));
-    off.extend((0..plan.tables.len()).flat_map(|table| checks::replace(plan, table)));
-    off.extend(key_default::zeros(plan));
-    off.extend(key_default::statements(plan, lanes)?);
-    let title = "drop the triggers, and allow NULL in old ids";
-    let trigger = format!(
-        "SELECT FROM pg_trigger WHERE tgrelid = {}::regclass AND tgname = {}",
-        names::table_literal(plan, 0),
-        Postgres.literal(&names::trigger(plan, 0, "insert"))
-    );
-    let mut steps = vec![Step::moment(title, off).on(0..plan.tables.len()).only_if(&trigger)];
-    steps.push(keep_mapping(plan));
-    for table in (0..plan.tables.len()).rev() {
-        let mut sql = partition_indexes::pass_names(plan, table);
-        let twins = plan.indexes.iter().filter(|index| index.table == table && !index.primary);
-        sql.extend(twins.clone().map(|it| bequeath(plan, it, &plan.twin_name(&it.name))));
-        sql.push(alter_each(plan, table, |carrier| drop_column(&carrier.column.name)));
-        sql.extend(twins.filter_map(|original| succeed(plan, original)));
-        let references = plan.references.iter().filter(|reference| reference.table == table);
-        sql.extend(references.map(|reference| rename_twin(plan, reference)));
-        let gone = old_is_gone(plan, table);
-        let title = format!("drop the old ids of {} permanently", plan.tables[table].name);
-        steps.push(Step::moment(title, sql).on([table]).unless(gone));
-        steps.extend(checks::validations(plan, table));
-    }
-    steps.extend(drop_order_index(plan));
-    steps.push(Step::unlocked("drop the trigger functions", triggers::drop_functions(plan)));
-    Ok(steps)
-}
-
-fn keep_mapping(plan: &Plan) -> Step {
-    let table = mapping::table(plan);
-    // The cast keeps the table from depending on a domain of the app.
-    let select = mapping::select(plan, &format!("::{}", plan.key().column.stored_type()));
-    // No index keeps the ids of a partitioned table unique.
-    let key = if plan.is_partitioned(0) { "old_id, new_id" } else { "old_id" };
-    let sql = vec![
-        format!("CREATE TABLE {table} AS {select}"),
-        format!("ALTER TABLE {table} ADD PRIMARY KEY ({key})"),
-    ];
-    let done = format!(
-        "SELECT 1 WHERE to_regclass({}) IS NOT NULL OR EXISTS ({})",
-        Postgres.literal(&table),
-        old_is_gone(plan, 0)
-    );
-    let step = Step { transaction: true, ..Step::beside(mapping::TITLE, sql) };
-    step.on([0]).doing(Work::Index).unless(done)
-}
-
-/// A query that yields 1 if a table no longer has its old ids.
-fn old_is_gone(plan: &Plan, table: usize) -> String {
-    lacks(plan, table, plan.carriers_of(table).next().map_or("", |carrier| &carrier.column.name))
-}
+// ---- afterwards --------------------------------------------------------------------
 
 /// A query that yields 1 if a table has no such column.
 pub(super) fn lacks(plan: &Plan, table: usize, column: &str) -> String {

@@ -1,0 +1,96 @@
+//! Fills the table that maps old to new ids, while clients keep writing.
+//!
+//! The pairs are copied first. Triggers then repeat each write in the mapping, until the old ids are
+//! gone. A comparison finds the writes that came in between. With the triggers first, clients would
+//! wait for the rows that the copy has locked.
+
+use super::alter::moment;
+use super::lookup::has_table;
+use super::triggers::{self, OUTLIVES_COLUMNS};
+use super::{Dialect, MariaDb, own_name};
+use crate::engine::{Step, Work, mapping};
+use crate::schema::Plan;
+
+/// The events of the triggers. An inserted pair must always be deleted with its row, so the triggers
+/// are created in this order.
+const EVENTS: [&str; 3] = ["DELETE", "UPDATE", "INSERT"];
+
+fn trigger(plan: &Plan, event: &str) -> String {
+    triggers::name(plan, 0, &format!("map_{}", event.to_lowercase()))
+}
+
+/// The table in which the comparison collects the pairs that no row has any more.
+fn stale(plan: &Plan) -> String {
+    own_name(plan, "_stale")
+}
+
+/// Returns the steps that fill the mapping, and keep it complete from then on.
+pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
+    if !plan.has_old_ids(0) {
+        return Vec::new();
+    }
+    let copy = format!(
+        "CREATE TABLE IF NOT EXISTS {} (PRIMARY KEY (old_id)) ENGINE = InnoDB {}",
+        mapping::table(plan),
+        mapping::select(plan, "")
+    );
+    let copy = Step::beside(mapping::TITLE, vec![copy]).on([0]).doing(Work::Index);
+    vec![copy, create_triggers(plan), compare(plan)]
+}
+
+fn create_triggers(plan: &Plan) -> Step {
+    let (table, root) = (mapping::table(plan), MariaDb.table(plan, 0));
+    let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| MariaDb.quote(name));
+    let delete = format!("DELETE FROM {table} WHERE old_id = OLD.{old};\n");
+    let insert = format!(
+        "IF NEW.{old} IS NOT NULL THEN INSERT INTO {table} VALUES (NEW.{old}, NEW.{new});\nEND IF;\n"
+    );
+    let update = format!(
+        "IF NOT (NEW.{old} <=> OLD.{old} AND NEW.{new} <=> OLD.{new}) THEN\n{delete}{insert}END IF;\n"
+    );
+    let each = EVENTS.iter().zip([delete, update, insert]).map(|(event, body)| {
+        format!(
+            "CREATE TRIGGER IF NOT EXISTS {} AFTER {event} ON {root} FOR EACH ROW BEGIN\n\
+             {OUTLIVES_COLUMNS}{body}END",
+            MariaDb.quote(&trigger(plan, event))
+        )
+    });
+    moment(0, "create the triggers that keep the mapping complete", each.collect())
+}
+
+/// Finds the differences without locks, and then writes only those pairs.
+fn compare(plan: &Plan) -> Step {
+    let (table, stale, root) = (mapping::table(plan), stale(plan), MariaDb.table(plan, 0));
+    let [old, new] = [&plan.key().column.name, &plan.key().new].map(|name| MariaDb.quote(name));
+    let drop = format!("DROP TABLE IF EXISTS {stale}");
+    let sql = vec![
+        drop.clone(),
+        format!("CREATE TABLE {stale} LIKE {table}"),
+        format!(
+            "INSERT INTO {stale} SELECT m.old_id, m.new_id FROM {table} m \
+             LEFT JOIN {root} r ON r.{new} = m.new_id AND r.{old} = m.old_id WHERE r.{new} IS NULL"
+        ),
+        format!(
+            "DELETE m FROM {stale} s STRAIGHT_JOIN {table} m ON m.old_id = s.old_id AND m.new_id = s.new_id"
+        ),
+        format!(
+            "INSERT IGNORE INTO {table} SELECT r.{old}, r.{new} FROM {root} r \
+             LEFT JOIN {table} m ON m.old_id = r.{old} WHERE m.old_id IS NULL AND r.{old} IS NOT NULL"
+        ),
+        drop,
+    ];
+    Step::beside("compare the mapping with the rows, and repair it", sql).on([0]).doing(Work::Read)
+}
+
+pub(super) fn drop_triggers(plan: &Plan) -> Step {
+    let each = EVENTS.iter().rev().map(|event| triggers::drop(&trigger(plan, event)));
+    moment(0, "drop the triggers that keep the mapping complete", each.collect())
+}
+
+/// Returns the step that drops what [`prepare`] has left, if the last phase did not follow.
+pub(super) fn discard(plan: &Plan) -> Step {
+    let mut sql = drop_triggers(plan).sql;
+    sql.extend([stale(plan), mapping::table(plan)].map(|it| format!("DROP TABLE IF EXISTS {it}")));
+    let name = format!("idgen_migrate_{}", mapping::name(plan));
+    moment(0, mapping::DISCARDING, sql).only_if(&has_table(&name))
+}

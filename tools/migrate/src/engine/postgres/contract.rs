@@ -1,0 +1,80 @@
+//! Builds the steps of the last phase, which drops the old ids.
+//!
+//! **Invariant:** one transaction drops the triggers and the old columns. So a write by an old id
+//! either passes the triggers, or fails because its column is gone.
+
+use super::indexes::{bequeath, succeed};
+use super::locks::lock_all;
+use super::references::rename_twin;
+use super::steps::{alter_each, drop_column, drop_order_index, lacks};
+use super::{
+    Dialect, Postgres, checks, key_default, logical, mapping, names, old_ids, partition_indexes,
+    partitions, triggers,
+};
+use crate::Error;
+use crate::engine::Step;
+use crate::engine::conditions::Stage;
+use crate::schema::Plan;
+use crate::target::Lanes;
+
+pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
+    let mut sql = lock_all(plan);
+    sql.extend(partitions::check_latecomers(plan));
+    sql.extend(mapping::complete(plan));
+    let indexes = plan.indexes.iter().filter(|index| plan.has_old_ids(index.table));
+    sql.extend(indexes.filter_map(|index| logical::move_identity(plan, index)));
+    sql.extend((0..plan.tables.len()).flat_map(|table| triggers::drop_triggers(plan, table)));
+    sql.extend((0..plan.tables.len()).flat_map(|table| checks::replace(plan, table)));
+    sql.extend(key_default::zeros(plan));
+    sql.extend(key_default::statements(plan, lanes)?);
+    sql.extend(plan.tables_with_old_ids().rev().flat_map(|table| drop_old_ids(plan, table)));
+    let title = "drop the triggers, and drop the old ids permanently";
+    let mut steps =
+        vec![Step::moment(title, sql).on(0..plan.tables.len()).unless(is_contracted(plan))];
+    steps.extend((0..plan.tables.len()).flat_map(|table| checks::validations(plan, table)));
+    steps.extend(drop_order_index(plan));
+    steps.push(Step::unlocked("drop the trigger functions", triggers::drop_functions(plan)));
+    Ok(steps)
+}
+
+/// The statements that drop a table's old columns, and give the twins the names of their originals.
+fn drop_old_ids(plan: &Plan, table: usize) -> Vec<String> {
+    let mut sql = partition_indexes::pass_names(plan, table);
+    let twins = plan.indexes.iter().filter(|index| index.table == table && !index.primary);
+    sql.extend(twins.clone().map(|it| bequeath(plan, it, &plan.twin_name(&it.name))));
+    sql.push(alter_each(plan, table, |carrier| drop_column(&carrier.column.name)));
+    sql.extend(twins.filter_map(|original| succeed(plan, original)));
+    let references = plan.references.iter().filter(|reference| reference.table == table);
+    sql.extend(references.map(|reference| rename_twin(plan, reference)));
+    sql
+}
+
+/// A query that yields 1 once the old ids are gone. The migrated table loses them last.
+pub(super) fn is_contracted(plan: &Plan) -> String {
+    lacks(plan, 0, &plan.key().column.name)
+}
+
+/// Returns the step that creates the triggers again, if an earlier release has dropped them and
+/// left the old columns.
+pub(super) fn restore_triggers(plan: &Plan, lanes: &Lanes) -> Result<Step, Error> {
+    let (root, old) = (Postgres.table(plan, 0), Postgres.quote(&plan.key().column.name));
+    let mut sql = lock_all(plan);
+    sql.extend(triggers::functions(plan, lanes, Stage::Swapped)?);
+    // The triggers refuse a reference to a row that lacks an old id.
+    if !plan.key().column.is_identity() {
+        sql.push(format!(
+            "UPDATE {root} SET {old} = {} WHERE {old} IS NULL",
+            old_ids::expression(plan)
+        ));
+        sql.push("SET CONSTRAINTS ALL IMMEDIATE".into());
+    }
+    let tables = plan.tables_with_old_ids();
+    sql.extend(tables.flat_map(|table| triggers::triggers(plan, table, Stage::Swapped)));
+    let done = format!(
+        "{} OR EXISTS (SELECT FROM pg_trigger WHERE tgrelid = {}::regclass AND tgname = {})",
+        is_contracted(plan),
+        names::table_literal(plan, 0),
+        Postgres.literal(&names::trigger(plan, 0, "insert"))
+    );
+    Ok(Step::moment("create the triggers again", sql).on(0..plan.tables.len()).unless(done))
+}

@@ -1,0 +1,122 @@
+//! Fills the table that maps old to new ids, while clients keep writing.
+//!
+//! The pairs are copied without a lock. Meanwhile a trigger logs each old id that a client inserts,
+//! changes or deletes. The transaction that drops the old ids copies the logged pairs again.
+//!
+//! The log is UNLOGGED, so no publication includes it. A crash of the server empties it, but also
+//! ends the command, and the next command compares all pairs again.
+
+use super::contract::is_contracted;
+use super::locks::lock;
+use super::names::{changed, create_function, for_each, own, trigger};
+use super::{Dialect, Postgres, partitions};
+use crate::engine::{Step, Work, mapping};
+use crate::schema::{Plan, Property};
+
+/// The name suffixes of the trigger for inserts and deletions, and of the trigger for updates.
+const EVENTS: [&str; 2] = ["log", "log_update"];
+
+fn log(plan: &Plan) -> String {
+    own(plan, "_changed")
+}
+
+fn function(plan: &Plan) -> String {
+    own(plan, "_log")
+}
+
+/// Selects all pairs. The cast keeps the mapping from depending on a domain of the app.
+fn select(plan: &Plan) -> String {
+    mapping::select(plan, &format!("::{}", plan.key().column.stored_type()))
+}
+
+fn exists(table: &str) -> String {
+    format!("to_regclass({}) IS NOT NULL", Postgres.literal(table))
+}
+
+/// Returns the steps that start the log and copy the pairs.
+pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
+    let (table, select, contracted) = (mapping::table(plan), select(plan), is_contracted(plan));
+    let title = "bring the mapping of an earlier attempt up to date";
+    let update = vec![
+        format!(
+            "DELETE FROM {table} AS m WHERE NOT EXISTS (SELECT FROM ({select}) AS r \
+             WHERE r.old_id = m.old_id AND r.new_id = m.new_id)"
+        ),
+        format!("INSERT INTO {table} {select} ON CONFLICT DO NOTHING"),
+    ];
+    let update = Step::beside(title, update).on([0]);
+    // No index keeps the ids of a partitioned table unique.
+    let key = if plan.is_partitioned(0) { "old_id, new_id" } else { "old_id" };
+    let create = vec![
+        format!("CREATE TABLE {table} AS {select}"),
+        format!("ALTER TABLE {table} ADD PRIMARY KEY ({key})"),
+    ];
+    let create = Step { transaction: true, ..Step::beside(mapping::TITLE, create) };
+    vec![
+        start_log(plan).unless(&contracted),
+        update.unless(format!("{contracted} OR NOT {}", exists(&table))),
+        create.on([0]).doing(Work::Index).unless(format!("{contracted} OR {}", exists(&table))),
+    ]
+}
+
+fn start_log(plan: &Plan) -> Step {
+    let (root, log, function) = (Postgres.table(plan, 0), log(plan), function(plan));
+    let key = plan.key();
+    let old = Postgres.quote(&key.column.name);
+    let mut sql = lock(plan, &[0]);
+    sql.extend(end_log(plan));
+    sql.push(format!("CREATE UNLOGGED TABLE {log} (old_id {})", key.column.stored_type()));
+    let body = format!("    INSERT INTO {log} VALUES (OLD.{old}), (NEW.{old});\n");
+    sql.push(create_function(&function, "", &body));
+    let moves = format!(" WHEN ({} OR {})", changed(&key.column.name), changed(&key.new));
+    for (event, (writes, when)) in EVENTS.iter().zip([("INSERT OR DELETE", ""), ("UPDATE", &moves)])
+    {
+        let name = Postgres.quote(&trigger(plan, 0, event));
+        sql.push(format!(
+            "CREATE TRIGGER {name} AFTER {writes} ON {root} FOR EACH ROW{when} EXECUTE FUNCTION {function}()"
+        ));
+        // The log must also have the writes of clients that turn ordinary triggers off.
+        sql.push(format!("ALTER TABLE {root} ENABLE ALWAYS TRIGGER {name}"));
+    }
+    Step::moment(format!("log the ids that change in {}", plan.root().name), sql).on([0])
+}
+
+/// The statements that drop the log, its function, and with that its triggers.
+fn end_log(plan: &Plan) -> [String; 2] {
+    [
+        format!("DROP FUNCTION IF EXISTS {}() CASCADE", function(plan)),
+        format!("DROP TABLE IF EXISTS {}", log(plan)),
+    ]
+}
+
+/// Returns the statements that complete the mapping, and drop the log. The caller must hold the lock
+/// of the migrated table.
+pub(super) fn complete(plan: &Plan) -> Vec<String> {
+    let (table, log) = (mapping::table(plan), log(plan));
+    let old = Postgres.quote(&plan.key().column.name);
+    // No trigger has seen the rows of a partition that was attached during the copy.
+    let attached = plan.text_of(Property::Partitioned(0)).map(|known| {
+        let (leaves, known) = (partitions::leaves(plan, 0), Postgres.literal(known));
+        let insert = Postgres.literal(&format!("INSERT INTO {log} SELECT {old} FROM "));
+        for_each(
+            &format!("SELECT leaf FROM {leaves} WHERE leaf::oid <> ALL ({known}::oid[])"),
+            &format!("{insert} || it.leaf::text"),
+        )
+    });
+    // With an array, the planner uses the indexes although the log has no statistics.
+    let is_logged = format!("= ANY (ARRAY (SELECT old_id FROM {log}))");
+    let copy = [
+        format!("DELETE FROM {table} WHERE old_id {is_logged}"),
+        format!("INSERT INTO {table} {} AND {old} {is_logged}", select(plan)),
+    ];
+    attached.into_iter().chain(copy).chain(end_log(plan)).collect()
+}
+
+/// Returns the step that drops what [`prepare`] has left, if the last phase did not follow.
+pub(super) fn discard(plan: &Plan) -> Step {
+    let mut sql = lock(plan, &[0]);
+    sql.extend(end_log(plan));
+    sql.push(format!("DROP TABLE IF EXISTS {}", mapping::table(plan)));
+    let step = Step::moment(mapping::DISCARDING, sql).on([0]);
+    step.only_if(&format!("SELECT WHERE {}", exists(&log(plan))))
+}

@@ -2,6 +2,7 @@
 
 mod dangling;
 mod graph;
+mod hint;
 mod links;
 mod losses;
 mod naming;

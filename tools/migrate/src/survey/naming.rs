@@ -26,13 +26,36 @@ pub(super) fn is_named_after(column: &str, table: &str, key: &str) -> bool {
     })
 }
 
+/// Whether a column's name is just the table's last word and `id`, as `owner_id` is for
+/// `crate_owners`.
+pub(super) fn is_named_after_noun(column: &str, table: &str) -> bool {
+    reference_names(table, "id").contains(&words_of(column).concat())
+}
+
+/// Whether a column's name contains all words of a table's name, as `crate_owner_id` does for
+/// `crate_owners`.
+pub(super) fn names_whole_table(column: &str, table: &Table) -> bool {
+    fit(&without_id(column), table).is_some_and(|(_, is_whole)| is_whole)
+}
+
 /// Whether the table holds users and the column names one, as `created_by` and `reviewer_ids` do.
 pub(super) fn is_named_after_user(column: &str, table: &str) -> bool {
+    let noun = words_of(table).pop().unwrap_or_default();
+    singulars(&noun).any(|noun| ["user", "person"].contains(&&*noun)) && names_a_person(column)
+}
+
+/// Whether a column is named after a person's role, as `ticket_owner` is.
+pub(super) fn names_a_person(column: &str) -> bool {
     const ROLES: &str =
         "by author owner creator assignee editor reviewer approver sender recipient manager member";
-    let noun = words_of(table).pop().unwrap_or_default();
-    singulars(&noun).any(|noun| ["user", "person"].contains(&&*noun))
-        && ROLES.split(' ').any(|it| it == role(column))
+    ROLES.split(' ').any(|it| it == role(column))
+}
+
+/// Whether a column is named like a flag or a choice among a few values, as `order_status` is.
+pub(super) fn names_a_category(column: &str) -> bool {
+    const WORDS: &str = "status state type kind level priority rank rating position order version";
+    let role = role(column);
+    role.is_empty() || WORDS.split(' ').any(|it| it == role)
 }
 
 /// Whether a name would fit a reference to this table, as `last_post` and `object_id` fit `posts`.
@@ -60,10 +83,15 @@ pub(super) fn tables_of_class<'a>(class: &str, tables: &'a [Table]) -> Vec<&'a T
 /// Whether a column's name has more words in common with `other` than with `table`, as
 /// `work_order_id` has with `work_orders` and `orders`.
 pub(super) fn fits_better(column: &str, other: &Table, table: &Table) -> bool {
+    let [other, own] = [other, table].map(|it| fit(&without_id(column), it));
+    other.zip(own).is_some_and(|(other, own)| other.0 > own.0)
+}
+
+/// A column's name without a last word `id` or `ids`.
+fn without_id(column: &str) -> String {
     let mut words = words_of(column);
     words.pop_if(|word| word == "id" || word == "ids");
-    let [other, own] = [other, table].map(|it| fit(&words.join("_"), it));
-    other.zip(own).is_some_and(|(other, own)| other.0 > own.0)
+    words.join("_")
 }
 
 /// Ranks how well a name fits a table. The longest common ending wins, and then a table without a

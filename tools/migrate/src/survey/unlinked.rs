@@ -8,14 +8,15 @@
 
 use idgen_core::shell::quoted;
 
+use super::hint::{Hint, hint, is_carrier};
 use super::links::{full_name, misfit};
-use super::naming::{fits_better, is_named_after, is_named_after_user, may_name_a_row, role};
-use super::polymorphic::{Meaning, Type, guess_type_column, type_column, types};
+use super::naming::{is_named_after_user, may_name_a_row, names_a_category, names_a_person};
+use super::polymorphic::{Meaning, Type, guess_type_column, types};
 use super::sample::{Sample, follows_key, is_list, sample};
 use crate::Error;
 use crate::check::UNLINKED;
 use crate::engine::{dialect, passes};
-use crate::schema::{Catalog, Column, Finding, Kind, Plan, Property, Table, words_of};
+use crate::schema::{Catalog, Column, Finding, Kind, Plan, Property, Table};
 use crate::session::Session;
 
 /// A value of this many characters does not equal an id by chance.
@@ -27,9 +28,6 @@ const SEVERAL: usize = 5;
 /// From this many distinct matches on, a column is mentioned even if nothing else speaks for it.
 /// The key of another table needs as many.
 const MANY: usize = 20;
-
-/// The last words of names that refer to some row, as in `author_id` and `created_by`.
-const REFERRING: [&str; 8] = ["id", "ids", "by", "ref", "fk", "key", "uuid", "guid"];
 
 /// A column, or one type of a polymorphic column, that may hold old ids.
 pub(crate) struct Suspect {
@@ -158,68 +156,12 @@ fn is_candidate(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) 
     fits && !is_carrier(plan, table, column) && !is_linked()
 }
 
-/// Whether a column is one of the plan's old or new columns.
-fn is_carrier(plan: &Plan, table: &Table, Column { name, .. }: &Column) -> bool {
-    plan.carriers.iter().any(|carrier| {
-        plan.tables[carrier.table].is_same(table)
-            && (carrier.column.name == *name || carrier.new == *name)
-    })
-}
-
 /// The digits of a NUMERIC column that may hold whole numbers, as schemas from Oracle have for ids.
 fn whole_digits(column: &Column) -> Option<u32> {
     match column.stored_type().split(['(', ',', ')']).collect::<Vec<_>>()[..] {
         ["numeric"] => Some(u32::MAX),
         ["numeric" | "decimal", digits, "0", ..] => digits.parse().ok(),
         _ => None,
-    }
-}
-
-/// What a column's name and definition say about its values.
-enum Hint {
-    /// It is named after the migrated table, as `post_id` is.
-    Root,
-    /// The column `types` names the referenced table. The SQL condition `among` selects the rows
-    /// that are not declared.
-    Polymorphic {
-        types: Column,
-        among: String,
-    },
-    /// It refers to some table, as `created_by` does.
-    Referring,
-    /// It is named after another table, or counts its own rows.
-    Other,
-    /// It is its own table's key, so it probably counts rows, but it may share the migrated key.
-    Key,
-    Nothing,
-}
-
-fn hint(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> Hint {
-    let (words, root) = (words_of(&column.name), plan.root());
-    let is_named = is_named_after(&column.name, &root.name, &plan.key().column.name)
-        || is_list(column) && words.last() == words_of(&root.name).last();
-    // A table competes for the name only if its key has other ids than the migrated ones.
-    let has_own_key = |other: &Table, key: &Column| {
-        catalog.is_primary_key(other, key) && !is_carrier(plan, other, key)
-    };
-    let competes = |(other, key)| fits_better(&column.name, other, root) && has_own_key(other, key);
-    if is_named && !catalog.all_columns().any(competes)
-        || role(&column.name) == "parent" && table.is_same(root)
-    {
-        Hint::Root
-    } else if let Some(types) = type_column(catalog, table, column) {
-        Hint::Polymorphic { types: types.clone(), among: "1 = 1".into() }
-    } else if words.concat() == "parentid"
-        || column.is_counted()
-        || catalog.tables.iter().any(|other| is_named_after(&column.name, &other.name, "id"))
-    {
-        Hint::Other
-    } else if matches!(&words[..], [_, .., last] if REFERRING.contains(&last.as_str())) {
-        Hint::Referring
-    } else if catalog.is_primary_key(table, column) {
-        Hint::Key
-    } else {
-        Hint::Nothing
     }
 }
 
@@ -283,7 +225,7 @@ impl Candidate<'_> {
             }
             _ if ids * 10 < sample.values * 9 => return Ok(None),
             _ if self.is_indexed() && may_name_a_row(&column.name, &plan.root().name) => true,
-            Hint::Nothing if ids < SEVERAL => return Ok(None),
+            Hint::Nothing if ids < SEVERAL && !self.may_refer_to_few(ids) => return Ok(None),
             Hint::Key if ids < MANY => return Ok(None),
             _ if sample.ids.iter().any(|id| id.parse::<i64>().is_err()) => true,
             Hint::Nothing
@@ -328,6 +270,13 @@ impl Candidate<'_> {
             is_likely: is_certain || sample.ids.len() * 2 >= sample.values,
             why: self.why(is_certain, &sample) + &doubt,
         }))
+    }
+
+    /// Whether a column that holds only this many different ids is worth a note. A few people may own
+    /// all rows of a table, but a flag or a status matches the first ids too.
+    fn may_refer_to_few(self, ids: usize) -> bool {
+        let name = &self.column.name;
+        self.is_indexed() && (names_a_person(name) || ids > 1 && !names_a_category(name))
     }
 
     /// Whether an index begins with the column, as it does for most references.

@@ -82,6 +82,63 @@ async fn a_name_belongs_to_the_table_that_it_fits_best(engine: Engine) {
     assert_eq!(stopping(&trial).await, ["e.last_order_id", "e.rush_order_id"]);
 }
 
+/// Creates 50 rows in the table `root`, and runs `more`.
+async fn fifty(engine: Engine, root: &str, more: &str) -> Trial {
+    let rows = (1..=50).map(|n| format!("({n})")).collect::<Vec<_>>().join(", ");
+    let schema = format!(
+        "CREATE TABLE {root} (id INT PRIMARY KEY); INSERT INTO {root} VALUES {rows}; {more}"
+    );
+    Trial::of(engine, &schema, root, crate::shop::flakes()).await
+}
+
+async fn the_name_of_a_join_table_hides_no_reference(engine: Engine) {
+    let schema = "CREATE TABLE crate_owners (crate_id INT, owner_id INT, owner_kind INT); \
+        INSERT INTO crate_owners SELECT id + 100, id, 0 FROM users; \
+        CREATE TABLE members (id INT PRIMARY KEY, member_id INT); INSERT INTO members VALUES (77, 1); \
+        CREATE TABLE blog_authors (author_id INT PRIMARY KEY); INSERT INTO blog_authors VALUES (1); \
+        CREATE TABLE e (owner_id INT, crate_owner_id INT, author_id INT); INSERT INTO e VALUES (1, 1, 1)";
+    let trial = fifty(engine, "users", schema).await;
+    assert_eq!(
+        stopping(&trial).await,
+        ["crate_owners.owner_id", "e.owner_id", "members.member_id"]
+    );
+}
+
+async fn an_indexed_column_with_few_ids_is_mentioned(engine: Engine) {
+    for (root, stops) in [("users", &["tickets.ticket_owner"][..]), ("agents", &[])] {
+        let schema = format!(
+            "CREATE TABLE tickets (n INT PRIMARY KEY, ticket_owner INT, handler INT, status INT); \
+             CREATE INDEX by_owner ON tickets (ticket_owner); CREATE INDEX by_handler ON tickets (handler); \
+             CREATE INDEX by_status ON tickets (status); \
+             INSERT INTO tickets SELECT 1000 + a.id * 8 + b.id, a.id % 4 + 1, a.id % 4 + 1, a.id % 4 + 1 \
+             FROM {root} a, {root} b WHERE b.id <= 8"
+        );
+        let trial = fifty(engine, root, &schema).await;
+        assert_eq!(stopping(&trial).await, stops);
+        let findings = trial.plan().await.findings;
+        let is_mentioned = |column| findings.iter().any(|found| found.what.starts_with(column));
+        let mentioned =
+            ["tickets.ticket_owner", "tickets.handler", "tickets.status"].map(is_mentioned);
+        assert_eq!(mentioned, [true, true, false], "{findings:#?}");
+    }
+}
+
+async fn a_tables_own_key_is_no_polymorphic_reference(engine: Engine) {
+    let counted = match engine {
+        Engine::Postgres => "serial PRIMARY KEY",
+        Engine::MariaDb => "INT AUTO_INCREMENT PRIMARY KEY",
+        Engine::Sqlite => "INTEGER PRIMARY KEY",
+    };
+    let schema = format!(
+        "CREATE TABLE events (event_id {counted}, event_type VARCHAR(20)); \
+         INSERT INTO events (event_type) SELECT 'login' FROM users WHERE id <= 30; \
+         CREATE TABLE settings (owner_id INTEGER PRIMARY KEY, owner_type VARCHAR(20)); \
+         INSERT INTO settings VALUES (1, 'User')"
+    );
+    let trial = fifty(engine, "users", &schema).await;
+    assert_eq!(stopping(&trial).await, ["settings.owner_id:owner_type=User"]);
+}
+
 async fn a_reference_that_appears_later_closes_the_last_gate(engine: Engine) {
     let mut trial = Trial::new(engine, PAIR).await;
     let mut migration = trial.begin(&[]).await;
@@ -98,6 +155,9 @@ async fn a_reference_that_appears_later_closes_the_last_gate(engine: Engine) {
 
 every_engine!(
     flags_and_counts_are_no_references,
+    the_name_of_a_join_table_hides_no_reference,
+    an_indexed_column_with_few_ids_is_mentioned,
+    a_tables_own_key_is_no_polymorphic_reference,
     a_name_belongs_to_the_table_that_it_fits_best,
     uuids_give_a_reference_away_whatever_its_name,
     small_numbers_need_more_evidence,

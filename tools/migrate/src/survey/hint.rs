@@ -1,0 +1,93 @@
+//! Judges by its name and its definition whether a column may refer to the migrated table.
+
+use super::naming::{fits_better, is_named_after, is_named_after_noun, names_whole_table, role};
+use super::polymorphic::type_column;
+use super::sample::is_list;
+use crate::engine::dialect;
+use crate::schema::{Catalog, Column, Plan, Table, words_of};
+
+/// The last words of names that refer to some row, as in `author_id` and `created_by`.
+const REFERRING: [&str; 8] = ["id", "ids", "by", "ref", "fk", "key", "uuid", "guid"];
+
+/// What a column's name and definition say about its values.
+pub(super) enum Hint {
+    /// It is named after the migrated table, as `post_id` is.
+    Root,
+    /// The column `types` names the referenced table. The SQL condition `among` selects the rows
+    /// that are not declared.
+    Polymorphic {
+        types: Column,
+        among: String,
+    },
+    /// It refers to some table, as `created_by` does.
+    Referring,
+    /// It is named after another table, or counts its own rows.
+    Other,
+    /// It is its own table's key, so it probably counts rows, but it may share the migrated key.
+    Key,
+    Nothing,
+}
+
+pub(super) fn hint(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> Hint {
+    let (words, root) = (words_of(&column.name), plan.root());
+    let is_named = is_named_after(&column.name, &root.name, &plan.key().column.name)
+        || is_list(column) && words.last() == words_of(&root.name).last();
+    // A table competes for the name only if its key has other ids than the migrated ones.
+    let has_own_key = |other: &Table, key: &Column| {
+        catalog.is_primary_key(other, key) && !is_carrier(plan, other, key)
+    };
+    let competes = |(other, key)| fits_better(&column.name, other, root) && has_own_key(other, key);
+    if is_named && !catalog.all_columns().any(competes)
+        || role(&column.name) == "parent" && table.is_same(root)
+    {
+        Hint::Root
+    } else if numbers_own_rows(catalog, plan, table, column) {
+        Hint::Other
+    } else if let Some(types) = type_column(catalog, table, column) {
+        Hint::Polymorphic { types: types.clone(), among: "1 = 1".into() }
+    } else if words.concat() == "parentid"
+        || column.is_counted()
+        || catalog.tables.iter().any(|other| names_a_row_of(catalog, other, table, column))
+    {
+        Hint::Other
+    } else if matches!(&words[..], [_, .., last] if REFERRING.contains(&last.as_str())) {
+        Hint::Referring
+    } else if catalog.is_primary_key(table, column) {
+        Hint::Key
+    } else {
+        Hint::Nothing
+    }
+}
+
+/// Whether a column is one of the plan's old or new columns.
+pub(super) fn is_carrier(plan: &Plan, table: &Table, Column { name, .. }: &Column) -> bool {
+    plan.carriers.iter().any(|carrier| {
+        plan.tables[carrier.table].is_same(table)
+            && (carrier.column.name == *name || carrier.new == *name)
+    })
+}
+
+/// Whether a column numbers the rows of its own table, as `event_id` does in `events`.
+fn numbers_own_rows(catalog: &Catalog, plan: &Plan, table: &Table, column: &Column) -> bool {
+    // SQLite counts in every INTEGER PRIMARY KEY, even if the app always writes a reference there.
+    column.is_counted() && !dialect(plan.engine).facts().integer_keys_count
+        || catalog.is_primary_key(table, column) && is_named_after(&column.name, &table.name, "id")
+}
+
+/// Whether the name of a column of `table` stands for a row of `other`.
+fn names_a_row_of(catalog: &Catalog, other: &Table, table: &Table, column: &Column) -> bool {
+    is_named_after(&column.name, &other.name, "id")
+        && (!is_join_table(catalog, other)
+            || !other.is_same(table) && names_whole_table(&column.name, other))
+}
+
+/// Whether a table is named after rows to which it only refers. `crate_owners` has a column
+/// `owner_id` that is not its key, so the owners are in another table.
+fn is_join_table(catalog: &Catalog, table: &Table) -> bool {
+    catalog.all_columns().any(|(other, column)| {
+        other.is_same(table)
+            && is_named_after_noun(&column.name, &table.name)
+            && !column.is_counted()
+            && !catalog.is_primary_key(table, column)
+    })
+}

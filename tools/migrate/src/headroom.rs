@@ -39,7 +39,9 @@ impl Headroom {
     /// If the database's schema cannot be read.
     pub async fn read(session: &mut Session) -> Result<Vec<Self>, Error> {
         let sql = session.sql();
-        let catalog = sql.catalog(session).await?;
+        session.begin_reading().await?;
+        let catalog = sql.catalog(session).await;
+        let catalog = session.end_reading(catalog).await?;
         let entry = |table: &Table, column: &Column, refers_to, last, greatest| Self {
             schema: table.schema.clone(),
             table: table.name.clone(),
@@ -66,6 +68,15 @@ impl Headroom {
         }
         all.sort_by(|a, b| b.used().unwrap_or(0.0).total_cmp(&a.used().unwrap_or(0.0)));
         Ok(all)
+    }
+
+    /// Like [`read`](Self::read), on a connection of its own. Unlike a [`Session`], this works through
+    /// PgBouncer's transaction mode.
+    ///
+    /// # Errors
+    /// If the database cannot be reached, or its schema cannot be read.
+    pub async fn read_at(address: &str) -> Result<Vec<Self>, Error> {
+        Self::read(&mut Session::connect_to_read(address).await?).await
     }
 
     /// Sets the rate from a reading that was taken `ago` before this one.
@@ -110,7 +121,11 @@ async fn key(
     let is_it = |it: &Reference| Some(it.table) == number && it.columns == [column.name.as_str()];
     let is_primary = catalog.is_primary_key(table, column);
     let counted = match is_primary || column.default.is_some() {
-        true => sql.counted(session, table, column).await?,
+        true => {
+            session.begin_reading().await?;
+            let counted = sql.counted(session, table, column).await;
+            session.end_reading(counted).await?
+        }
         false => None,
     };
     if !is_primary || catalog.references.iter().any(is_it) {
@@ -121,7 +136,9 @@ async fn key(
         "SELECT {} FROM {name}",
         sql.read(&format!("max({})", sql.quote(&column.name)), Kind::Integer)
     );
-    let stored = match session.row(&query, &[]).await {
+    session.begin_reading().await?;
+    let row = session.row(&query, &[]).await;
+    let stored = match session.end_reading(row).await {
         Ok(row) => Some(row.and_then(|row| row.optional(0)?.parse().ok()).unwrap_or(0)),
         Err(error) if error.is_connection_lost() => return Err(error),
         Err(_) => None,

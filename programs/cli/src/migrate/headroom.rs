@@ -7,7 +7,6 @@ use clap::Args;
 use idgen::clock::{Clock, SystemClock};
 use idgen::input::escaped;
 use idgen_migrate::Headroom;
-use idgen_migrate::session::Session;
 use serde::Serialize;
 
 use super::{failure, show};
@@ -32,14 +31,13 @@ struct Entry<'a> {
 }
 
 pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Failure> {
-    let mut session = Session::connect(address).await.map_err(failure)?;
     let began = SystemClock.monotonic();
-    let mut all = Headroom::read(&mut session).await.map_err(failure)?;
+    let mut all = Headroom::read_at(address).await.map_err(failure)?;
     if !arguments.over.is_zero() {
         tokio::time::sleep(arguments.over).await;
         let ago = SystemClock.monotonic().saturating_sub(began);
         let earlier =
-            std::mem::replace(&mut all, Headroom::read(&mut session).await.map_err(failure)?);
+            std::mem::replace(&mut all, Headroom::read_at(address).await.map_err(failure)?);
         for column in &mut all {
             column.compare(&earlier, ago);
         }

@@ -67,6 +67,8 @@ pub struct Session {
     connection: Box<dyn Driver>,
     patience: Patience,
     is_mysql: bool,
+    /// If a pooler may share the server's session, the SQL that begins a transaction for reading.
+    begin_reading: Option<String>,
 }
 
 impl Session {
@@ -79,7 +81,34 @@ impl Session {
     }
 
     fn new(connection: Box<dyn Driver>) -> Self {
-        Self { connection, patience: Patience::Endless, is_mysql: false }
+        Self { connection, patience: Patience::Endless, is_mysql: false, begin_reading: None }
+    }
+
+    /// Like `connect`, but also works through a pooler that lends its sessions for one transaction
+    /// at a time. All statements must run between `begin_reading` and `end_reading`.
+    pub(crate) async fn connect_to_read(address: &str) -> Result<Self, Error> {
+        #[cfg(feature = "postgres")]
+        if engine_of(address) == Some(Engine::Postgres) {
+            let open = postgres::connect_to_read(address);
+            let (connection, begin) = in_time(Patience::Within(CONNECT_TIMEOUT), open).await?;
+            return Ok(Self { begin_reading: Some(begin), ..Self::new(connection) });
+        }
+        Self::connect(address).await
+    }
+
+    /// Begins a transaction if the session is from `connect_to_read`, and needs one.
+    pub(crate) async fn begin_reading(&mut self) -> Result<(), Error> {
+        let Some(begin) = self.begin_reading.clone() else { return Ok(()) };
+        self.run(&begin).await
+    }
+
+    /// Rolls back the transaction of `begin_reading`, so that no setting stays, and returns `read`.
+    pub(crate) async fn end_reading<T>(&mut self, read: Result<T, Error>) -> Result<T, Error> {
+        if self.begin_reading.is_none() {
+            return read;
+        }
+        let ended = self.run("ROLLBACK").await;
+        read.and_then(|found| ended.map(|()| found))
     }
 
     async fn open(address: &str) -> Result<Self, Error> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use sqlx::error::DatabaseError;
-use sqlx::postgres::{PgConnection, PgDatabaseError, PgRow};
+use sqlx::postgres::{PgConnectOptions, PgConnection, PgDatabaseError, PgRow};
 use sqlx::{Connection as _, Executor as _, Postgres, Row as _};
 
 use super::driver::{Codes, Connection, Driver, Facts, driver, take_lock};
@@ -51,6 +51,38 @@ pub(super) async fn connect(address: &str) -> Result<Box<dyn Driver>, Error> {
     Ok(Box::new(Connected { connection }))
 }
 
+/// Connects without changing the server's session, which a pooler may share with other clients.
+/// Also returns the SQL that begins a read-only transaction with our settings.
+pub(super) async fn connect_to_read(address: &str) -> Result<(Box<dyn Driver>, String), Error> {
+    let open = async {
+        // By default, PgBouncer refuses a client that names this setting when it connects.
+        let options = address.parse::<PgConnectOptions>()?.extra_float_digits(None);
+        PgConnection::connect_with(&options).await
+    };
+    let connection = open.await.map_err(Error::database(CONNECTING))?;
+    Ok((Box::new(Connected { connection }), format!("BEGIN READ ONLY; {}", settings("SET LOCAL"))))
+}
+
+/// Returns statements that begin with `set`, and that:
+///
+/// - limit how long a statement waits for a lock, but not how long it runs, since it may read a
+///   whole table;
+/// - use UTC and a fixed date style;
+/// - turn `row_security` off, so that a policy that would silently hide rows causes an error;
+/// - turn JIT off, because compiling the catalog queries takes longer than running them.
+fn settings(set: &str) -> String {
+    let all = [
+        "lock_timeout = 5000",
+        "statement_timeout = 0",
+        "timezone = 'UTC'",
+        "datestyle = 'ISO, MDY'",
+        "row_security = off",
+        "standard_conforming_strings = on",
+        "jit = off",
+    ];
+    all.map(|setting| format!("{set} {setting}")).join("; ")
+}
+
 async fn open_connection(address: &str) -> sqlx::Result<PgConnection> {
     let mut connection = PgConnection::connect(address).await?;
     if is_shared(&mut connection, address).await? {
@@ -58,17 +90,7 @@ async fn open_connection(address: &str) -> sqlx::Result<PgConnection> {
                     connect to the server itself, or use PgBouncer's session mode";
         return Err(sqlx::Error::Configuration(what.into()));
     }
-    // These settings:
-    //
-    // - limit how long a statement waits for a lock, but not how long it runs, since it may read a
-    //   whole table;
-    // - use UTC and a fixed date style;
-    // - turn `row_security` off, so that a policy that would silently hide rows causes an error;
-    // - turn JIT off, because compiling the catalog queries takes longer than running them.
-    let settings = "SET lock_timeout = 5000; SET statement_timeout = 0; SET timezone = 'UTC'; \
-        SET datestyle = 'ISO, MDY'; SET row_security = off; SET standard_conforming_strings = on; \
-        SET jit = off";
-    connection.execute(settings).await?;
+    connection.execute(settings("SET").as_str()).await?;
     // Keep an idle session alive, because the operator's lock would be lost with it. Turn off the
     // server's timeouts, and send keepalive packets so that routers do not drop the connection.
     // Older servers lack some of these settings, so change only those that `pg_settings` lists.

@@ -32,7 +32,7 @@ async fn postgres_a_pool_of_transactions_keeps_its_settings() {
     let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let file = tempfile::NamedTempFile::new().unwrap();
     let settings = format!(
-        "[databases]\nshared = {to} pool_mode=transaction\nown = {to} pool_size=1\n\
+        "[databases]\nshared = {to} pool_mode=transaction pool_size=1\nown = {to} pool_size=1\n\
          [pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n\
          auth_type = any\nignore_startup_parameters = extra_float_digits\n"
     );
@@ -61,7 +61,17 @@ async fn postgres_a_pool_of_transactions_keeps_its_settings() {
 
     let error = Session::connect(&shared).await.unwrap_err().to_string();
     assert!(error.contains("session mode"), "{error}");
-    for (show, value) in [("SHOW statement_timeout", "30s"), ("SHOW row_security", "on")] {
+    // The pool has one session, so the other client would see whatever `headroom` leaves there.
+    let direct = Headroom::read(&mut trial.session).await.unwrap();
+    for _ in 0..2 {
+        assert_eq!(Headroom::read_at(&shared).await.unwrap(), direct);
+    }
+    for (show, value) in [
+        ("SHOW statement_timeout", "30s"),
+        ("SHOW row_security", "on"),
+        ("SHOW search_path", "\"$user\", public"),
+        ("SELECT count(*)::text FROM pg_prepared_statements", "0"),
+    ] {
         assert_eq!(other.fetch_one(show).await.unwrap().get::<&str, _>(0), value);
     }
     assert_eq!(Headroom::read(&mut Session::connect(&own).await.unwrap()).await.unwrap().len(), 3);

@@ -139,7 +139,7 @@ async fn chunk_ends(
     let mut suspect_end = None;
     while !columns.is_empty() {
         let quoted: Vec<_> = columns.iter().map(|c| format!("c.{}", sql.quote(&c.name))).collect();
-        let read: Vec<_> = columns.iter().zip(&quoted).map(|(c, q)| sql.read(q, c.kind)).collect();
+        let read: Vec<_> = columns.iter().zip(&quoted).map(|(c, q)| sql.read_bound(q, c)).collect();
         let (condition, parameters) =
             between(sql, "c", &columns, ends.last().map(Vec::as_slice), None);
         let query = format!(

@@ -1,7 +1,7 @@
 //! Builds the SQL of the backfill. Workers run these statements, and the plan displays them.
 
 use super::rows;
-use crate::engine::{Link, Lock, Step, Work, between, dialect, passes};
+use crate::engine::{Link, Lock, NUMBERED, Step, Work, between, dialect, passes};
 use crate::schema::{Column, Plan};
 use crate::store;
 
@@ -122,6 +122,6 @@ pub(crate) fn to_fill(plan: &Plan) -> Vec<Step> {
 
 /// Returns the SQL condition for a chunk with a lower and an upper bound, for display.
 fn chunk_condition(plan: &Plan, columns: &[&Column]) -> String {
-    let bound = vec![String::new(); columns.len()];
+    let bound = vec![NUMBERED.to_owned(); columns.len()];
     between(dialect(plan.engine), "c", columns, Some(&bound), Some(&bound)).0
 }

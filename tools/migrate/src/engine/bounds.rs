@@ -4,6 +4,10 @@ use super::Dialect;
 use crate::schema::Column;
 use crate::session::Value;
 
+/// Begins a bound that is the number behind a value, such as the place of a label in an ENUM. Earlier
+/// releases stored the label itself, and such bounds are still compared as they were.
+pub(crate) const NUMBERED: &str = "number:";
+
 /// Returns an SQL condition that selects the rows of one chunk, and the condition's parameters.
 ///
 /// With the rows sorted by `columns`, the chunk starts after `low` and ends at `high`, inclusive.
@@ -23,17 +27,18 @@ pub(crate) fn between(
         if sql.facts().compares_rows {
             let names: Vec<_> =
                 columns.iter().map(|c| format!("{alias}.{}", sql.quote(&c.name))).collect();
-            let values: Vec<_> = columns.iter().map(|c| sql.write("?", c)).collect();
+            let (values, bound): (Vec<_>, Vec<_>) =
+                columns.iter().zip(bound).map(|(c, value)| sql.write_bound(value, c)).unzip();
             // Help PostgreSQL's planner with a redundant condition on the first column: for
             // `(a, b) > (1, 2)`, add `a >= 1`. Without it, the planner estimates that a tenth of
             // the rows match. If the chunk is joined with another table, the planner then chooses a
             // full scan of that table.
-            if let ([first, _, ..], [name, ..], [value, ..]) = (bound, &*names, &*values) {
+            if let ([first, _, ..], [name, ..], [value, ..]) = (&*bound, &*names, &*values) {
                 conditions.push(format!("{name} {}= {value}", &operator[..1]));
-                parameters.push(Value::from(first.as_str()));
+                parameters.push(Value::from(*first));
             }
             conditions.push(format!("({}) {operator} ({})", names.join(", "), values.join(", ")));
-            parameters.extend(bound.iter().map(|value| Value::from(value.as_str())));
+            parameters.extend(bound.into_iter().map(Value::from));
         } else {
             conditions.push(expand_comparison(
                 sql,
@@ -63,9 +68,9 @@ fn expand_comparison(
 ) -> String {
     let strict = &operator[..1];
     let mut compare = |i: usize, operator: &str| {
-        parameters.push(Value::from(bound[i].as_str()));
-        let column = columns[i];
-        format!("{alias}.{} {operator} {}", sql.quote(&column.name), sql.write("?", column))
+        let (value, parameter) = sql.write_bound(&bound[i], columns[i]);
+        parameters.push(Value::from(parameter));
+        format!("{alias}.{} {operator} {value}", sql.quote(&columns[i].name))
     };
     let or_equal = format!("{strict}=");
     let mut expanded = compare(0, if columns.len() == 1 { operator } else { &or_equal });

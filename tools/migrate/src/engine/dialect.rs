@@ -41,6 +41,17 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
     /// Returns SQL that converts a text or integer parameter to the column's type.
     fn write(&self, parameter: &str, column: &Column) -> String;
 
+    /// Returns SQL that reads a column of a table's key as the bound of a chunk.
+    fn read_bound(&self, expression: &str, column: &Column) -> String {
+        self.read(expression, column.kind)
+    }
+
+    /// Returns SQL with one parameter that converts a bound back, and the parameter's text. The
+    /// result must compare with the column in the order of the column's index.
+    fn write_bound<'a>(&self, bound: &'a str, column: &Column) -> (String, &'a str) {
+        (self.write("?", column), bound)
+    }
+
     /// Returns a new id as an SQL constant, for use in a trigger.
     fn constant(&self, id: &str, column: &Column) -> String {
         self.write(&self.literal(id), column)

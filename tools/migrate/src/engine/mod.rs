@@ -30,7 +30,7 @@ mod step;
 mod table_copies;
 mod tokens;
 
-pub(crate) use bounds::between;
+pub(crate) use bounds::{NUMBERED, between};
 pub(crate) use conditions::{and_refers, passes, type_constant};
 pub(crate) use dialect::{Dialect, Facts, Link};
 pub(crate) use ids::made_by_trigger;

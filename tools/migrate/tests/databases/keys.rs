@@ -11,6 +11,7 @@ use crate::course::{advance_to, back_to_planned};
 use crate::references::{mismatched, planned, quick_options};
 use crate::server::{Database, run};
 use crate::shop::flakes;
+use crate::trial::{Trial, accepting};
 
 /// Creates two customers and `rows` orders. `key` is the SQL type of the orders' primary key.
 /// `made` is an SQL expression that computes each key from the row number `n`.
@@ -159,6 +160,89 @@ async fn mariadb_chunks_end_at_bytes_of_any_length() {
     let wish = Wish::new("c", flakes());
     let error = survey(&mut session, &wish, &SystemClock).await.unwrap_err().to_string();
     assert!(error.contains("varbinary(20), which cannot hold ids"), "{error}");
+}
+
+/// The usual text of these types loses the value, or sorts differently from it.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+async fn mariadb_chunks_end_at_keys_of_every_type() {
+    let labels = |count: u32| (0..count).rev().map(|n| format!("'{n}x'")).collect::<Vec<_>>();
+    for (key, made) in [
+        ("BIT(64)", "n << 58 | 1"),
+        (&format!("ENUM({})", labels(40).join(", ")), "n"),
+        (&format!("SET({})", labels(6).join(", ")), "n"),
+        ("FLOAT", "1 + n / 1000000e0"),
+        ("DOUBLE", "n / 7e0"),
+        ("DECIMAL(30, 2) UNSIGNED", "100000000000000000000000.01 + n"),
+        ("TIME(3)", "SEC_TO_TIME((n - 20) * 50000.5)"),
+        ("YEAR", "IF(n = 1, 0, 1980 + n)"),
+    ] {
+        let database = shop(Engine::MariaDb, key, made, 40).await;
+        let plan = planned(&database, "c").await;
+        assert_eq!(chunks(&database, &plan).await, CHUNKS, "{key}");
+        assert_eq!(filled_by_chunks(&database).await, 40, "{key}");
+    }
+}
+
+/// The number of orders that chunks have filled, without those that were swept up afterwards.
+async fn filled_by_chunks(database: &Database) -> i64 {
+    let ledger = crate::instances::own(database.engine, "ledger");
+    let query = format!("SELECT filled FROM {ledger} WHERE pass = 1");
+    let rows = database.session().await.rows(&query, &[]).await.unwrap();
+    rows.iter().map(|row| row.integer(0).unwrap()).sum()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+async fn mariadb_bits_can_be_either_part_of_a_key() {
+    let rows = (1..=3_000).map(|n| format!("({}, {})", n * 21, n % 2 + 1));
+    let rows = rows.collect::<Vec<_>>().join(", ");
+    for key in ["c_id, flag", "flag, c_id"] {
+        let schema = format!(
+            "CREATE TABLE c (id INT PRIMARY KEY); INSERT INTO c VALUES (1), (2); \
+             CREATE TABLE o (flag BIT(16), c_id INT, PRIMARY KEY ({key}), FOREIGN KEY (c_id) REFERENCES c (id)); \
+             INSERT INTO o VALUES {rows}"
+        );
+        let mut trial = Trial::of(Engine::MariaDb, &schema, "c", flakes()).await;
+        let options = Options { chunk_rows: 700, ..accepting(&[]) };
+        let plan = trial.plan().await;
+        let mut migration =
+            Migration::begin(&trial.database.address, &plan, options).await.unwrap();
+        advance_to(&mut migration, Phase::Contracted).await;
+        assert_eq!(filled_by_chunks(&trial.database).await, 3_000, "{key}");
+        assert_eq!(trial.count("o JOIN c ON c.id_new = o.c_id_new").await, 3_000, "{key}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test migrate"]
+async fn mariadb_a_geometry_is_no_key_for_chunks() {
+    let database = Database::new(Engine::MariaDb).await;
+    let mut session = database.session().await;
+    let table = "CREATE TABLE c (id BIGINT PRIMARY KEY); INSERT INTO c VALUES (1); \
+        CREATE TABLE o (k POINT NOT NULL, c_id BIGINT, UNIQUE (k(25)), FOREIGN KEY (c_id) REFERENCES c (id))";
+    if session.is_mysql() {
+        assert!(session.run(table).await.is_err(), "MySQL has no such keys");
+        return;
+    }
+    run(&mut session, table).await;
+    run(&mut session, "INSERT INTO o SELECT POINT(seq, seq), 1 FROM seq_1_to_40").await;
+    let plan = planned(&database, "c").await;
+    assert!(plan.findings.iter().any(|found| found.what.starts_with("o has no key")));
+    assert_eq!(chunks(&database, &plan).await, 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_chunks_end_at_keys_of_every_type() {
+    for (key, made) in
+        [("bit(16)", "n::bit(16)"), ("real", "1 + n / 1e6"), ("int[]", "ARRAY[n, 1]")]
+    {
+        let database = shop(Engine::Postgres, key, made, 40).await;
+        let plan = planned(&database, "c").await;
+        assert_eq!(chunks(&database, &plan).await, CHUNKS, "{key}");
+        assert_eq!(filled_by_chunks(&database).await, 40, "{key}");
+    }
 }
 
 /// The backfill cannot page through a table by a partial index or an expression index, because such

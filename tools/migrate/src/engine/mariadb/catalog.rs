@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::bounds::has_order;
 use super::{Dialect, MariaDb};
 use crate::Error;
 use crate::check::{LOST, OUTSIDE};
@@ -161,7 +162,10 @@ async fn indexes(session: &mut Session, catalog: &mut Catalog, known: &Known) ->
             shape = row.optional(6).map(|directions| directed(&columns, &directions) + &options);
         }
         let unique = row.integer(2)? == 1;
-        let unique_by = if unique { columns.len() } else { 0 };
+        // The backfill cannot divide a table by a key without an order.
+        let has_order =
+            catalog.columns_of(table).filter(|it| columns.contains(&it.name)).all(has_order);
+        let unique_by = if unique && has_order { columns.len() } else { 0 };
         let index = Index { table, name, columns, primary, unique, constraint: false };
         catalog.indexes.push(FoundIndex { index, odd, unique_by, shape });
     }

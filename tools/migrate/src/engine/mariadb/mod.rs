@@ -4,6 +4,7 @@
 
 mod alter;
 mod blanks;
+mod bounds;
 mod cascades;
 mod catalog;
 mod checks;
@@ -143,6 +144,14 @@ impl Dialect for MariaDb {
                 None => parameter.into(),
             },
         }
+    }
+
+    fn read_bound(&self, expression: &str, column: &Column) -> String {
+        bounds::read(expression, column)
+    }
+
+    fn write_bound<'a>(&self, bound: &'a str, column: &Column) -> (String, &'a str) {
+        bounds::write(bound, column)
     }
 
     fn millis(&self, expression: &str, column: &Column) -> String {

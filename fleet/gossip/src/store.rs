@@ -14,7 +14,7 @@ use idgen_core::Window;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_fork::generation;
 use idgen_lease::change::{Changes, Configuration};
-use idgen_lease::choice::Order;
+use idgen_lease::choice::{Order, comes_last};
 use idgen_lease::{Ask, Block, Event, Hold, NodeState, Realm, ReserveStore};
 use idgen_lease::{Store, StoreError, Wanted};
 
@@ -126,7 +126,11 @@ impl Witnessed {
             !taken.iter().any(|&nodes| overlap(nodes, draft.nodes))
                 && running.with(|protocol, now| protocol.ledger.barred_by(&draft, now).is_none())
         };
-        for block in Order::new(realm, bits, from).filter(is_free).take(MAX_TRIES) {
+        let usual = Order::new(realm, bits, from).filter(|&block| !comes_last(realm, block));
+        let greatest = Order::new(realm, bits, realm.last_node().saturating_sub(1))
+            .take(2)
+            .filter(|&block| comes_last(realm, block));
+        for block in usual.chain(greatest).filter(is_free).take(MAX_TRIES) {
             match self.store.acquire(realm, Wanted::This(block), events) {
                 Err(StoreError::Held { .. } | StoreError::Fleet { .. }) => {}
                 Err(StoreError::Damaged { .. }) => {}

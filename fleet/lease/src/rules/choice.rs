@@ -5,8 +5,13 @@
 //! which each block can be used again, and a function that tries to take a block.
 
 use core::ops::RangeInclusive;
+use core::time::Duration;
 
 use crate::{Block, Realm};
+
+/// How long a process waits for another block rather than take one that [comes last](comes_last).
+/// It is well below the time after which a start gives up.
+const RELUCTANCE: Duration = Duration::from_secs(5);
 
 /// All blocks of node ids that have a given size, in the order in which a store tries them.
 ///
@@ -103,8 +108,17 @@ impl Iterator for Order {
     }
 }
 
+/// Whether a block contains one of the layout's two greatest node ids. `idgen migrate` gives these
+/// to a database by default, and a database takes no lease. So processes take them last.
+#[must_use]
+pub fn comes_last(realm: &Realm, block: Block) -> bool {
+    block.last() >= realm.last_node().saturating_sub(1)
+}
+
 /// Takes the first free block in this order that is usable at once. If there is none, takes the
 /// free block with the shortest wait. Returns `None` if no block is free.
+///
+/// A block that [comes last](comes_last) counts as if its wait were 5 s longer.
 ///
 /// The store provides two callbacks:
 ///
@@ -137,10 +151,15 @@ pub fn take_any<T, E>(
     mark_of: impl Fn(Block) -> Option<u64>,
     mut take: impl FnMut(Block) -> Result<Result<T, Block>, E>,
 ) -> Result<Option<T>, E> {
+    let realm = order.realm;
+    let reluctance = realm.scheme().timebase.map_or(0, |base| base.ticks_in(RELUCTANCE)).max(1);
     let mut later = Vec::new();
     while let Some(block) = order.next() {
         match mark_of(block) {
             None => {}
+            Some(mark) if comes_last(&realm, block) => {
+                later.push((mark.max(due).saturating_add(reluctance), block));
+            }
             Some(mark) if mark > due => later.push((mark, block)),
             Some(_) => match take(block)? {
                 Ok(taken) => return Ok(Some(taken)),
@@ -231,16 +250,26 @@ mod tests {
         }
 
         /// Whichever node id is tried first, one half of the node ids stays available as a single
-        /// block until the other half is full.
+        /// block until the other half is full, apart from the two greatest node ids.
         #[test]
-        fn prop_half_of_the_node_ids_stay_whole(bits in 1..=8_u8, first: u64) {
+        fn prop_half_of_the_node_ids_stay_whole(bits in 3..=8_u8, first: u64) {
             let (realm, mut held) = (realm(bits), Vec::new());
-            for _ in 0..1 << (bits - 1) {
+            for _ in 0..(1 << (bits - 1)) - 2 {
                 prop_assert!(take(&mut held, Order::new(&realm, 0, first)).is_some());
             }
             let half = take(&mut held, Order::new(&realm, u32::from(bits) - 1, first));
             prop_assert!(half.is_some(), "{held:?}");
-            prop_assert_eq!(take(&mut held, Order::new(&realm, 0, first)), None);
+        }
+
+        #[test]
+        fn prop_the_two_greatest_node_ids_are_taken_last(
+            size in 0..=3_u32, first: u64, lowest in 0..=56_u64,
+        ) {
+            let (realm, mut held) = (realm(6), Vec::new());
+            let order = Order::within(&realm, size, first, &(lowest..=63));
+            while take(&mut held, order.clone()).is_some() {}
+            prop_assert_eq!(held.len(), order.count());
+            prop_assert!(held.is_sorted_by_key(|block| block.last() >= 62), "{held:?}");
         }
     }
 
@@ -268,14 +297,15 @@ mod tests {
 
     #[test]
     fn blocks_that_wait_come_last_and_damaged_ones_never() {
-        let realm = realm(2);
-        let marks = [Some(9), Some(7), None, Some(7)];
+        let realm = realm(3);
+        // The two greatest node ids come after a short wait, but before a wait of an hour.
+        let marks = [Some(9), Some(7), None, Some(7), Some(3_600_000), Some(5), Some(0), Some(0)];
         let mark_of = |block: Block| marks[usize::try_from(block.first()).unwrap()];
         let mut tried = Vec::new();
         let none = take_any(Order::new(&realm, 0, 3), 5, mark_of, |block| {
             tried.push(block.first());
             Ok::<Result<(), _>, ()>(Err(block))
         });
-        assert_eq!((none, tried), (Ok(None), vec![3, 1, 0]));
+        assert_eq!((none, tried), (Ok(None), vec![5, 3, 1, 0, 6, 7, 4]));
     }
 }

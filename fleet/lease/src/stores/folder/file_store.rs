@@ -168,7 +168,8 @@ impl<D: Disk> FileStore<D> {
     /// This setting only matters in the process that creates the folder. That process records the
     /// number, and all later processes begin their search for a free node id there. [`Order`]
     /// describes how the search continues. Because all processes search in the same order, the node
-    /// ids in use stay close together, and large blocks of node ids stay free.
+    /// ids in use stay close together, and large blocks of node ids stay free. The two greatest node
+    /// ids [come last](choice::comes_last), even if the search begins there.
     #[must_use]
     pub const fn first_node(mut self, node: u64) -> Self {
         self.first_node = node;

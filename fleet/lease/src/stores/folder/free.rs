@@ -8,7 +8,7 @@ use idgen_core::clock::Clock;
 
 use super::folders::{Folders, is_unreadable};
 use super::lock::{Blocked, LOCK_RETRY_PAUSE, Locks};
-use crate::rules::choice::{Order, take_any};
+use crate::rules::choice::{Order, comes_last, take_any};
 use crate::rules::grant::Reach;
 use crate::rules::granted::Granted;
 use crate::rules::store::MAX_START_WAIT;
@@ -133,7 +133,8 @@ impl Search<'_> {
         let begins =
             blocks.filter_map(|block| Some((mark_of(block, marks)?.max(self.times.fresh), block)));
         let mut begins: Vec<_> = begins.filter(|&(begins, _)| begins <= self.times.last).collect();
-        begins.sort_unstable();
+        let realm = self.folders.realm();
+        begins.sort_unstable_by_key(|&(begins, block)| (comes_last(realm, block), begins, block));
         begins.dedup();
         begins.into_iter().map(|(_, block)| block).collect()
     }

@@ -10,11 +10,11 @@ fn nodes(store: &FileStore, count: usize) -> Vec<u64> {
 #[test]
 fn node_ids_go_upwards_from_the_first() {
     let (folder, clock) = (tempfile::tempdir().unwrap(), noon());
-    let made = store(folder.path(), &clock).first_node(1_022);
-    assert_eq!(nodes(&made, 4), [1_022, 1_023, 512, 513]);
+    let made = store(folder.path(), &clock).first_node(1_020);
+    assert_eq!(nodes(&made, 4), [1_020, 1_021, 512, 513], "the two greatest come last");
     // The folder's record sets the first node id. The setting of a later process is ignored.
-    assert_eq!(nodes(&store(folder.path(), &clock), 2), [1_022, 1_023]);
-    assert_eq!(nodes(&made.first_node(7), 1), [1_022]);
+    assert_eq!(nodes(&store(folder.path(), &clock), 2), [1_020, 1_021]);
+    assert_eq!(nodes(&made.first_node(7), 1), [1_020]);
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn any_first_node_id_fits_a_layout_with_few() {
     assert_eq!(only.unwrap().block().first(), 0);
     let halves =
         [(); 2].map(|()| store.acquire(&realm(), Wanted::Any { bits: 9 }, &|_| ()).unwrap());
-    assert_eq!(halves.map(|half| half.block().first()), [512, 0]);
+    assert_eq!(halves.map(|half| half.block().first()), [0, 512]);
     let whole = store.acquire(&realm(), Wanted::Any { bits: 10 }, &|_| ());
     assert_eq!(whole.unwrap().block().first(), 0);
 }

@@ -43,6 +43,7 @@ mod store;
 mod table;
 #[cfg(unix)]
 mod torture;
+mod unleased;
 mod validate;
 mod verify;
 mod width;

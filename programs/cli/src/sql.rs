@@ -14,6 +14,7 @@ use idgen::{Scheme, UnixTime};
 use crate::arguments::{Custom, is_preset, names};
 use crate::choice;
 use crate::exit::{Failure, note};
+use crate::unleased::Leases;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -23,7 +24,8 @@ Examples:
 
 The function uses the scheme's layout. It needs no extension and no special role. Its ids are \
 unique across sessions and transactions, even if the clock is set back; comments in the script say \
-why, and under which conditions. No other database or program may use the same node id.
+why, and under which conditions. No other database or program may use the same node id. The \
+function takes no lease, so the command warns if a store may grant its node id.
 
 Set ON_ERROR_STOP: without it, psql continues after an error and exits with 0.
 
@@ -45,6 +47,10 @@ pub(crate) struct Arguments {
     /// Node id of the function. Required if the layout has a node field
     #[arg(long, value_name = "N")]
     pub(crate) node: Option<u64>,
+    /// Server from which processes lease node ids. The command warns if it grants the function's
+    /// node id, and changes nothing there [default: $IDGEN_STORE]
+    #[arg(long, value_name = "URL")]
+    pub(crate) store: Option<String>,
     /// Existing schema for the function and its sequences
     #[arg(long, value_name = "NAME", default_value = "public")]
     pub(crate) schema: String,
@@ -113,11 +119,16 @@ fn postgres(arguments: &Arguments) -> Result<String, Failure> {
         ));
     }
     let bits = scheme.layout.node_bits();
+    let leases = if bits > 0 { Leases::read(arguments.store.as_deref())? } else { Leases::Unnamed };
     let node = match arguments.node.or(settings.node) {
         None if bits > 0 => {
             let max = u64::MAX >> (u64::BITS - bits);
-            let why =
+            let mut why =
                 format!("the {} layout has a node field; give --node in 0..={max}", scheme.name);
+            // Choose none here: each database needs its own, and all would get the same.
+            if let Some(outside) = leases.outside(&scheme.layout, 1) {
+                why += &format!("; prefer {outside}, which the store does not grant");
+            }
             return Err(Failure::Usage(why));
         }
         node => node.unwrap_or(0),
@@ -135,7 +146,14 @@ fn postgres(arguments: &Arguments) -> Result<String, Failure> {
     let function = function.spread(arguments.spread || settings.spread);
     let script = function.script().map_err(|error| Failure::Usage(error.to_string()))?;
     match ended_at(&scheme) {
-        None => Ok(script),
+        None => {
+            if let Some(warning) =
+                leases.warning(&scheme.layout, &[node], "--node").filter(|_| bits > 0)
+            {
+                note(&format!("the function takes no lease; {}", warning.lines().join("\n")));
+            }
+            Ok(script)
+        }
         Some(last) => Err(Failure::Data(format!(
             "the last tick of {} that fits a BIGINT began at {last}, so every call of the function \
              would fail; choose a scheme with a later epoch or more tick bits",

@@ -13,7 +13,9 @@
 //! Every carrier gets a second column for the new id. Every index, constraint and foreign key on a
 //! carrier gets a *twin*: a copy on the new columns.
 
-pub use crate::course::{Estimate, Grade, Hazard, Leg, Planned, Settings, Timeline, room, span};
+pub use crate::course::{
+    Estimate, Grade, Hazard, Leg, NodeIds, Planned, Settings, Timeline, room, span,
+};
 pub use crate::schema::{
     Breakage, Carrier, Column, Definition, Finding, Fingerprint, Index, Kind, Made, Order, Plan,
     Reference, Risk, Table,

@@ -10,6 +10,7 @@
 //!
 //! **Invariant:** this module leaves all packing and unpacking of an id's fields to [`Layout`].
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use idgen_core::layout::{Field, Kind, Layout, Parts, RangeError};
@@ -83,7 +84,7 @@ pub enum Maker {
 
 impl Target {
     /// A target for a 64-bit scheme. The scheme's two greatest node ids are reserved for the
-    /// backfill and the triggers.
+    /// backfill and the triggers; [`outside`](Self::outside) chooses others.
     ///
     /// # Errors
     /// If the scheme does not consist of tick, node and sequence, or holds no time.
@@ -131,6 +132,35 @@ impl Target {
             tick_nanos: 1_000_000_000,
             ..Self::uuid()
         }
+    }
+
+    /// Moves the reserved node ids out of `leased`, the node ids that a store grants. It chooses the
+    /// two greatest outside. If there is only one, the triggers get it, because the key's default
+    /// may keep their node id for good.
+    ///
+    /// # Errors
+    /// As for [`lanes`](Self::lanes).
+    ///
+    /// # Example
+    /// ```
+    /// let target = idgen_migrate::target::Target::uuid().outside(&(512..=1_023))?;
+    /// assert_eq!((target.backfill_lane, target.trigger_lane), (511, 510));
+    /// # Ok::<(), idgen_migrate::target::TargetError>(())
+    /// ```
+    pub fn outside(self, leased: &RangeInclusive<u64>) -> Result<Self, TargetError> {
+        let bits = self.lanes()?.scheme.layout.node_bits();
+        let last = u64::MAX.checked_shr(u64::BITS - bits).unwrap_or(0);
+        let above = (0..=last).rev().take_while(|node| node > leased.end());
+        let below = (0..*leased.start().min(&last.saturating_add(1))).rev();
+        let mut free = above.chain(below);
+        // The backfill never gets the node id 0, so no old row gets the id 0.
+        let (backfill_lane, trigger_lane) = match (free.next(), free.next()) {
+            (Some(greatest), Some(next)) => (greatest, next),
+            (Some(only), None) if only == last => (last.saturating_sub(1), only),
+            (Some(only), None) => (last, only),
+            (None, _) => return Ok(self),
+        };
+        Ok(Self { backfill_lane, trigger_lane, ..self })
     }
 
     /// Whether the new ids are UUIDs. Otherwise they are 64-bit integers.

@@ -4,6 +4,7 @@ mod ask;
 mod ending;
 mod export;
 mod headroom;
+mod node_ids;
 mod overview;
 mod plan;
 mod rehearse;

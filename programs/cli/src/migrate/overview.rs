@@ -13,19 +13,20 @@ use idgen_migrate::plan::{Estimate, Finding, Leg, Order, Plan, Risk, Timeline, r
 const FEW: usize = 4;
 
 /// The plan in about a screen: the verdict, the weightiest findings, and each phase's cost.
-pub(super) fn short(plan: &Plan, timeline: &Timeline, course: &[Leg]) -> String {
+pub(super) fn short(plan: &Plan, node_ids: &str, timeline: &Timeline, course: &[Leg]) -> String {
     let last = "--steps prints every finding, each step with its locks, and the assumptions.";
-    format!("{}\n{timeline:#}{}{last}\n", summary(plan, FEW), cost(plan, course))
+    format!("{}{node_ids}\n{timeline:#}{}{last}\n", summary(plan, FEW), cost(plan, course))
 }
 
 /// The plan with every finding and every step.
 pub(super) fn whole(
     plan: &Plan,
+    node_ids: &str,
     estimate: &Estimate,
     timeline: &Timeline,
     course: &[Leg],
 ) -> String {
-    let mut text = format!("{}\n{timeline}", summary(plan, usize::MAX));
+    let mut text = format!("{}{node_ids}\n{timeline}", summary(plan, usize::MAX));
     for leg in course {
         let _ = write!(text, "\n{leg}");
     }

@@ -12,11 +12,13 @@ use idgen_migrate::target::{Target, TargetError};
 use idgen_migrate::{Migration, Options};
 use serde_json::json;
 
+use super::node_ids::{self, Report};
 use super::{failure, overview, show, with_operator};
 use crate::arguments::{has_ended, names_that};
 use crate::choice;
 use crate::exit::Failure;
 use crate::file;
+use crate::unleased::Leases;
 
 #[derive(Args, Debug)]
 pub(super) struct Request {
@@ -58,6 +60,14 @@ pub(super) struct Request {
     /// seems to; can be given several times
     #[arg(long, value_name = "COLUMN")]
     dismiss: Vec<String>,
+    /// Server from which processes lease node ids. The migration prefers node ids outside its range,
+    /// and changes nothing there [default: $IDGEN_STORE]
+    #[arg(long, value_name = "URL")]
+    store: Option<String>,
+    /// The node ids of the backfill and of the triggers [default: the two greatest that the store
+    /// does not grant, or else the two greatest]
+    #[arg(long, value_name = "BACKFILL,TRIGGERS", value_parser = node_ids::pair)]
+    node_ids: Option<(u64, u64)>,
 }
 
 #[derive(Args, Debug)]
@@ -70,8 +80,8 @@ pub(super) struct Arguments {
     /// How many rows one worker fills per second; used for the estimate
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = rate)]
     rate: Option<f64>,
-    /// Print a JSON object: the plan, the estimate, the timeline, the queries that will fail, and
-    /// the SQL of every step
+    /// Print a JSON object: the plan, the estimate, the timeline, the queries that will fail, the
+    /// node ids, and the SQL of every step
     #[arg(long)]
     json: bool,
     /// Draw the timeline into this file, as SVG
@@ -128,6 +138,21 @@ fn target(name: &str) -> Result<Target, Failure> {
 }
 
 pub(super) fn wish(arguments: &Request) -> Result<Wish, Failure> {
+    wish_beside(arguments, &leases(arguments)?)
+}
+
+/// Reads the store's range, unless the migration makes no ids.
+fn leases(arguments: &Request) -> Result<Leases, Failure> {
+    match (arguments.to == BIGINT, arguments.node_ids) {
+        (false, _) => Leases::read(arguments.store.as_deref()),
+        (true, None) => Ok(Leases::Unnamed),
+        (true, Some(_)) => {
+            Err(Failure::Usage("--to bigint makes no ids; leave out --node-ids".into()))
+        }
+    }
+}
+
+fn wish_beside(arguments: &Request, leases: &Leases) -> Result<Wish, Failure> {
     let widens = arguments.to == BIGINT;
     if !widens && has_ended(&choice::entry(&arguments.to)?.scheme) {
         return Err(Failure::Usage(format!(
@@ -141,19 +166,24 @@ pub(super) fn wish(arguments: &Request) -> Result<Wish, Failure> {
         key: arguments.key.clone(),
         created: arguments.created.clone(),
         source: arguments.from.as_deref().map(target).transpose()?,
-        target: if widens { Target::bigint() } else { target(&arguments.to)? },
+        target: match widens {
+            true => Target::bigint(),
+            false => node_ids::choose(target(&arguments.to)?, arguments.node_ids, leases)?,
+        },
         suffix: arguments.suffix.clone(),
         keep_key: arguments.keep_key,
     };
     Ok(if arguments.key_order { wish.in_key_order() } else { wish })
 }
 
-async fn plan(address: &str, arguments: &Arguments) -> Result<Plan, Failure> {
-    let wish = wish(&arguments.request)?;
+async fn plan(address: &str, arguments: &Arguments) -> Result<(Plan, Option<Report>), Failure> {
+    let leases = leases(&arguments.request)?;
+    let wish = wish_beside(&arguments.request, &leases)?;
     let mut session = Session::connect(address).await.map_err(failure)?;
-    survey_with(&mut session, &wish, &links(&arguments.request), &SystemClock)
+    let plan = survey_with(&mut session, &wish, &links(&arguments.request), &SystemClock)
         .await
-        .map_err(failure)
+        .map_err(failure)?;
+    Report::of(&plan, &leases).map(|node_ids| (plan, node_ids))
 }
 
 pub(super) fn links(arguments: &Request) -> Links {
@@ -170,23 +200,28 @@ pub(super) fn links(arguments: &Request) -> Links {
 }
 
 pub(super) async fn show(address: &str, arguments: &Arguments) -> Result<(), Failure> {
-    let plan = plan(address, arguments).await?;
-    print_plan(&plan, arguments, false)
+    let (plan, node_ids) = plan(address, arguments).await?;
+    print_plan(&plan, node_ids.as_ref(), arguments, false)
 }
 
 pub(super) async fn start(address: &str, arguments: &Start) -> Result<(), Failure> {
-    let plan = plan(address, &arguments.plan).await?;
+    let (plan, node_ids) = plan(address, &arguments.plan).await?;
     let options =
         with_operator(Options { accepted: arguments.accept.clone(), ..Options::default() });
     Migration::begin(address, &plan, options).await.map_err(failure)?;
-    print_plan(&plan, &arguments.plan, true)?;
+    print_plan(&plan, node_ids.as_ref(), &arguments.plan, true)?;
     if !arguments.plan.json {
         show::started(&plan.name, "advance");
     }
     Ok(())
 }
 
-fn print_plan(plan: &Plan, arguments: &Arguments, is_started: bool) -> Result<(), Failure> {
+fn print_plan(
+    plan: &Plan,
+    node_ids: Option<&Report>,
+    arguments: &Arguments,
+    is_started: bool,
+) -> Result<(), Failure> {
     let basis = Settings::default();
     let basis = Settings {
         rows_per_second: arguments.rate.unwrap_or(basis.rows_per_second),
@@ -200,10 +235,11 @@ fn print_plan(plan: &Plan, arguments: &Arguments, is_started: bool) -> Result<()
         file::write(file, &timeline.svg())?;
     }
     if !arguments.json {
+        let node_ids = node_ids.map(Report::text).unwrap_or_default();
         return show::prose(&match (arguments.steps, is_started) {
-            (true, _) => overview::whole(plan, &estimate, &timeline, &course),
-            (false, false) => overview::short(plan, &timeline, &course),
-            (false, true) => overview::started(plan),
+            (true, _) => overview::whole(plan, &node_ids, &estimate, &timeline, &course),
+            (false, false) => overview::short(plan, &node_ids, &timeline, &course),
+            (false, true) => overview::started(plan) + &node_ids,
         });
     }
     let object = json!({
@@ -212,6 +248,7 @@ fn print_plan(plan: &Plan, arguments: &Arguments, is_started: bool) -> Result<()
         "timeline": timeline,
         "course": course,
         "breakages": plan.breakages(),
+        "node_ids": node_ids,
     });
     show::print(&format!("{object:#}\n"))
 }

@@ -26,8 +26,8 @@ impl<G> fmt::Debug for Counted<G> {
 impl<G: Generator> Counted<G> {
     /// Creates a `Counted` that takes new ids from the generator `new`.
     ///
-    /// The generator must not use either of the two greatest node ids, because they are reserved
-    /// for the backfill and the triggers.
+    /// The generator must not use the node ids that the plan's [`Target`](crate::target::Target)
+    /// reserves for the backfill and the triggers. By default, these are the two greatest.
     pub fn new(live: Arc<Live>, new: G) -> Self {
         Self { live, new }
     }

@@ -43,8 +43,8 @@ where
     /// Creates a `Dual` that takes old ids from the function `old`, and new ids from the generator
     /// `new`.
     ///
-    /// The generator must not use either of the two greatest node ids, because they are reserved
-    /// for the backfill and the triggers.
+    /// The generator must not use the node ids that the plan's [`Target`](crate::target::Target)
+    /// reserves for the backfill and the triggers. By default, these are the two greatest.
     pub fn new(live: Arc<Live>, old: F, new: G) -> Self {
         Self { live, old, new }
     }

@@ -3,12 +3,14 @@
 
 mod breakages;
 mod estimate;
+mod node_ids;
 mod picture;
 mod risk;
 mod timeline;
 mod work;
 
 pub use estimate::{Estimate, Settings, span};
+pub use node_ids::NodeIds;
 pub use risk::{Grade, Hazard};
 pub use timeline::Timeline;
 pub(crate) use work::work;

@@ -38,6 +38,7 @@ mod instances;
 mod kept;
 mod keyless;
 mod keys;
+mod lanes;
 mod load;
 mod locked;
 mod locks;

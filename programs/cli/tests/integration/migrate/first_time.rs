@@ -59,11 +59,11 @@ fn the_plan_of_a_large_schema_is_short_unless_its_steps_are_asked_for() {
     let parts =
         ["cannot start, because of 60 findings", "and 56 more", "and 57 more tables", " MB "];
     let short = database.assert_output(PLAN, 0, &parts);
-    assert!(short.split(' ').count() < 550, "{short}");
+    assert!(short.split(' ').count() < 620, "{short}");
     database.assert_output(&format!("{PLAN} --steps"), 0, &["t59.p_id holds", "triggers to t59"]);
     let parts = ["is planned", "you accepted: - t0.p_id holds"];
     let started = database.assert_output(&format!("{START} --accept unlinked"), 0, &parts);
-    assert!(started.split(' ').count() < 120, "{started}");
+    assert!(started.split(' ').count() < 190, "{started}");
 }
 
 #[test]

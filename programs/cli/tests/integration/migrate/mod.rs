@@ -4,6 +4,8 @@
 pub(crate) mod database;
 mod first_time;
 mod last_release;
+#[cfg(feature = "stores")]
+mod node_ids;
 #[cfg(unix)]
 mod terminal;
 
@@ -14,7 +16,7 @@ use assert_cmd::cargo::cargo_bin;
 
 fn idgen(database: Option<&str>, arguments: &[&str]) -> Output {
     let mut command = Command::new(cargo_bin!("idgen"));
-    command.arg("migrate").args(arguments).env_remove("IDGEN_DATABASE");
+    command.arg("migrate").args(arguments).env_remove("IDGEN_DATABASE").env_remove("IDGEN_STORE");
     if let Some(database) = database {
         command.env("IDGEN_DATABASE", database);
     }

@@ -1,0 +1,258 @@
+//! Keeps the node ids of a database apart from those that a store leases.
+//!
+//! A database takes no lease for the node ids of `idgen migrate` and `idgen sql`. Only the store's
+//! range can keep processes away from them.
+//!
+//! **Invariant:** this module only reads the store. The operator changes the range.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use idgen::Name;
+use idgen::layout::Layout;
+use idgen::lease::StoreError;
+use idgen::lease::fleet::{FleetTerms, Nodes, Records, Reserve};
+use idgen::lease::shell::flag_for;
+use serde::Serialize;
+
+use crate::count::grouped;
+use crate::exit::{Failure, without_passwords};
+use crate::state;
+
+/// What is known about the store that leases node ids.
+pub(crate) enum Leases {
+    Unnamed,
+    /// `IDGEN_STORE` names a store that cannot be read, for this reason.
+    Unread(String),
+    Known(Box<Grants>),
+}
+
+/// What a store grants.
+pub(crate) struct Grants {
+    /// The store's address, without its password and its terms.
+    place: String,
+    /// The terms of the address.
+    named: FleetTerms,
+    nodes: Nodes,
+    reserve: Option<Reserve>,
+    /// The namespaces, with their layouts.
+    schemes: Vec<(Name, Layout)>,
+}
+
+/// Why a database's node ids may be leased too, and how to prevent that.
+#[derive(Debug, Serialize)]
+pub(crate) struct Warning {
+    pub(crate) what: String,
+    /// The steps that take the node ids out of the store's range.
+    pub(crate) steps: Vec<String>,
+    /// What the steps cost the store's other schemes.
+    pub(crate) cost: Option<String>,
+}
+
+impl Leases {
+    /// Reads the store of the flag `--store`, or else that of `IDGEN_STORE`. Only a store that the
+    /// flag names must be readable.
+    pub(crate) fn read(flag: Option<&str>) -> Result<Self, Failure> {
+        let Some(address) = flag.map(String::from).or_else(state::default_server) else {
+            return Ok(Self::Unnamed);
+        };
+        let read = || {
+            let place = state::server(&address)?;
+            Grants::read(place.records()).map_err(|error| state::failure(&error))
+        };
+        // A store's client blocks, which the thread of an async caller must not do.
+        let read = std::thread::scope(|scope| scope.spawn(read).join());
+        match read.unwrap_or_else(|panic| std::panic::resume_unwind(panic)) {
+            Err(Failure::Data(why) | Failure::Usage(why)) if flag.is_none() => {
+                Ok(Self::Unread(without_passwords(&why)))
+            }
+            read => read.map(|grants| Self::Known(Box::new(grants))),
+        }
+    }
+
+    /// The store's address, if it was read.
+    #[cfg(feature = "migrate")]
+    pub(crate) fn place(&self) -> Option<&str> {
+        self.grants().map(|grants| &*grants.place)
+    }
+
+    /// The node ids of a layout that the store grants. `None` if it grants none, or is not known.
+    pub(crate) fn granted(&self, layout: &Layout) -> Option<RangeInclusive<u64>> {
+        self.grants()?.nodes.of(layout).ok()
+    }
+
+    /// Names the node ids of a layout that the store does not grant, if there are at least `count`.
+    pub(crate) fn outside(&self, layout: &Layout, count: usize) -> Option<String> {
+        let (granted, all) = (self.granted(layout)?, Nodes::All.of(layout).ok()?);
+        let below = granted.start().checked_sub(1).map(|end| 0..=end);
+        let above = granted.end().checked_add(1).map(|start| start..=*all.end());
+        let parts: Vec<_> = below.into_iter().chain(above).filter(|it| !it.is_empty()).collect();
+        let has_enough = parts.iter().cloned().flatten().take(count).count() == count;
+        let parts: Vec<_> = parts.iter().map(|part| format!("{part:?}")).collect();
+        has_enough.then(|| parts.join(" and "))
+    }
+
+    /// Returns a warning, unless the store is known to grant none of the node ids in `used`. `flag`
+    /// is the flag that chooses them.
+    pub(crate) fn warning(&self, layout: &Layout, used: &[u64], flag: &str) -> Option<Warning> {
+        let granted = match self {
+            Self::Known(_) => self.granted(layout)?,
+            _ => Nodes::All.of(layout).ok()?,
+        };
+        let mut shared: Vec<_> = used.iter().copied().filter(|it| granted.contains(it)).collect();
+        shared.sort_unstable();
+        let range = narrowed(&granted, *shared.first()?, *shared.last()?);
+        let shared: Vec<_> = shared.iter().map(u64::to_string).collect();
+        let lease = format!("a process may lease {} and make the same ids", shared.join(" or "));
+        let grants = match self {
+            Self::Unnamed => {
+                return Some(unknown(format!("no --store is named, so {lease}"), range));
+            }
+            Self::Unread(why) => {
+                let what = format!("IDGEN_STORE cannot be read ({why}), so {lease}");
+                return Some(unknown(what, range));
+            }
+            Self::Known(grants) => grants,
+        };
+        let mut what = format!("{} grants {granted:?}, so {lease}", grants.place);
+        if let Some(outside) = self.outside(layout, used.len()) {
+            what +=
+                &format!("; {flag} can choose from {outside}, unless another system uses those");
+        }
+        let range = range.and_then(|range| grants.narrowed_to(range, &granted));
+        Some(Warning {
+            what,
+            steps: range.map(|range| grants.steps(range)).unwrap_or_default(),
+            cost: range.map(|range| grants.cost(range, layout)),
+        })
+    }
+
+    fn grants(&self) -> Option<&Grants> {
+        match self {
+            Self::Known(grants) => Some(grants),
+            _ => None,
+        }
+    }
+}
+
+impl Grants {
+    fn read(records: &dyn Records) -> Result<Self, StoreError> {
+        let (fleet, named) = (records.fleet()?, records.named_terms());
+        let mut schemes = Vec::new();
+        for name in records.likely_namespaces()? {
+            if !Reserve::is_namespace(name) {
+                let layout = records.contents(name)?.and_then(|contents| contents.layout());
+                schemes.extend(layout.map(|layout| (name, layout)));
+            }
+        }
+        // An unused store takes its range and its reserve from the address of its first process.
+        let (nodes, reserve) = match fleet.nodes {
+            None if schemes.is_empty() => (named.nodes, named.reserve),
+            nodes => (nodes, fleet.reserve()),
+        };
+        let nodes = nodes.unwrap_or(Nodes::All);
+        Ok(Self { place: records.place(), named, nodes, reserve, schemes })
+    }
+
+    /// The store's new range, if a layout that has `granted` is to keep only `kept`.
+    fn narrowed_to(
+        &self,
+        kept: RangeInclusive<u64>,
+        granted: &RangeInclusive<u64>,
+    ) -> Option<Nodes> {
+        match self.nodes {
+            // Layouts with more node ids keep those above this layout's.
+            Nodes::Range(_, last) if kept.end() == granted.end() => {
+                Some(Nodes::Range(*kept.start(), last))
+            }
+            Nodes::Range(..) | Nodes::All => Some(Nodes::Range(*kept.start(), *kept.end())),
+            // In another layout, the same numbers may belong to another datacenter.
+            _ => None,
+        }
+    }
+
+    /// The steps that give the store this range.
+    fn steps(&self, range: Nodes) -> Vec<String> {
+        let flag = |terms: FleetTerms| flag_for(&terms.address(&self.place));
+        let mut bare = self.named;
+        bare.nodes = None;
+        bare.reserve = None;
+        let (present, bare) = (flag(self.named), flag(bare));
+        let narrow = format!(
+            "run `idgen store range {range} {bare}`; if it names processes that it affects, add --yes"
+        );
+        let deploy = "deploy the address that the last command prints".to_owned();
+        let Some(reserve) = self.reserve else { return vec![narrow, deploy] };
+        vec![
+            format!(
+                "run `idgen store reserve off {present}`, and wait until the time that it prints"
+            ),
+            format!(
+                "remove outage= and reserve= from every address, and run \
+                 `idgen store reserve off {bare}`"
+            ),
+            narrow,
+            format!("run `idgen store reserve {} --yes {bare}`", reserve.arguments()),
+            deploy,
+        ]
+    }
+
+    /// Says what this range takes from the namespaces whose layouts differ in size from `own`.
+    fn cost(&self, range: Nodes, own: &Layout) -> String {
+        let count = |nodes: Nodes, layout| {
+            nodes.of(layout).map_or(0, |nodes| u128::from(nodes.end() - nodes.start()) + 1)
+        };
+        let mut losers = BTreeMap::<_, Vec<_>>::new();
+        for (name, layout) in &self.schemes {
+            let (before, after) = (count(self.nodes, layout), count(range, layout));
+            if after < before && layout.node_bits() != own.node_bits() {
+                losers.entry((before, after)).or_default().push(name.as_str());
+            }
+        }
+        let mut text = format!(
+            "the range applies to all schemes of the store, so none gets a node id outside {range}"
+        );
+        for ((before, after), names) in losers.into_iter().rev() {
+            let (before, after) = (grouped(before), grouped(after));
+            text += &format!("; {after} of {before} remain for {}", names.join(", "));
+        }
+        text
+    }
+}
+
+impl Warning {
+    /// The warning, its numbered steps and their cost, each as a line.
+    pub(crate) fn lines(&self) -> Vec<String> {
+        let joint = if self.steps.is_empty() { "" } else { "; to prevent that:" };
+        let mut lines = vec![format!("{}{joint}", self.what)];
+        lines.extend((1..).zip(&self.steps).map(|(number, step)| format!("{number}. {step}")));
+        lines.extend(self.cost.clone());
+        lines
+    }
+}
+
+/// The warning for a store of which nothing is known.
+fn unknown(what: String, kept: Option<RangeInclusive<u64>>) -> Warning {
+    let Some(kept) = kept else { return Warning { what, steps: Vec::new(), cost: None } };
+    let range = Nodes::Range(*kept.start(), *kept.end());
+    let steps = vec![
+        "see what your store or folder grants: `idgen store range`".into(),
+        format!("if that is all, end any reserve, and run `idgen store range {range}`"),
+    ];
+    let cost = format!("all schemes of the store then lose their node ids outside {range}");
+    Warning { what, steps, cost: Some(cost) }
+}
+
+/// The greater part of `granted` that lies on one side of the node ids `least..=greatest`.
+fn narrowed(
+    granted: &RangeInclusive<u64>,
+    least: u64,
+    greatest: u64,
+) -> Option<RangeInclusive<u64>> {
+    let (first, last) = (*granted.start(), *granted.end());
+    match (least - first, last - greatest) {
+        (0, 0) => None,
+        (below, above) if below >= above => Some(first..=least - 1),
+        _ => Some(greatest + 1..=last),
+    }
+}

@@ -45,9 +45,15 @@ fn only_the_first_start_prints_notes() {
     assert!(notes.contains("\nnote: new folder: waiting "), "{notes}");
     // The second run normally gets the same node id. But if the ticks that the first run reserved
     // have not passed yet, it takes the next node id. The search wraps around within each half of
-    // the 1,024 node ids: 511 is followed by 0, and 1,023 by 512.
-    let next = (second_id >> 12 & 1_023) + 1_024 - node;
-    assert!(next % 512 <= 1 && second.stderr.is_empty(), "{next}: {:?}", second.stderr);
+    // the 1,024 node ids: 511 is followed by 0, and 1,021 by 512, because the two greatest come last.
+    let following = match node {
+        511 => 0,
+        1_021 => 512,
+        _ => node + 1,
+    };
+    let next = second_id >> 12 & 1_023;
+    assert!([node, following].contains(&next), "{node}, then {next}");
+    assert!(second.stderr.is_empty(), "{:?}", second.stderr);
 }
 
 /// Containers often have no home folder, or one that is not writable.

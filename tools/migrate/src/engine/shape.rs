@@ -40,6 +40,7 @@ impl Twin {
 ///
 /// Returns `None` if the check uses the value of an old id. Only a test for NULL means the same on
 /// the new ids.
+#[cfg(any(feature = "mysql", feature = "sqlite"))]
 pub(super) fn twin_of_check(
     plan: &Plan,
     table: usize,
@@ -54,11 +55,7 @@ pub(super) fn twin_of_check(
         let (before, after) = (&all[..i], &all[i + 1..]);
         let begins = is_any(before.last(), &["(", ",", "AND", "OR", "NOT", "WHEN", "THEN", "ELSE"]);
         let is_tested = is_test_for_null(after) || is_any(after.first(), &["ISNULL", "NOTNULL"]);
-        let mut outwards = before.iter().rev().skip_while(|token| !token.is_any(&["(", ")"]));
-        let is_counted = is_any(outwards.next(), &["("])
-            && is_any(outwards.next(), &["num_nulls", "num_nonnulls"])
-            && is_any(after.first(), &[",", ")"]);
-        is_exact &= begins && (is_tested || is_counted);
+        is_exact &= begins && is_tested;
         Some(sql.quote(new))
     });
     is_exact.then_some(twin)

@@ -58,6 +58,7 @@ mod pooled;
 mod programs;
 mod races;
 mod record;
+mod recreated;
 mod references;
 mod rehearsal;
 mod rekeyed;

@@ -1,15 +1,16 @@
-//! Moves the CHECK constraints that only test old ids for NULL to the new ids.
+//! Moves the CHECK constraints that keep their meaning to the new ids: those that test old ids for
+//! NULL, or for equality with each other.
 //!
 //! A check moves in the transaction that drops the triggers. Until then the triggers keep both ids
-//! of a reference NULL or not NULL together, so the original check protects both.
+//! of a reference in step, so the original check protects both.
 
 use serde::{Deserialize, Serialize};
 
 use super::constraints::validate;
+use super::meaning::Meaning;
 use super::{Dialect, Postgres};
 use crate::Error;
-use crate::engine::Step;
-use crate::engine::shape::twin_of_check;
+use crate::engine::{Step, shape};
 use crate::schema::{Finding, Plan, Property};
 use crate::session::Session;
 
@@ -24,7 +25,7 @@ pub(super) struct Twin {
 }
 
 const CHECKS: &str = "SELECT conname::text, pg_get_constraintdef(oid), convalidated::int, \
-    obj_description(oid, 'pg_constraint') FROM pg_constraint \
+    obj_description(oid, 'pg_constraint'), conrelid::bigint, conbin::text FROM pg_constraint \
     WHERE conrelid = to_regclass(?::text) AND contype = 'c' ORDER BY 1";
 
 pub(super) fn of(plan: &Plan, table: usize) -> Vec<Twin> {
@@ -34,6 +35,7 @@ pub(super) fn of(plan: &Plan, table: usize) -> Vec<Twin> {
 /// Reads the checks again. A check that has moved stays in the plan, because an interrupted last
 /// phase still has to validate it.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    let mut meaning = Meaning::read(session, plan).await?;
     for table in 0..plan.tables.len() {
         let (mut known, mut twins) = (of(plan, table), Vec::new());
         for row in session.rows(CHECKS, &[Postgres.table(plan, table).into()]).await? {
@@ -41,8 +43,9 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
             let sql = sql.strip_suffix(" NOT VALID").unwrap_or(&sql);
             let was_valid = known.iter().any(|known| known.name == name && known.is_valid);
             let (is_valid, comment) = (row.integer(2)? == 1, row.optional(3));
-            match twin_of_check(plan, table, sql, str::eq) {
-                Some(twin) if twin == sql => {
+            let fault = meaning.fault_of_expression(row.integer(4)?, &row.text(5)?);
+            match shape::Twin::rewrite(&Postgres, plan, table, sql).shape {
+                twin if twin == sql => {
                     twins.extend(known.extract_if(.., |known| known.name == name));
                 }
                 // A widening keeps the values and the names, so every check keeps its text.
@@ -50,8 +53,8 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
                     let (sql, is_valid) = (sql.to_owned(), is_valid || was_valid);
                     twins.push(Twin { name, sql, is_valid, comment });
                 }
-                Some(sql) => twins.push(Twin { name, sql, is_valid, comment }),
-                None => {}
+                sql if fault.is_none() => twins.push(Twin { name, sql, is_valid, comment }),
+                _ => {}
             }
         }
         let text = serde_json::to_string(&twins).ok().filter(|_| !twins.is_empty());

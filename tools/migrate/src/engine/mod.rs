@@ -37,8 +37,8 @@ pub(crate) use ids::made_by_trigger;
 use method::Method;
 pub(crate) use numbers::Grant;
 pub(crate) use programs::column_counts;
-pub(crate) use reader::SAFEGUARD;
-pub(crate) use rehearsing::statements;
+pub(crate) use reader::{RECREATED, SAFEGUARD};
+pub(crate) use rehearsing::{Blocking, statements};
 pub(crate) use shape::Twin;
 pub use step::{Lock, Step, Work};
 

@@ -11,6 +11,10 @@ use crate::session::Session;
 /// lose or reveal rows, or allow duplicates. Its description includes the way out.
 pub(crate) const SAFEGUARD: &str = "safeguard";
 
+/// Marks a note among `Method::dependents` about an object that the migration creates again. It
+/// closes no gate.
+pub(crate) const RECREATED: &str = "recreated";
+
 /// The app's objects that depend on the old columns. Each item is a pair: the name of the migration
 /// check that reports the object, and a description of the object.
 pub(crate) type Dependents = Vec<(String, String)>;
@@ -41,6 +45,11 @@ pub(crate) trait Reader {
     /// those on the old columns if false.
     fn key_dependents(&self, _plan: &Plan, _new: bool) -> Option<String> {
         None
+    }
+
+    /// Describes the app's triggers that would miss or misread an UPDATE that sets only new ids.
+    fn unready_triggers(&self, _plan: &Plan) -> Vec<String> {
+        Vec::new()
     }
 
     /// Returns SQL that lists the app's objects that prevent dropping the new columns.

@@ -1,7 +1,10 @@
 //! What a rehearsal needs to know of an engine.
 
+use super::reader::Answer;
 use super::tokens::{Syntax, tokens_of};
 use crate::Error;
+use crate::schema::Plan;
+use crate::session::Session;
 
 /// The queries of a rehearsal.
 pub(crate) struct Rehearsing {
@@ -13,9 +16,15 @@ pub(crate) struct Rehearsing {
     /// Lists each view and routine, a query for its answer, and its number of arguments. The query
     /// passes 1 for each argument. It is NULL unless the routine is declared to have no side effects.
     pub(crate) questions: &'static str,
-    /// Lists the objects that may block a phase, each with the SQL that drops it and the SQL that
-    /// creates it. An object comes after those that it needs.
-    pub(crate) blocking: Option<&'static str>,
+    /// Lists the objects that may block a phase. An object comes after those that it needs.
+    pub(crate) blocking: for<'a> fn(&'a mut Session, &'a Plan) -> Answer<'a, Vec<Blocking>>,
+}
+
+/// A view or a trigger that a rehearsal can set aside.
+pub(crate) struct Blocking {
+    pub(crate) what: String,
+    pub(crate) drop: String,
+    pub(crate) create: String,
 }
 
 /// Splits a script of probes at its semicolons.

@@ -49,6 +49,10 @@ pub(crate) async fn before(
     if to <= Phase::Backfilled {
         checks.push(fired(session, &state.plan).await?);
     }
+    // From these phases on, views and the app's library write new ids alone.
+    if matches!(to, Phase::Verified | Phase::OldWritesStopped) {
+        checks.extend(objects::triggers(&state.plan));
+    }
     match to {
         Phase::Expanded => checks.push(objects::column_counts(session, &state.plan).await?),
         Phase::DualWrite => checks.push(apps::fence(session, state, options).await?),

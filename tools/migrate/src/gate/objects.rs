@@ -59,6 +59,12 @@ pub(super) async fn key_dependents(
     Ok(Check::of_list(DEPENDENTS, &found, "no object depends on the primary keys alone", fault))
 }
 
+/// Returns a failed check if a trigger of the app is not ready for writes that have only new ids.
+pub(super) fn triggers(plan: &Plan) -> Option<Check> {
+    let found = dialect(plan.engine).unready_triggers(plan);
+    (!found.is_empty() && !plan.keep_key).then(|| Check::new(READERS, false, found.join("; ")))
+}
+
 /// Returns a failed check if an object of the app needs the new columns, which a rollback drops.
 pub(super) async fn new_dependents(
     session: &mut Session,

@@ -12,9 +12,9 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::check::{COLUMNS, INSTANCES, KEY_DEFAULT, OLD_WRITERS, READERS, SHADOW};
-use crate::engine::{dialect, statements};
+use crate::engine::{Blocking, dialect, statements};
 use crate::schema::{Finding, Plan, Risk, full_name};
-use crate::session::{Row, Session, shortened};
+use crate::session::{Session, shortened};
 use crate::survey::{Links, Wish, survey_with};
 use crate::{Error, Migration, Options, Phase};
 use answers::{Answer, MOST_ROWS, Question, ask};
@@ -113,10 +113,10 @@ impl Rehearsal {
         if has_new_ids {
             migration.rename().await?;
         }
-        for row in set_aside {
-            if let Err(error) = session.run(&row.text(2)?).await {
+        for object in set_aside {
+            if let Err(error) = session.run(&object.create).await {
                 report.differs(
-                    &row.text(0)?,
+                    &object.what,
                     "exists".into(),
                     format!("cannot be created again: {error}"),
                 );
@@ -168,24 +168,24 @@ impl Rehearsal {
         migration: &mut Migration,
         session: &mut Session,
         phase: Phase,
-        set_aside: &mut Vec<Row>,
+        set_aside: &mut Vec<Blocking>,
     ) -> Result<(), Error> {
-        let evidence = match (migration.advance().await, session.sql().facts().rehearsing.blocking)
-        {
-            (Err(error), Some(query)) if phase >= Phase::Swapped && set_aside.is_empty() => {
-                *set_aside = session.batch(query, "").await?;
+        let evidence = match migration.advance().await {
+            Err(error) if phase >= Phase::Swapped && set_aside.is_empty() => {
+                let blocking = session.sql().facts().rehearsing.blocking;
+                *set_aside = blocking(session, migration.plan()).await?;
                 if set_aside.is_empty() {
                     return Err(error);
                 }
-                for row in set_aside.iter().rev() {
-                    session.run(&row.text(1)?).await?;
+                for object in set_aside.iter().rev() {
+                    session.run(&object.drop).await?;
                 }
-                let names: Vec<_> = set_aside.iter().filter_map(|row| row.optional(0)).collect();
+                let names: Vec<_> = set_aside.iter().map(|it| it.what.as_str()).collect();
                 self.obstacles
                     .push(format!("{error}; the rehearsal set aside {}", names.join(", ")));
                 migration.advance().await?
             }
-            (entered, _) => entered?,
+            entered => entered?,
         };
         let closed = evidence.checks.iter().filter(|it| !it.open && !OF_APPS.contains(&it.name));
         self.obstacles.extend(closed.map(|it| format!("{} ({})", it.found, it.name)));

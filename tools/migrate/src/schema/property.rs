@@ -67,9 +67,12 @@ pub(crate) enum Property<'a> {
     /// The operator has said that the column with this full name holds no old ids. If
     /// `:TYPE_COLUMN=VALUE` follows the name, that holds for the rows of this type.
     Dismissed(&'a str),
-    /// This table has checks that only test old ids for NULL. The stored text is a JSON list of
+    /// This table has checks that mean the same on the new ids. The stored text is a JSON list of
     /// their twins.
     Checks(usize),
+    /// The last phase drops views or triggers of the app, and creates them again. The stored text is
+    /// a JSON list of them.
+    Recreated,
     /// A sequence of 16 or 32 bits makes the old ids. The stored text is the JSON of its name and
     /// its original bounds.
     NarrowSequence,
@@ -114,6 +117,7 @@ impl Property<'_> {
             Self::Declared(table, column) => format!("declared {table} {column}"),
             Self::Dismissed(column) => format!("dismissed {column}"),
             Self::Checks(table) => format!("checks {table}"),
+            Self::Recreated => "recreated".into(),
             Self::NarrowSequence => "narrow-sequence".into(),
             Self::Subject(name, subject) => format!("subject {name} {subject}"),
             Self::HasSubjects => "has-subjects".into(),

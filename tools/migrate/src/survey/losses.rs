@@ -3,7 +3,7 @@
 
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
-use crate::engine::{SAFEGUARD, Twin, dialect};
+use crate::engine::{RECREATED, SAFEGUARD, Twin, dialect};
 use crate::schema::{Carrier, Catalog, Column, Finding, Index, Plan, Reference};
 use crate::session::Session;
 
@@ -172,7 +172,7 @@ pub(super) async fn find_dependents(session: &mut Session, plan: &mut Plan) -> R
                 plan.stop_at(LOST, &what, format!("{what} {fate}"));
                 continue;
             }
-            SAFEGUARD => Finding::care(what),
+            SAFEGUARD | RECREATED => Finding::care(what),
             DEPENDENTS => {
                 Finding::care(format!("{what} depends on old ids: drop it before the last phase"))
             }

@@ -51,7 +51,7 @@ async fn postgres_dependents_of_old_ids_close_the_last_gate() {
     let engine = Engine::Postgres;
     closes_the_last_gate(
         engine,
-        "CREATE VIEW v AS SELECT id FROM c",
+        "CREATE VIEW v AS SELECT id FROM c WHERE id = 1",
         "DROP VIEW v",
         "view v",
         "(dependents)",

@@ -350,7 +350,7 @@ async fn postgres_the_plan_refuses_what_cannot_work() {
         (owner("day, id", "day", ""), "dependents", "create an index on id first"),
         (usual("; CREATE INDEX mine ON p_1 (id)"), "lost", "index mine (which only a partition"),
         (usual("; ALTER TABLE p_1 ADD CONSTRAINT more CHECK (id > 0)"), "lost", "constraint more"),
-        (usual("; CREATE VIEW v AS SELECT id FROM p_1"), "", "view v depends on old ids"),
+        (usual("; CREATE VIEW v AS SELECT id FROM p_1"), "", "the last phase recreates view v"),
         (usual("; CREATE POLICY own ON p_1 USING (id IS NULL)"), "", "\"id_new\" IS NULL"),
         (usual(&format!("{referrer} p_1)")), "outside", "refers to the partition p_1"),
         (

@@ -169,22 +169,19 @@ async fn postgres_probes_show_what_an_accepted_finding_breaks() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test migrate"]
-async fn postgres_a_trigger_on_an_old_column_is_set_aside() {
+async fn postgres_what_is_set_aside_comes_back_whole() {
     let schema = format!(
         "{PAIR}; CREATE FUNCTION idle() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'; \
-         CREATE TRIGGER moved AFTER UPDATE OF p ON a FOR EACH ROW EXECUTE FUNCTION idle()"
+         CREATE TRIGGER moved AFTER UPDATE OF p ON a FOR EACH ROW EXECUTE FUNCTION idle(); \
+         CREATE MATERIALIZED VIEW m AS SELECT id, n FROM p; CREATE UNIQUE INDEX one ON m (id); \
+         CREATE INDEX two ON m (n); COMMENT ON INDEX two IS 'second'; GRANT SELECT ON m TO PUBLIC"
     );
     for target in [Target::bigint(), flakes()] {
-        let fault = match target == Target::bigint() {
-            true => "depends on old ids",
-            false => "misses an UPDATE that sets only p_new",
-        };
         let mut trial = Trial::of(Postgres, &schema, "p", target).await;
-        trial.assert_finding("", &format!("trigger moved on table a {fault}")).await;
         let report = rehearse(&trial, &Links::default(), "SELECT p FROM a").await;
-        assert!(report.obstacles.concat().contains("set aside trigger moved"), "{report:#?}");
-        assert!(unplanned(&report).is_empty() && report.same == 1, "{report:#?}");
-        assert_eq!(trial.count("pg_trigger WHERE tgname = 'moved'").await, 1);
+        assert!(report.obstacles.concat().contains("materialized view m"), "{report:#?}");
+        assert!(unplanned(&report).is_empty() && report.same == 2, "{report:#?}");
+        assert_eq!(trial.count("pg_indexes WHERE tablename = 'm'").await, 2);
     }
 }
 

@@ -151,8 +151,8 @@ async fn postgres_a_view_and_a_wrong_copy_close_the_last_gate() {
     let mut trial = shop("serial", "int").await;
     let mut migration = begin(&mut trial).await;
     migration.advance_to(Phase::Constrained).await.unwrap();
-    trial.run("CREATE VIEW v AS SELECT id FROM p").await;
-    assert!(closed(&mut migration).await.contains("view v"));
+    trial.run("CREATE VIEW v AS SELECT chr(id) FROM p").await;
+    assert!(closed(&mut migration).await.contains("view v (takes no bigint)"));
     trial
         .run(
             "DROP VIEW v; ALTER TABLE p DISABLE TRIGGER USER; UPDATE p SET id_new = 9 WHERE id = 3",

@@ -36,5 +36,5 @@ SELECT CONCAT('routine ', routine_name), IF(routine_type = 'FUNCTION' AND intege
         sum(ordinal_position > 0 AND data_type LIKE '%int') AS integers FROM information_schema.parameters
         WHERE specific_schema = DATABASE() AND routine_type = 'FUNCTION' GROUP BY specific_name) p USING (specific_name)
     WHERE routine_schema = DATABASE() ORDER BY 1",
-    blocking: None,
+    blocking: |_, _| Box::pin(async { Ok(Vec::new()) }),
 };

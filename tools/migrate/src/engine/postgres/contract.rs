@@ -9,7 +9,7 @@ use super::references::rename_twin;
 use super::steps::{alter_each, drop_column, drop_order_index, lacks};
 use super::{
     Dialect, Postgres, checks, key_default, logical, mapping, names, old_ids, partition_indexes,
-    partitions, triggers,
+    partitions, recreated, triggers,
 };
 use crate::Error;
 use crate::engine::Step;
@@ -18,8 +18,7 @@ use crate::schema::Plan;
 use crate::target::Lanes;
 
 pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut sql = lock_all(plan);
-    sql.extend(partitions::check_latecomers(plan));
+    let mut sql = partitions::check_latecomers(plan);
     sql.extend(mapping::complete(plan));
     let indexes = plan.indexes.iter().filter(|index| plan.has_old_ids(index.table));
     sql.extend(indexes.filter_map(|index| logical::move_identity(plan, index)));
@@ -29,8 +28,8 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     sql.extend(key_default::statements(plan, lanes)?);
     sql.extend(plan.tables_with_old_ids().rev().flat_map(|table| drop_old_ids(plan, table)));
     let title = "drop the triggers, and drop the old ids permanently";
-    let mut steps =
-        vec![Step::moment(title, sql).on(0..plan.tables.len()).unless(is_contracted(plan))];
+    let step = Step::moment(title, sql).on(0..plan.tables.len()).unless(is_contracted(plan));
+    let mut steps = vec![recreated::locked_around(plan, step)];
     steps.extend((0..plan.tables.len()).flat_map(|table| checks::validations(plan, table)));
     steps.extend(drop_order_index(plan));
     steps.push(Step::unlocked("drop the trigger functions", triggers::drop_functions(plan)));

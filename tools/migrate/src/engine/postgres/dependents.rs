@@ -2,7 +2,8 @@
 
 use super::partitions::tree_of;
 use super::{
-    Dialect, Postgres, SCHEMA, catalog, checks, fired, names, policies, steps, stored_rows,
+    Dialect, Postgres, SCHEMA, catalog, checks, fired, names, policies, recreated, steps,
+    stored_rows,
 };
 use crate::Error;
 use crate::check::{DEPENDENTS, LOST};
@@ -52,6 +53,10 @@ impl Reader for Postgres {
         )
     }
 
+    fn unready_triggers(&self, plan: &Plan) -> Vec<String> {
+        recreated::of(plan).into_iter().filter_map(|it| it.warning).collect()
+    }
+
     /// Lists the policies, views and rules that use a new column.
     fn new_dependents(&self, plan: &Plan) -> Option<String> {
         let each = plan.carriers.iter().map(|carrier| {
@@ -97,47 +102,34 @@ pub(super) async fn of_old_columns(
     let mut found = reader::dependents(session, &query(plan)).await?;
     found.extend(stored_rows::losses(session, plan).await?);
     found.extend(policies::describe(session, plan).await?);
+    found.extend(recreated::dependents(session, plan).await?);
+    found.sort();
+    found.dedup();
     Ok(found)
 }
 
 /// Returns SQL that selects the objects that depend on an old column.
 ///
-/// Indexes, foreign keys, policies and checks with a twin are left out; they are handled separately.
-/// Objects that use the column's sequence are included, because the sequence is dropped with the
-/// column.
+/// Indexes, foreign keys, views, triggers, policies and checks with a twin are left out; they are
+/// handled separately. Objects that use the column's sequence are included, because the sequence is
+/// dropped with the column.
 fn query(plan: &Plan) -> String {
-    let ours = names::is_ours();
     let each = plan.carriers.iter().map(|carrier| {
         let tree = tree_of(plan, carrier.table);
         let column = Postgres.literal(&carrier.column.name);
         let twinned = checks::of(plan, carrier.table).into_iter().map(|check| check.name);
         let twinned: Vec<_> = twinned.map(|name| Postgres.literal(&name)).collect();
         let twinned = twinned.join(", ");
-        // A trigger with UPDATE OF fires only if the statement itself sets one of its columns. An old
-        // id that our triggers fill in does not count.
-        let (new, has_new_ids) = (Postgres.literal(&carrier.new), !plan.widens());
-        let misses_updates = format!(
-            "{has_new_ids} AND a.attnum = ANY (g.tgattr) AND NOT EXISTS (SELECT FROM pg_attribute \
-             WHERE attrelid = g.tgrelid AND attname = {new} AND attnum = ANY (g.tgattr))"
-        );
         format!(
             "SELECT CASE WHEN k.contype = 'c' OR d.classid = 'pg_statistic_ext'::regclass THEN '{LOST}' \
-             WHEN {misses_updates} THEN '{SAFEGUARD}' ELSE '{DEPENDENTS}' END AS kind, \
-             CASE WHEN {misses_updates} THEN format('%s misses an UPDATE that sets only %I: add that \
-             column to its UPDATE OF after the backfill, before a client writes new ids alone; take %I \
-             out just before the last phase', \
-             pg_describe_object(d.classid, d.objid, 0), {new}::text, a.attname) \
-             WHEN w.rulename = '_RETURN' THEN pg_describe_object('pg_class'::regclass, w.ev_class, 0) \
-             ELSE pg_describe_object(d.classid, d.objid, d.objsubid) END AS what \
+             ELSE '{DEPENDENTS}' END AS kind, pg_describe_object(d.classid, d.objid, d.objsubid) AS what \
              FROM pg_depend d JOIN pg_attribute a ON a.attrelid = d.refobjid AND a.attnum = d.refobjsubid \
              LEFT JOIN pg_constraint k ON d.classid = 'pg_constraint'::regclass AND k.oid = d.objid \
              LEFT JOIN pg_rewrite w ON d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid \
-             LEFT JOIN pg_trigger g ON d.classid = 'pg_trigger'::regclass AND g.oid = d.objid \
              LEFT JOIN pg_attrdef f ON d.classid = 'pg_attrdef'::regclass AND f.oid = d.objid \
              WHERE d.refclassid = 'pg_class'::regclass AND d.refobjid IN {tree} AND a.attname = {column} \
              AND (d.classid <> 'pg_class'::regclass OR d.objsubid > 0) AND (k.oid IS NULL OR k.contype = 'c' AND k.coninhcount = 0) \
-             AND coalesce(g.tgparentid, 0) = 0 \
-             AND (g.oid IS NULL OR NOT {ours}) AND d.classid <> 'pg_policy'::regclass \
+             AND w.rulename IS DISTINCT FROM '_RETURN' AND d.classid NOT IN ('pg_trigger'::regclass, 'pg_policy'::regclass) \
              AND (k.oid IS NULL OR k.conname <> ALL (ARRAY[{twinned}]::name[])) \
              AND (f.oid IS NULL OR f.adrelid <> d.refobjid OR f.adnum <> d.refobjsubid) \
              UNION ALL SELECT '{DEPENDENTS}', pg_describe_object(d.classid, d.objid, d.objsubid) || ' (' || CASE own.deptype \

@@ -25,13 +25,21 @@ const WAIT: &str = "SELECT set_config('lock_timeout', greatest(30, least(500, \
 /// yet. Each later lock gets only the time that is left until the deadline (see `UNTIL`). So the
 /// waits do not add up: in total, clients are blocked for little more than one `lock_timeout`.
 pub(super) fn lock(plan: &Plan, tables: &[usize]) -> Vec<String> {
-    let mut sql = vec![UNTIL.to_owned()];
-    for table in tables {
-        let name = Postgres.table(plan, *table);
-        sql.push(format!("LOCK TABLE {name} IN ACCESS EXCLUSIVE MODE"));
-        sql.push(WAIT.into());
-    }
-    sql
+    in_turn(tables.iter().map(|table| lock_statement(plan, *table)))
+}
+
+/// Like `lock_all`, but begins with other statements that take a lock.
+pub(super) fn lock_all_after(plan: &Plan, first: impl Iterator<Item = String>) -> Vec<String> {
+    in_turn(first.chain((0..plan.tables.len()).map(|table| lock_statement(plan, table))))
+}
+
+fn in_turn(locking: impl Iterator<Item = String>) -> Vec<String> {
+    let timed = locking.flat_map(|statement| [statement, WAIT.into()]);
+    [UNTIL.to_owned()].into_iter().chain(timed).collect()
+}
+
+fn lock_statement(plan: &Plan, table: usize) -> String {
+    format!("LOCK TABLE {} IN ACCESS EXCLUSIVE MODE", Postgres.table(plan, table))
 }
 
 pub(super) fn lock_all(plan: &Plan) -> Vec<String> {

@@ -106,6 +106,21 @@ impl Meaning {
         self.fault.take()
     }
 
+    /// Returns why a view would change its meaning, and notes which of its columns have ids. Pass the
+    /// views that it reads first.
+    pub(super) fn fault_of_view(&mut self, view: i64, tree: &str) -> Option<&'static str> {
+        for query in Node::parse(tree).items() {
+            let columns = self.query(query);
+            self.relations.insert(usize::try_from(view).unwrap_or_default(), columns);
+        }
+        self.fault.take()
+    }
+
+    /// Whether a column has ids. Columns count from 1.
+    pub(super) fn has_ids(&self, relation: i64, column: usize) -> bool {
+        self.columns_of(usize::try_from(relation).ok()).get(&column).is_some_and(|it| it.has_ids())
+    }
+
     fn columns_of(&self, relation: Option<usize>) -> Columns {
         relation.and_then(|it| self.relations.get(&it)).cloned().unwrap_or_default()
     }

@@ -1,5 +1,7 @@
 //! The SQL and the migration steps for PostgreSQL.
 
+mod app_triggers;
+mod app_views;
 mod catalog;
 mod checks;
 mod comparisons;
@@ -26,6 +28,7 @@ mod old_ids;
 mod partition_indexes;
 mod partitions;
 mod policies;
+mod recreated;
 mod references;
 mod rehearsing;
 mod rekey;

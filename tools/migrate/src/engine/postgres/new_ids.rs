@@ -1,8 +1,8 @@
 //! Gives a table new ids, in new columns.
 
 use super::{
-    checks, contract, counters, dependents, domains, generated, late, logical, mapping, partitions,
-    references, server, steps, wrapping,
+    app_triggers, checks, contract, counters, dependents, domains, generated, late, logical,
+    mapping, partitions, recreated, references, server, steps, wrapping,
 };
 use crate::engine::method::Method;
 use crate::engine::reader::{Answer, Dependents};
@@ -59,6 +59,7 @@ impl Method for NewIds {
             partitions::refresh(session, plan).await?;
             references::refresh(session, plan).await?;
             logical::refresh(session, plan).await?;
+            recreated::refresh(session, plan).await?;
             checks::refresh(session, plan).await?;
             wrapping::refresh(session, plan).await?;
             generated::refresh(session, plan).await
@@ -77,7 +78,10 @@ impl Method for NewIds {
     fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {
         let steps = match to {
             Phase::Expanded => steps::expand(plan, lanes)?,
-            Phase::Constrained => steps::constrain(plan, lanes)?,
+            Phase::Constrained => {
+                let steps = steps::constrain(plan, lanes)?.into_iter();
+                steps.chain(app_triggers::extend(plan, true)).collect()
+            }
             Phase::ReadingNew if plan.keep_key => steps::drop_order_index(plan),
             Phase::Swapped => steps::swap(plan, lanes)?,
             Phase::Contracted => contract::contract(plan, lanes)?,
@@ -89,7 +93,10 @@ impl Method for NewIds {
     fn leave(&self, plan: &Plan, lanes: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
         Ok(match from {
             Phase::Expanded => steps::undo_expand(plan),
-            Phase::Constrained => steps::undo_constrain(plan, lanes)?,
+            Phase::Constrained => {
+                let first = app_triggers::extend(plan, false).into_iter();
+                first.chain(steps::undo_constrain(plan, lanes)?).collect()
+            }
             Phase::ReadingNew if plan.keep_key => steps::create_order_index(plan),
             Phase::Swapped => steps::swap_back(plan, lanes)?,
             Phase::OldWritesStopped => vec![mapping::discard(plan)],

@@ -1,6 +1,10 @@
 //! The queries of a rehearsal.
 
-use crate::engine::rehearsing::Rehearsing;
+use super::recreated;
+use crate::Error;
+use crate::engine::rehearsing::{Blocking, Rehearsing};
+use crate::schema::Plan;
+use crate::session::Session;
 
 pub(super) const QUERIES: Rehearsing = Rehearsing {
     is_replica: "SELECT pg_is_in_recovery()",
@@ -52,22 +56,14 @@ UNION ALL SELECT 'routine ' || oid::regprocedure::text,
         (SELECT string_agg('1::' || it::regtype::text, ', ') FROM unnest(proargtypes::oid[]) it)) END, pronargs
     FROM pg_proc WHERE pronamespace IN (TABLE n) AND oid NOT IN (TABLE extensions)
 ORDER BY 1",
-    blocking: Some("
-WITH RECURSIVE used (oid, depth) AS (
-    SELECT tgrelid, 0 FROM pg_trigger WHERE starts_with(tgname, 'zz_idgen_')
-    UNION SELECT w.ev_class, depth + 1 FROM used JOIN pg_depend d ON d.refobjid = used.oid
-    JOIN pg_rewrite w ON d.classid = 'pg_rewrite'::regclass AND w.oid = d.objid AND w.rulename = '_RETURN'
-    WHERE w.ev_class <> used.oid AND depth < 100)
-SELECT what, dropping, creating FROM (
-SELECT depth, what, 'DROP ' || what AS dropping, format('CREATE %s %s AS %s', what,
-    'WITH (' || array_to_string(reloptions, ', ') || ')', pg_get_viewdef(c.oid))
-    || array_to_string(ARRAY(SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE tgrelid = c.oid), '; ') AS creating
-FROM (SELECT oid, max(depth) AS depth FROM used GROUP BY oid) AS deepest JOIN pg_class c USING (oid),
-    concat(CASE relkind WHEN 'm' THEN 'materialized ' END, 'view ', c.oid::regclass) AS what
-WHERE depth > 0
-UNION ALL SELECT 0, what, 'DROP ' || what, pg_get_triggerdef(g.oid)
-FROM pg_trigger g, format('trigger %I on %s', tgname, tgrelid::regclass) AS what
-WHERE tgrelid IN (SELECT oid FROM used WHERE depth = 0) AND tgname !~ '^(zz|00)_idgen_' AND tgparentid = 0
-    AND g.oid IN (SELECT objid FROM pg_depend WHERE classid = 'pg_trigger'::regclass AND refobjsubid > 0)
-) AS objects ORDER BY depth, what"),
+    blocking: |session, plan| Box::pin(blocking(session, plan)),
 };
+
+async fn blocking(session: &mut Session, plan: &Plan) -> Result<Vec<Blocking>, Error> {
+    let mut plan = plan.clone();
+    recreated::refresh(session, &mut plan).await?;
+    let each = recreated::of(&plan).into_iter();
+    Ok(each
+        .map(|it| Blocking { what: it.what, drop: it.drop, create: it.create.join(";\n") })
+        .collect())
+}

@@ -22,6 +22,10 @@ use crate::engine::conditions::{self, Side, Stage};
 use crate::engine::numbers::Numbers;
 use crate::schema::{Carrier, Column, Kind, Plan, Property};
 
+/// The setting that holds `pg_trigger_depth()` while the AFTER trigger updates a row. The app's
+/// extended triggers skip these updates.
+pub(super) const SETTLING: &str = "idgen_migrate.settling";
+
 /// Whether the column `plan.carriers[i]` needs the AFTER trigger that fills in a missing id. From
 /// the phase `constrained` on, every referring column needs it. Before that, only columns with a
 /// deferrable foreign key do.
@@ -136,11 +140,15 @@ fn complete(plan: &Plan, i: usize, carrier: &Carrier, stage: Stage) -> String {
     };
     let lacks_new = lacks(&new, stand_in_of(plan, carrier, "t", Side::Old));
     let lacks_old = lacks(&old, stand_in_of(plan, carrier, "t", Side::New));
+    let mark = format!("PERFORM set_config('{SETTLING}', pg_trigger_depth()::text, true);");
     let mut body = format!(
-        "    UPDATE {table} AS t SET {new} = r.{id_new} FROM {root} AS r
+        "    {mark}
+    UPDATE {table} AS t SET {new} = r.{id_new} FROM {root} AS r
         WHERE {is_this_row} AND {lacks_new} AND r.{id} = t.{old} AND r.{id_new} IS NOT NULL;
+    {mark}
     UPDATE {table} AS t SET {old} = r.{id} FROM {root} AS r
         WHERE {is_this_row} AND {lacks_old} AND r.{id_new} = t.{new};
+    PERFORM set_config('{SETTLING}', '', true);
 "
     );
     if stage != Stage::Filling {

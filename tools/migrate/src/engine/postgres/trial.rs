@@ -1,11 +1,13 @@
-//! Asks the server whether indexes and checks fit the wide columns. Each is tried on an empty
-//! temporary table, in a transaction that is rolled back.
+//! Asks the server whether indexes, checks, views and triggers fit the type of the new columns. Each
+//! is tried on empty temporary tables, in a transaction that is rolled back.
 
-use super::{Dialect, Postgres, checks};
+use super::recreated::Recreated;
+use super::{Dialect, FACTS, Postgres, checks};
 use crate::Error;
 use crate::check::DEPENDENTS;
 use crate::engine::reader::Dependents;
-use crate::schema::{Finding, Plan, Property};
+use crate::engine::tokens::{replaced, tokens_of};
+use crate::schema::{Finding, Plan, Property, Table};
 use crate::session::Session;
 
 const TRIAL: &str = "pg_temp.idgen_migrate_trial";
@@ -46,6 +48,64 @@ pub(super) async fn checks(session: &mut Session, plan: &Plan) -> Result<Depende
         }
     }
     Ok(found)
+}
+
+/// Returns for each object why the server would refuse it in the last phase, if it would.
+pub(super) async fn misfits(
+    session: &mut Session,
+    plan: &Plan,
+    objects: &[Recreated],
+) -> Result<Vec<Option<String>>, Error> {
+    let mut found = vec![None; objects.len()];
+    if objects.is_empty() {
+        return Ok(found);
+    }
+    let sql_type = Postgres.new_column(&plan.target, "").sql_type;
+    // A temporary table or view has the name of its original, and so hides it.
+    let mut hidden = plan.tables.clone();
+    if session.run(&stand_ins(plan, &sql_type)).await.is_ok() {
+        for (object, misfit) in objects.iter().zip(&mut found) {
+            let statement = on_temporary(&object.trial, &hidden);
+            match session.run(&format!("SAVEPOINT trial; {statement}")).await {
+                Ok(()) => hidden.extend(object.view.iter().map(|(view, _)| view.clone())),
+                Err(error) => {
+                    *misfit = error.has_code(&MISFITS).then(|| format!("takes no {sql_type}"));
+                    session.run("ROLLBACK TO trial").await?;
+                }
+            }
+        }
+    }
+    session.run("ROLLBACK").await?;
+    Ok(found)
+}
+
+/// Returns SQL that begins a transaction, and creates the plan's tables with ids of this type.
+fn stand_ins(plan: &Plan, sql_type: &str) -> String {
+    let mut sql = "BEGIN;".to_owned();
+    for (number, table) in plan.tables.iter().enumerate() {
+        let name = format!("pg_temp.{}", Postgres.quote(&table.name));
+        sql += &format!("CREATE TABLE {name} (LIKE {});", Postgres.table(plan, number));
+        for carrier in plan.carriers_of(number) {
+            let old = Postgres.quote(&carrier.column.name);
+            sql += &format!("ALTER TABLE {name} ALTER {old} TYPE {sql_type} USING NULL;");
+        }
+        // A view may group by the primary key alone.
+        for primary in plan.primaries().filter(|index| index.table == number) {
+            let columns = Postgres.quote_all(&primary.columns);
+            sql += &format!("ALTER TABLE {name} ADD PRIMARY KEY ({columns});");
+        }
+    }
+    sql
+}
+
+/// Replaces the schema in the qualified names of these relations.
+fn on_temporary(sql: &str, relations: &[Table]) -> String {
+    let all = tokens_of(FACTS.syntax, sql);
+    replaced(sql, &all, |at| {
+        let named = Table::new(all[at].name(), all.get(at + 2)?.name()?);
+        let is_hidden = all[at + 1].is_word(".") && relations.iter().any(|it| it.is_same(&named));
+        is_hidden.then(|| "pg_temp".into())
+    })
 }
 
 /// Any other error proves nothing: a standby, for example, allows no temporary table.

@@ -8,14 +8,13 @@
 
 use super::constraints::{allow_null, keep_comments, not_null, rename_not_null, restore_comments};
 use super::indexes::{analyze, bequeath, drop_index, index, succeed};
-use super::locks::lock_all;
 use super::names::{block, create_function, function, literals, trigger};
 use super::new_ids::prepared_star;
 use super::partition_indexes::{pass_names, prepare_key, primaries, replace_key, unprepare_key};
 use super::references::{self, add_reference, drop_reference, validation};
 use super::{
-    Dialect, Postgres, checks, counters, dependents, generated, logical, partitions, rights,
-    routines, server, steps, trial, triggers,
+    Dialect, Postgres, checks, counters, dependents, generated, logical, partitions, recreated,
+    rights, routines, server, steps, trial, triggers,
 };
 use crate::check::DEPENDENTS;
 use crate::engine::method::Method;
@@ -67,6 +66,7 @@ impl Method for WiderKey {
             partitions::refresh(session, plan).await?;
             references::refresh(session, plan).await?;
             logical::refresh(session, plan).await?;
+            recreated::refresh(session, plan).await?;
             checks::refresh(session, plan).await
         })
     }
@@ -182,8 +182,7 @@ fn expand(plan: &Plan, table: usize) -> Step {
 
 fn replace(plan: &Plan) -> Step {
     let tables = || 0..plan.tables.len();
-    let mut sql = lock_all(plan);
-    sql.extend(partitions::check_latecomers(plan));
+    let mut sql = partitions::check_latecomers(plan);
     sql.extend(keep_comments(plan));
     sql.extend(plan.indexes.iter().map(|it| bequeath(plan, it, &plan.twin_name(&it.name))));
     sql.extend(tables().flat_map(|table| triggers::drop_triggers(plan, table)));
@@ -206,7 +205,7 @@ fn replace(plan: &Plan) -> Step {
     sql.extend(restore_comments(plan, false));
     sql.push(routines::recompile());
     let title = "replace the columns with their 64-bit copies";
-    Step::moment(title, sql).on(tables()).unless(is_replaced(plan))
+    recreated::locked_around(plan, Step::moment(title, sql).on(tables()).unless(is_replaced(plan)))
 }
 
 /// Returns SQL that moves a column's default or identity to its copy, and widens its sequence.

@@ -1,6 +1,8 @@
 //! The queries of a rehearsal.
 
-use crate::engine::rehearsing::Rehearsing;
+use crate::Error;
+use crate::engine::rehearsing::{Blocking, Rehearsing};
+use crate::session::Session;
 
 pub(super) const QUERIES: Rehearsing = Rehearsing {
     is_replica: "SELECT 0",
@@ -16,7 +18,17 @@ SELECT 'index ' || i.name, t.name || iif(i.\"unique\", ' UNIQUE', '') || iif(par
     FROM sqlite_schema t, pragma_index_list(t.name) i WHERE t.type = 'table' AND origin = 'c'",
     questions: "
 SELECT 'view ' || name, printf('SELECT * FROM \"%w\"', name), 0 FROM sqlite_schema WHERE type = 'view' ORDER BY 1",
-    blocking: Some("
-SELECT type || ' ' || name, printf('DROP %s \"%w\"', type, name), sql FROM sqlite_schema
-WHERE type IN ('view', 'trigger') AND name NOT GLOB 'idgen_migrate_*' ORDER BY type DESC, rowid"),
+    blocking: |session, _| Box::pin(blocking(session)),
 };
+
+const BLOCKING: &str = "
+SELECT type || ' ' || name, printf('DROP %s \"%w\"', type, name), sql FROM sqlite_schema
+WHERE type IN ('view', 'trigger') AND name NOT GLOB 'idgen_migrate_*' ORDER BY type DESC, rowid";
+
+async fn blocking(session: &mut Session) -> Result<Vec<Blocking>, Error> {
+    let mut found = Vec::new();
+    for row in session.rows(BLOCKING, &[]).await? {
+        found.push(Blocking { what: row.text(0)?, drop: row.text(1)?, create: row.text(2)? });
+    }
+    Ok(found)
+}

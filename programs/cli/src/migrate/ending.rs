@@ -40,8 +40,11 @@ pub(super) async fn rename(address: &str, arguments: &Rename) -> Result<(), Fail
     Ok(())
 }
 
-/// Names the table of the mapping, if it exists and the operator may read it.
+/// Names the lookup and the table of the mapping, if they exist and the operator may read them.
 pub(super) async fn note_mapping(migration: &mut Migration, json: bool) {
+    if !json && let Ok(Some(view)) = migration.lookup().await {
+        exit::note(&format!("apps find the new_id of each old_id in the view {view}"));
+    }
     if !json && let Ok(Some(table)) = migration.mapping().await {
         exit::note(&format!("the table {table} maps each old_id to its new_id"));
         exit::note("for the old column names, run `idgen migrate rename` before `forget`");
@@ -53,9 +56,13 @@ pub(super) async fn forget(mut migration: Migration, drop_mapping: bool) -> Resu
         return migration.forget_with_mapping().await.map_err(failure);
     }
     let mapping = migration.mapping().await.map_err(failure)?;
+    let lookup = migration.lookup().await.map_err(failure)?;
     migration.forget().await.map_err(failure)?;
     if let Some(table) = mapping {
-        exit::note(&format!("the table {table} still maps old to new ids; drop it when you like"));
+        let after = lookup.map(|view| format!(", after the view {view}")).unwrap_or_default();
+        exit::note(&format!(
+            "the table {table} still maps old to new ids; drop it when you like{after}"
+        ));
     }
     Ok(())
 }

@@ -121,7 +121,7 @@ enum Action {
     Forget {
         /// Name of the migration
         name: String,
-        /// Also drop the table that maps old to new ids
+        /// Also drop the table and the view that map old to new ids
         #[arg(long)]
         drop_mapping: bool,
     },

@@ -52,6 +52,11 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         (self.write("?", column), bound)
     }
 
+    /// Returns `expression` in a type that does not depend on a domain of the app.
+    fn without_domain(&self, expression: &str, _column: &Column) -> String {
+        expression.into()
+    }
+
     /// Returns a new id as an SQL constant, for use in a trigger.
     fn constant(&self, id: &str, column: &Column) -> String {
         self.write(&self.literal(id), column)
@@ -233,6 +238,9 @@ pub(crate) struct Facts {
     pub(crate) integer_type: &'static str,
     /// An idempotent statement that must run before this crate can create its own tables.
     pub(crate) prepare: Option<&'static str>,
+    /// Begins the statement that creates or replaces a view at once. `None` if a transaction must
+    /// drop and create the view instead.
+    pub(crate) replace_view: Option<&'static str>,
     /// The type of texts of any length.
     pub(crate) long_text: &'static str,
     /// The options that end the CREATE TABLE statements for this crate's own tables.

@@ -28,12 +28,13 @@ pub(super) fn name(plan: &Plan) -> String {
     format!("mapping_{name}_{}", plan.fence.unwrap_or(0))
 }
 
-/// Returns SQL that selects the table's rows from the migrated table. `cast` follows the old id.
-pub(super) fn select(plan: &Plan, cast: &str) -> String {
+/// Returns SQL that selects the table's rows from the migrated table.
+pub(super) fn select(plan: &Plan) -> String {
     let sql = dialect(plan.engine);
     let (old, new) = (sql.quote(&plan.key().column.name), sql.quote(&plan.key().new));
     format!(
-        "SELECT {old}{cast} AS old_id, {new} AS new_id FROM {} WHERE {old} IS NOT NULL",
+        "SELECT {} AS old_id, {new} AS new_id FROM {} WHERE {old} IS NOT NULL",
+        sql.without_domain(&old, &plan.key().column),
         sql.table(plan, 0)
     )
 }

@@ -12,6 +12,7 @@ mod conditions;
 mod dialect;
 mod fired;
 mod ids;
+pub(crate) mod lookup;
 pub(crate) mod mapping;
 #[cfg(feature = "mysql")]
 mod mariadb;
@@ -61,12 +62,18 @@ impl Plan {
         let (method, lanes) = (self.method(), self.target.lanes()?);
         let preparing =
             if to.is_destructive() { method.prepare_end(self, &lanes)? } else { Vec::new() };
-        Ok([preparing, method.enter(self, &lanes, to)?])
+        let mut entering = method.enter(self, &lanes, to)?;
+        entering.extend(lookup::creating(self).filter(|_| to == Phase::Verified));
+        Ok([preparing, entering])
     }
 
     /// Returns the steps that roll the phase `from` back.
     pub(crate) fn steps_out_of(&self, from: Phase) -> Result<Vec<Step>, Error> {
-        self.method().leave(self, &self.target.lanes()?, from)
+        let lookup = lookup::dropping(self).filter(|_| from == Phase::Verified);
+        Ok(lookup
+            .into_iter()
+            .chain(self.method().leave(self, &self.target.lanes()?, from)?)
+            .collect())
     }
 
     /// Returns the SQL for the copies, if this plan is a widening that copies whole tables.

@@ -4,7 +4,7 @@
 use idgen_input::escaped;
 
 use super::Migration;
-use crate::engine::{Step, dialect, mapping};
+use crate::engine::{Step, dialect, lookup, mapping};
 use crate::session::Row;
 use crate::{Done, Error, Phase, gate, runner, store, survey, verify};
 
@@ -34,7 +34,23 @@ impl Migration {
         if self.state.phase != Phase::Contracted && !self.state.is_contracting() {
             return Ok(None);
         }
-        let table = mapping::table(&self.state.plan);
+        self.if_exists(mapping::table(&self.state.plan)).await
+    }
+
+    /// Returns the quoted name of the view that leads from each `old_id` to its `new_id`. The view
+    /// exists from the phase `verified` on, and stays when the migration is forgotten. Returns `None`
+    /// before that phase, and if the view was dropped.
+    ///
+    /// # Errors
+    /// If the database refuses.
+    pub async fn lookup(&mut self) -> Result<Option<String>, Error> {
+        if self.state.phase < Phase::Verified || !lookup::is_offered(&self.state.plan) {
+            return Ok(None);
+        }
+        self.if_exists(lookup::view(&self.state.plan)).await
+    }
+
+    async fn if_exists(&mut self, table: String) -> Result<Option<String>, Error> {
         match self.session.run(&format!("SELECT 1 FROM {table} LIMIT 1")).await {
             Ok(()) => Ok(Some(table)),
             Err(error) if error.is_no_table() => Ok(None),
@@ -115,7 +131,7 @@ impl Migration {
     }
 
     /// Deletes the record of a migration that has only been planned, or that has ended. The audit
-    /// trail stays, and so does the [mapping](Self::mapping).
+    /// trail stays, and so do the [mapping](Self::mapping) and the [lookup](Self::lookup).
     ///
     /// # Errors
     /// If the migration is in progress, or an instance of the app still polls its phase.
@@ -123,7 +139,8 @@ impl Migration {
         self.remove(false).await
     }
 
-    /// Like [`forget`](Self::forget), but also drops the [mapping](Self::mapping).
+    /// Like [`forget`](Self::forget), but also drops the [mapping](Self::mapping) and the
+    /// [lookup](Self::lookup).
     ///
     /// # Errors
     /// As for [`forget`](Self::forget).
@@ -145,6 +162,9 @@ impl Migration {
             let check = gate::forget(&mut self.session, &self.state, &self.options).await?;
             gate::require("forgotten", &[check], &self.options)?;
             if drops_mapping {
+                if self.lookup().await?.is_some() {
+                    self.session.run(&lookup::drop(&self.state.plan)).await?;
+                }
                 let table = mapping::table(&self.state.plan);
                 self.session.run(&format!("DROP TABLE IF EXISTS {table}")).await?;
             }

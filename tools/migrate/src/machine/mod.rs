@@ -134,10 +134,14 @@ impl Migration {
         // must be stored before they run.
         self.state.plan = self.plan_with_fence(to)?;
         let [preparing, entering] = self.state.plan.steps_into(to)?;
-        let mut steps = runner::carry_out(&mut self.session, &preparing, &self.options).await?;
-        steps.extend(self.carry_out(to, &entering).await?);
+        let steps = runner::carry_out(&mut self.session, &preparing, &self.options).await?;
         let mut evidence = Evidence::new(from, to, checks, steps);
-        self.work(to, &mut evidence).await?;
+        // The steps of `verified` show the new ids to apps, so the verification comes first.
+        if to == Phase::Verified {
+            self.verify_ids(&mut evidence).await?;
+        }
+        evidence.steps.extend(self.carry_out(to, &entering).await?);
+        self.backfill(to, &mut evidence).await?;
         self.shift(to, false, &evidence).await?;
         Ok(evidence)
     }
@@ -308,8 +312,8 @@ impl Migration {
         refresh(&mut self.session, &mut self.state).await
     }
 
-    /// Does the part of a phase that works on rows: planning the backfill, filling, or verifying.
-    async fn work(&mut self, to: Phase, evidence: &mut Evidence) -> Result<(), Error> {
+    /// Plans the backfill or fills the rows, if the phase `to` calls for that.
+    async fn backfill(&mut self, to: Phase, evidence: &mut Evidence) -> Result<(), Error> {
         let plan = self.state.plan.clone();
         match to {
             Phase::Backfilling if !backfill::copies(&plan, 0) => {
@@ -322,16 +326,18 @@ impl Migration {
                 evidence.checks.extend(checks);
                 gate::pass(to.name(), &evidence.checks, &self.options)?;
             }
-            Phase::Verified => {
-                let report = verify::verify(&mut self.session, &plan).await?;
-                let fault = |(name, found): (&'static str, String)| Check::new(name, false, found);
-                let checks: Vec<_> = report.faults().into_iter().map(fault).collect();
-                gate::pass(to.name(), &checks, &self.options)?;
-                evidence.checks.extend(checks);
-                evidence.report = Some(report);
-            }
             _ => {}
         }
+        Ok(())
+    }
+
+    async fn verify_ids(&mut self, evidence: &mut Evidence) -> Result<(), Error> {
+        let report = verify::verify(&mut self.session, &self.state.plan).await?;
+        let fault = |(name, found): (&'static str, String)| Check::new(name, false, found);
+        let checks: Vec<_> = report.faults().into_iter().map(fault).collect();
+        gate::pass(Phase::Verified.name(), &checks, &self.options)?;
+        evidence.checks.extend(checks);
+        evidence.report = Some(report);
         Ok(())
     }
 

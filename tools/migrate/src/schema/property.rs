@@ -80,6 +80,12 @@ pub(crate) enum Property<'a> {
     Wraps,
     /// Nine tenths of the numbers of the key's AUTO_INCREMENT are used.
     NearlyFull,
+    /// The operator may not create views, so the migration has no lookup.
+    LacksViewRights,
+    /// A schema of views shows this migration's new ids. The stored text is the schema's name.
+    Views,
+    /// Inserts through views may have made ids, with the backfill's node id.
+    ViewsMakeIds,
     /// An interrupted last phase has already dropped this table's old ids.
     Dropped(usize),
     /// The plan has a finding of this name about this object.
@@ -122,6 +128,9 @@ impl Property<'_> {
             Self::Subject(name, subject) => format!("subject {name} {subject}"),
             Self::HasSubjects => "has-subjects".into(),
             Self::Dropped(table) => format!("dropped {table}"),
+            Self::LacksViewRights => "lacks-view-rights".into(),
+            Self::Views => "views".into(),
+            Self::ViewsMakeIds => "views-make-ids".into(),
             Self::Wraps => "wraps".into(),
             Self::NearlyFull => "nearly-full".into(),
         }

@@ -30,7 +30,7 @@ use rows::look_at_rows;
 
 use crate::Error;
 use crate::check::ON_UPDATE;
-use crate::engine::column_counts;
+use crate::engine::{column_counts, lookup};
 use crate::schema::{Catalog, Column, Finding, Kind, Plan, Table, check_name};
 use crate::session::Session;
 use crate::target::{Target, TargetError};
@@ -140,6 +140,7 @@ pub async fn survey_with(
     }
     running::check_conflict(running, &key, check_names_unused(&plan, &catalog))?;
     plan.method().complete(session, &mut plan).await?;
+    plan.findings.extend(lookup::of_earlier(session, &plan).await);
     links::record(session, &catalog, links, &mut plan).await?;
     losses::find_defaults(&mut plan);
     let failing = column_counts(session, &plan).await?;

@@ -80,6 +80,14 @@ impl Client {
 
     async fn visit(&mut self, place: &str) {
         let widens = self.target == Target::bigint();
+        if self.phases.0 >= Phase::Verified && !widens {
+            let lookup = crate::instances::own(self.session.engine(), "lookup_users");
+            let query = format!("SELECT count(*) FROM {lookup} WHERE old_id = 2");
+            match self.session.number(&query, &[]).await {
+                Err(error) if error.is_retryable() && self.session.engine() != Engine::MariaDb => {}
+                found => assert_eq!(found.unwrap(), 1, "{place}"),
+            }
+        }
         for by in [By::Old, By::New] {
             if by == By::New && (widens || self.phases.0 < Phase::Constrained) {
                 continue;
@@ -327,9 +335,13 @@ impl Course {
         if phase >= Phase::Constrained && !widens {
             client.assert_kept(By::New).await;
         }
-        if phase == Phase::Contracted && !widens {
-            let mapping = self.open(Failpoints::default()).await.mapping().await.unwrap();
-            client.assert_mapped(&mapping.unwrap()).await;
+        let mut migration = self.open(Failpoints::default()).await;
+        let (lookup, mapping) =
+            (migration.lookup().await.unwrap(), migration.mapping().await.unwrap());
+        assert_eq!(lookup.is_some(), phase >= Phase::Verified && !widens);
+        assert_eq!(mapping.is_some(), phase == Phase::Contracted && !widens);
+        for pairs in lookup.into_iter().chain(mapping) {
+            client.assert_mapped(&pairs).await;
         }
     }
 

@@ -43,6 +43,31 @@ async fn the_mapping_outlives_the_last_phase(engine: Engine) {
     }
 }
 
+async fn the_lookup_has_one_name_from_verified_on(engine: Engine) {
+    let mut trial = Trial::new(engine, PAIR).await;
+    let lookup = crate::instances::own(engine, "lookup_p");
+    let mut migration = trial.begin(&[]).await;
+    advance_to(&mut migration, Phase::Verified).await;
+    let query = format!("SELECT old_id, new_id FROM {lookup}");
+    let pairs = rows(&mut trial.session, &query).await;
+    assert_eq!(pairs, rows(&mut trial.session, "SELECT id, id_new FROM p").await);
+    migration.roll_back().await.unwrap();
+    assert!(trial.session.run(&query).await.is_err());
+    advance_to(&mut migration, Phase::Contracted).await;
+    migration.rename().await.unwrap();
+    migration.forget().await.unwrap();
+    assert_eq!(rows(&mut trial.session, &query).await, pairs);
+
+    // The next migration of the table takes the name, and its plan says so.
+    trial.wish.target = Target::uuid();
+    trial.assert_finding("", "lookup_p").await;
+    let mut migration = trial.begin(&[]).await;
+    advance_to(&mut migration, Phase::Contracted).await;
+    assert_eq!(trial.count(&format!("{lookup} JOIN p ON id_new = new_id AND old_id > 2")).await, 2);
+    migration.forget_with_mapping().await.unwrap();
+    assert!(trial.session.run(&query).await.is_err());
+}
+
 /// Migrates a table whose key has this definition, without accepting the loss of its default.
 async fn before_the_end(engine: Engine, key: &str, target: Target) -> (Trial, Migration) {
     let schema = format!("CREATE TABLE p (id {key}, n INT); INSERT INTO p (n) VALUES (1)");
@@ -224,6 +249,7 @@ async fn mariadb_a_check_moves_in_a_large_table_only_if_the_lock_is_accepted() {
 every_engine!(
     a_check_that_only_tests_for_null_moves_to_the_new_ids,
     the_mapping_outlives_the_last_phase,
+    the_lookup_has_one_name_from_verified_on,
     inserts_without_a_key_work_after_the_end_or_close_the_gate,
     a_reference_left_to_its_default_is_no_old_writer
 );

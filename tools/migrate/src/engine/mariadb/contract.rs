@@ -9,8 +9,8 @@ use super::indexes::drop_named;
 use super::lookup::has_ids;
 use super::{Dialect, MariaDb, blanks, checks, defaults, flavor, mapping, triggers};
 use crate::Error;
-use crate::engine::Step;
 use crate::engine::step::none_of;
+use crate::engine::{Step, lookup};
 use crate::schema::{Carrier, Index, Plan, Property};
 use crate::target::Lanes;
 
@@ -27,6 +27,10 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps: Vec<_> =
         (0..plan.tables.len()).filter_map(|it| checks::replace(plan, it)).collect();
     let key_default = defaults::of_new_key(plan, lanes)?;
+    if plan.has_old_ids(0) && lookup::is_offered(plan) {
+        let title = format!("let {} read the mapping", lookup::view(plan));
+        steps.push(Step { transaction: false, ..Step::unlocked(title, lookup::of_mapping(plan)) });
+    }
     // Go in reverse order, so that the migrated table loses its old ids last. The triggers of the
     // other tables look them up.
     for table in (0..plan.tables.len()).rev() {

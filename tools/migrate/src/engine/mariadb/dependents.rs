@@ -38,7 +38,7 @@ impl Reader for MariaDb {
     fn programs(&self) -> String {
         format!(
             "SELECT CONCAT('view ', table_name), nullif(view_definition, ''), NULL, NULL, NULL, NULL \
-             FROM information_schema.views WHERE table_schema = DATABASE() \
+             FROM information_schema.views WHERE table_schema = DATABASE() AND LEFT(table_name, 14) <> 'idgen_migrate_' \
              UNION ALL SELECT CONCAT('trigger ', trigger_name, ' of ', event_object_table), action_statement, event_object_table, NULL, NULL, NULL \
              FROM information_schema.triggers WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, {}) <> '{PREFIX}' \
              UNION ALL SELECT CONCAT(lower(routine_type), ' ', routine_name), CONCAT(coalesce(narrow, ''), routine_definition), \

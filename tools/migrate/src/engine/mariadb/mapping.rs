@@ -32,7 +32,7 @@ pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
     let copy = format!(
         "CREATE TABLE IF NOT EXISTS {} (PRIMARY KEY (old_id)) ENGINE = InnoDB {}",
         mapping::table(plan),
-        mapping::select(plan, "")
+        mapping::select(plan)
     );
     let copy = Step::beside(mapping::TITLE, vec![copy]).on([0]).doing(Work::Index);
     vec![copy, create_triggers(plan), compare(plan)]

@@ -10,7 +10,7 @@ use crate::engine::conditions::Stage;
 use crate::engine::method::Method;
 use crate::engine::reader::{self, Answer, Dependents};
 use crate::engine::{Step, programs};
-use crate::schema::{Breakage, Kind, Plan};
+use crate::schema::{Breakage, Finding, Kind, Plan, Property};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -32,7 +32,14 @@ impl Method for NewIds {
             checks::inspect(session, plan).await?;
             let full = numbers::unsigned_runs_out(session, plan).await?;
             plan.findings.extend(full);
-            server::refresh(session, plan).await
+            server::refresh(session, plan).await?;
+            plan.findings.extend(plan.has(Property::LacksViewRights).then(|| {
+                Finding::care(
+                    "this user lacks the CREATE VIEW privilege: grant it before the phase verified, \
+                     or apps get no lookup from old to new ids",
+                )
+            }));
+            Ok(())
         })
     }
 

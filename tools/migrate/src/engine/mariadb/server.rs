@@ -13,6 +13,10 @@ use crate::session::{Row, Session};
 /// does not exist. But the server checks rights first, so the error code gives the answer.
 const PROBE: &str = "CREATE TRIGGER idgen_migrate_probe BEFORE INSERT ON idgen_migrate_no_such_table FOR EACH ROW DO 0";
 
+/// Like `PROBE`, for the right to create views.
+const VIEW_PROBE: &str =
+    "CREATE OR REPLACE VIEW idgen_migrate_probe AS SELECT 1 FROM idgen_migrate_no_such_table";
+
 /// Records whether the server is MySQL.
 /// Adds findings if the server's settings or the user's privileges would make the migration fail.
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
@@ -44,6 +48,8 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let setting = session.row("SHOW VARIABLES LIKE 'innodb_snapshot_isolation'", &[]).await?;
     plan.set(Property::SnapshotIsolation, setting.is_some());
+    let is_denied = session.run(VIEW_PROBE).await.is_err_and(|error| error.has_code(&["1142"]));
+    plan.set(Property::LacksViewRights, is_denied);
     let key = &plan.key().column;
     let counted = MariaDb.counted(session, plan.root(), key).await?;
     // The property is never cleared, because the last phase removes the counter while it is needed.

@@ -12,8 +12,8 @@ use super::{
     partitions, recreated, triggers,
 };
 use crate::Error;
-use crate::engine::Step;
 use crate::engine::conditions::Stage;
+use crate::engine::{Step, lookup};
 use crate::schema::Plan;
 use crate::target::Lanes;
 
@@ -29,7 +29,10 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     sql.extend(plan.tables_with_old_ids().rev().flat_map(|table| drop_old_ids(plan, table)));
     let title = "drop the triggers, and drop the old ids permanently";
     let step = Step::moment(title, sql).on(0..plan.tables.len()).unless(is_contracted(plan));
-    let mut steps = vec![recreated::locked_around(plan, step)];
+    let mut step = recreated::locked_around(plan, step);
+    // A client locks the lookup before the table, so the same order avoids a deadlock.
+    step.sql.splice(..0, lookup::of_mapping(plan));
+    let mut steps = vec![step];
     steps.extend((0..plan.tables.len()).flat_map(|table| checks::validations(plan, table)));
     steps.extend(drop_order_index(plan));
     steps.push(Step::unlocked("drop the trigger functions", triggers::drop_functions(plan)));

@@ -24,18 +24,14 @@ fn function(plan: &Plan) -> String {
     own(plan, "_log")
 }
 
-/// Selects all pairs. The cast keeps the mapping from depending on a domain of the app.
-fn select(plan: &Plan) -> String {
-    mapping::select(plan, &format!("::{}", plan.key().column.stored_type()))
-}
-
 fn exists(table: &str) -> String {
     format!("to_regclass({}) IS NOT NULL", Postgres.literal(table))
 }
 
 /// Returns the steps that start the log and copy the pairs.
 pub(super) fn prepare(plan: &Plan) -> Vec<Step> {
-    let (table, select, contracted) = (mapping::table(plan), select(plan), is_contracted(plan));
+    let (table, select, contracted) =
+        (mapping::table(plan), mapping::select(plan), is_contracted(plan));
     let title = "bring the mapping of an earlier attempt up to date";
     let update = vec![
         format!(
@@ -107,7 +103,7 @@ pub(super) fn complete(plan: &Plan) -> Vec<String> {
     let is_logged = format!("= ANY (ARRAY (SELECT old_id FROM {log}))");
     let copy = [
         format!("DELETE FROM {table} WHERE old_id {is_logged}"),
-        format!("INSERT INTO {table} {} AND {old} {is_logged}", select(plan)),
+        format!("INSERT INTO {table} {} AND {old} {is_logged}", mapping::select(plan)),
     ];
     attached.into_iter().chain(copy).chain(end_log(plan)).collect()
 }

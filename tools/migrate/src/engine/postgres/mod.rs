@@ -64,6 +64,7 @@ static FACTS: Facts = Facts {
     uuid_type: ("uuid", Kind::Uuid),
     integer_type: "bigint",
     prepare: Some("CREATE SCHEMA IF NOT EXISTS idgen_migrate"),
+    replace_view: Some("CREATE OR REPLACE VIEW"),
     long_text: "TEXT",
     table_options: "",
     table_upgrades: None,
@@ -154,6 +155,10 @@ impl Dialect for Postgres {
         // type instead. The parameter may be just the boundary of a chunk, and a boundary need not
         // satisfy the domain's constraints.
         format!("{parameter}::text::{}", column.stored_type())
+    }
+
+    fn without_domain(&self, expression: &str, column: &Column) -> String {
+        format!("{expression}::{}", column.stored_type())
     }
 
     fn millis(&self, expression: &str, column: &Column) -> String {

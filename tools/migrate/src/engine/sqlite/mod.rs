@@ -41,6 +41,7 @@ static FACTS: Facts = Facts {
     // any row that is inserted without an id.
     integer_type: "INT",
     prepare: None,
+    replace_view: None,
     long_text: "TEXT",
     table_options: "",
     table_upgrades: None,

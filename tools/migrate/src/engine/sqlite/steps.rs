@@ -11,7 +11,7 @@ use super::table::{self, Form};
 use super::{Dialect, Sqlite, index, triggers};
 use crate::Error;
 use crate::engine::conditions::{Stage, and_refers};
-use crate::engine::{Lock, Step, Work, mapping};
+use crate::engine::{Lock, Step, Work, lookup, mapping};
 use crate::schema::{Index, Made, Plan};
 use crate::target::Lanes;
 
@@ -169,8 +169,9 @@ pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
     let kept = mapping::table(plan);
     let mut sql = vec![
         format!("CREATE TABLE {kept} (old_id PRIMARY KEY, new_id) WITHOUT ROWID"),
-        format!("INSERT INTO {kept} {}", mapping::select(plan, "")),
+        format!("INSERT INTO {kept} {}", mapping::select(plan)),
     ];
+    sql.extend(lookup::of_mapping(plan));
     sql.extend(rebuilt(plan, Form::New)?);
     sql.extend(triggers::drop_counters(plan));
     sql.extend(compile_checks(plan, false));

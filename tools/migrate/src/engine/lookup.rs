@@ -1,0 +1,76 @@
+//! The view in which an app looks up the new id of an old one, under a name that it knows beforehand.
+//!
+//! The view reads the migrated table from `verified` on. The last phase points it to the mapping,
+//! before it drops the old ids.
+
+use super::{Step, dialect, mapping};
+use crate::schema::{Finding, Plan, Property, suffixed};
+use crate::session::Session;
+
+/// Returns the view's quoted name.
+pub(crate) fn view(plan: &Plan) -> String {
+    dialect(plan.engine).own_name(&name(plan))
+}
+
+fn name(plan: &Plan) -> String {
+    // Leave room for the prefix that engines without schemas add.
+    let prefix = "idgen_migrate_";
+    suffixed(&format!("{prefix}lookup_{}", plan.name), "")[prefix.len()..].into()
+}
+
+/// Whether the migration has the view.
+pub(crate) fn is_offered(plan: &Plan) -> bool {
+    !plan.widens() && !plan.has(Property::LacksViewRights)
+}
+
+/// Returns a warning if an earlier migration with this name has left its view.
+pub(crate) async fn of_earlier(session: &mut Session, plan: &Plan) -> Option<Finding> {
+    let view = view(plan);
+    let exists =
+        is_offered(plan) && session.run(&format!("SELECT 1 FROM {view} LIMIT 0")).await.is_ok();
+    exists.then(|| {
+        Finding::care(format!(
+            "an earlier migration has left the view {view}, which the phase verified replaces: if \
+             an app still looks up ids there, give this migration another --name"
+        ))
+    })
+}
+
+/// Returns the statements that let the view read the migrated table.
+pub(super) fn of_table(plan: &Plan) -> Vec<String> {
+    define(plan, &mapping::select(plan))
+}
+
+/// Returns the statements that let the view read the mapping.
+pub(super) fn of_mapping(plan: &Plan) -> Vec<String> {
+    define(plan, &format!("SELECT old_id, new_id FROM {}", mapping::table(plan)))
+}
+
+fn define(plan: &Plan, query: &str) -> Vec<String> {
+    match (is_offered(plan), dialect(plan.engine).facts().replace_view) {
+        (false, _) => Vec::new(),
+        (true, Some(replace)) => vec![format!("{replace} {} AS {query}", view(plan))],
+        (true, None) => vec![drop(plan), format!("CREATE VIEW {} AS {query}", view(plan))],
+    }
+}
+
+pub(crate) fn drop(plan: &Plan) -> String {
+    format!("DROP VIEW IF EXISTS {}", view(plan))
+}
+
+/// Returns the step that creates the view. It replaces that of an earlier migration with this name,
+/// whose columns may have other types.
+pub(super) fn creating(plan: &Plan) -> Option<Step> {
+    let mut sql = [vec![drop(plan)], of_table(plan)].concat();
+    sql.dedup();
+    step(plan, format!("create {}, which leads from old to new ids", view(plan)), sql)
+}
+
+pub(super) fn dropping(plan: &Plan) -> Option<Step> {
+    step(plan, format!("drop {}", view(plan)), vec![drop(plan)])
+}
+
+fn step(plan: &Plan, title: String, sql: Vec<String>) -> Option<Step> {
+    let transaction = dialect(plan.engine).facts().ddl_in_transactions;
+    is_offered(plan).then(|| Step { transaction, ..Step::unlocked(title, sql) })
+}

@@ -69,6 +69,7 @@ mod store;
 mod survey;
 pub mod target;
 mod verify;
+mod views;
 
 pub use backfill::Lag;
 pub use check::Check;
@@ -87,3 +88,4 @@ pub use runner::Done;
 pub use status::{Filling, Progress, Status, Unasked};
 pub use store::{Chunk, Entry, Instance, State};
 pub use verify::{Digest, Makers, Referring, Report};
+pub use views::Views;

@@ -6,7 +6,7 @@ use serde::Serialize;
 use crate::backfill::digest;
 use crate::check::{DUPLICATES, FENCE, MISSING, ORDER, REFERENCES};
 use crate::engine::{Lock, Step, Work, and_refers, dialect, passes};
-use crate::schema::Plan;
+use crate::schema::{Plan, Property};
 use crate::session::{Row, Session};
 use crate::target::{Lanes, Maker};
 use crate::{Error, plural, store};
@@ -264,6 +264,7 @@ async fn digests(
     let mut sums = vec![(0_i64, 0_i64); chunks.len()];
     let mut whole = 0_i64;
     let fence = lanes.least_of(plan.fence.unwrap_or(0))?;
+    let views_make_ids = plan.has(Property::ViewsMakeIds);
     let makers = &mut report.makers;
     pairs(session, plan, &mut |old, new| {
         let word = lanes.scheme().parse(&new).map_err(|_| {
@@ -274,7 +275,10 @@ async fn digests(
         })?;
         let sum = digest(&old, &new);
         whole = whole.wrapping_add(sum);
-        let maker = lanes.maker(word);
+        let maker = match lanes.maker(word) {
+            Maker::Backfill if views_make_ids && word >= fence => Maker::App,
+            maker => maker,
+        };
         match maker {
             Maker::Backfill => {
                 makers.backfill += 1;

@@ -10,6 +10,7 @@ mod plan;
 mod rehearse;
 mod segments;
 mod show;
+mod views;
 mod watch;
 
 use std::sync::Arc;
@@ -30,6 +31,7 @@ Examples:
   idgen migrate advance customers --dry-run
   idgen migrate advance customers --to verified
   idgen migrate status customers
+  idgen migrate views customers
   idgen migrate rollback customers --to planned
   idgen migrate headroom
   idgen migrate start orders --to bigint
@@ -115,6 +117,9 @@ enum Action {
     /// Keep a table's auto-increment keys, but let apps reserve them in ranges (segments)
     #[command(subcommand)]
     Segments(segments::Action),
+    /// On PostgreSQL, create or refresh a schema of views in which the new ids have the old column
+    /// names, for the next version of an app
+    Views(views::Arguments),
     /// After the last phase, give the new columns, indexes and foreign keys the old names
     Rename(ending::Rename),
     /// Forget a migration that has ended, or has only been planned; the audit trail stays
@@ -239,6 +244,7 @@ async fn act(address: &str, action: &Action) -> Result<(), Failure> {
     match action {
         Action::Headroom(arguments) => headroom::run(address, arguments).await,
         Action::Rename(arguments) => ending::rename(address, arguments).await,
+        Action::Views(arguments) => views::run(address, arguments).await,
         Action::Plan(arguments) => plan::show(address, arguments).await,
         Action::Rehearse(arguments) => rehearse::run(address, arguments).await,
         Action::Start(arguments) => plan::start(address, arguments).await,

@@ -6,6 +6,7 @@ use super::reader::{Answer, Reader};
 use super::rehearsing::Rehearsing;
 use super::step::Step;
 use super::tokens::Syntax;
+use super::viewing::Viewing;
 use crate::schema::{Carrier, Column, Kind, Plan, Reference, Table};
 use crate::session::Session;
 use crate::target::{Lanes, Target};
@@ -20,6 +21,11 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
 
     /// How the engine widens a key. `None` if all its integers have 64 bits.
     fn wider_key(&self) -> Option<&'static dyn Method> {
+        None
+    }
+
+    /// How the engine makes a schema of views. `None` if its views cannot follow a migration.
+    fn viewing(&self) -> Option<&'static dyn Viewing> {
         None
     }
 

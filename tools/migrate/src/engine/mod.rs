@@ -30,6 +30,7 @@ mod sqlite;
 mod step;
 mod table_copies;
 mod tokens;
+pub(crate) mod viewing;
 
 pub(crate) use bounds::{NUMBERED, between};
 pub(crate) use conditions::{and_refers, passes, type_constant};

@@ -12,12 +12,12 @@ use idgen_core::UnixTime;
 
 use crate::backfill::{copies, missing, missing_ids_check};
 use crate::check::{
-    Check, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES, SCHEMA, SHADOW,
-    UNLINKED,
+    Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES,
+    SCHEMA, SHADOW, UNLINKED,
 };
 use crate::engine::{dialect, made_by_trigger};
 use crate::options::Options;
-use crate::schema::{self, Catalog, Plan};
+use crate::schema::{self, Catalog, Plan, Property};
 use crate::session::Session;
 use crate::store::{self, State};
 use crate::{Error, Phase, millis, plural, survey, verify};
@@ -182,6 +182,15 @@ pub(crate) async fn back(
     }
     if state.phase == Phase::Swapped || state.under_way == Some(Phase::Swapped) {
         checks.push(objects::key_dependents(session, &state.plan, true).await?);
+    }
+    if let Some(schema) = state.plan.text_of(Property::Views)
+        && state.way_back().is_some_and(|(_, to)| to < Phase::Verified)
+    {
+        let found = format!(
+            "apps may use the new ids through the schema {schema}: take them off it, and run \
+             `idgen migrate views --drop`"
+        );
+        checks.push(Check::new(DEPENDENTS, false, found));
     }
     if state.phase <= Phase::Expanded {
         checks.extend(objects::new_dependents(session, &state.plan).await?);

@@ -81,6 +81,7 @@ mod turns;
 mod twins;
 mod unlinked;
 mod upserts;
+mod views;
 mod widening;
 mod wire;
 

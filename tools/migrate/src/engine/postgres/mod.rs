@@ -4,6 +4,7 @@ mod app_triggers;
 mod app_views;
 mod catalog;
 mod checks;
+mod clearing;
 mod comparisons;
 mod constraints;
 mod contract;
@@ -40,6 +41,7 @@ mod steps;
 mod stored_rows;
 mod trial;
 mod triggers;
+mod view_schema;
 mod widening;
 mod wrapping;
 
@@ -47,6 +49,7 @@ use super::dialect::{Dialect, Facts, Link, OldTransactions, millis_of_number};
 use super::method::Method;
 use super::step::Step;
 use super::tokens::Syntax;
+use super::viewing::Viewing;
 use crate::schema::{Column, Kind, Plan, Reference};
 use crate::target::Lanes;
 
@@ -110,6 +113,10 @@ impl Dialect for Postgres {
 
     fn wider_key(&self) -> Option<&'static dyn Method> {
         Some(&widening::WiderKey)
+    }
+
+    fn viewing(&self) -> Option<&'static dyn Viewing> {
+        Some(&Postgres)
     }
 
     fn quote(&self, name: &str) -> String {

@@ -59,6 +59,16 @@ pub(super) fn positions(plan: &Plan) -> String {
     own(plan, "_position")
 }
 
+/// The name of the function that makes the new id of a row that is inserted through a view.
+pub(super) fn view_function(plan: &Plan) -> String {
+    own(plan, "_view_next")
+}
+
+/// Like `positions`, for the `view_function`.
+pub(super) fn view_positions(plan: &Plan) -> String {
+    own(plan, "_view_position")
+}
+
 /// The name of the sequence from which triggers generate old ids, if the key has no default.
 pub(super) fn old_ids(plan: &Plan) -> String {
     own(plan, "_old")

@@ -2,7 +2,7 @@
 
 use super::{
     app_triggers, checks, contract, counters, dependents, domains, generated, late, logical,
-    mapping, partitions, recreated, references, server, steps, wrapping,
+    mapping, partitions, recreated, references, server, steps, view_schema, wrapping,
 };
 use crate::engine::method::Method;
 use crate::engine::reader::{Answer, Dependents};
@@ -62,6 +62,7 @@ impl Method for NewIds {
             recreated::refresh(session, plan).await?;
             checks::refresh(session, plan).await?;
             wrapping::refresh(session, plan).await?;
+            view_schema::refresh(session, plan).await?;
             generated::refresh(session, plan).await
         })
     }

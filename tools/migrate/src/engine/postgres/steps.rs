@@ -103,7 +103,11 @@ pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
 /// When the migration advances, the triggers are replaced before the functions, because the new
 /// functions rely on a new AFTER trigger. If a child row is written before its parent row, that
 /// trigger fills in the parent's id later.
-fn switch_triggers(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<Step>, Error> {
+pub(super) fn switch_triggers(
+    plan: &Plan,
+    lanes: &Lanes,
+    stage: Stage,
+) -> Result<Vec<Step>, Error> {
     let functions =
         Step::unlocked("replace the trigger functions", triggers::functions(plan, lanes, stage)?);
     let triggers = (0..plan.tables.len()).map(|table| {

@@ -2,9 +2,9 @@
 
 use super::names::{
     changed, create_function, edited_function, function, next_function, old_ids as old_sequence,
-    positions, settling_function, settling_trigger, trigger,
+    positions, settling_function, settling_trigger, trigger, view_function, view_positions,
 };
-use super::{Dialect, Postgres, generated, next, old_ids, rekey, settle};
+use super::{Dialect, Postgres, clearing, generated, next, old_ids, rekey, settle};
 use crate::Error;
 use crate::engine::conditions::{self, Lookup, Side, Stage};
 use crate::schema::{Carrier, Plan, Property};
@@ -33,12 +33,15 @@ pub(super) fn functions(plan: &Plan, lanes: &Lanes, stage: Stage) -> Result<Vec<
 pub(super) fn drop_functions(plan: &Plan) -> Vec<String> {
     let carriers = 0..plan.carriers.len();
     let functions = carriers.clone().map(|i| function(plan, i));
-    let functions = functions.chain(carriers.map(|i| settling_function(plan, i)));
+    let functions = functions.chain(carriers.clone().map(|i| settling_function(plan, i)));
+    let functions = functions.chain(carriers.skip(1).map(|i| clearing::function(plan, i)));
     let functions = functions.chain([next_function(plan), edited_function(plan)]);
     let mut sql: Vec<_> =
         functions.map(|name| format!("DROP FUNCTION IF EXISTS {name}()")).collect();
     sql.extend(rekey::drop_functions(plan));
-    let sequences = [positions(plan), old_sequence(plan)];
+    // This also drops the default of the view, and the default of the table takes over.
+    sql.push(format!("DROP FUNCTION IF EXISTS {}() CASCADE", view_function(plan)));
+    let sequences = [positions(plan), view_positions(plan), old_sequence(plan)];
     sql.extend(sequences.map(|name| format!("DROP SEQUENCE IF EXISTS {name}")));
     sql
 }
@@ -82,6 +85,7 @@ pub(super) fn triggers(plan: &Plan, table: usize, stage: Stage) -> Vec<String> {
         created.extend((i == 0).then(|| trigger(plan, i, "edited")));
         created.extend(settling.is_some().then(|| settling_trigger(plan, i)));
         sql.extend(settling);
+        sql.extend(clearing::triggers(plan, i, stage));
         // The table may receive rows through logical replication (a subscription). Those writes do
         // not fire ordinary triggers, so mark our triggers as ENABLE ALWAYS.
         if plan.has(Property::Subscribed(table)) {
@@ -143,6 +147,7 @@ pub(super) fn drop_triggers(plan: &Plan, table: usize) -> Vec<String> {
     let mut triggers = Vec::new();
     for (i, _) in plan.carriers.iter().enumerate().filter(|(_, carrier)| carrier.table == table) {
         triggers.extend(["insert", "update", "edited"].map(|event| trigger(plan, i, event)));
+        triggers.extend(clearing::EVENTS.map(|event| trigger(plan, i, event)));
         triggers.push(settling_trigger(plan, i));
     }
     if table == 0 {

@@ -1,0 +1,40 @@
+//! Lets a client clear a reference by its new id alone, before the swap.
+//!
+//! The other triggers take such a NULL for a stale copy of the row, which the client has read before
+//! the backfill, and restore the new id. But a client of the views cannot name the old column. So
+//! while views exist, a NULL counts as stale only if the statement also sets the old column.
+
+use super::names::{create_function, own, trigger};
+use super::{Dialect, Postgres};
+use crate::engine::conditions::Stage;
+use crate::schema::{Plan, Property};
+
+/// The name suffixes of the two triggers. They fire in this order, and before the trigger `update`.
+pub(super) const EVENTS: [&str; 2] = ["both", "cleared"];
+
+pub(super) fn function(plan: &Plan, carrier: usize) -> String {
+    own(plan, &format!("_{carrier:02}_clear"))
+}
+
+/// Returns the statements that create the triggers of `plan.carriers[i]`, if it needs them.
+pub(super) fn triggers(plan: &Plan, i: usize, stage: Stage) -> Vec<String> {
+    if i == 0 || stage != Stage::Enforced || !plan.has(Property::Views) {
+        return Vec::new();
+    }
+    let (carrier, function) = (&plan.carriers[i], function(plan, i));
+    let [old, new] = [&carrier.column.name, &carrier.new].map(|name| Postgres.quote(name));
+    let body = format!(
+        "    IF TG_ARGV[0] = 'both' THEN NEW.{new} := OLD.{new}; ELSE NEW.{old} := NULL; END IF;\n"
+    );
+    let create = |(event, columns): (&str, String)| {
+        format!(
+            "CREATE TRIGGER {} BEFORE UPDATE{columns} ON {} FOR EACH ROW \
+             WHEN (NEW.{new} IS NULL AND OLD.{new} IS NOT NULL AND NEW.{old} = OLD.{old}) \
+             EXECUTE FUNCTION {function}('{event}')",
+            Postgres.quote(&trigger(plan, i, event)),
+            Postgres.table(plan, carrier.table)
+        )
+    };
+    let triggers = EVENTS.into_iter().zip([format!(" OF {old}"), String::new()]).map(create);
+    [create_function(&function, "", &body)].into_iter().chain(triggers).collect()
+}

@@ -73,6 +73,8 @@ step_docs() {
     run python3 scripts/steps/pages.py
     lint_python scripts/steps/structure.py scripts/monitor/panels.py scripts/clients/django_cache.py \
         scripts/fixtures/surface.py scripts/platforms/trial.py scripts/picture.py
+    run ruff format --no-cache --line-length 120 --diff scripts/orm
+    run ruff check --no-cache --line-length 120 scripts/orm
     python3 scripts/picture.py | cmp - benches/picture.svg || fail "run scripts/report picture"
     need_debian shellcheck shellcheck
     run shellcheck -x scripts/{package,release,licences} scripts/platforms/{*.sh,link-windows} bindings/*/package \

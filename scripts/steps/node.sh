@@ -6,7 +6,7 @@ step_node() {
     start_postgres
     node_project test
     local tools=$scratch/test/node_modules/.bin
-    (cd bindings/node && run "$tools/biome" ci --error-on-warnings --colors off . ../fleet/member.mjs)
+    (cd bindings/node && run "$tools/biome" ci --error-on-warnings --colors off . ../fleet/member.mjs ../../scripts/orm/drizzle)
     run "$tools/tsc" --noEmit --strict --checkJs --module node16 --types node bindings/node/build.mjs
     node_page "$scratch/test"
     export IDGEN_TEST_VECTORS=$PWD/bindings/vectors.json

@@ -1,11 +1,17 @@
-# The step `orm`: compares a migrated database with an ORM's models. Sourced by scripts/test.
+# The step `orm`: takes apps with an ORM through a migration, and compares a migrated database with an
+# ORM's models. Sourced by scripts/test.
 
 step_orm() {
-    local address
+    local address app
     need_python
-    run ruff format --no-cache --line-length 120 --diff scripts/orm
-    run ruff check --no-cache --line-length 120 scripts/orm
+    need_debian nodejs node
+    need_debian npm npm
     build_with_tests
+    cp -r scripts/orm/{django,drizzle} "$scratch"
+    (cd "$scratch/drizzle" && npm_install)
+    for app in django drizzle; do
+        run python scripts/orm/deploy.py "$target_dir/debug/idgen" "$IDGEN_TEST_POSTGRES" "$scratch/$app"
+    done
     for address in "$IDGEN_TEST_POSTGRES" "$IDGEN_TEST_MYSQL" "sqlite:$scratch/orm.db"; do
         run python scripts/orm/compare.py "$target_dir/debug/idgen" "$address"
     done

@@ -98,13 +98,14 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! All of these are on by default, and so are four more:
+//! All of these are on by default, and so are five more:
 //!
 //! - `lease`: `Ids` and `AnyIds`. Records node ids and reserved ranges of time (windows), so that
 //!   they survive restarts.
 //! - `config`: schemes and settings from TOML.
 //! - `input`: reads ids from lines, CSV, JSON and logs, as the `idgen` command does.
 //! - `sql`: SQL functions that generate ids inside a database.
+//! - `dual`: writes old and new ids while an app changes its scheme, and reads by either.
 //!
 //! The other features are off by default:
 //!
@@ -297,6 +298,9 @@ pub use state::{STATE_VARIABLE, state_folder};
 #[cfg(feature = "wide")]
 #[doc(inline)]
 pub use idgen_128 as wide;
+#[cfg(feature = "dual")]
+#[doc(inline)]
+pub use idgen_dual as dual;
 #[cfg(feature = "input")]
 #[doc(inline)]
 pub use idgen_input as input;
@@ -345,6 +349,11 @@ pub struct MonitoringPage;
 #[cfg(all(doctest, feature = "gossip", feature = "snowflake"))]
 #[doc = include_str!("../../docs/guides/gossip.md")]
 pub struct GossipPage;
+
+/// Runs the examples in the page on dual write as doctests.
+#[cfg(all(doctest, feature = "dual", feature = "snowflake", feature = "uuid"))]
+#[doc = include_str!("../../docs/guides/dual-write.md")]
+pub struct DualWritePage;
 
 /// Runs the examples in the README as doctests.
 #[cfg(all(doctest, feature = "snowflake", feature = "uuid", feature = "wide", feature = "lease"))]

@@ -8,6 +8,11 @@ releases=(c8a9c35 ec6ade7 5182362f)
 # with one of these entries. Give the reason for each entry in a comment.
 harmless=(
     "idgen_sim " # a tool of this workspace, which no other program uses
+    # These types moved to idgen-dual, and keep their paths as re-exports. cargo-semver-checks cannot
+    # follow a re-export into another crate. names.py checks the paths, and the test `moved` of
+    # idgen-migrate checks the traits. Remove these entries after the next release.
+    "idgen_migrate enum_missing: enum idgen_migrate::"{Phase,Reads,Writes,app::Either,app::Untimely},
+    "idgen_migrate struct_missing: struct idgen_migrate::"{UnknownPhase,app::Known,app::Moment,app::New,app::Old},
 )
 
 # unpack_release COMMIT FOLDER: replaces the folder with the files of a release.

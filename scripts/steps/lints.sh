@@ -27,7 +27,14 @@ wide idgen-128
 ulid idgen-128
 lamport idgen-lamport
 lease idgen-lease
+dual idgen-dual
 FEATURES
+    # An app that writes two ids needs few crates and no runtime or driver.
+    local dual
+    dual=$(cargo tree --locked -p idgen --no-default-features --features dual,snowflake,uuid \
+        -e normal,build --prefix none -f '{p}' | cut -d ' ' -f 1,2 | sort -u)
+    (($(wc -l <<<"$dual") <= 45)) || fail "dual write compiles more than 45 crates:" "$dual"
+    ! grep -E '^(tokio|sqlx)' <<<"$dual" || fail "dual write must compile neither tokio nor sqlx"
     only_crates "idgen-core" -p idgen-core --no-default-features
     # Check that no dependency has its feature `std` enabled. Building the crate would not reveal
     # that, because this machine has a standard library.

@@ -24,7 +24,7 @@ LAYERS = [
     ["tools/.*"],
     ["idgen"],
     ["programs/.*", "bindings/.*"],
-    ["testing/.*|benches"],
+    ["testing/.*|benches|examples"],
 ]
 
 
@@ -53,9 +53,10 @@ def unlisted_pages(pages: Mapping[str, str]) -> Problems:
 
 def untested_excerpts(pages: Mapping[str, str]) -> Problems:
     """The README's fragments must be lines of the programs that scripts/outside runs."""
+    examples = "".join(path.read_text() for path in Path("examples").glob("*.rs"))
     for block in re.findall(r"(?s)```rust,ignore\n(.*?)```", pages["README.md"]):
         for line in block.splitlines():
-            if line.strip() not in pages["docs/start/programs.md"]:
+            if line.strip() not in examples:
                 yield "README.md", f"no tested program has the line: {line}"
 
 

@@ -55,7 +55,6 @@ mod machine;
 mod millis;
 mod options;
 mod pace;
-mod phase;
 pub mod plan;
 mod plural;
 mod rehearsal;
@@ -79,10 +78,11 @@ pub use evidence::Evidence;
 #[allow(deprecated, reason = "only tests use it, and programs of the first release")]
 pub use failpoints::Failpoints;
 pub use headroom::Headroom;
+#[doc(inline)]
+pub use idgen_dual::{Phase, Reads, UnknownPhase, Writes};
 pub use machine::Migration;
 pub use options::{Ladder, Options, Unwatched, Watch};
 pub use pace::Pace;
-pub use phase::{Phase, Reads, UnknownPhase, Writes};
 pub use rehearsal::{Difference, Rehearsal};
 pub use runner::Done;
 pub use status::{Filling, Progress, Status, Unasked};

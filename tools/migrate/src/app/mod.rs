@@ -7,6 +7,9 @@
 //! - [`Dual`] generates both ids of a new row.
 //! - [`Counted`] generates only the new id, for tables where the database generates the old id.
 //!
+//! An app that keeps the phase in its own settings, on any kind of store, uses `idgen::dual`
+//! instead. That module has the same types for ids and phases, and needs no database.
+//!
 //! Old and new ids have different types, so that the compiler tells them apart. The phase decides
 //! which ids the app may use:
 //!
@@ -33,194 +36,38 @@ mod live;
 pub use counted::{Counted, Half, Untold};
 pub use dual::{Dual, Minted};
 pub use fresh::MintError;
+#[doc(inline)]
+pub use idgen_dual::{Either, Known, Moment, New, Old, Untimely};
 pub use live::{Live, Stale};
 
-use std::fmt;
-
-use crate::{Phase, Reads, Writes};
-
-/// An id of the old scheme.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Old<T>(pub T);
-
-/// An id of the new scheme.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct New<T>(pub T);
-
-/// An id of either scheme, as it comes from a client.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Either<O, N> {
-    /// An old id.
-    Old(Old<O>),
-    /// A new id.
-    New(New<N>),
-}
-
-impl<O: fmt::Display, N: fmt::Display> fmt::Display for Either<O, N> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Old(Old(id)) => id.fmt(f),
-            Self::New(New(id)) => id.fmt(f),
-        }
-    }
-}
-
-/// The known ids of an entity: at least one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Known<O, N> {
-    /// Its old id, if that is known.
-    pub old: Option<Old<O>>,
-    /// Its new id, if that is known.
-    pub new: Option<New<N>>,
-}
-
-/// The phase that one request uses from start to end. It decides which ids the request may read and
-/// write.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Moment {
-    phase: Phase,
-}
-
-impl Moment {
-    /// Creates the `Moment` for a request that runs in this phase.
-    #[must_use]
-    pub fn of(phase: Phase) -> Self {
-        Self { phase }
-    }
-
-    /// The phase.
-    #[must_use]
-    pub fn phase(self) -> Phase {
-        self.phase
-    }
-
-    /// Returns the id to use in a lookup, given the id that a client sent.
-    ///
-    /// # Errors
-    /// If `by` is an old id and the old column may already be gone, or if `by` is a new id and the
-    /// new column is not complete and indexed yet.
-    pub fn find<O, N>(self, by: Either<O, N>) -> Result<Either<O, N>, Untimely> {
-        let phase = self.phase;
-        match by {
-            Either::Old(_) if !phase.knows_old() => Err(Untimely::Retired { phase }),
-            Either::New(_) if !phase.knows_new() => Err(Untimely::Early { phase }),
-            by => Ok(by),
-        }
-    }
-
-    /// Chooses the id by which to look up an entity. Returns `None` if none of the known ids may be
-    /// used for a lookup in this phase.
-    #[must_use]
-    pub fn choose<O, N>(self, known: Known<O, N>) -> Option<Either<O, N>> {
-        let phase = self.phase;
-        let old = known.old.filter(|_| phase.knows_old()).map(Either::Old);
-        let new = known.new.filter(|_| phase.knows_new()).map(Either::New);
-        match phase.reads() {
-            Reads::Old => old.or(new),
-            Reads::New => new.or(old),
-        }
-    }
-
-    /// Returns the ids to write into a foreign key that refers to an entity. The result contains at
-    /// least one id. To get the ids for the entity's own row, use [`Dual`] or [`Counted`].
-    ///
-    /// If the app writes only one id, triggers fill in the other. But before the phase
-    /// `constrained`, the app must not write only the new id. That is what the backfill does, so
-    /// the triggers could mistake the app for the backfill.
-    ///
-    /// Writing only the old id delays the migration, because it looks like an old version of the
-    /// app. The migration does not enter the phase `old-writes-stopped` until such writes end. So
-    /// as that phase approaches, look up the entity's new id too.
-    ///
-    /// # Errors
-    /// If only one id is known, and this phase does not allow writing that id alone.
-    pub fn write<O, N>(self, known: Known<O, N>) -> Result<Known<O, N>, Untimely> {
-        let phase = self.phase;
-        let written = match phase.writes() {
-            Writes::Old => Known { old: known.old, new: None },
-            Writes::Both => known,
-            Writes::New => Known { old: None, new: known.new },
-        };
-        match (&written.old, &written.new) {
-            (None, Some(_)) if !phase.knows_new() => Err(Untimely::Early { phase }),
-            (None, None) if phase.knows_old() => Err(Untimely::Early { phase }),
-            (None, None) => Err(Untimely::Retired { phase }),
-            _ => Ok(written),
-        }
-    }
-
-    /// Returns `(old, new)`: whether a statement may name the old column, and whether it may name
-    /// the new column. To clear a reference, set every allowed column to NULL.
-    #[must_use]
-    pub fn columns(self) -> (bool, bool) {
-        (self.phase.knows_old(), self.phase.writes() != Writes::Old)
-    }
-}
-
-/// The error when the app has only one id of an entity, and the current phase does not allow that
-/// id.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum Untimely {
-    /// An old id was used in a phase that no longer uses old ids.
-    #[error(
-        "old ids are no longer used in phase {phase}; translate this id with the exported mapping"
-    )]
-    Retired {
-        /// The phase.
-        phase: Phase,
-    },
-    /// A new id was used before new ids are complete and indexed.
-    #[error("new ids are not used yet in phase {phase}; use the entity's old id")]
-    Early {
-        /// The phase.
-        phase: Phase,
-    },
-}
-
 #[cfg(test)]
-mod tests {
-    use super::*;
+mod moved {
+    use std::error::Error;
+    use std::fmt::{Debug, Display};
+    use std::hash::Hash;
 
-    /// An app instance learns of a phase change with a delay, so the database can be one phase
-    /// ahead of it or one phase behind. The app must therefore use only columns that exist in all
-    /// three phases. Also, if the app reads by an id, it must write that id.
-    #[test]
-    fn no_statement_names_a_column_that_may_be_missing() {
-        for phase in Phase::ALL {
-            let (old, new) = Moment::of(phase).columns();
-            assert!(old || new);
-            assert!(!new || phase > Phase::Expanded, "{phase}: a rollback drops the new column");
-            assert!(!old || phase < Phase::OldWritesStopped, "{phase}: old column may be gone");
-            let known = Known { old: Some(Old(1)), new: Some(New(2)) };
-            let written = Moment::of(phase).write(known).unwrap();
-            assert_eq!(written.old.is_some(), old);
-            assert_eq!(written.new.is_some(), new);
-            let chosen = Moment::of(phase).choose(known);
-            assert_eq!(matches!(chosen, Some(Either::New(_))), phase >= Phase::ReadingNew);
-        }
-    }
+    use super::{Either, Known, Moment, New, Old, Untimely};
+    use crate::{Phase, Reads, UnknownPhase, Writes};
 
-    /// If only one id is known, the app uses that id or gets an error.
+    fn value<T: Copy + Debug + Eq + Send + Sync + Unpin>() {}
+    fn key<T: Copy + Debug + Ord + Hash>() {}
+    fn id<T: Copy + Debug + Eq + Hash + Display>() {}
+    fn error<T: Clone + Eq + Error + Send + Sync>() {}
+
+    /// Releases defined these types in this crate. cargo-semver-checks cannot follow them into
+    /// `idgen-dual`.
     #[test]
-    fn no_statement_names_no_id() {
-        let (old, new) = (Some(Old(1_u8)), Some(New(2_u8)));
+    fn the_types_from_idgen_dual_keep_their_released_traits() {
+        value::<(Phase, Reads, Writes, Moment, Untimely, Known<u8, u8>)>();
+        key::<(Phase, Old<u8>, New<u8>)>();
+        id::<Phase>();
+        id::<Either<u8, u8>>();
+        error::<UnknownPhase>();
+        error::<Untimely>();
         for phase in Phase::ALL {
-            let moment = Moment::of(phase);
-            let (retired, early) = (Untimely::Retired { phase }, Untimely::Early { phase });
-            let of_old = Known { old, new: None::<New<u8>> };
-            let of_new = Known { old: None::<Old<u8>>, new };
-            let (by_old, by_new) = (Either::<u8, u8>::Old(Old(1)), Either::<u8, u8>::New(New(2)));
-            let late = phase >= Phase::OldWritesStopped;
-            let has_no_index = phase < Phase::Constrained;
-            let after = if late { Err(retired) } else { Ok(of_old) };
-            let before = if has_no_index { Err(early) } else { Ok(of_new) };
-            assert_eq!(moment.write(of_old), after);
-            assert_eq!(moment.write(of_new), before);
-            assert_eq!(moment.find(by_old), if late { Err(retired) } else { Ok(by_old) });
-            assert_eq!(moment.find(by_new), if has_no_index { Err(early) } else { Ok(by_new) });
-            assert_eq!(moment.choose(of_old).is_some(), !late);
-            assert_eq!(moment.choose(of_new).is_some(), !has_no_index);
+            let stored = format!("\"{phase}\"");
+            assert_eq!(serde_json::to_string(&phase).unwrap(), stored);
+            assert_eq!(serde_json::from_str::<Phase>(&stored).unwrap(), phase);
         }
     }
 }

@@ -6,22 +6,24 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::{Deserialize, Serialize};
-
 /// The phase of a migration. An earlier phase compares as less than a later phase.
+///
+/// The variants say what `idgen-migrate` does to a database in each phase. An app with
+/// [`Dual`](crate::Dual) has no triggers, and does [that work](crate#phases) itself.
 ///
 /// # Example
 /// ```
-/// use idgen_migrate::{Phase, Reads, Writes};
+/// use idgen_dual::{Phase, Reads, Writes};
 ///
 /// let phase: Phase = "dual-write".parse()?;
 /// assert_eq!((phase.writes(), phase.reads()), (Writes::Both, Reads::Old));
 /// assert_eq!(phase.next(), Some(Phase::Backfilling));
 /// assert!(Phase::Contracted.previous().is_none()); // the old ids are gone
-/// # Ok::<(), idgen_migrate::UnknownPhase>(())
+/// # Ok::<(), idgen_dual::UnknownPhase>(())
 /// ```
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(feature = "serde", serde(rename_all = "kebab-case"))]
 pub enum Phase {
     /// The plan is stored in the database. Nothing else has changed.
     Planned,
@@ -170,17 +172,31 @@ impl FromStr for Phase {
 }
 
 /// A text that is not the name of a phase.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("'{name}' is not the name of a phase; the first is planned and the last is contracted")]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownPhase {
     name: String,
 }
 
 impl UnknownPhase {
-    pub(crate) fn new(name: &str) -> Self {
+    /// For `idgen-migrate`, whose stages of segments have this error too.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn new(name: &str) -> Self {
         Self { name: name.into() }
     }
 }
+
+impl fmt::Display for UnknownPhase {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "'{}' is not the name of a phase; the first is planned and the last is contracted",
+            self.name
+        )
+    }
+}
+
+impl std::error::Error for UnknownPhase {}
 
 #[cfg(test)]
 mod tests {

@@ -1,0 +1,184 @@
+//! Decides which ids a request may read and write in its phase.
+
+use std::fmt;
+
+use crate::{Either, Known, Phase, Reads, Writes};
+
+/// The phase that one request uses from start to end. It decides which ids the request may read and
+/// write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Moment {
+    phase: Phase,
+}
+
+impl Moment {
+    /// Creates the `Moment` for a request that runs in this phase.
+    #[must_use]
+    pub fn of(phase: Phase) -> Self {
+        Self { phase }
+    }
+
+    /// The phase.
+    #[must_use]
+    pub fn phase(self) -> Phase {
+        self.phase
+    }
+
+    /// Returns the id to use in a lookup, given the id that a client sent.
+    ///
+    /// # Errors
+    /// If `by` is an old id and the old column may already be gone, or if `by` is a new id and the
+    /// new column is not complete and indexed yet.
+    pub fn find<O, N>(self, by: Either<O, N>) -> Result<Either<O, N>, Untimely> {
+        let phase = self.phase;
+        match by {
+            Either::Old(_) if !phase.knows_old() => Err(Untimely::Retired { phase }),
+            Either::New(_) if !phase.knows_new() => Err(Untimely::Early { phase }),
+            by => Ok(by),
+        }
+    }
+
+    /// Chooses the id by which to look up an entity. Returns `None` if none of the known ids may be
+    /// used for a lookup in this phase.
+    #[must_use]
+    pub fn choose<O, N>(self, known: Known<O, N>) -> Option<Either<O, N>> {
+        self.usable(known).next()
+    }
+
+    /// The known ids that may be used for a lookup, the preferred one first.
+    pub(crate) fn usable<O, N>(self, known: Known<O, N>) -> impl Iterator<Item = Either<O, N>> {
+        let phase = self.phase;
+        let old = known.old.filter(|_| phase.knows_old()).map(Either::Old);
+        let new = known.new.filter(|_| phase.knows_new()).map(Either::New);
+        match phase.reads() {
+            Reads::Old => old.into_iter().chain(new),
+            Reads::New => new.into_iter().chain(old),
+        }
+    }
+
+    /// The error for a request that knows no id that this phase allows.
+    pub(crate) fn refusal(self) -> Untimely {
+        let phase = self.phase;
+        if phase.knows_old() { Untimely::Early { phase } } else { Untimely::Retired { phase } }
+    }
+
+    /// Returns the ids to write into a foreign key that refers to an entity. The result contains at
+    /// least one id. To get the ids for the entity's own row, use a `Dual`, or `Counted` of
+    /// `idgen-migrate`.
+    ///
+    /// Without `idgen-migrate`, nothing fills in an id that the app leaves out. So read the entity
+    /// first, and pass all ids that it has.
+    ///
+    /// With `idgen-migrate`, triggers fill in the other id if the app writes only one. But before
+    /// the phase `constrained`, the app must not write only the new id. That is what the backfill
+    /// does, so the triggers could mistake the app for the backfill.
+    ///
+    /// Writing only the old id delays the migration, because it looks like an old version of the
+    /// app. The migration does not enter the phase `old-writes-stopped` until such writes end. So
+    /// as that phase approaches, look up the entity's new id too.
+    ///
+    /// # Errors
+    /// If only one id is known, and this phase does not allow writing that id alone.
+    pub fn write<O, N>(self, known: Known<O, N>) -> Result<Known<O, N>, Untimely> {
+        let phase = self.phase;
+        let written = match phase.writes() {
+            Writes::Old => Known { old: known.old, new: None },
+            Writes::Both => known,
+            Writes::New => Known { old: None, new: known.new },
+        };
+        match (&written.old, &written.new) {
+            (None, Some(_)) if !phase.knows_new() => Err(Untimely::Early { phase }),
+            (None, None) => Err(self.refusal()),
+            _ => Ok(written),
+        }
+    }
+
+    /// Returns `(old, new)`: whether a statement may name the old column, and whether it may name
+    /// the new column. To clear a reference, set every allowed column to NULL.
+    #[must_use]
+    pub fn columns(self) -> (bool, bool) {
+        (self.phase.knows_old(), self.phase.writes() != Writes::Old)
+    }
+}
+
+/// The error when the app has only one id of an entity, and the current phase does not allow that
+/// id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Untimely {
+    /// An old id was used in a phase that no longer uses old ids.
+    Retired {
+        /// The phase.
+        phase: Phase,
+    },
+    /// A new id was used before new ids are complete and indexed.
+    Early {
+        /// The phase.
+        phase: Phase,
+    },
+}
+
+impl fmt::Display for Untimely {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Retired { phase } => write!(
+                f,
+                "old ids are no longer used in phase {phase}; translate this id with the exported \
+                 mapping"
+            ),
+            Self::Early { phase } => {
+                write!(f, "new ids are not used yet in phase {phase}; use the entity's old id")
+            }
+        }
+    }
+}
+
+impl std::error::Error for Untimely {}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{New, Old};
+
+    /// An app instance learns of a phase change with a delay, so the database can be one phase
+    /// ahead of it or one phase behind. The app must therefore use only columns that exist in all
+    /// three phases. Also, if the app reads by an id, it must write that id.
+    #[test]
+    fn no_statement_names_a_column_that_may_be_missing() {
+        for phase in Phase::ALL {
+            let (old, new) = Moment::of(phase).columns();
+            assert!(old || new);
+            assert!(!new || phase > Phase::Expanded, "{phase}: a rollback drops the new column");
+            assert!(!old || phase < Phase::OldWritesStopped, "{phase}: old column may be gone");
+            let known = Known { old: Some(Old(1)), new: Some(New(2)) };
+            let written = Moment::of(phase).write(known).unwrap();
+            assert_eq!(written.old.is_some(), old);
+            assert_eq!(written.new.is_some(), new);
+            let chosen = Moment::of(phase).choose(known);
+            assert_eq!(matches!(chosen, Some(Either::New(_))), phase >= Phase::ReadingNew);
+        }
+    }
+
+    /// If only one id is known, the app uses that id or gets an error.
+    #[test]
+    fn no_statement_names_no_id() {
+        let (old, new) = (Some(Old(1_u8)), Some(New(2_u8)));
+        for phase in Phase::ALL {
+            let moment = Moment::of(phase);
+            let (retired, early) = (Untimely::Retired { phase }, Untimely::Early { phase });
+            let of_old = Known { old, new: None::<New<u8>> };
+            let of_new = Known { old: None::<Old<u8>>, new };
+            let (by_old, by_new) = (Either::<u8, u8>::Old(Old(1)), Either::<u8, u8>::New(New(2)));
+            let late = phase >= Phase::OldWritesStopped;
+            let has_no_index = phase < Phase::Constrained;
+            let after = if late { Err(retired) } else { Ok(of_old) };
+            let before = if has_no_index { Err(early) } else { Ok(of_new) };
+            assert_eq!(moment.write(of_old), after);
+            assert_eq!(moment.write(of_new), before);
+            assert_eq!(moment.find(by_old), if late { Err(retired) } else { Ok(by_old) });
+            assert_eq!(moment.find(by_new), if has_no_index { Err(early) } else { Ok(by_new) });
+            assert_eq!(moment.choose(of_old).is_some(), !late);
+            assert_eq!(moment.choose(of_new).is_some(), !has_no_index);
+        }
+    }
+}

@@ -1,0 +1,34 @@
+//! Counts shadow reads: reads of one record by both of its ids.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// The number of shadow reads that this process has made.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ShadowReads {
+    /// Reads in which both ids gave the same result.
+    pub agreed: u64,
+    /// Reads in which the results differed, or the second lookup failed.
+    pub disagreed: u64,
+}
+
+/// Any thread adds to these counters. They guard no other data, so relaxed ordering is enough.
+#[derive(Debug, Default)]
+pub(crate) struct Counters {
+    agreed: AtomicU64,
+    disagreed: AtomicU64,
+}
+
+impl Counters {
+    pub(crate) fn count(&self, agrees: bool) {
+        let counter = if agrees { &self.agreed } else { &self.disagreed };
+        counter.fetch_add(1, Ordering::Relaxed);
+    }
+
+    pub(crate) fn totals(&self) -> ShadowReads {
+        ShadowReads {
+            agreed: self.agreed.load(Ordering::Relaxed),
+            disagreed: self.disagreed.load(Ordering::Relaxed),
+        }
+    }
+}

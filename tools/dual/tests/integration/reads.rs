@@ -1,0 +1,101 @@
+//! Fallbacks and shadow reads. Each case runs with a blocking and with an asynchronous store.
+
+use std::future::ready;
+
+use idgen_dual::{Dual, Either, New, Old, Phase, Untimely};
+use idgen_testkit::block_on;
+
+type Answer = Result<Option<&'static str>, &'static str>;
+
+const ADA: Answer = Ok(Some("Ada"));
+const GRACE: Answer = Ok(Some("Grace"));
+const MISSING: Answer = Ok(None);
+const DOWN: Answer = Err("the store is down");
+
+#[derive(Debug, PartialEq)]
+struct Outcome {
+    answer: Answer,
+    asked: Vec<&'static str>,
+    /// The shadow reads that agreed, and those that disagreed.
+    counts: (u64, u64),
+}
+
+/// Reads a record with both ids from a store that has these two answers.
+fn read(phase: Phase, by_old: Answer, by_new: Answer, is_shadow: bool) -> Outcome {
+    let [blocking, asynchronous] = [false, true].map(|is_async| {
+        let ids = Dual::new(|| 1, || 'a', Phase::DualWrite);
+        let both = ids.mint().unwrap();
+        ids.set_phase(phase);
+        let lookup = ids.lookup(both).unwrap();
+        let mut asked = Vec::new();
+        let mut get = |id| {
+            let is_old = matches!(id, Either::Old(_));
+            asked.push(if is_old { "old" } else { "new" });
+            if is_old { by_old } else { by_new }
+        };
+        let answer = match (is_shadow, is_async) {
+            (false, false) => lookup.read(get),
+            (true, false) => lookup.shadow_read(get),
+            (false, true) => block_on(sendable(lookup.read_async(|id| ready(get(id))))),
+            (true, true) => block_on(sendable(lookup.shadow_read_async(|id| ready(get(id))))),
+        };
+        let counts = ids.shadow_reads();
+        Outcome { answer, asked, counts: (counts.agreed, counts.disagreed) }
+    });
+    assert_eq!(blocking, asynchronous);
+    blocking
+}
+
+/// Runtimes with several threads need futures that are `Send`.
+fn sendable<F: Send>(future: F) -> F {
+    future
+}
+
+#[test]
+fn a_read_falls_back_only_if_the_preferred_id_finds_nothing() {
+    for (phase, by_old, by_new, answer, asked) in [
+        (Phase::Backfilled, MISSING, ADA, MISSING, vec!["old"]),
+        (Phase::Verified, ADA, GRACE, ADA, vec!["old"]),
+        (Phase::Verified, MISSING, ADA, ADA, vec!["old", "new"]),
+        (Phase::ReadingNew, GRACE, ADA, ADA, vec!["new"]),
+        (Phase::ReadingNew, ADA, MISSING, ADA, vec!["new", "old"]),
+        (Phase::ReadingNew, ADA, DOWN, DOWN, vec!["new"]),
+        (Phase::OldWritesStopped, ADA, MISSING, MISSING, vec!["new"]),
+    ] {
+        assert_eq!(read(phase, by_old, by_new, false), Outcome { answer, asked, counts: (0, 0) });
+    }
+}
+
+#[test]
+fn a_shadow_read_never_changes_the_answer() {
+    let answers = [ADA, GRACE, MISSING, DOWN];
+    for phase in Phase::ALL {
+        for (by_old, by_new) in answers.iter().flat_map(|&old| answers.map(|new| (old, new))) {
+            let plain = read(phase, by_old, by_new, false);
+            assert_eq!(read(phase, by_old, by_new, true).answer, plain.answer);
+        }
+    }
+}
+
+#[test]
+fn shadow_reads_that_disagree_are_counted() {
+    for (phase, by_old, by_new, counts) in [
+        (Phase::Constrained, ADA, ADA, (1, 0)),
+        (Phase::Constrained, ADA, GRACE, (0, 1)),
+        (Phase::Constrained, ADA, MISSING, (0, 1)),
+        (Phase::Constrained, MISSING, ADA, (0, 1)),
+        (Phase::Constrained, ADA, DOWN, (0, 1)),
+        (Phase::Constrained, MISSING, MISSING, (0, 0)),
+        (Phase::Backfilled, ADA, MISSING, (0, 0)),
+    ] {
+        assert_eq!(read(phase, by_old, by_new, true).counts, counts, "{by_old:?}, {by_new:?}");
+    }
+}
+
+#[test]
+fn an_id_that_the_phase_cannot_use_is_refused() {
+    let ids = Dual::new(|| 1, || 'a', Phase::Backfilled);
+    assert_eq!(ids.lookup(New('a')).unwrap_err(), Untimely::Early { phase: Phase::Backfilled });
+    ids.set_phase(Phase::Contracted);
+    assert_eq!(ids.lookup(Old(1)).unwrap_err(), Untimely::Retired { phase: Phase::Contracted });
+}

@@ -7,15 +7,13 @@
 
 use std::ops::Range;
 
-use super::locks::lock_all;
+use super::app_object::Recreated;
 use super::meaning::Meaning;
 use super::names::{self, LAST};
 use super::partitions::tree_of;
-use super::recreated::{self, Recreated};
 use super::settle::SETTLING;
 use super::{Dialect, FACTS, Postgres};
 use crate::Error;
-use crate::engine::Step;
 use crate::engine::tokens::{Token, tokens_of};
 use crate::schema::{Carrier, Plan};
 use crate::session::{Row, Session};
@@ -132,25 +130,6 @@ fn trigger(plan: &Plan, meaning: &mut Meaning, row: &Row) -> Result<Recreated, E
         what,
         ..Recreated::default()
     })
-}
-
-/// Returns the step that extends the triggers, or that undoes this. The backfill must be over,
-/// because it would fire an extended trigger.
-pub(super) fn extend(plan: &Plan, is_on: bool) -> Option<Step> {
-    let mut triggers = recreated::of(plan);
-    triggers.retain(|it| it.extended.is_some());
-    let mut sql = lock_all(plan);
-    for trigger in &triggers {
-        sql.push(trigger.drop.clone());
-        sql.extend(trigger.extended.clone().filter(|_| is_on).unwrap_or(trigger.create.clone()));
-    }
-    let title = match is_on {
-        true => "add the new columns to UPDATE OF in the app's triggers",
-        false => "take the new columns out of UPDATE OF in the app's triggers",
-    };
-    let step = Step::moment(title, sql).on(0..plan.tables.len());
-    (!triggers.is_empty())
-        .then(|| Step { guard: Some(recreated::changes(plan, &triggers)), ..step })
 }
 
 /// Whether code has a word that is this column's name.

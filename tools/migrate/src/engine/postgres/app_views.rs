@@ -1,9 +1,9 @@
 //! Reads the app's views that use old columns, directly or through other views.
 
+use super::app_object::Recreated;
 use super::meaning::Meaning;
 use super::names::for_each;
 use super::partitions::tree_of;
-use super::recreated::Recreated;
 use super::{Dialect, Postgres, SCHEMA};
 use crate::Error;
 use crate::schema::{Carrier, Plan, Table};

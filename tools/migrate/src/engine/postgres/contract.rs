@@ -6,7 +6,7 @@
 use super::indexes::{bequeath, succeed};
 use super::locks::lock_all;
 use super::references::rename_twin;
-use super::steps::{alter_each, drop_column, drop_order_index, lacks};
+use super::steps::{alter_each, drop_column, drop_order_index, is_contracted};
 use super::{
     Dialect, Postgres, checks, key_default, logical, mapping, names, old_ids, partition_indexes,
     partitions, recreated, triggers,
@@ -49,11 +49,6 @@ fn drop_old_ids(plan: &Plan, table: usize) -> Vec<String> {
     let references = plan.references.iter().filter(|reference| reference.table == table);
     sql.extend(references.map(|reference| rename_twin(plan, reference)));
     sql
-}
-
-/// A query that yields 1 once the old ids are gone. The migrated table loses them last.
-pub(super) fn is_contracted(plan: &Plan) -> String {
-    lacks(plan, 0, &plan.key().column.name)
 }
 
 /// Returns the step that creates the triggers again, if an earlier release has dropped them and

@@ -6,9 +6,9 @@
 //! The log is UNLOGGED, so no publication includes it. A crash of the server empties it, but also
 //! ends the command, and the next command compares all pairs again.
 
-use super::contract::is_contracted;
 use super::locks::lock;
 use super::names::{changed, create_function, for_each, own, trigger};
+use super::steps::is_contracted;
 use super::{Dialect, Postgres, partitions};
 use crate::engine::{Step, Work, mapping};
 use crate::schema::{Plan, Property};

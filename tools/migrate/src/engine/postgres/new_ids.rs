@@ -1,8 +1,8 @@
 //! Gives a table new ids, in new columns.
 
 use super::{
-    app_triggers, checks, contract, counters, dependents, domains, generated, late, logical,
-    mapping, partitions, recreated, references, server, steps, view_schema, wrapping,
+    checks, contract, counters, dependents, domains, generated, late, logical, mapping, partitions,
+    recreated, references, server, steps, view_schema, wrapping,
 };
 use crate::engine::method::Method;
 use crate::engine::reader::{Answer, Dependents};
@@ -81,7 +81,7 @@ impl Method for NewIds {
             Phase::Expanded => steps::expand(plan, lanes)?,
             Phase::Constrained => {
                 let steps = steps::constrain(plan, lanes)?.into_iter();
-                steps.chain(app_triggers::extend(plan, true)).collect()
+                steps.chain(recreated::extend_triggers(plan, true)).collect()
             }
             Phase::ReadingNew if plan.keep_key => steps::drop_order_index(plan),
             Phase::Swapped => steps::swap(plan, lanes)?,
@@ -95,7 +95,7 @@ impl Method for NewIds {
         Ok(match from {
             Phase::Expanded => steps::undo_expand(plan),
             Phase::Constrained => {
-                let first = app_triggers::extend(plan, false).into_iter();
+                let first = recreated::extend_triggers(plan, false).into_iter();
                 first.chain(steps::undo_constrain(plan, lanes)?).collect()
             }
             Phase::ReadingNew if plan.keep_key => steps::create_order_index(plan),

@@ -3,42 +3,15 @@
 //! Their SQL is never rewritten. With new ids, the new columns take the old names for a moment,
 //! inside the transaction. The server then follows the change of names by itself.
 
-use serde::{Deserialize, Serialize};
-
+use super::app_object::Recreated;
 use super::meaning::Meaning;
 use super::{Dialect, Postgres, app_triggers, app_views, locks, trial};
 use crate::Error;
 use crate::check::DEPENDENTS;
 use crate::engine::reader::Dependents;
 use crate::engine::{RECREATED, SAFEGUARD, Step, programs};
-use crate::schema::{Carrier, Column, Kind, Plan, Property, Table};
+use crate::schema::{Carrier, Column, Kind, Plan, Property};
 use crate::session::Session;
-
-/// A view or a trigger that uses an old column.
-#[derive(Default, Serialize, Deserialize)]
-pub(super) struct Recreated {
-    /// The kind and the name, for messages.
-    pub(super) what: String,
-    /// A hash of all that was read about the object.
-    pub(super) digest: String,
-    pub(super) drop: String,
-    /// The statements that create it with the old names of the columns.
-    pub(super) create: Vec<String>,
-    /// The statement that creates it on the temporary tables of a trial.
-    pub(super) trial: String,
-    /// Why the last phase cannot create it again.
-    pub(super) obstacle: Option<String>,
-    /// The name of a view, and its columns that have ids.
-    pub(super) view: Option<(Table, Vec<String>)>,
-    /// Whether it is a materialized view that holds rows.
-    pub(super) has_rows: bool,
-    /// The statements that create a trigger with the new columns in its UPDATE OF.
-    pub(super) extended: Option<Vec<String>>,
-    /// Why a trigger would miss or misread an UPDATE that sets only new ids.
-    pub(super) warning: Option<String>,
-    /// Whether the phase `constrained` removes that warning.
-    pub(super) awaits_extension: bool,
-}
 
 /// Lists the objects. Each comes after those that it needs.
 pub(super) fn of(plan: &Plan) -> Vec<Recreated> {
@@ -133,7 +106,7 @@ pub(super) fn locked_around(plan: &Plan, mut step: Step) -> Step {
 }
 
 /// Returns a query that lists the objects that have changed since they were read.
-pub(super) fn changes(plan: &Plan, objects: &[Recreated]) -> String {
+fn changes(plan: &Plan, objects: &[Recreated]) -> String {
     let known = objects
         .iter()
         .map(|it| format!("({}, {})", Postgres.literal(&it.what), Postgres.literal(&it.digest)));
@@ -145,4 +118,22 @@ pub(super) fn changes(plan: &Plan, objects: &[Recreated]) -> String {
         app_views::query(plan),
         app_triggers::query(plan)
     )
+}
+
+/// Returns the step that extends the triggers, or that undoes this. The backfill must be over,
+/// because it would fire an extended trigger.
+pub(super) fn extend_triggers(plan: &Plan, is_on: bool) -> Option<Step> {
+    let mut triggers = of(plan);
+    triggers.retain(|it| it.extended.is_some());
+    let mut sql = locks::lock_all(plan);
+    for trigger in &triggers {
+        sql.push(trigger.drop.clone());
+        sql.extend(trigger.extended.clone().filter(|_| is_on).unwrap_or(trigger.create.clone()));
+    }
+    let title = match is_on {
+        true => "add the new columns to UPDATE OF in the app's triggers",
+        false => "take the new columns out of UPDATE OF in the app's triggers",
+    };
+    let step = Step::moment(title, sql).on(0..plan.tables.len());
+    (!triggers.is_empty()).then(|| Step { guard: Some(changes(plan, &triggers)), ..step })
 }

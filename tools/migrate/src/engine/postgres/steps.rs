@@ -259,6 +259,11 @@ pub(super) fn lacks(plan: &Plan, table: usize, column: &str) -> String {
     )
 }
 
+/// A query that yields 1 once the old ids are gone. The migrated table loses them last.
+pub(super) fn is_contracted(plan: &Plan) -> String {
+    lacks(plan, 0, &plan.key().column.name)
+}
+
 /// Only the columns are left to rename: the last phase has renamed the indexes and constraints.
 pub(super) fn rename(plan: &Plan) -> Vec<Step> {
     let mut sql = lock_all(plan);

@@ -1,7 +1,7 @@
 //! Asks the server whether indexes, checks, views and triggers fit the type of the new columns. Each
 //! is tried on empty temporary tables, in a transaction that is rolled back.
 
-use super::recreated::Recreated;
+use super::app_object::Recreated;
 use super::{Dialect, FACTS, Postgres, checks};
 use crate::Error;
 use crate::check::DEPENDENTS;

@@ -192,7 +192,9 @@ async fn create(session: &mut Session, schema: &str, all: &[Running]) -> Result<
         migrations: shown().map(|plan| plan.name.clone()).collect(),
         views: tables.iter().map(|table| table.name.clone()).collect(),
     };
-    let (name, record) = (Postgres.quote(schema), crate::store::json(&contents)?);
+    let name = Postgres.quote(schema);
+    let record =
+        serde_json::to_string(&contents).map_err(|error| Error::Kept(error.to_string()))?;
     let mut sql = vec![
         format!("CREATE SCHEMA {name}"),
         format!("COMMENT ON SCHEMA {name} IS {}", Postgres.literal(&format!("{MARK}{record}"))),

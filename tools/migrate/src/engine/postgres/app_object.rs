@@ -1,0 +1,31 @@
+//! What the plan stores about one of the app's views or triggers.
+
+use serde::{Deserialize, Serialize};
+
+use crate::schema::Table;
+
+/// A view or a trigger that uses an old column.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Recreated {
+    /// The kind and the name, for messages.
+    pub(super) what: String,
+    /// A hash of all that was read about the object.
+    pub(super) digest: String,
+    pub(super) drop: String,
+    /// The statements that create it with the old names of the columns.
+    pub(super) create: Vec<String>,
+    /// The statement that creates it on the temporary tables of a trial.
+    pub(super) trial: String,
+    /// Why the last phase cannot create it again.
+    pub(super) obstacle: Option<String>,
+    /// The name of a view, and its columns that have ids.
+    pub(super) view: Option<(Table, Vec<String>)>,
+    /// Whether it is a materialized view that holds rows.
+    pub(super) has_rows: bool,
+    /// The statements that create a trigger with the new columns in its UPDATE OF.
+    pub(super) extended: Option<Vec<String>>,
+    /// Why a trigger would miss or misread an UPDATE that sets only new ids.
+    pub(super) warning: Option<String>,
+    /// Whether the phase `constrained` removes that warning.
+    pub(super) awaits_extension: bool,
+}

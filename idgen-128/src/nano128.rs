@@ -35,7 +35,7 @@ use idgen_core::generator::Builder;
 /// # Ok::<(), idgen_core::layout::RangeError>(())
 /// ```
 #[derive(Clone, Copy, Debug)]
-pub enum Nano128 {}
+pub enum Nano128 {} // its ids come from a generator, such as `Ids::<Nano128>::from_env()?`
 
 impl IdScheme for Nano128 {
     type Word = u128;

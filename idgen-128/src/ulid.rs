@@ -94,6 +94,7 @@ impl Ulid {
     /// ```
     #[inline]
     #[must_use = "an id that is thrown away is lost"]
+    #[doc(alias("new", "now"))]
     pub fn generate() -> Id<Self> {
         static IDS: Ready<Ulid> = Ready::new();
         IDS.generate()

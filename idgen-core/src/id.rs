@@ -4,6 +4,8 @@ mod integer;
 
 pub use integer::IntegerError;
 
+#[cfg(feature = "alloc")]
+use alloc::string::String;
 use core::cmp::Ordering;
 use core::fmt;
 use core::hash::{Hash, Hasher};
@@ -68,6 +70,7 @@ impl<S: IdScheme> Id<S> {
     /// If the integer is not an id of the scheme. That is the case if an unused bit is set, or if a
     /// constant field does not have the value that the scheme requires.
     #[inline]
+    #[doc(alias("from_u128", "from_raw"))]
     pub fn from_word(word: S::Word) -> Result<Self, WordError> {
         if Self::APART.fits(word.into()) { Ok(Self(word)) } else { Self::refuse(word) }
     }
@@ -118,6 +121,7 @@ impl<S: IdScheme> Id<S> {
     /// The id as a number.
     #[must_use]
     #[inline]
+    #[doc(alias("as_u128", "as_u64", "to_raw"))]
     pub const fn word(self) -> S::Word {
         self.0
     }
@@ -126,6 +130,7 @@ impl<S: IdScheme> Id<S> {
     /// UUID or a ULID these are the bytes of its standard.
     #[must_use]
     #[inline]
+    #[doc(alias = "as_bytes")]
     pub fn to_bytes(self) -> <S::Word as Word>::Bytes {
         self.0.to_big_endian()
     }
@@ -156,6 +161,7 @@ impl<S: IdScheme> Id<S> {
     /// The node id of the generator that made the id.
     #[must_use]
     #[inline]
+    #[doc(alias = "machine_id")]
     pub fn node(self) -> u64 {
         self.parts().node
     }
@@ -169,6 +175,7 @@ impl<S: IdScheme> Id<S> {
 
     /// When the id's tick began, or `None` if the scheme keeps no time.
     #[must_use]
+    #[doc(alias("get_timestamp", "timestamp_ms", "datetime"))]
     pub fn time(self) -> Option<UnixTime> {
         S::TIMEBASE.map(|base| base.time_of(self.tick()))
     }
@@ -182,6 +189,7 @@ impl<S: IdScheme> Id<S> {
     /// The id as text in this form. It needs no heap.
     #[must_use]
     #[inline(always)]
+    #[doc(alias = "hyphenated")]
     pub fn text(self, form: Form) -> TextBuf {
         form.encode(self.0)
     }
@@ -215,12 +223,19 @@ impl<S: IdScheme<Word = u128>> Id<S> {
 /// A scheme whose ids need no node id and no set-up: UUIDs of versions 1, 4, 6 and 7, and ULIDs.
 ///
 /// The trait provides [`Id::generate`] and [`TypedId::generate`](crate::typed::TypedId::generate).
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` ids cannot be made without set-up",
+    note = "open a generator once with `let ids = Ids::<{Self}>::from_env()?`, and call `ids.generate()?`"
+)]
 pub trait ReadyScheme: IdScheme + Sized {
     /// Returns a new id from the process's generator of this scheme.
     #[must_use = "an id that is thrown away is lost"]
     fn generate() -> Id<Self>;
 }
 
+// The bound must stay on the `impl`. On the function it would give a better error, but the function
+// would then hide a `generate` that a program's own trait gives to ids of other schemes. The
+// compiler quotes the line that declares the scheme, so such lines have the advice as a comment.
 impl<S: ReadyScheme> Id<S> {
     /// Returns a new id, as the scheme's own function does, such as `UuidV7::generate()`.
     ///
@@ -278,16 +293,36 @@ impl<S: IdScheme> fmt::Debug for Id<S> {
     }
 }
 
-/// Reads the scheme's default text form. A UUID may also come without its hyphens.
+/// Reads the scheme's default text form. A UUID may also come without its hyphens, in braces, or
+/// after `urn:uuid:`.
 impl<S: IdScheme> FromStr for Id<S> {
     type Err = ParseIdError;
 
     #[inline]
     fn from_str(text: &str) -> Result<Self, ParseIdError> {
-        if S::TEXT.is_without_hyphens::<S::Word>(text) {
-            return Self::parse_as(text, Form::Hex);
+        if let Some((form, offset, digits)) = S::TEXT.other_spelling::<S::Word>(text) {
+            let word = form.decode(digits).map_err(|error| error.after(offset))?;
+            return Ok(Self::from_word(word)?);
         }
         Self::parse_as(text, S::TEXT)
+    }
+}
+
+/// Reads the same texts as `parse`.
+impl<S: IdScheme> TryFrom<&str> for Id<S> {
+    type Error = ParseIdError;
+
+    #[inline]
+    fn try_from(text: &str) -> Result<Self, ParseIdError> {
+        text.parse()
+    }
+}
+
+/// Writes the same text as `to_string`.
+#[cfg(feature = "alloc")]
+impl<S: IdScheme> From<Id<S>> for String {
+    fn from(id: Id<S>) -> Self {
+        id.text(S::TEXT).as_str().into()
     }
 }
 

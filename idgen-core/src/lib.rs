@@ -30,6 +30,7 @@
 //! | store ids in a database | the module `db`, which needs the database library's feature |
 //! | run in a restored snapshot of a process or machine | `after_restore`, which needs `std` |
 //! | find all ids of a time range | [`Id::between`], [`Scheme::words_between`] |
+//! | make an id for a given time | `Id::at`, which needs `random` |
 //! | replace a layout that ends | [`succession`] |
 //!
 //! # Features
@@ -49,6 +50,7 @@
 //! | `sqlx09-postgres`, `sqlx09-mysql`, `sqlx09-sqlite` | ids as values of sqlx 0.9 |
 //! | `diesel-postgres`, `diesel-mysql`, `diesel-sqlite` | ids as values of diesel 2.3 and 2.4 |
 //! | `tokio-postgres`, `rusqlite`, `sea-orm` | ids as values of these libraries |
+//! | `rusqlite044` | ids as values of rusqlite 0.44; `rusqlite` serves 0.32 to 0.43 |
 //!
 //! Without any of them the crate is `no_std` and needs a target with 64-bit atomics.
 
@@ -63,6 +65,8 @@ pub struct Readme;
 #[cfg(feature = "alloc")]
 extern crate alloc;
 
+#[cfg(feature = "random")]
+mod backdated;
 #[cfg(feature = "alloc")]
 pub mod catalog;
 pub mod clock;
@@ -72,6 +76,7 @@ mod contention;
     feature = "diesel-postgres",
     feature = "diesel-sqlite",
     feature = "rusqlite",
+    feature = "rusqlite044",
     feature = "sea-orm",
     feature = "sqlx-mysql",
     feature = "sqlx-postgres",

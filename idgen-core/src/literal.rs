@@ -103,8 +103,10 @@ words!(u64, u128);
 
 /// Reads the text of an [`Id`], or panics.
 const fn plain<S: IdScheme>(text: &str) -> u128 {
-    let form = if S::TEXT.is_without_hyphens::<S::Word>(text) { Form::Hex } else { S::TEXT };
-    checked::<S>(form, text)
+    match S::TEXT.other_spelling::<S::Word>(text) {
+        Some((form, _, digits)) => checked::<S>(form, digits),
+        None => checked::<S>(S::TEXT, text),
+    }
 }
 
 /// Reads the text of a [`TypedId`], or panics.

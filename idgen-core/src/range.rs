@@ -70,7 +70,16 @@ impl Scheme {
     /// If the scheme keeps no time, if its ids are not in the order of their ticks, or if the
     /// instant is before the epoch or after the layout's last tick.
     pub fn words_at(&self, time: UnixTime) -> Result<RangeInclusive<u128>, TimeRangeError> {
-        let base = self.ordered_timebase()?;
+        let tick = self.tick_containing(self.ordered_timebase()?, time)?;
+        Ok(self.words(tick, tick))
+    }
+
+    /// Returns the tick that contains this instant, or an error if the layout has no such tick.
+    pub(crate) fn tick_containing(
+        &self,
+        base: Timebase,
+        time: UnixTime,
+    ) -> Result<u64, TimeRangeError> {
         let last = self.greatest().tick;
         let outside = TimeRangeError::Outside {
             scheme: self.name,
@@ -78,8 +87,7 @@ impl Scheme {
             first: base.epoch(),
             last: base.time_of(last),
         };
-        let tick = base.tick_at(time).ok().filter(|&tick| tick <= last).ok_or(outside)?;
-        Ok(self.words(tick, tick))
+        base.tick_at(time).ok().filter(|&tick| tick <= last).ok_or(outside)
     }
 
     /// Returns the timebase, or an error if the scheme keeps no time or its ids do not sort by
@@ -161,7 +169,8 @@ impl<S: IdScheme> Id<S> {
     /// Returns the smallest id whose tick contains this instant.
     ///
     /// An id that is generated at this instant lies between this id and [`last_at`](Self::last_at),
-    /// unless its generator is running ahead of the clock.
+    /// unless its generator is running ahead of the clock. The result is a bound for queries, and is
+    /// the same in every call. For a new id with a given time, use `Id::at`.
     ///
     /// # Errors
     /// As for [`Scheme::words_at`].
@@ -184,7 +193,7 @@ impl<S: IdScheme> Id<S> {
     }
 }
 
-/// The reason why there is no range of ids for a time.
+/// The reason why there is no id, or no range of ids, for a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum TimeRangeError {
@@ -217,6 +226,12 @@ pub enum TimeRangeError {
         /// When the last tick begins.
         last: UnixTime,
     },
+    /// The scheme cannot make a new id for a given time. It keeps no time, or it has too few random
+    /// bits, so that its ids would repeat.
+    NotRandom {
+        /// Name of the scheme.
+        scheme: Name,
+    },
 }
 
 impl fmt::Display for TimeRangeError {
@@ -236,6 +251,11 @@ impl fmt::Display for TimeRangeError {
             Self::Outside { scheme, time, first, last } => write!(
                 f,
                 "there are no {scheme} ids for {time}: their time runs from {first} to {last}"
+            ),
+            Self::NotRandom { scheme } => write!(
+                f,
+                "ids of {scheme} cannot be made for a given time; use uuid-v7 or ulid, or `idgen \
+                 migrate`"
             ),
         }
     }

@@ -3,11 +3,33 @@
 //! An [`Id`] is a string in human-readable formats and a number in binary formats. The string is
 //! needed because a JavaScript number keeps only 53 bits: `JSON.parse` would change most 64-bit ids
 //! without an error.
+//!
+//! An adapter changes this for one field, as in `#[serde(with = "idgen::serde::text")]`:
+//!
+//! | adapter | human-readable formats | binary formats | the same data as |
+//! |---|---|---|---|
+//! | none | string | number | |
+//! | [`text`] | string | string | `ulid::Ulid` |
+//! | [`bytes`] | string | byte string | `uuid::Uuid` |
+//! | [`number`] | number | number | `u64`, `u128` |
+//!
+//! **Data that `uuid::Uuid` or `ulid::Ulid` wrote in a binary format needs the adapter.** Formats
+//! such as bincode and postcard do not mark types. Without the adapter, they can read such data as
+//! other ids, and report no error.
+//!
+//! # Tagged, untagged and flattened types
+//! Serde reads these types through a buffer. The buffer claims to be human-readable, and cannot
+//! hold a `u128`. In a binary format, an id in such a type therefore needs [`text`] or [`bytes`].
+//! The exception is a 128-bit id in MessagePack, which stores a `u128` as 16 bytes.
+
+mod adapter;
+
+pub use adapter::{Adaptable, bytes, text};
 
 use core::fmt;
 use core::marker::PhantomData;
 
-use ::serde::de::{Error, Visitor};
+use ::serde::de::{Error, Expected, Unexpected, Visitor};
 use ::serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::typed::{Entity, TypedId};
@@ -66,6 +88,10 @@ impl<E: Entity, S: IdScheme> Visitor<'_> for TypedVisitor<E, S> {
     fn visit_str<F: Error>(self, text: &str) -> Result<TypedId<E, S>, F> {
         text.parse().map_err(F::custom)
     }
+
+    fn visit_bytes<F: Error>(self, bytes: &[u8]) -> Result<TypedId<E, S>, F> {
+        read_buffered_number(bytes, &self).map(TypedId::new)
+    }
 }
 
 struct TextVisitor<S>(PhantomData<fn() -> S>);
@@ -80,6 +106,32 @@ impl<S: IdScheme> Visitor<'_> for TextVisitor<S> {
     fn visit_str<E: Error>(self, text: &str) -> Result<Id<S>, E> {
         text.parse().map_err(E::custom)
     }
+
+    fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<Id<S>, E> {
+        read_buffered_number(bytes, &self)
+    }
+}
+
+/// Reads a `u128` that MessagePack stored as 16 bytes, and that serde's buffer offers in place of a
+/// text. No format stores a `u64` as bytes, so 8 bytes are refused: they could be a decimal text.
+fn read_buffered_number<S: IdScheme, E: Error>(
+    bytes: &[u8],
+    expected: &dyn Expected,
+) -> Result<Id<S>, E> {
+    if S::Word::BITS != u128::BITS {
+        return Err(E::invalid_type(Unexpected::Bytes(bytes), expected));
+    }
+    read_bytes(bytes, expected)
+}
+
+/// Reads the bytes of [`Id::to_bytes`].
+fn read_bytes<S: IdScheme, E: Error>(bytes: &[u8], expected: &dyn Expected) -> Result<Id<S>, E> {
+    let mut array = <S::Word as Word>::Bytes::default();
+    if bytes.len() != array.as_ref().len() {
+        return Err(E::invalid_length(bytes.len(), expected));
+    }
+    array.as_mut().copy_from_slice(bytes);
+    Id::from_bytes(array).map_err(E::custom)
 }
 
 /// Serialises ids as numbers in every format, including human-readable ones.

@@ -136,6 +136,7 @@ impl<E: Entity, S: IdScheme> TypedId<E, S> {
 
     /// When the id's tick began, or `None` if the scheme keeps no time.
     #[must_use]
+    #[doc(alias("get_timestamp", "timestamp_ms", "datetime"))]
     pub fn time(self) -> Option<UnixTime> {
         self.id.time()
     }
@@ -143,6 +144,7 @@ impl<E: Entity, S: IdScheme> TypedId<E, S> {
     /// The bytes of the id, without the prefix: see [`Id::to_bytes`].
     #[must_use]
     #[inline]
+    #[doc(alias = "as_bytes")]
     pub fn to_bytes(self) -> <S::Word as Word>::Bytes {
         self.id.to_bytes()
     }

@@ -253,35 +253,79 @@ impl Handover {
 }
 
 /// The reason why a host could not start, release or use a shard.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug)]
 #[non_exhaustive]
 pub enum HostError {
     /// The shard is already here.
-    #[error("shard {shard} is already on this server; release it first")]
     Here {
         /// The shard.
         shard: Shard,
     },
     /// The shard is not here.
-    #[error("shard {shard} is not on this server; ask the router where it is")]
     NotHere {
         /// The shard.
         shard: Shard,
     },
     /// The settings of the generator are wrong.
-    #[error(transparent)]
-    Build(#[from] BuildError),
+    Build(BuildError),
     /// There was no id within the allowed wait.
-    #[error(transparent)]
-    Generate(#[from] GenerateError),
+    Generate(GenerateError),
+}
+
+impl fmt::Display for HostError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Here { shard } => {
+                write!(f, "shard {shard} is already on this server; release it first")
+            }
+            Self::NotHere { shard } => {
+                write!(f, "shard {shard} is not on this server; ask the router where it is")
+            }
+            Self::Build(error) => error.fmt(f),
+            Self::Generate(error) => error.fmt(f),
+        }
+    }
+}
+
+impl core::error::Error for HostError {
+    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
+        match self {
+            Self::Here { .. } | Self::NotHere { .. } => None,
+            Self::Build(error) => error.source(),
+            Self::Generate(error) => error.source(),
+        }
+    }
+}
+
+impl From<BuildError> for HostError {
+    fn from(error: BuildError) -> Self {
+        Self::Build(error)
+    }
+}
+
+impl From<GenerateError> for HostError {
+    fn from(error: GenerateError) -> Self {
+        Self::Generate(error)
+    }
 }
 
 /// A shard that could not be accepted. It includes the handover, so that the caller can try again.
-#[derive(Debug, thiserror::Error)]
-#[error("{source}")]
+#[derive(Debug)]
 pub struct AcceptError {
     /// The handover.
     pub handover: Handover,
     /// The reason.
     pub source: Box<HostError>,
+}
+
+impl fmt::Display for AcceptError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.source.fmt(f)
+    }
+}
+
+impl core::error::Error for AcceptError {
+    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
+        Some(&self.source)
+    }
 }

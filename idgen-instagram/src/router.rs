@@ -4,6 +4,7 @@
 //! it is pinned to. Any other shard lives on the server that the hash ring assigns.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::sync::Arc;
 
 use idgen_core::Id;
@@ -229,35 +230,29 @@ fn insert(servers: &mut BTreeSet<Arc<str>>, name: &str) -> Result<(), RouterErro
 }
 
 /// A change that a router cannot make, or an invalid stored mapping.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum RouterError {
     /// There is no server.
-    #[error("a router needs at least one server")]
     NoServer,
     /// A server has an empty name.
-    #[error("a server's name must not be empty")]
     Nameless,
     /// The server already exists.
-    #[error("server '{server}' already exists; choose another name")]
     Known {
         /// The server's name.
         server: String,
     },
     /// There is no such server.
-    #[error("there is no server '{server}'; add it first")]
     Unknown {
         /// The name given.
         server: String,
     },
     /// The server is the last one.
-    #[error("server '{server}' is the last one; add another first")]
     LastServer {
         /// The server's name.
         server: String,
     },
     /// Shards are pinned to the server.
-    #[error("server '{server}' still has pinned shards ({pinned}); move or unpin them first")]
     Pinned {
         /// The server's name.
         server: String,
@@ -265,16 +260,11 @@ pub enum RouterError {
         pinned: usize,
     },
     /// The shard is not pinned.
-    #[error("shard {shard} is not pinned; a shard becomes pinned when it is moved")]
     NotPinned {
         /// The shard.
         shard: Shard,
     },
     /// The router has changed since the plan was made.
-    #[error(
-        "the plan was made for version {planned} of the router, but the router is at version \
-         {version}; make a new plan"
-    )]
     Outdated {
         /// The version that the plan was made for.
         planned: u64,
@@ -282,10 +272,6 @@ pub enum RouterError {
         version: u64,
     },
     /// A stored mapping contradicts itself.
-    #[error(
-        "the stored mapping is invalid (places: {found}, servers: {servers}); it needs 8192 \
-         places, each the index of a server"
-    )]
     Stored {
         /// Number of shard entries in the mapping.
         found: usize,
@@ -293,10 +279,6 @@ pub enum RouterError {
         servers: usize,
     },
     /// A stored mapping puts a shard on a server that contradicts the shard's pin or the ring.
-    #[error(
-        "shard {shard} is stored on '{stored}', but its pin or the ring says '{expected}'; pin it \
-         to the server that has its rows"
-    )]
     Misplaced {
         /// The shard.
         shard: Shard,
@@ -306,6 +288,46 @@ pub enum RouterError {
         expected: String,
     },
 }
+
+impl fmt::Display for RouterError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NoServer => f.write_str("a router needs at least one server"),
+            Self::Nameless => f.write_str("a server's name must not be empty"),
+            Self::Known { server } => {
+                write!(f, "server '{server}' already exists; choose another name")
+            }
+            Self::Unknown { server } => write!(f, "there is no server '{server}'; add it first"),
+            Self::LastServer { server } => {
+                write!(f, "server '{server}' is the last one; add another first")
+            }
+            Self::Pinned { server, pinned } => write!(
+                f,
+                "server '{server}' still has pinned shards ({pinned}); move or unpin them first"
+            ),
+            Self::NotPinned { shard } => {
+                write!(f, "shard {shard} is not pinned; a shard becomes pinned when it is moved")
+            }
+            Self::Outdated { planned, version } => write!(
+                f,
+                "the plan was made for version {planned} of the router, but the router is at \
+                 version {version}; make a new plan"
+            ),
+            Self::Stored { found, servers } => write!(
+                f,
+                "the stored mapping is invalid (places: {found}, servers: {servers}); it needs \
+                 8192 places, each the index of a server"
+            ),
+            Self::Misplaced { shard, stored, expected } => write!(
+                f,
+                "shard {shard} is stored on '{stored}', but its pin or the ring says '{expected}'; \
+                 pin it to the server that has its rows"
+            ),
+        }
+    }
+}
+
+impl core::error::Error for RouterError {}
 
 /// The serialised form of a router. It lists the server of every shard, so another program can use
 /// it without implementing the hash ring.

@@ -83,8 +83,15 @@ impl fmt::Display for Shard {
 }
 
 /// A number that is too large for a shard.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("shard {number} is not in 0..=8191")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ShardError {
     number: u16,
 }
+
+impl fmt::Display for ShardError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "shard {} is not in 0..=8191", self.number)
+    }
+}
+
+impl core::error::Error for ShardError {}

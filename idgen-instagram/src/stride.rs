@@ -277,15 +277,10 @@ fn axis() -> Axis {
 }
 
 /// An error for strides that would repeat each other's numbers, or have no numbers left.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum StrideError {
     /// There is no stride with this offset.
-    #[error(
-        "offset {offset} is not in 1..={}; offsets run from 1 to the count ({count}), and must \
-         be below 2^63",
-        .count.min(&LAST)
-    )]
     Offset {
         /// Offset given.
         offset: u64,
@@ -293,13 +288,8 @@ pub enum StrideError {
         count: u64,
     },
     /// No stride was retired.
-    #[error("no retired strides were given; retire all strides and pass them together")]
     Nothing,
     /// Not every stride of the old count was given exactly once.
-    #[error(
-        "strides {offsets:?} were given, but each offset in 1..={count} is needed exactly once; \
-         retire all strides and pass them together"
-    )]
     Missing {
         /// Number of strides that interleaved.
         count: u64,
@@ -307,6 +297,35 @@ pub enum StrideError {
         offsets: Vec<u64>,
     },
     /// The window is invalid for this stride.
-    #[error(transparent)]
-    Window(#[from] WindowError),
+    Window(WindowError),
+}
+
+impl fmt::Display for StrideError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Offset { offset, count } => write!(
+                f,
+                "offset {offset} is not in 1..={}; offsets run from 1 to the count ({count}), and \
+                 must be below 2^63",
+                count.min(&LAST)
+            ),
+            Self::Nothing => f.write_str(
+                "no retired strides were given; retire all strides and pass them together",
+            ),
+            Self::Missing { count, offsets } => write!(
+                f,
+                "strides {offsets:?} were given, but each offset in 1..={count} is needed exactly \
+                 once; retire all strides and pass them together"
+            ),
+            Self::Window(error) => error.fmt(f),
+        }
+    }
+}
+
+impl core::error::Error for StrideError {}
+
+impl From<WindowError> for StrideError {
+    fn from(error: WindowError) -> Self {
+        Self::Window(error)
+    }
 }

@@ -1,5 +1,7 @@
 //! Implements logical clocks, which are generators that observe the ids of other generators.
 
+use core::fmt;
+
 use idgen_core::clock::Ticks;
 use idgen_core::generator::{Generator, Shared};
 use idgen_core::layout::{Kind, Layout};
@@ -60,16 +62,10 @@ pub trait LogicalClock: Generator {
 }
 
 /// A remote id that no working clock can have made.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ObserveError {
     /// The id's time is ahead of this clock by more than the allowed difference between clocks.
-    #[error(
-        "the observed tick {remote} is {} ahead of this clock (now {now}), but the limit is \
-         {max_drift}; check the time service of both machines, or build the clock with a greater \
-         max_drift",
-        .remote - .now
-    )]
     Ahead {
         /// Tick of the id.
         remote: u64,
@@ -80,11 +76,6 @@ pub enum ObserveError {
     },
     /// The id's counter is too far ahead of this Lamport clock. The clock would have to jump there,
     /// and a few jumps of that size would exhaust its counter.
-    #[error(
-        "the observed counter {remote} is {} ahead of this clock (next {next}), but the limit is \
-         {max_leap}; if the counter is correct, grant the clock a window that starts there",
-        .remote - .next
-    )]
     Leap {
         /// Counter of the id.
         remote: u64,
@@ -94,8 +85,37 @@ pub enum ObserveError {
         max_leap: u64,
     },
     /// The id is past the end of the layout.
-    #[error(transparent)]
-    PastEnd(#[from] WindowError),
+    PastEnd(WindowError),
+}
+
+impl fmt::Display for ObserveError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Ahead { remote, now, max_drift } => write!(
+                f,
+                "the observed tick {remote} is {} ahead of this clock (now {now}), but the limit \
+                 is {max_drift}; check the time service of both machines, or build the clock with \
+                 a greater max_drift",
+                remote - now
+            ),
+            Self::Leap { remote, next, max_leap } => write!(
+                f,
+                "the observed counter {remote} is {} ahead of this clock (next {next}), but the \
+                 limit is {max_leap}; if the counter is correct, grant the clock a window that \
+                 starts there",
+                remote - next
+            ),
+            Self::PastEnd(error) => error.fmt(f),
+        }
+    }
+}
+
+impl core::error::Error for ObserveError {}
+
+impl From<WindowError> for ObserveError {
+    fn from(error: WindowError) -> Self {
+        Self::PastEnd(error)
+    }
 }
 
 impl<S: IdScheme, T: Ticks, O: Observer> LogicalClock for Shared<S, T, O> {

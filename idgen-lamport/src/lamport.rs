@@ -40,7 +40,7 @@ use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Start};
 /// L. Lamport, *Time, Clocks, and the Ordering of Events in a Distributed System*, Communications
 /// of the ACM 21(7), 1978: rules IR1 and IR2, and the total order of section 3.
 #[derive(Clone, Copy, Debug)]
-pub enum Lamport {}
+pub enum Lamport {} // its ids come from a generator, such as `Ids::<Lamport>::from_env()?`
 
 impl IdScheme for Lamport {
     type Word = u64;

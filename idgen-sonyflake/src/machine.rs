@@ -2,6 +2,7 @@
 //!
 //! Source: `lower16BitPrivateIP` and `isPrivateIPv4` in github.com/sony/sonyflake.
 
+use core::fmt;
 use core::net::Ipv4Addr;
 
 /// The low 16 bits of a private IPv4 address. Sony's library uses them as the machine id if none is
@@ -72,26 +73,57 @@ fn is_private(address: Ipv4Addr) -> bool {
 }
 
 /// The error for an address that is not private, and so may not have unique low bits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error(
-    "address {address} is not private (10/8, 172.16/12, 192.168/16 or 169.254/16); give a machine \
-     id in 0..=65535 instead"
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PublicAddressError {
     address: Ipv4Addr,
 }
 
+impl fmt::Display for PublicAddressError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "address {} is not private (10/8, 172.16/12, 192.168/16 or 169.254/16); give a \
+             machine id in 0..=65535 instead",
+            self.address
+        )
+    }
+}
+
+impl core::error::Error for PublicAddressError {}
+
 /// The reason why no private IPv4 address was found.
 #[cfg(feature = "private-ip")]
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug)]
 #[non_exhaustive]
 pub enum PrivateIpError {
     /// The operating system did not list its interfaces.
-    #[error("cannot list the network interfaces: {0}; give a machine id instead")]
-    Interfaces(#[source] std::io::Error),
+    Interfaces(std::io::Error),
     /// No interface has a private IPv4 address.
-    #[error("no network interface has a private IPv4 address; give a machine id instead")]
     None,
+}
+
+#[cfg(feature = "private-ip")]
+impl fmt::Display for PrivateIpError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Interfaces(error) => {
+                write!(f, "cannot list the network interfaces: {error}; give a machine id instead")
+            }
+            Self::None => f.write_str(
+                "no network interface has a private IPv4 address; give a machine id instead",
+            ),
+        }
+    }
+}
+
+#[cfg(feature = "private-ip")]
+impl core::error::Error for PrivateIpError {
+    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
+        match self {
+            Self::Interfaces(error) => Some(error),
+            Self::None => None,
+        }
+    }
 }
 
 #[cfg(test)]

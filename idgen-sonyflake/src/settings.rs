@@ -3,6 +3,7 @@
 //!
 //! Source: `Settings` and `New` in `v2/sonyflake.go` of github.com/sony/sonyflake.
 
+use core::fmt;
 use core::time::Duration;
 
 use idgen_core::layout::{Field, Kind, Layout, LayoutError};
@@ -143,11 +144,10 @@ fn beginning_of_tick(time: UnixTime, tick: Duration) -> UnixTime {
 }
 
 /// An error in the settings of a scheme.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SettingsError {
     /// The sequence or the machine id has too few or too many bits.
-    #[error("the {what} field has {bits} bits; choose 1 to 30")]
     Bits {
         /// `sequence` or `machine id`.
         what: &'static str,
@@ -155,10 +155,6 @@ pub enum SettingsError {
         bits: u8,
     },
     /// Sequence and machine id leave too few bits for the tick.
-    #[error(
-        "{sequence_bits} bits of sequence and {machine_bits} of machine id leave {tick_bits} of 63 \
-         for the tick, which needs at least 32; choose at most 31 for both together"
-    )]
     TickBits {
         /// Bits of the sequence.
         sequence_bits: u8,
@@ -168,17 +164,49 @@ pub enum SettingsError {
         tick_bits: u8,
     },
     /// The tick is too short.
-    #[error("tick length {tick:?} is not in 1ms..=1day; choose 1ms or longer")]
     Tick {
         /// The length given.
         tick: Duration,
     },
     /// The tick is too long, or the start time is out of range.
-    #[error(transparent)]
-    Timebase(#[from] TimebaseError),
+    Timebase(TimebaseError),
     /// The fields form no valid layout.
-    #[error(transparent)]
-    Layout(#[from] LayoutError),
+    Layout(LayoutError),
+}
+
+impl fmt::Display for SettingsError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Bits { what, bits } => {
+                write!(f, "the {what} field has {bits} bits; choose 1 to 30")
+            }
+            Self::TickBits { sequence_bits, machine_bits, tick_bits } => write!(
+                f,
+                "{sequence_bits} bits of sequence and {machine_bits} of machine id leave \
+                 {tick_bits} of 63 for the tick, which needs at least 32; choose at most 31 for \
+                 both together"
+            ),
+            Self::Tick { tick } => {
+                write!(f, "tick length {tick:?} is not in 1ms..=1day; choose 1ms or longer")
+            }
+            Self::Timebase(error) => error.fmt(f),
+            Self::Layout(error) => error.fmt(f),
+        }
+    }
+}
+
+impl core::error::Error for SettingsError {}
+
+impl From<TimebaseError> for SettingsError {
+    fn from(error: TimebaseError) -> Self {
+        Self::Timebase(error)
+    }
+}
+
+impl From<LayoutError> for SettingsError {
+    fn from(error: LayoutError) -> Self {
+        Self::Layout(error)
+    }
 }
 
 #[cfg(test)]

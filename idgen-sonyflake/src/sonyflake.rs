@@ -29,7 +29,7 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 /// `sonyflake.go` and the README of github.com/sony/sonyflake, version 1. An unset `StartTime`
 /// means 2014-09-01.
 #[derive(Clone, Copy, Debug)]
-pub enum Sonyflake {}
+pub enum Sonyflake {} // its ids come from a generator, such as `Ids::<Sonyflake>::from_env()?`
 
 impl IdScheme for Sonyflake {
     type Word = u64;

@@ -105,9 +105,20 @@ impl fmt::Debug for Carrier {
 }
 
 /// A UUID of version 8 that does not carry an id of the namespace.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the UUID's tag is {found:#x}, but this namespace has {expected:#x}; check the namespace")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CarrierError {
     found: u128,
     expected: u64,
 }
+
+impl fmt::Display for CarrierError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { found, expected } = self;
+        write!(
+            f,
+            "the UUID's tag is {found:#x}, but this namespace has {expected:#x}; check the namespace"
+        )
+    }
+}
+
+impl core::error::Error for CarrierError {}

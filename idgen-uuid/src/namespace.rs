@@ -103,9 +103,16 @@ impl fmt::Debug for Namespace {
 }
 
 /// A text that is not a namespace.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("unknown namespace; write dns, url, oid, x500, or a UUID")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct UnknownNamespace;
+
+impl fmt::Display for UnknownNamespace {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("unknown namespace; write dns, url, oid, x500, or a UUID")
+    }
+}
+
+impl core::error::Error for UnknownNamespace {}
 
 #[cfg(test)]
 mod tests {

@@ -90,6 +90,7 @@ impl UuidV1 {
     /// ```
     #[inline]
     #[must_use = "an id that is thrown away is lost"]
+    #[doc(alias = "now_v1")]
     pub fn generate() -> Id<Self> {
         static IDS: Ready<UuidV1> = Ready::new();
         IDS.generate()

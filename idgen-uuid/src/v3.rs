@@ -49,6 +49,7 @@ impl UuidV3 {
     /// assert_eq!(id.to_string(), "5df41881-3aed-3515-88a7-2f4a814cf09e");
     /// ```
     #[must_use]
+    #[doc(alias = "new_v3")]
     pub fn of_name(namespace: Namespace, name: &[u8]) -> Id<Self> {
         Id::stamped(namespace.digest::<md5::Md5>(name))
     }

@@ -49,6 +49,7 @@ impl UuidV5 {
     /// assert_eq!(id.to_string(), "2ed6657d-e927-568b-95e1-2665a8aea6a2");
     /// ```
     #[must_use]
+    #[doc(alias = "new_v5")]
     pub fn of_name(namespace: Namespace, name: &[u8]) -> Id<Self> {
         Id::stamped(namespace.digest::<sha1::Sha1>(name))
     }

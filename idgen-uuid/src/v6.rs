@@ -129,6 +129,7 @@ impl UuidV6 {
     /// ```
     #[inline]
     #[must_use = "an id that is thrown away is lost"]
+    #[doc(alias = "now_v6")]
     pub fn generate() -> Id<Self> {
         static IDS: Ready<UuidV6> = Ready::new();
         IDS.generate()

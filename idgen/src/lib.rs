@@ -177,7 +177,8 @@
 //! ```
 //!
 //! `serde`: ids are strings in human-readable formats and numbers in binary ones. With
-//! `idgen::serde::number` they are numbers in all formats.
+//! `idgen::serde::number` they are numbers in all formats. Binary data of the crates `uuid` and
+//! `ulid` needs `idgen::serde::bytes` and `idgen::serde::text`.
 //! ```
 //! # #[cfg(feature = "serde")] {
 //! # use core::time::Duration;
@@ -231,7 +232,8 @@
 //!
 //! `sqlx-postgres`, `sqlx09-postgres` and `diesel-postgres`, and the same for `mysql` and `sqlite`:
 //! ids as values of sqlx 0.8, sqlx 0.9, and diesel 2.3 and 2.4. `tokio-postgres`, `rusqlite` and
-//! `sea-orm` do the same for these libraries. Their examples are in docs/guides/databases.md.
+//! `sea-orm` do the same for these libraries, and `rusqlite044` for rusqlite 0.44. Their examples
+//! are in docs/guides/databases.md.
 //!
 //! `utoipa`: OpenAPI schemas of ids. `arbitrary` and `proptest`: ids as input of tests.
 //!

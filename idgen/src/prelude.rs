@@ -13,8 +13,9 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! The prelude has the traits, the generators that suit most programs, and the recommended schemes
-//! of each enabled family.
+//! The prelude has the traits, the generators that suit most programs, and the main schemes of each
+//! enabled family. If another `*` import has one of these names too, such as `sonyflake::*`, import
+//! the one that you mean by its name.
 
 #[doc(no_inline)]
 pub use idgen_core::generator::{Generator, Lazy, Shared};
@@ -30,13 +31,22 @@ pub use crate::public::PublicIds;
 pub use crate::{AnyIds, Ids, leased_in};
 #[cfg(feature = "wide")]
 #[doc(no_inline)]
-pub use idgen_128::Ulid;
+pub use idgen_128::{Nano128, Ulid};
+#[cfg(feature = "instagram")]
+#[doc(no_inline)]
+pub use idgen_instagram::Instagram;
+#[cfg(feature = "lamport")]
+#[doc(no_inline)]
+pub use idgen_lamport::Lamport;
 #[cfg(feature = "lease")]
 #[doc(no_inline)]
 pub use idgen_lease::Leased;
 #[cfg(feature = "snowflake")]
 #[doc(no_inline)]
 pub use idgen_snowflake::Snowflake;
+#[cfg(feature = "sonyflake")]
+#[doc(no_inline)]
+pub use idgen_sonyflake::Sonyflake;
 #[cfg(feature = "uuid")]
 #[doc(no_inline)]
-pub use idgen_uuid::{UuidV4, UuidV7};
+pub use idgen_uuid::{UuidV1, UuidV4, UuidV7};

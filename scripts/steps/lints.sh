@@ -14,20 +14,24 @@ step_clippy() {
 }
 
 step_purity() {
-    local feature allowed
-    while read -r feature allowed; do
+    local feature most allowed crates
+    # Each line has a feature, the most crates that it may compile, and its crates of ours.
+    while read -r feature most allowed; do
         only_crates "idgen idgen-core idgen-fork idgen-ntp idgen-stream $allowed" \
             -p idgen --no-default-features --features "$feature"
+        crates=$(cargo tree --locked -p idgen --no-default-features --features "$feature" -e normal,build \
+            --prefix none -f '{p}' | cut -d ' ' -f 1,2 | sort -u)
+        (($(wc -l <<<"$crates") <= most)) || fail "the feature $feature compiles more than $most crates:" "$crates"
     done <<'FEATURES'
-snowflake idgen-snowflake
-sonyflake idgen-sonyflake
-instagram idgen-instagram
-uuid idgen-uuid
-wide idgen-128
-ulid idgen-128
-lamport idgen-lamport
-lease idgen-lease
-dual idgen-dual
+snowflake 15 idgen-snowflake
+sonyflake 15 idgen-sonyflake
+instagram 17 idgen-instagram
+uuid 31 idgen-uuid
+wide 26 idgen-128
+ulid 26 idgen-128
+lamport 25 idgen-lamport
+lease 38 idgen-lease
+dual 15 idgen-dual
 FEATURES
     # An app that writes two ids needs few crates and no runtime or driver.
     local dual
@@ -97,6 +101,54 @@ step_docs() {
     for page in generator/struct.Shared snowflake/enum.Snowflake uuid/enum.UuidV7 ulid/enum.Ulid; do
         [[ -f $target_dir/doc/idgen/$page.html ]] || fail "the documentation of idgen has no page $page"
     done
+    check_aliases
+    check_advice
+}
+
+# A search in the documentation for another crate's name must find our function.
+check_aliases() {
+    local file item names name
+    while read -r file item names; do
+        for name in $names; do
+            grep -B 1 "fn $item(" "$file" | grep -q "doc(alias.*\"$name\"" ||
+                fail "$item in $file lacks the alias $name"
+        done
+    done <<'ALIASES'
+idgen-uuid/src/v4.rs generate new_v4
+idgen-uuid/src/v5.rs of_name new_v5
+idgen-uuid/src/v7.rs generate now_v7 new
+idgen-128/src/ulid.rs generate new now
+idgen/src/ids/typed.rs generate next_id
+idgen-core/src/id.rs text hyphenated
+idgen-core/src/id.rs to_bytes as_bytes
+idgen-core/src/id.rs word as_u128 to_raw
+idgen-core/src/id.rs time get_timestamp timestamp_ms
+idgen-core/src/id.rs node machine_id
+ALIASES
+}
+
+# If a program asks for a snowflake without a generator, the compiler's error must name `Ids`.
+check_advice() {
+    local folder=$scratch/advice call errors
+    mkdir -p "$folder/src"
+    cp Cargo.lock "$folder"
+    cat >"$folder/Cargo.toml" <<TOML
+[package]
+name = "advice"
+edition = "2024"
+[dependencies]
+idgen-core = { path = "$PWD/idgen-core", default-features = false }
+idgen-snowflake = { path = "$PWD/idgen-snowflake", default-features = false }
+[workspace]
+TOML
+    for call in 'Snowflake::generate()' 'Id::<Snowflake>::generate()' 'Id::generate()'; do
+        cat >"$folder/src/lib.rs" <<RUST
+use {idgen_core::Id, idgen_core::generator::Generator, idgen_snowflake::Snowflake};
+pub fn guess() -> Id<Snowflake> { $call }
+RUST
+        errors=$(cargo check --manifest-path "$folder/Cargo.toml" --target-dir "$target_dir" 2>&1) || true
+        [[ $errors == *'Ids::<Snowflake>::from_env()'* ]] || fail "the error for $call does not name Ids:" "$errors"
+    done
 }
 
 # Prints the features of the library `idgen`, one a line.
@@ -112,7 +164,8 @@ step_powerset() {
     local foreign=counter,js,schemars,ulid,uuid,sqlx-postgres,sqlx-mysql,sqlx-sqlite,diesel-postgres,diesel-mysql,diesel-sqlite
     foreign+=,sqlx09-postgres,sqlx09-mysql,sqlx09-sqlite,tokio-postgres,rusqlite,sea-orm
     foreign+=,utoipa,arbitrary,proptest
-    run cargo hack clippy --locked -p idgen-core --feature-powerset --exclude-features "$foreign" \
+    # `rusqlite044` needs a newer rusqlite than our lock file has. The step `newest` tests it.
+    run cargo hack clippy --locked -p idgen-core --feature-powerset --exclude-features "$foreign,rusqlite044" \
         -- -D warnings
     run cargo hack clippy --locked -p idgen-core --each-feature --include-features "$foreign" -- -D warnings
     # idgen-migrate needs at least one engine, so the feature failpoints cannot be checked alone.
@@ -124,7 +177,7 @@ step_powerset() {
     run cargo hack clippy --locked -p idgen-server -p idgen-loops -p idgen-sim --feature-powerset -- -D warnings
     run cargo hack clippy --locked -p idgen --feature-powerset --depth 2 \
         --group-features snowflake,sonyflake,instagram,uuid,ulid,wide,lamport \
-        --exclude-features "default,private-ip,${foreign/ulid,uuid,/}" -- -D warnings
+        --exclude-features "default,private-ip,rusqlite044,${foreign/ulid,uuid,/}" -- -D warnings
     # Run the doctests with each feature alone. The database features are only compiled here: their
     # examples are in docs/guides/databases.md, which the step `databases` runs.
     local feature features
@@ -132,6 +185,7 @@ step_powerset() {
     [[ $features == *snowflake* ]] || fail "no features were found in idgen/Cargo.toml"
     for feature in $features; do
         case $feature in
+            rusqlite044) ;;
             sqlx* | diesel-* | tokio-postgres | rusqlite | sea-orm | utoipa | arbitrary | proptest)
                 run cargo check --locked -p idgen --no-default-features --features "$feature" ;;
             *) run cargo test --locked -p idgen --no-default-features --features "$feature" --doc ;;

@@ -10,6 +10,7 @@ step_newest() {
     need_debian libsqlite3-dev /usr/include/sqlite3.h
     newest_diesel
     newest_rusqlite
+    older_rusqlite
     newest_sqlx
 }
 
@@ -28,10 +29,9 @@ newest_diesel() (
 
 # rusqlite beside `sqlx-postgres`, which must not bring a libsqlite3-sys of its own.
 newest_rusqlite() (
-    new_program rusqlite rusqlite,sqlx-postgres testing/databases/tests/integration/rusqlite.rs
-    # 0.43 is the newest version with the trait that we implement. It needs a newer SQLite than
-    # Debian has.
-    run cargo add -q rusqlite@0.43 --features bundled
+    new_program rusqlite rusqlite044,sqlx-postgres testing/databases/tests/integration/rusqlite.rs
+    # It needs a newer SQLite than Debian has.
+    run cargo add -q rusqlite --features bundled
     run cargo add -q sqlx@0.8 --no-default-features --features mysql
     cat >src/lib.rs <<'RUST'
 //! The feature `sqlx-postgres` also enables sqlx's driver, and UUIDs on both servers.
@@ -40,6 +40,14 @@ pub fn bind(id: idgen::Id<idgen::uuid::UuidV7>) {
     let _ = sqlx::query::<sqlx::MySql>("").bind(sqlx::types::Uuid::from(id));
 }
 RUST
+    test_program
+)
+
+# The feature `rusqlite` implements the trait of 0.43 and earlier. Cargo must choose such a version
+# even if the program allows any.
+older_rusqlite() (
+    new_program older-rusqlite rusqlite testing/databases/tests/integration/rusqlite.rs
+    run cargo add -q 'rusqlite@>=0.32' --features bundled
     test_program
 )
 

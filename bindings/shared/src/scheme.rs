@@ -2,8 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use idgen::layout::{Kind, Parts};
-use idgen::random::{RandomSource, SystemRandom};
+use idgen::layout::Kind;
 use idgen::succession::Succession;
 use idgen::typed::{self, Prefix};
 use idgen::uuid::{Namespace, UuidV3, UuidV5, UuidV8};
@@ -179,17 +178,7 @@ impl Scheme {
     /// # Errors
     /// If the layout has no such time, or too few random bits: its ids would repeat.
     pub fn at(&self, time: i128) -> Result<u128, Error> {
-        let layout = &self.scheme.layout;
-        let is_random =
-            layout.node_bits() == 0 && layout.sequence_bits() + layout.payload_bits() >= 74;
-        let timebase = self.scheme.timebase.filter(|_| is_random).ok_or_else(|| {
-            Error::invalid(format_args!(
-                "ids of {} cannot be made for a given time; use uuid-v7 or ulid, or `idgen migrate`",
-                self.name()
-            ))
-        })?;
-        let tick = timebase.tick_at(UnixTime::from_nanos(time)).map_err(Error::invalid)?;
-        layout.pack(Parts { tick, ..layout.unpack(SystemRandom.word()) }).map_err(Error::invalid)
+        self.scheme.at(UnixTime::from_nanos(time)).map_err(Error::invalid)
     }
 
     /// The scheme that decodes this id.

@@ -81,12 +81,7 @@ mod host {
     #[cfg(any(target_os = "linux", target_os = "macos"))]
     #[inline]
     pub(super) fn monotonic() -> Duration {
-        #[cfg(target_os = "linux")]
-        let time = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
-        #[cfg(target_os = "macos")]
-        let time = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
-        // Neither the seconds nor the nanoseconds are negative, because the time counts from boot.
-        Duration::new(time.tv_sec.try_into().unwrap_or(0), time.tv_nsec.try_into().unwrap_or(0))
+        idgen_ntp::since_boot()
     }
 
     #[cfg(not(any(target_os = "linux", target_os = "macos")))]

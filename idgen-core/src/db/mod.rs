@@ -20,7 +20,7 @@
 mod column;
 #[cfg(any(feature = "diesel-postgres", feature = "diesel-mysql", feature = "diesel-sqlite"))]
 mod diesel;
-#[cfg(feature = "rusqlite")]
+#[cfg(any(feature = "rusqlite", feature = "rusqlite044"))]
 mod rusqlite;
 #[cfg(feature = "sea-orm")]
 mod sea_orm;

@@ -1,6 +1,13 @@
 //! Lets rusqlite read and write ids, as an INTEGER or a BLOB of 16 bytes.
+//!
+//! rusqlite 0.44 changed the signature of `to_sql`. The feature `rusqlite` rules that version out,
+//! so it selects the older signature. With `rusqlite044` alone, the newer one applies.
 
-use rusqlite::types::{FromSql, FromSqlError, FromSqlResult, ToSql, ToSqlOutput, ValueRef};
+#[cfg(not(feature = "rusqlite"))]
+use rusqlite::types::Assign;
+#[cfg(feature = "rusqlite")]
+use rusqlite::types::ToSqlOutput;
+use rusqlite::types::{FromSql, FromSqlError, FromSqlResult, ToSql, ValueRef};
 
 use super::{ColumnError, column};
 use crate::typed::{Entity, TypedId};
@@ -8,14 +15,25 @@ use crate::{Id, IdScheme, Name};
 
 /// Returns an error if a 64-bit id is 2^63 or more.
 impl<S: IdScheme> ToSql for Id<S> {
+    #[cfg(feature = "rusqlite")]
     fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
         if !column::is_integer::<S>() {
             return Ok(column::bytes(*self).to_vec().into());
         }
-        column::signed(*self)
-            .map(ToSqlOutput::from)
-            .map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))
+        signed(*self).map(ToSqlOutput::from)
     }
+
+    #[cfg(not(feature = "rusqlite"))]
+    fn to_sql(&self, value: Assign<'_>) -> rusqlite::Result<()> {
+        if !column::is_integer::<S>() {
+            return value.assign_transient_blob(column::bytes(*self));
+        }
+        value.assign_int(signed(*self)?)
+    }
+}
+
+fn signed<S: IdScheme>(id: Id<S>) -> rusqlite::Result<i64> {
+    column::signed(id).map_err(|error| rusqlite::Error::ToSqlConversionFailure(error.into()))
 }
 
 /// Returns an error if the column holds no id of the scheme.
@@ -39,8 +57,14 @@ impl<S: IdScheme> FromSql for Id<S> {
 
 /// Returns an error if the id cannot be written.
 impl<E: Entity, S: IdScheme> ToSql for TypedId<E, S> {
+    #[cfg(feature = "rusqlite")]
     fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
         self.id.to_sql()
+    }
+
+    #[cfg(not(feature = "rusqlite"))]
+    fn to_sql(&self, value: Assign<'_>) -> rusqlite::Result<()> {
+        self.id.to_sql(value)
     }
 }
 

@@ -106,6 +106,11 @@ impl crate::clock::Ticks for DefaultTicks {
 /// Makes ids of one scheme, from any number of threads.
 ///
 /// Each id differs from all others that any method of the same generator yields.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a generator of ids",
+    note = "a scheme with a node id, such as `Snowflake`, has no `generate()` of its own",
+    note = "open a generator once with `let ids = Ids::<Snowflake>::from_env()?`, and call `ids.generate()?`"
+)]
 pub trait Generator: Send + Sync {
     /// The scheme of the ids.
     type Scheme: IdScheme;
@@ -125,6 +130,7 @@ pub trait Generator: Send + Sync {
     ///
     /// # Errors
     /// If there was no id within the limit. The error says why.
+    #[doc(alias = "next_id")]
     fn generate(&self) -> Result<Id<Self::Scheme>, GenerateError>;
 
     /// Returns the next id. If none is available at the moment, calls `otherwise` with the reason

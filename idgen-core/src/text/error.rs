@@ -134,12 +134,17 @@ impl ParseError {
         matches!(self.fault, Fault::Overflow)
     }
 
+    /// Adapts the error to a text whose digits begin after `offset` bytes.
+    pub(crate) const fn after(mut self, offset: usize) -> Self {
+        self.at += offset;
+        self
+    }
+
     /// Adapts the error to a typed id, whose digits are in lower case and begin `offset` bytes into
     /// the text.
     pub(crate) const fn in_typed_id(mut self, offset: usize) -> Self {
-        self.at += offset;
         self.lower = true;
-        self
+        self.after(offset)
     }
 
     /// The bits of the integer type, and the length of its longest text.

@@ -183,13 +183,21 @@ impl Form {
         }
     }
 
-    /// Whether this is the form of UUIDs, and the text seems to be a UUID without its hyphens.
+    /// Recognises the other ways to write a UUID: without hyphens, in braces, or as a URN. Returns
+    /// the form of the digits, their offset in the text, and the digits. `None` if this is not the
+    /// form of UUIDs, or the text is written in none of these ways.
     #[inline(always)]
-    pub(crate) const fn is_without_hyphens<W: Word>(self, text: &str) -> bool {
-        matches!(self, Self::Uuid)
-            && W::BITS == u128::BITS
-            && text.len() == hex::width::<W>()
-            && text.as_bytes()[8] != b'-'
+    pub(crate) const fn other_spelling<W: Word>(self, text: &str) -> Option<(Self, usize, &str)> {
+        if !matches!(self, Self::Uuid) || W::BITS != u128::BITS || text.len() == uuid::WIDTH {
+            return None;
+        }
+        if text.len() == hex::width::<W>() && text.as_bytes()[8] != b'-' {
+            return Some((Self::Hex, 0, text));
+        }
+        match uuid::unwrapped(text) {
+            Some((offset, digits)) => Some((Self::Uuid, offset, digits)),
+            None => None,
+        }
     }
 
     /// Reads the same texts as [`decode`](Self::decode), one character at a time, so that it can

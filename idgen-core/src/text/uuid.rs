@@ -1,9 +1,10 @@
 //! The text of a UUID: 32 hexadecimal digits with hyphens after the 8th, 12th, 16th and 20th.
 //!
-//! It is written in lower case and read in either case. Braces and the prefix `urn:uuid:` are not
-//! accepted, and the hyphens are required. For digits without hyphens, use
-//! [`Form::Hex`](super::Form::Hex). A 64-bit integer is written as the 128-bit integer of the same
-//! value.
+//! It is written in lower case and read in either case. A 64-bit integer is written as the 128-bit
+//! integer of the same value.
+//!
+//! The form itself requires the hyphens, and accepts nothing around the digits. An id's `parse`
+//! also reads a UUID without hyphens, in braces, or after `urn:uuid:`, as the crate `uuid` does.
 //!
 //! # Source
 //! RFC 9562, section 4.
@@ -27,6 +28,24 @@ const FOURS: [usize; 8] = [0, 4, 9, 14, 19, 24, 28, 32];
 /// Whether the text has a hyphen at this index.
 pub(super) const fn is_hyphen(index: usize) -> bool {
     matches!(index, 8 | 13 | 18 | 23)
+}
+
+/// The UUID within `{…}` or after `urn:uuid:`, and its offset in the text.
+pub(super) const fn unwrapped(text: &str) -> Option<(usize, &str)> {
+    const URN: &[u8] = b"urn:uuid:";
+
+    let bytes = text.as_bytes();
+    let start = match bytes {
+        [b'{', uuid @ .., b'}'] if uuid.len() == WIDTH => 1,
+        _ if bytes.len() == URN.len() + WIDTH
+            && bytes.split_at(URN.len()).0.eq_ignore_ascii_case(URN) =>
+        {
+            URN.len()
+        }
+        _ => return None,
+    };
+    // Both cuts are next to an ASCII character or at the end, so they split no character.
+    Some((start, text.split_at(start).1.split_at(WIDTH).0))
 }
 
 #[inline(always)]

@@ -1,6 +1,10 @@
-//! Converts between typed ids, plain ids and integers. A typed id converts as its plain id does.
+//! Converts between typed ids, plain ids, integers and texts. A typed id converts as its plain id
+//! does, but its text has the prefix.
 
-use super::{Entity, TypedId};
+#[cfg(feature = "alloc")]
+use alloc::string::String;
+
+use super::{Entity, TypedId, TypedIdError};
 use crate::layout::WordError;
 use crate::{Id, IdScheme, IntegerError};
 
@@ -61,5 +65,22 @@ impl<E: Entity, S: IdScheme<Word = u64>> TryFrom<i64> for TypedId<E, S> {
 
     fn try_from(number: i64) -> Result<Self, IntegerError> {
         Id::try_from(number).map(Self::new)
+    }
+}
+
+/// Reads the same texts as `parse`.
+impl<E: Entity, S: IdScheme> TryFrom<&str> for TypedId<E, S> {
+    type Error = TypedIdError;
+
+    fn try_from(text: &str) -> Result<Self, TypedIdError> {
+        text.parse()
+    }
+}
+
+/// Writes the same text as `to_string`.
+#[cfg(feature = "alloc")]
+impl<E: Entity, S: IdScheme> From<TypedId<E, S>> for String {
+    fn from(typed: TypedId<E, S>) -> Self {
+        (*typed.text()).into()
     }
 }

@@ -154,6 +154,7 @@ impl AnyIds {
     /// # Errors
     /// If there was no id within that time. The error says why.
     #[inline(always)]
+    #[doc(alias = "next_id")]
     pub fn generate(&self) -> Result<AnyId, GenerateError> {
         match self.try_generate_word_now() {
             Some(word) => Ok(self.id(word)),

@@ -62,6 +62,13 @@ impl fmt::Debug for AnyId {
     }
 }
 
+/// Writes the same text as `to_string`.
+impl From<AnyId> for String {
+    fn from(id: AnyId) -> Self {
+        id.to_string()
+    }
+}
+
 impl Hash for AnyId {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.word.hash(state);

@@ -126,6 +126,7 @@ impl<S: IdScheme> Ids<S> {
     /// # Errors
     /// If there was no id within that time. The error says why.
     #[inline(always)]
+    #[doc(alias = "next_id")]
     pub fn generate(&self) -> Result<Id<S>, GenerateError> {
         match &self.0 {
             Engine::Plain(ids) => ids.generate(),

@@ -1,5 +1,6 @@
 //! The calls that users of the crates `uuid` and `ulid` try first.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -8,7 +9,7 @@ use idgen::snowflake::{Discord, Snowflake};
 use idgen::typed::{Entity, TypedId};
 use idgen::uuid::{UuidV1, UuidV4, UuidV6, UuidV7};
 use idgen::wide::Ulid;
-use idgen::{Id, IntegerError, ReadyScheme, id};
+use idgen::{Id, IntegerError, ParseIdError, ReadyScheme, TimeRangeError, UnixTime, id};
 use idgen_testkit::create_test_generator;
 use uuid::Uuid;
 
@@ -46,7 +47,9 @@ fn a_programs_own_generate_still_serves_other_schemes() {
         }
     }
     impl Own for UserNumber {}
+    impl Own for Id<Snowflake> {}
     assert_eq!(UserNumber::generate(), 7);
+    assert_eq!(Id::<Snowflake>::generate(), 7);
 }
 
 #[test]
@@ -104,6 +107,84 @@ fn a_uuid_is_written_and_read_without_hyphens() {
     assert!(RFC.simple().parse::<Id<UuidV4>>().is_err());
     assert!(RFC.simple().parse::<Id<Ulid>>().is_err());
     assert!(RFC.to_string()[..32].parse::<Id<UuidV7>>().is_err());
+}
+
+#[test]
+fn a_uuid_is_read_in_the_spellings_of_the_crate_uuid() {
+    let simple = RFC.simple();
+    let simple = simple.as_str();
+    for (text, is_uuid) in [
+        (format!("{{{RFC}}}"), true),
+        (format!("urn:uuid:{RFC}"), true),
+        (format!("URN:UUID:{RFC}"), true),
+        (format!("{{{RFC}"), false),
+        (format!("{RFC}}}"), false),
+        (format!("{{{RFC})"), false),
+        (format!("{{{{{RFC}}}}}"), false),
+        (format!("{{{simple}}}"), false),
+        (format!("urn:uuid:{simple}"), false),
+        (format!("urn:uuid:{{{RFC}}}"), false),
+        (format!("urn:ulid:{RFC}"), false),
+        (format!("urn:uuidé{}", &RFC.to_string()[1..]), false),
+        (format!("{{{}}}", "é".repeat(18)), false),
+    ] {
+        assert_eq!(text.parse().ok(), is_uuid.then_some(RFC), "{text}");
+        assert_eq!(Uuid::try_parse(&text).is_ok(), is_uuid, "{text}");
+    }
+    assert_eq!(RFC, id!("{017f22e2-79b0-7cc3-98c4-dc0c0c07398f}"));
+    assert_eq!(RFC, id!("urn:uuid:017f22e2-79b0-7cc3-98c4-dc0c0c07398f"));
+    assert!(format!("{{{RFC}}}").parse::<Id<UuidV4>>().is_err());
+    assert!(format!("{{{RFC}}}").parse::<Id<Ulid>>().is_err());
+}
+
+#[test]
+fn an_error_in_a_urn_counts_from_the_start_of_the_text() {
+    let parsed = "urn:uuid:x17f22e2-79b0-7cc3-98c4-dc0c0c07398f".parse::<Id<UuidV7>>();
+    assert!(matches!(parsed, Err(ParseIdError::Text(error)) if error.at() == 9), "{parsed:?}");
+}
+
+#[test]
+fn ids_convert_to_and_from_strings() {
+    assert_eq!(String::from(RFC), "017f22e2-79b0-7cc3-98c4-dc0c0c07398f");
+    assert_eq!(Id::try_from("017f22e2-79b0-7cc3-98c4-dc0c0c07398f"), Ok(RFC));
+    assert!(Id::<UuidV7>::try_from("017f22e2").is_err());
+    let user = UserNumber::try_from("user_1asd13xh1f800").unwrap();
+    assert_eq!(String::from(user), "user_1asd13xh1f800");
+    assert!(UserNumber::try_from("order_1asd13xh1f800").is_err());
+}
+
+#[test]
+fn ids_for_a_given_time_have_it_and_differ() {
+    fn check<S: idgen::IdScheme>() {
+        let time = UnixTime::from_millis(1_645_557_742_123);
+        let ids: HashSet<_> = (0..1_000).map(|_| Id::<S>::at(time).unwrap()).collect();
+        assert_eq!(ids.len(), 1_000);
+        assert!(ids.iter().all(|id| id.time() == Some(time) && id.to_string().parse() == Ok(*id)));
+        for outside in [-1, 1 << 48] {
+            let id = Id::<S>::at(UnixTime::from_millis(outside));
+            assert!(matches!(id, Err(TimeRangeError::Outside { .. })), "{id:?}");
+        }
+    }
+    check::<UuidV7>();
+    check::<Ulid>();
+}
+
+#[test]
+fn no_other_scheme_makes_an_id_for_a_given_time() {
+    let time = UnixTime::from_seconds(1_767_225_600);
+    for scheme in idgen::catalog().iter().map(|entry| entry.scheme) {
+        let is_random = ["uuid-v7", "ulid"].contains(&scheme.name.as_str());
+        let refusal = TimeRangeError::NotRandom { scheme: scheme.name };
+        assert_eq!(scheme.at(time).err(), (!is_random).then_some(refusal));
+    }
+}
+
+#[test]
+fn the_prelude_has_a_scheme_of_each_family() {
+    use idgen::prelude::{IdScheme, Instagram, Lamport, Nano128, Sonyflake, UuidV1};
+
+    let names = [Sonyflake::NAME, Instagram::NAME, UuidV1::NAME, Lamport::NAME, Nano128::NAME];
+    assert_eq!(names, ["sonyflake", "instagram", "uuid-v1", "lamport", "nano128"]);
 }
 
 #[test]

@@ -15,7 +15,8 @@
 //! report "not synchronised" for a correct clock, so that answer is ignored.
 //!
 //! [`wall_nanos`] and [`coarse_wall_millis`] read wall time more cheaply than the standard library.
-//! [`Counter`] is cheaper still, but tells only whether time has passed.
+//! [`Counter`] is cheaper still, but tells only whether time has passed. `since_boot` reads the
+//! monotonic clock that keeps counting while the machine sleeps.
 //!
 //! The tests run on Linux. For the other systems the crate is only compiled.
 //!
@@ -134,6 +135,26 @@ pub fn wall_nanos() -> Option<i128> {
     None
 }
 
+/// The time since the machine booted, including the time that it slept. This is `CLOCK_BOOTTIME` on
+/// Linux and `CLOCK_MONOTONIC` on macOS.
+///
+/// # Panics
+/// If the system refuses to read the clock, as `Instant::now` does.
+#[cfg(any(target_os = "linux", target_os = "macos"))]
+#[inline]
+#[must_use]
+pub fn since_boot() -> std::time::Duration {
+    #[cfg(target_os = "linux")]
+    const CLOCK: libc::clockid_t = libc::CLOCK_BOOTTIME;
+    #[cfg(target_os = "macos")]
+    const CLOCK: libc::clockid_t = libc::CLOCK_MONOTONIC;
+
+    let Some(time) = read_clock(CLOCK) else { panic!("cannot read the monotonic clock") };
+    // Neither the seconds nor the nanoseconds are negative, because the time counts from boot.
+    let seconds = time.tv_sec.try_into().unwrap_or(0);
+    std::time::Duration::new(seconds, time.tv_nsec.try_into().unwrap_or(0))
+}
+
 /// The processor's time-stamp counter. It counts between about one and five times a nanosecond.
 #[derive(Clone, Copy, Debug)]
 pub struct Counter(());
@@ -160,7 +181,7 @@ impl Counter {
     }
 }
 
-#[cfg(target_os = "linux")]
+#[cfg(any(target_os = "linux", target_os = "macos"))]
 #[inline]
 fn read_clock(clock: libc::clockid_t) -> Option<libc::timespec> {
     #[expect(unsafe_code, reason = "a C function")]
@@ -213,6 +234,18 @@ fn read() -> Option<(libc::c_int, libc::timex)> {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn the_time_since_boot_covers_the_uptime() {
+        let before = super::since_boot().as_secs_f64();
+        let uptime = std::fs::read_to_string("/proc/uptime").ok();
+        let after = super::since_boot().as_secs_f64();
+        let uptime = uptime.and_then(|text| text.split(' ').next()?.parse::<f64>().ok());
+        // A container can show its own, shorter uptime.
+        assert!(uptime.is_some_and(|uptime| uptime <= after + 1.0), "{uptime:?} {after}");
+        assert!(before <= after && after < 1e9, "{before} {after}");
+    }
+
     #[test]
     #[cfg(target_os = "linux")]
     fn the_report_of_each_time_service_is_understood() {

@@ -96,7 +96,7 @@ fn a_batch_that_takes_longer_than_the_timeout_comes_in_parts() {
     let client = patient_client([&server]).request_timeout(Duration::from_secs(1)).build().unwrap();
     // Sonyflake issues at most 25,600 ids a second on one node id, so 40,000 ids cannot arrive
     // within one request's timeout of 1 s.
-    let ids = client.ids::<idgen::sonyflake::Sonyflake>();
+    let ids = client.ids::<Sonyflake>();
     assert_eq!(ids.generate_batch(40_000).unwrap().len(), 40_000);
 }
 

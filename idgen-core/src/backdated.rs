@@ -1,0 +1,49 @@
+//! Makes a new id for a given time, for example for a row that existed before it had an id.
+//!
+//! No generator is involved, so only chance keeps these ids apart. A scheme qualifies if it has no
+//! node id and at least as many random bits as a UUIDv7.
+
+use crate::layout::Parts;
+use crate::random::{RandomSource, SystemRandom};
+use crate::{Id, IdScheme, Scheme, TimeRangeError, UnixTime, Word};
+
+/// The random bits of a UUIDv7 (RFC 9562, section 5.7).
+const LEAST_RANDOM_BITS: u32 = 74;
+
+impl Scheme {
+    /// Returns a new id with this time, as [`Id::at`] does.
+    ///
+    /// # Errors
+    /// As for [`Id::at`].
+    ///
+    /// # Panics
+    /// If the operating system has no random bits.
+    pub fn at(&self, time: UnixTime) -> Result<u128, TimeRangeError> {
+        let layout = &self.layout;
+        let random_bits = layout.sequence_bits() + layout.payload_bits();
+        let is_random = layout.node_bits() == 0 && random_bits >= LEAST_RANDOM_BITS;
+        let base = self.timebase.filter(|_| is_random);
+        let base = base.ok_or(TimeRangeError::NotRandom { scheme: self.name })?;
+        let tick = self.tick_containing(base, time)?;
+        // The tick was checked, and the other parts come from the layout itself, so all of them fit.
+        Ok(layout.pack(Parts { tick, ..layout.unpack(SystemRandom.word()) }).unwrap_or_default())
+    }
+}
+
+impl<S: IdScheme> Id<S> {
+    /// Returns a new UUIDv7 or ULID with this time, such as for a backfill. Its other bits are
+    /// random, so ids of one tick have no order.
+    ///
+    /// # Errors
+    /// If the layout has no tick for this time. Also if the scheme keeps no time, has a node id, or
+    /// has fewer than 74 random bits: snowflakes for a given time would repeat.
+    ///
+    /// # Panics
+    /// If the operating system has no random bits.
+    #[doc(alias("new_v7", "from_datetime"))]
+    pub fn at(time: UnixTime) -> Result<Self, TimeRangeError> {
+        let word = Scheme::of::<S>().at(time)?;
+        // The scheme's own layout packed the id, so it fits.
+        Ok(Self::dressed(S::Word::from_u128(word).unwrap_or_default()))
+    }
+}

@@ -21,12 +21,14 @@ impl Plan {
             columns.push(format!("or one of {others} other columns"));
         }
         let mut all = self.method().breakages(self);
+        let or_views =
+            dialect(self.engine).viewing().map_or("", |_| " or to `idgen migrate views`");
         all.push(Breakage {
             name: "old-columns",
             from: Phase::Contracted,
             what: format!(
                 "every query that uses {} fails, which with an ORM is nearly every query on these \
-                 tables: switch the app to the new columns first, or use --keep-key; also, an \
+                 tables: first switch the app to the new columns{or_views}, or use --keep-key; also, an \
                  INSERT without column names may put its values into the wrong columns",
                 columns.join(", ")
             ),

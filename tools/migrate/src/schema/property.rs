@@ -18,8 +18,7 @@ pub(crate) enum Property<'a> {
     Originals,
     /// The server cannot change this table without blocking writers.
     Locked(usize),
-    /// This table has no primary key, and InnoDB stores its rows in a unique index on old ids. The
-    /// server copies the table to drop that index.
+    /// This table has no primary key, and InnoDB stores its rows in a unique index on old ids.
     Clustered(usize),
     /// This table has virtual columns.
     Virtual(usize),

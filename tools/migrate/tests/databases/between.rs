@@ -59,7 +59,7 @@ impl Client {
         let mut session = trial.database.session().await;
         let impatient = match session.engine() {
             Engine::Postgres => "SET lock_timeout = 1",
-            // MySQL waits at least a second.
+            _ if session.is_mysql() => "SET lock_wait_timeout = 1, innodb_lock_wait_timeout = 1",
             Engine::MariaDb => "SET lock_wait_timeout = 0, innodb_lock_wait_timeout = 0",
             Engine::Sqlite => "PRAGMA busy_timeout = 0",
         };

@@ -50,8 +50,7 @@ pub(super) fn columns(
     mut changes: Vec<String>,
     way: &str,
 ) -> Step {
-    let copies = flavor(plan).copies_if_allowed || plan.has(Property::Clustered(table));
-    if plan.tables[table].rewritten || way == ONLINE && copies {
+    if plan.tables[table].rewritten || way == ONLINE && flavor(plan).copies_if_allowed {
         changes.push(ONLINE.into());
         return rewritten(plan, table, title, &changes);
     }

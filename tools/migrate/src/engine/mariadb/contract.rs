@@ -39,6 +39,11 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         }
         let references = plan.references.iter().filter(|it| it.table.max(it.to) == table);
         steps.extend(references.map(|it| drop_reference(plan, it, &it.name)));
+        if plan.has(Property::Clustered(table)) {
+            // An index with a column that allows NULL cannot hold the rows, so its twin takes them.
+            let old = plan.carriers_of(table).filter(|carrier| !carrier.column.is_identity());
+            steps.extend(old.map(|carrier| allow_null(plan, carrier)));
+        }
         let finished = finished_columns(plan, table, &key_default);
         steps.extend(match flavor(plan).drops_in_place {
             false => drop_on_mysql(plan, table, finished),
@@ -78,17 +83,16 @@ fn drop_columns(plan: &Plan, table: usize, mut changes: Vec<String>, way: &str) 
 fn drop_on_mariadb(plan: &Plan, table: usize, mut finished: Vec<String>) -> Vec<Step> {
     let drop = |name: String| format!("DROP INDEX IF EXISTS {}", MariaDb.quote(&name));
     let indexes: Vec<_> = old_indexes(plan, table).into_iter().map(drop).collect();
-    let way = if plan.has(Property::Clustered(table)) { ONLINE } else { NO_COPY };
     if !plan.has(Property::Virtual(table)) {
-        return vec![drop_columns(plan, table, [indexes, finished].concat(), way)];
+        return vec![drop_columns(plan, table, [indexes, finished].concat(), NO_COPY)];
     }
     let mut steps = Vec::new();
     if !indexes.is_empty() {
-        // An AUTO_INCREMENT column must have an index.
+        // An AUTO_INCREMENT column must have an index. `allow_null` removes the AUTO_INCREMENT.
         let counting = plan.carriers_of(table).filter(|carrier| carrier.column.is_identity());
-        steps.extend(counting.map(|carrier| stop_counting(plan, carrier)));
+        steps.extend(counting.map(|carrier| allow_null(plan, carrier)));
         let title = titled("drop the old indexes of", plan, table);
-        steps.push(columns(plan, table, title, indexes, way));
+        steps.push(columns(plan, table, title, indexes, NO_COPY));
     }
     steps.push(drop_columns(plan, table, Vec::new(), NO_COPY));
     finished.push(INSTANT.into());
@@ -117,11 +121,11 @@ fn drop_on_mysql(plan: &Plan, table: usize, mut finished: Vec<String>) -> Vec<St
     steps
 }
 
-/// Removes an old column's AUTO_INCREMENT, and allows NULL instead. The step is skipped if the column
-/// was already dropped.
-fn stop_counting(plan: &Plan, Carrier { table, column, .. }: &Carrier) -> Step {
+/// Allows NULL in an old column. The step is skipped if the column was already dropped.
+fn allow_null(plan: &Plan, Carrier { table, column, .. }: &Carrier) -> Step {
     let (name, kind) = (MariaDb.quote(&column.name), &column.sql_type);
-    let change = [format!("MODIFY {name} {kind} NULL"), ONLINE.into()];
+    let default = column.constant_default().map(|it| format!(" DEFAULT {it}")).unwrap_or_default();
+    let change = [format!("MODIFY {name} {kind} NULL{default}"), ONLINE.into()];
     let title = format!("allow NULL in {}.{}", plan.tables[*table].name, column.name);
     let done = none_of(&nullable(plan, *table, &column.name, "NO"));
     rewritten(plan, *table, title, &change).unless(done)

@@ -158,7 +158,7 @@ async fn warn(session: &mut Session, shown: &Running, schema: &str) -> Result<Ve
     warnings.extend(session.texts(&views).await?.into_iter().map(|view| {
         format!(
             "the view {view} uses old ids until the last phase: if the app reads ids from it, \
-             create a view of that name in {schema}, on the views there"
+             create a view with that name in the schema {schema}, and drop it after the rename"
         )
     }));
     Ok(warnings)

@@ -33,7 +33,7 @@ step_migrate() {
     start_publisher
     start_logging_mariadb
     # Run eight tests at a time: each has its own database, and mostly waits for the server. The
-    # tests on SQLite need no server, so all but the slow ones are part of the step `test`.
+    # tests on SQLite need no server, so `cargo test` runs all but the slow ones.
     # shellcheck disable=SC2046 # words
     IDGEN_TEST_MIGRATE_ROWS=${IDGEN_TEST_MIGRATE_ROWS:-$(form 500 2000)} \
         tests tools/migrate --ignored --test-threads 8 --skip postgres_18 --skip only_mysql \

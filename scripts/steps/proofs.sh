@@ -69,6 +69,7 @@ step_bench() {
     ((thorough)) || return 0
     # Run each criterion benchmark once as a test.
     on_benches bench -- --test
+    run cargo bench --locked -- --test
     run "$programs/literal" --quick
     run "$programs/strategies" --quick
     run "$programs/freshness" --quick

@@ -4,6 +4,7 @@
 step_serve() {
     need_debian redis-tools redis-cli
     need_debian openssl openssl
+    need_debian curl curl
     build_with_tests
     foreign_clients
     # Run the load tool briefly, only to check that it still works. The figures of a debug build

@@ -24,7 +24,7 @@ LAYERS = [
     ["tools/.*"],
     ["idgen"],
     ["programs/.*", "bindings/.*"],
-    ["testing/.*|benches|examples"],
+    ["testing/.*|benches.*|examples"],
 ]
 
 

@@ -13,6 +13,16 @@ on_workspace() {
         --features diesel/mysql,diesel/postgres "${@:2}"
 }
 
+# on_the_rest SUBCOMMAND ARGUMENT...: like `on_workspace`, without the crates that `cargo test` covers
+# at the root.
+on_the_rest() {
+    local excluded
+    need_debian jq jq
+    mapfile -t excluded < <(cargo metadata --locked --no-deps --format-version 1 |
+        jq -r '.workspace_default_members as $root | .packages[] | select(.id | IN($root[])) | "--exclude=\(.name)"')
+    on_workspace "$1" "${excluded[@]}" "${@:2}"
+}
+
 # Builds the tests, the examples and the programs that steps run.
 build_with_tests() {
     once build_tests
@@ -21,11 +31,17 @@ build_with_tests() {
 # Writes the source and the binary of each test program to $common/programs. Steps then run them
 # without Cargo, which would wait for the builds of other steps.
 build_tests() {
-    on_workspace build --tests --examples --bin compare --bin gauntlet --bin idgen-fleet-member \
-        --message-format json-render-diagnostics >"$common/built"
-    need_debian jq jq
+    # The same build as that of `cargo test`, so that nothing is compiled again after that command.
+    run cargo test --locked --no-run --message-format json-render-diagnostics >"$common/built-root"
+    on_the_rest build --tests --examples --bin compare --bin gauntlet --bin idgen-fleet-member \
+        --message-format json-render-diagnostics >"$common/built-rest"
+    test_programs "$common"/built-{root,rest} >"$common/programs"
+}
+
+# test_programs FILE...: prints the source and the binary of each test program in Cargo's messages.
+test_programs() {
     jq -r --arg root "$(pwd -P)/" 'select(.profile.test) | "\(.target.src_path | ltrimstr($root)) \(.executable)"' \
-        "$common/built" | sort >"$common/programs"
+        "$@" | sort
 }
 
 # run_tests SOURCE ARGUMENT...: runs a test program in its crate's folder, as Cargo does, but with a
@@ -53,6 +69,12 @@ skipped() {
 }
 
 step_test() {
+    every_test rest
+    ((!thorough)) || tests tools/guess --ignored thorough
+}
+
+# every_test BUILD...: runs the tests that are not ignored, of the builds `root` and `rest`.
+every_test() {
     local source failed=()
     need_debian tzdata /usr/share/zoneinfo/Europe/Berlin
     need_debian curl curl
@@ -60,22 +82,21 @@ step_test() {
     need_debian faketime faketime
     build_with_tests
     # These two crates have steps of their own.
-    for source in $(cut -d ' ' -f 1 "$common/programs" | grep -Ev '^testing/(databases|models)/'); do
+    for source in $(test_programs "${@/#/$common/built-}" | cut -d ' ' -f 1 | grep -Ev '^testing/(databases|models)/'); do
         # Many tests only wait for clocks and locks.
         run_tests "$source" --test-threads "$(($(nproc) * 4))" || failed+=("$source")
     done
     ((${#failed[@]} == 0)) || fail "tests have failed in: ${failed[*]}"
-    ((!thorough)) || tests tools/guess --ignored thorough
 }
 
 step_masked() {
-    IDGEN_CPU_MASK=avx2,vaes,aes step_test
-    ((!thorough)) || IDGEN_CPU_MASK=all step_test
+    IDGEN_CPU_MASK=avx2,vaes,aes every_test root rest
+    ((!thorough)) || IDGEN_CPU_MASK=all every_test root rest
 }
 
 step_doctest() {
     build_with_tests
-    on_workspace test --doc
+    on_the_rest test --doc
 }
 
 step_lease() {

@@ -70,9 +70,14 @@ impl<'c> Contender<'c> {
         self.a_call
     }
 
-    /// Makes this many calls, and returns how long they took.
+    /// Makes this many calls, and returns how long they took. If they are more than
+    /// [`at_most`](Self::at_most) allows, they take several turns.
     pub fn run(&mut self, calls: u64) -> Duration {
-        (self.run)(calls)
+        let whole: Duration = (0..calls / self.at_most).map(|_| (self.run)(self.at_most)).sum();
+        match calls % self.at_most {
+            0 => whole,
+            rest => whole + (self.run)(rest),
+        }
     }
 
     /// Returns how many calls fill a turn of this length.

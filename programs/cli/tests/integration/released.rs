@@ -2,6 +2,7 @@
 //! still work, and their state folders can still be used. `tests/fixtures/README.md` describes the
 //! fixtures.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -97,6 +98,8 @@ fn required(help: &str) -> usize {
 
 #[test]
 fn every_released_argument_is_accepted() {
+    // Most command lines are the same in all releases, and need only one try.
+    let mut tried = BTreeSet::new();
     for release in releases() {
         let lines = fs::read_to_string(release.join("arguments")).unwrap();
         for line in lines.lines() {
@@ -109,12 +112,14 @@ fn every_released_argument_is_accepted() {
                 Some(&"torture") => cfg!(unix),
                 _ => true,
             };
+            let needed = needed.iter().filter(|word| word.starts_with(['<', '-'])).count();
             for arguments in fields.filter(|_| is_built) {
                 // With --help, the command parses its arguments and does nothing else.
-                let help =
-                    stdout(&[&subcommand, &arguments, &vec!["--help"]].map(|w| &w[..]).concat());
-                let needed = needed.iter().filter(|word| word.starts_with(['<', '-'])).count();
-                assert!(required(&help) <= needed, "{subcommand:?} requires more: {help}");
+                let line = [&subcommand, &arguments, &vec!["--help"]].map(|w| &w[..]).concat();
+                if tried.insert((line.join(" "), needed)) {
+                    let help = stdout(&line);
+                    assert!(required(&help) <= needed, "{subcommand:?} requires more: {help}");
+                }
             }
         }
     }

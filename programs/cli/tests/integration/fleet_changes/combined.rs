@@ -114,6 +114,7 @@ fn the_window_of_an_address_is_an_upper_bound() {
 }
 
 #[test]
+#[ignore = "needs curl: scripts/test stores"]
 fn the_library_the_command_and_the_server_classify_a_wrong_fleet_alike() {
     let machine = Machine::new();
     machine.init(&machine.sqlite("store"));

@@ -94,6 +94,7 @@ fn a_web_page_cannot_use_an_open_server() {
 }
 
 #[test]
+#[ignore = "needs curl and openssl: scripts/test serve"]
 fn curl_gets_ids_over_tls_and_a_reload_renews_the_certificate() {
     let folder = TempDir::new().unwrap();
     make_certificate(folder.path());

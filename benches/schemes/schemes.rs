@@ -1,0 +1,93 @@
+//! Compares the schemes with criterion, and prints one table.
+//!
+//! A layout has room for only so many ids in a tick. The measurement pauses before a tick is full,
+//! so it shows the cost of the generator. The table shows the layout's limit beside it. With few ids
+//! in a tick, as Sonyflake has, the first id after each pause weighs more in the average.
+
+use std::error::Error;
+use std::time::Duration;
+
+use criterion::measurement::WallTime;
+use criterion::{BenchmarkGroup, Criterion, SamplingMode};
+use idgen_128::{Nano128, Ulid};
+use idgen_bench::{Contender, digits, median};
+use idgen_core::generator::{Generator, Shared};
+use idgen_core::{Scheme, Window};
+use idgen_instagram::Instagram;
+use idgen_lamport::Lamport;
+use idgen_snowflake::Snowflake;
+use idgen_sonyflake::Sonyflake;
+use idgen_uuid::{UuidV4, UuidV6, UuidV7};
+
+/// How many samples criterion takes of each scheme.
+const SAMPLES: usize = 30;
+
+/// A scheme, and the median time of its ids in nanoseconds.
+type Row = (Scheme, f64);
+
+fn main() -> Result<(), Box<dyn Error>> {
+    let mut criterion = Criterion::default()
+        .sample_size(SAMPLES)
+        .warm_up_time(Duration::from_millis(500))
+        .measurement_time(Duration::from_secs(2))
+        .configure_from_args();
+    let mut group = criterion.benchmark_group("generate");
+    group.sampling_mode(SamplingMode::Flat);
+    let rows = [
+        measure(&mut group, &Shared::<Snowflake>::builder().node(7).shared()?),
+        measure(&mut group, &Shared::<Sonyflake>::builder().node(7).shared()?),
+        measure(&mut group, &Shared::<Instagram>::builder().node(7).shared()?),
+        measure(&mut group, &UuidV4::generator()),
+        measure(&mut group, &UuidV6::generator()?),
+        measure(&mut group, &UuidV7::generator()?),
+        measure(&mut group, &Lamport::builder().node(7).window(Window::from_start(0)).shared()?),
+        measure(&mut group, &Nano128::builder().node(7).ticked()?),
+        measure(&mut group, &Ulid::generator()?),
+    ];
+    group.finish();
+    print_table(&rows.into_iter().flatten().collect::<Vec<_>>());
+    Ok(())
+}
+
+/// Checks that a generator's ids are distinct, and measures it. Returns `None` if criterion took no
+/// samples, as when its filter leaves the scheme out.
+fn measure<G: Generator>(group: &mut BenchmarkGroup<'_, WallTime>, ids: &G) -> Option<Row> {
+    let mut contender = Contender::generating(ids);
+    let mut nanos = Vec::new();
+    group.bench_function(contender.name().to_owned(), |bencher| {
+        bencher.iter_custom(|calls| {
+            let took = contender.run(calls);
+            nanos.push(took.as_secs_f64() * 1e9 / calls as f64);
+            took
+        });
+    });
+    // The calls before the samples only warm up.
+    let samples = nanos.last_chunk::<SAMPLES>()?;
+    Some((Scheme::of::<G::Scheme>(), median(samples.to_vec())))
+}
+
+fn print_table(rows: &[Row]) {
+    let Some((first, first_nanos)) = rows.first() else { return };
+    let ratio = format!("× {}", first.name);
+    println!("{:<10} {:>4} {:>9} {ratio:>12}   limit of a generator", "scheme", "bits", "ns an id");
+    for (scheme, nanos) in rows {
+        println!(
+            "{:<10} {:>4} {:>9} {:>12.2}   {}",
+            scheme.name.to_string(),
+            scheme.layout.width(),
+            digits(*nanos),
+            nanos / first_nanos,
+            limit(scheme, *nanos)
+        );
+    }
+}
+
+/// Says how many ids a second the layout allows, if that is fewer than the generator could make.
+fn limit(scheme: &Scheme, nanos: f64) -> String {
+    let timed = scheme.timebase.filter(|_| scheme.layout.payload_bits() == 0);
+    let a_second = timed.map(|it| scheme.capacity().ids_per_tick as f64 / it.tick().as_secs_f64());
+    match a_second.filter(|a_second| *a_second < 1e9 / nanos) {
+        Some(a_second) => format!("{} ids a second", digits(a_second)),
+        None => "the processor".into(),
+    }
+}

@@ -1,18 +1,42 @@
-//! Tests that a generator repeats no id, while its clock jumps, it crashes, and threads share it.
-//! If an id comes twice or out of order, the testkit panics and prints the calls that led there.
+//! Finds a planted bug in a generator, and tests that idgen's generator repeats no id.
 //!
 //! `cargo run -p idgen-examples --example uniqueness`
 
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+
 use idgen::prelude::*;
-use idgen_testkit::{Promise, generator};
+use idgen_testkit::{Promise, generator, unique};
+
+/// The bug: two threads can load the same number before either stores the next one.
+fn next_id(last: &AtomicU64) -> u64 {
+    let id = last.load(SeqCst) + 1;
+    last.store(id, SeqCst);
+    id
+}
+
+/// Any function that returns ids can be tested.
+fn test_the_counter() {
+    let last = AtomicU64::new(0);
+    unique(|| next_id(&last));
+}
+
+/// A `Generator` that reads the testkit's clock also meets clock jumps, full ticks and restarts.
+fn test_snowflakes() {
+    generator(Promise::PER_THREAD, |setup| setup.builder::<Snowflake>().laned());
+}
 
 fn main() {
-    // Build the generator as your app does. Any type that implements `Generator` works.
-    generator(Promise::PER_THREAD, |setup| setup.builder::<Snowflake>().laned());
-    println!("no snowflake repeated, under clock jumps, restarts and threads");
+    assert!(std::panic::catch_unwind(test_the_counter).is_err(), "the bug was not found");
+    test_snowflakes();
+}
+
+#[test]
+#[should_panic = "was issued twice"]
+fn the_counter_repeats_ids() {
+    test_the_counter();
 }
 
 #[test]
 fn no_id_of_the_shop_repeats() {
-    main();
+    test_snowflakes();
 }

@@ -4,20 +4,16 @@ use idgen_128::{Nano128, Ulid};
 use idgen_core::Scheme;
 use idgen_core::generator::{BuildError, ErasedGenerator, Monotonic};
 use idgen_core::random::SystemRandom;
-use idgen_testkit::{Order, Promise, drawn, erased, generator, scheme};
+use idgen_testkit::{Order, Promise, drawn, erased, positional, scheme};
 
 #[test]
-fn the_schemes_conform() {
-    scheme::<Nano128>();
+fn the_scheme_of_ulid_conforms() {
     scheme::<Ulid>();
 }
 
-/// When ids are generated one at a time, each id takes a new nanosecond and uses only sequence
-/// number 0. `max_skip` must allow for the 65,535 unused sequence numbers.
 #[test]
 fn nano128_conforms() {
-    let promise = Promise { max_skip: 65_535, ..Promise::STRICT };
-    generator(promise, |setup| setup.builder::<Nano128>().ticked());
+    positional::<Nano128>();
 }
 
 #[test]

@@ -5,38 +5,65 @@ use std::sync::Arc;
 use idgen_core::Window;
 
 use crate::play::{Play, start};
-use crate::scenarios::scenarios;
+use crate::scenarios::{MAX_IDS_TO_FILL, scenarios};
 use crate::violation::ensure;
-use crate::{Schedule, ScriptedTicks, Suite, Violation, threads};
+use crate::{Report, Schedule, ScriptedTicks, Suite, Violation, interrupt, overtake, threads};
 
-/// Number of random schedules that `Suite::run` plays.
+/// Number of seeds that `Suite::check` plays.
 const SEEDS: u64 = 32;
 
 impl Suite<'_> {
-    /// Runs all checks: invalid node ids, the fixed schedules, a series of random schedules, and
-    /// many threads.
+    /// Runs [all checks](Self::check), and prints what they showed.
     ///
     /// # Panics
     /// If a promise is broken. The message has the violation and the way to reproduce it.
     pub fn run(&self) {
-        self.expect_kept("node ids out of range", self.refuses_invalid_nodes());
-        for schedule in scenarios(&self.scheme, self.promise.block_bits) {
-            self.play(&schedule);
-        }
-        for seed in 0..SEEDS {
-            self.replay(seed);
-        }
-        for seed in 0..4 {
-            self.expect_kept(&format!("many threads, seed {seed}"), threads::check(self, seed));
-        }
+        self.expect_kept(self.check()).print();
     }
 
-    /// Plays the schedule of a seed.
+    /// Runs all checks: invalid node ids, the fixed schedules, the schedules and paused calls of a
+    /// series of seeds, and threads that interrupt each other.
+    ///
+    /// # Errors
+    /// If a promise is broken. The message has the violation and the way to reproduce it.
+    pub fn check(&self) -> Result<Report, Violation> {
+        let mut report = Report::new(self.scheme.name);
+        self.refuses_invalid_nodes().map_err(within("'node ids out of range'"))?;
+        for schedule in scenarios(&self.scheme, self.promise.block_bits) {
+            report.ids += self.try_play(&schedule)?;
+            report.schedules += 1;
+        }
+        for seed in 0..SEEDS {
+            self.try_replay(seed, &mut report)?;
+        }
+        interrupt::check(self, &mut report)
+            .map_err(within("'interrupted calls', which no seed repeats"))?;
+        for seed in 0..4 {
+            report.ids += threads::check(self, seed)
+                .map_err(within("'many threads', which no seed repeats"))?;
+        }
+
+        let grid = self.grid();
+        if !grid.is_exact() {
+            report.not_shown("a full tick: the layout has no sequence");
+        } else if grid.per_tick() > MAX_IDS_TO_FILL {
+            report.not_shown(format!(
+                "a full tick: it has {} ids, and the testkit takes at most {MAX_IDS_TO_FILL}; \
+                 test the same code with fewer sequence bits too",
+                grid.per_tick(),
+            ));
+        } else {
+            report.filled_a_tick = true;
+        }
+        Ok(report)
+    }
+
+    /// Plays the schedule of a seed, and pauses the calls that this seed chooses.
     ///
     /// # Panics
     /// If a promise is broken.
     pub fn replay(&self, seed: u64) {
-        self.play(&self.schedule(seed));
+        self.expect_kept(self.try_replay(seed, &mut Report::new(self.scheme.name)));
     }
 
     /// Plays a schedule.
@@ -44,27 +71,38 @@ impl Suite<'_> {
     /// # Panics
     /// If a promise is broken. The message has the violation, and the schedule up to that point.
     pub fn play(&self, schedule: &Schedule) {
-        if let Err((violation, played)) = self.try_play(schedule) {
-            let events = schedule.events[..played].to_vec();
-            let prefix = Schedule { events, ..schedule.clone() };
-            panic!(
-                "{}: {violation}\n  in '{}', event {played}; to reproduce it, play\n{prefix}",
-                self.scheme.name, schedule.name,
-            );
-        }
+        self.expect_kept(self.try_play(schedule));
     }
 
-    /// Plays a schedule. On failure, returns the violation and the number of events played.
-    fn try_play(&self, schedule: &Schedule) -> Result<(), (Violation, usize)> {
-        let mut play = Play::begin(self, schedule).map_err(|violation| (violation, 0))?;
-        for (played, event) in (1..).zip(&schedule.events) {
-            match play.play_event(*event) {
-                Ok(true) => {}
-                Ok(false) => break,
-                Err(violation) => return Err((violation, played)),
-            }
-        }
+    fn try_replay(&self, seed: u64, report: &mut Report) -> Result<(), Violation> {
+        report.ids += self.try_play(&self.schedule(seed))?;
+        report.schedules += 1;
+        let place = format!("'paused calls'; to reproduce it, replay seed {seed}");
+        report.pauses += overtake::check(self, seed).map_err(within(&place))?;
         Ok(())
+    }
+
+    /// Plays a schedule, and returns the number of ids.
+    fn try_play(&self, schedule: &Schedule) -> Result<usize, Violation> {
+        let mut played = 0;
+        let outcome = Play::begin(self, schedule).and_then(|mut play| {
+            let mut goes_on = Ok(true);
+            while goes_on == Ok(true) && played < schedule.events.len() {
+                goes_on = play.play_event(schedule.events[played]);
+                played += 1;
+            }
+            // A repeated id is the worst fault, so it is reported in place of any other.
+            let ids = play.finish()?;
+            goes_on.map(|_| ids)
+        });
+        outcome.map_err(|violation| {
+            let events = schedule.events[..played].to_vec();
+            let prefix = Schedule { events, ..schedule.clone() };
+            Violation::new(format!(
+                "{violation}\n  in '{}', event {played}; to reproduce it, play\n{prefix}",
+                schedule.name,
+            ))
+        })
     }
 
     /// Checks that building a generator fails for a node id that is out of range. If the generator
@@ -95,9 +133,12 @@ impl Suite<'_> {
         Ok(())
     }
 
-    fn expect_kept(&self, check: &str, kept: Result<(), Violation>) {
-        if let Err(violation) = kept {
-            panic!("{}: {violation}\n  in '{check}'", self.scheme.name);
-        }
+    fn expect_kept<T>(&self, kept: Result<T, Violation>) -> T {
+        kept.unwrap_or_else(|violation| panic!("{}: {violation}", self.scheme.name))
     }
+}
+
+/// Adds to a violation the check that found it.
+fn within(check: &str) -> impl Fn(Violation) -> Violation {
+    move |violation| Violation::new(format!("{violation}\n  in {check}"))
 }

@@ -10,7 +10,8 @@ use idgen_core::{Id, IdScheme, Scheme, Stall};
 use crate::{Promise, Setup, Suite, scheme};
 
 /// Checks a scheme that has only tick, node and sequence fields, and every kind of generator that
-/// `idgen-core` makes for it: `Shared`, `Laned`, `Lane` and `ErasedGenerator`.
+/// `idgen-core` makes for it: `Shared`, `Laned`, `Lane` and `ErasedGenerator`. If tick and
+/// sequence together have more than 64 bits, as in `Nano128`, that generator is `Ticked`.
 ///
 /// # Panics
 /// As [`generator`].
@@ -33,6 +34,13 @@ use crate::{Promise, Setup, Suite, scheme};
 /// ```
 pub fn positional<S: IdScheme>() {
     scheme::<S>();
+    let sequence_bits = S::LAYOUT.sequence_bits();
+    if S::LAYOUT.tick_bits() + sequence_bits > 64 {
+        // Each call begins a new tick, and skips the rest of the previous one.
+        let max_skip = u64::MAX.unbounded_shr(64 - sequence_bits);
+        let promise = Promise { max_skip, ..Promise::STRICT };
+        return generator(promise, |setup| setup.builder::<S>().ticked());
+    }
     generator(Promise::STRICT, |setup| setup.builder::<S>().shared());
     generator(Promise::PER_THREAD, |setup| setup.builder::<S>().laned());
     lane(Promise::PER_THREAD, |setup| {
@@ -48,7 +56,10 @@ pub fn positional<S: IdScheme>() {
 }
 
 /// Checks a generator by playing fixed and random schedules against it, and by calling it from many
-/// threads. A schedule is a list of calls, clock faults and restarts.
+/// threads. A schedule is a list of calls, clock faults and restarts. To provoke races, the threads
+/// are paused in their readings of the clock, and interrupt each other's calls.
+///
+/// A pass prints a [`Report`](crate::Report) of what it showed.
 ///
 /// `make` makes a generator from a [`Setup`]. It is called at the start of each schedule and after
 /// each restart in it.
@@ -159,7 +170,7 @@ where
     Suite::of_erased(scheme, promise, make).run();
 }
 
-/// Plays the schedule of one seed again, to reproduce a reported violation.
+/// Plays the schedule and the paused calls of one seed again, to reproduce a reported violation.
 ///
 /// # Panics
 /// As [`generator`].

@@ -13,6 +13,7 @@
 
 use core::time::Duration;
 
+use idgen_core::layout::Parts;
 use idgen_core::{GenerateError, Name, Stall, Window};
 
 use crate::grid::Grid;
@@ -124,8 +125,7 @@ impl Expectation {
     }
 
     fn check_word(&mut self, word: u128, seen: &Seen<'_>) -> Result<(), Violation> {
-        self.check_fields(word)?;
-        let parts = self.grid.layout().unpack(word);
+        let parts = self.check_fields(word)?;
         let (tick, now) = (parts.tick, seen.after);
         ensure!(
             self.window.start() <= tick && tick < self.window.end(),
@@ -144,7 +144,7 @@ impl Expectation {
             "id {word} has tick {tick}, which is before the clock's {}",
             seen.before,
         );
-        let position = self.grid.position_of(word);
+        let position = self.grid.position_of(&parts);
         let after_last = &mut self.after_last[seen.worker];
         ensure!(
             position >= *after_last,
@@ -168,20 +168,21 @@ impl Expectation {
         Ok(())
     }
 
-    /// Checks the constant bits and the node id of a single id.
-    pub(crate) fn check_fields(&self, word: u128) -> Result<(), Violation> {
+    /// Checks the constant bits and the node id of a single id, and returns its fields.
+    pub(crate) fn check_fields(&self, word: u128) -> Result<Parts, Violation> {
         let layout = self.grid.layout();
         if let Err(error) = layout.check(word) {
             return Err(Violation::new(format!("word {word} is not an id of the scheme: {error}")));
         }
-        let node = layout.unpack(word).node;
+        let parts = layout.unpack(word);
+        let node = parts.node;
         let last = self.node + ((1_u64 << self.block_bits) - 1);
         ensure!(
             self.node <= node && node <= last,
             "id {word} has node id {node}, but the generator was given {}..={last}",
             self.node,
         );
-        Ok(())
+        Ok(parts)
     }
 
     /// Returns the greatest position that the next id may have. A greater position means that the
@@ -250,8 +251,9 @@ impl Expectation {
         }
         ensure!(
             stuck.most >= self.horizon(now),
-            "stalled although {} ids are left before the horizon: {stall}",
+            "stalled although {} ids are left before the horizon: {stall}{}",
             self.horizon(now) - stuck.most,
+            self.advice_on_borrowing(&stuck),
         );
         match stall {
             Stall::LayoutEnded { now, last } => {
@@ -283,14 +285,26 @@ impl Expectation {
             }
             Stall::ClockRegressed { now, last, retry } => {
                 stuck.check_now(now, &stall)?;
+                // A clock before the window's start is behind too, whatever it has shown.
                 ensure!(
-                    now < last && last <= self.latest,
+                    now < last && last <= self.latest.max(self.window.start()),
                     "reports a clock regression, but the clock never showed more than {}: {stall}",
                     self.latest,
                 );
                 self.check_retry(&stuck, retry, &stall)
             }
             _ => Err(Violation::new(format!("the suite does not know this stall: {stall}"))),
+        }
+    }
+
+    /// Advises a weaker promise, if only ticks ahead of the clock have ids left.
+    fn advice_on_borrowing(&self, stuck: &Stuck) -> &'static str {
+        let has_clock = self.drift < u64::MAX;
+        if has_clock && self.grid.tick_of(stuck.most) > stuck.now.into() {
+            "\n  if the generator never runs ahead of the clock, test it with \
+             `Promise { borrows: false, ..Promise::STRICT }`"
+        } else {
+            ""
         }
     }
 

@@ -2,7 +2,7 @@
 //! computation is independent of the code under test.
 
 use idgen_core::Scheme;
-use idgen_core::layout::{Dressing, Field, Kind, Layout};
+use idgen_core::layout::{Dressing, Field, Kind, Layout, Parts};
 
 /// Computes positions as `tick * 2^bits + rank`, where `rank` is the id's index within its tick. It
 /// uses 128 bits so that nothing overflows.
@@ -75,8 +75,7 @@ impl Grid {
         position >> self.bits
     }
 
-    pub(crate) fn position_of(&self, word: u128) -> u128 {
-        let parts = self.layout.unpack(word);
+    pub(crate) fn position_of(&self, parts: &Parts) -> u128 {
         let first = self.first_of(parts.tick.into());
         if !self.exact {
             return first;
@@ -125,7 +124,11 @@ mod tests {
             let end = dressing.axis().end();
             for position in [0, 1, 4_095, 4_096, 1 << 20, end / 3, end - 1] {
                 let word = u128::from(dressing.dress(position));
-                assert_eq!(grid.position_of(word), position.into(), "{layout} {block_bits}");
+                assert_eq!(
+                    grid.position_of(&grid.layout.unpack(word)),
+                    position.into(),
+                    "{layout} {block_bits}"
+                );
             }
         }
     }
@@ -134,7 +137,7 @@ mod tests {
     fn with_a_payload_positions_are_ticks() {
         let grid = grid("tick=48:a(random)=16:b(random)=64", 0);
         assert!(!grid.is_exact());
-        assert_eq!(grid.position_of(7 << 80 | 123), 7);
+        assert_eq!(grid.position_of(&grid.layout.unpack(7 << 80 | 123)), 7);
         assert_eq!(grid.end_tick(), 1 << 48);
     }
 }

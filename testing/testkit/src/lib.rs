@@ -20,6 +20,7 @@
 //!
 //! | to check | call |
 //! |---|---|
+//! | any function that returns ids, under threads | [`unique`] |
 //! | a scheme of tick, node and sequence, with all its generators | [`positional`] |
 //! | a scheme's layout, bounds, text forms and times | [`scheme`] |
 //! | a generator under scripted clocks, restarts and threads | [`generator`] |
@@ -30,7 +31,8 @@
 //! | ids in the child of a real fork (feature `fork`) | `in_child` |
 //!
 //! If a generator breaks a promise, the suite panics. The message shows the values, and the
-//! schedule of events that led there. [`replay`] runs the schedule of a given seed again.
+//! schedule of events that led there. [`replay`] runs the schedule of a given seed again. If the
+//! generator passes, the suite prints a [`Report`] of what it showed and what it could not show.
 //!
 //! To test an application, use [`create_test_generator`], which makes the same ids in every run.
 
@@ -43,6 +45,7 @@ pub struct Readme;
 
 mod checks;
 mod conformance;
+mod crowd;
 mod deadline;
 mod drawn;
 mod executor;
@@ -50,10 +53,15 @@ mod expectation;
 #[cfg(all(unix, feature = "fork"))]
 mod fork;
 mod grid;
+mod interrupt;
+mod log;
 mod oracle;
+mod overtake;
+mod pause;
 mod play;
 mod promise;
 mod random;
+mod report;
 mod scenarios;
 mod schedule;
 mod scheme;
@@ -61,6 +69,7 @@ mod suite;
 mod test_generator;
 mod threads;
 mod ticks;
+mod unique;
 mod vectors;
 mod violation;
 mod worker;
@@ -74,10 +83,12 @@ pub use fork::{alone, end_child, in_child};
 pub use oracle::Oracle;
 pub use promise::{Order, Promise, Setup};
 pub use random::SplitMix64;
+pub use report::Report;
 pub use schedule::{Call, Event, Schedule};
 pub use scheme::scheme;
 pub use suite::Suite;
 pub use test_generator::{TestGenerator, create_test_generator};
 pub use ticks::{ScriptedTicks, Wait};
+pub use unique::unique;
 pub use vectors::VECTORS;
 pub use violation::Violation;

@@ -9,17 +9,17 @@ use idgen_core::Window;
 use idgen_core::clock::Ticks;
 
 use crate::expectation::{Expectation, Seen};
-use crate::grid::Grid;
+use crate::log::{Log, check_distinct};
 use crate::suite::Suite;
 use crate::violation::ensure;
-use crate::worker::{End, Worker, Workers};
-use crate::{Call, Event, Oracle, Schedule, ScriptedTicks, Setup, Violation};
+use crate::worker::{Caller, End, Workers};
+use crate::{Call, Event, Schedule, ScriptedTicks, Setup, Violation};
 
 /// Ids that `Event::Exhaust` asks for at once.
 const CHUNK: usize = 1_000;
 
-/// Greatest number of chunks that `Event::Exhaust` asks for.
-const MAX_CHUNKS: usize = 132;
+/// `Event::Exhaust` ends after more than this many ids.
+const MAX_IDS: usize = 132_000;
 
 /// Number of ticks that a generator may wait for an id.
 const MAX_WAIT_TICKS: u32 = 8;
@@ -29,36 +29,35 @@ pub(crate) struct Play<'s, 'a> {
     suite: &'s Suite<'a>,
     schedule: &'s Schedule,
     ticks: Arc<ScriptedTicks>,
-    oracle: Oracle,
+    /// The logs of the generators that have ended.
+    logs: Vec<Log>,
     /// How many times the generator has been restarted.
     crashes: u64,
     /// The number of calls so far. It decides which worker makes the next call.
     calls: usize,
-    workers: Workers<'a>,
+    /// The number of ids so far.
+    ids: usize,
+    callers: Vec<Caller<'a>>,
     expectation: Expectation,
-    words: Vec<u128>,
 }
 
 impl<'s, 'a> Play<'s, 'a> {
     pub(crate) fn begin(suite: &'s Suite<'a>, schedule: &'s Schedule) -> Result<Self, Violation> {
-        let tick_length =
-            suite.scheme.timebase.map_or(Duration::from_millis(1), |base| base.tick());
-        let ticks = Arc::new(ScriptedTicks::new(schedule.start_tick, tick_length));
+        let ticks = Arc::new(ScriptedTicks::new(schedule.start_tick, tick_length(suite)));
         let end = schedule.start_tick.saturating_add(schedule.window_ticks);
         let window = Window::new(schedule.start_tick, end)
             .map_err(|error| Violation::new(format!("the schedule has no window: {error}")))?;
         let (workers, expectation) = start(suite, schedule, &ticks, window, 1)?;
-        let ordered = suite.scheme.layout.is_time_ordered();
         Ok(Self {
             suite,
             schedule,
             ticks,
-            oracle: if ordered { Oracle::new() } else { Oracle::unordered() },
+            logs: Vec::new(),
             crashes: 0,
             calls: 0,
-            workers,
+            ids: 0,
+            callers: callers(workers, 0),
             expectation,
-            words: Vec::new(),
         })
     }
 
@@ -77,7 +76,10 @@ impl<'s, 'a> Play<'s, 'a> {
             }
             Event::Call(call, count) => {
                 for _ in 0..count {
-                    self.call(call, 1)?;
+                    // A lane makes a batch one id at a time. Like any batch, it ends at a stall.
+                    if matches!(self.call(call, 1)?, End::Stalled(_)) && call.is_batch() {
+                        break;
+                    }
                 }
             }
             Event::Exhaust => self.exhaust()?,
@@ -92,18 +94,33 @@ impl<'s, 'a> Play<'s, 'a> {
         Ok(true)
     }
 
+    /// Checks the ids of all events so far for repeats and for order, and returns their number.
+    pub(crate) fn finish(mut self) -> Result<usize, Violation> {
+        self.end_generator();
+        let ids = check_distinct(&self.logs)?;
+        if self.suite.scheme.layout.is_time_ordered() {
+            self.logs.iter().try_for_each(Log::check_order)?;
+        }
+        Ok(ids)
+    }
+
+    fn end_generator(&mut self) {
+        self.logs.extend(self.callers.drain(..).map(|caller| caller.log));
+    }
+
     fn only_tries(&self) -> bool {
-        self.workers.iter().all(|worker| worker.only_tries())
+        self.callers.iter().all(|caller| caller.worker.only_tries())
     }
 
     /// Makes one call with the worker that is next in turn.
     fn call(&mut self, call: Call, count: usize) -> Result<End, Violation> {
-        let turn = self.calls % self.workers.len();
+        let turn = self.calls % self.callers.len();
         self.calls += 1;
-        self.words.clear();
+        let caller = &mut self.callers[turn];
+        let first = caller.log.ids.len();
         let before = self.ticks.now();
-        let end = call_catching_panics(&mut *self.workers[turn], call, count, &mut self.words)
-            .map_err(|what| Violation::new(format!("{call:?} of {count} panicked: {what}")))?;
+        let end = caller.call(call, count, &self.ticks)?;
+        self.ids += caller.log.ids.len() - first;
         let waited = self.ticks.take_waits().iter().map(|wait| wait.waited).sum();
         let seen = Seen {
             worker: turn,
@@ -111,34 +128,30 @@ impl<'s, 'a> Play<'s, 'a> {
             before,
             after: self.ticks.now(),
             waited,
-            words: &self.words,
+            words: &caller.log.ids[first..],
             end: &end,
         };
-        let place = |violation| in_call(&violation, call, count, before);
-        // Look for repeated ids first: they are the worst fault.
-        let maker = self.crashes * self.workers.len() as u64 + turn as u64;
-        for &word in &self.words {
-            self.oracle.try_see(maker, word).map_err(place)?;
-        }
-        self.expectation.check(&seen).map_err(place)?;
+        self.expectation
+            .check(&seen)
+            .map_err(|violation| in_call(&violation, call, count, before))?;
         Ok(end)
     }
 
     fn exhaust(&mut self) -> Result<(), Violation> {
         let room = self.expectation.room(self.ticks.now());
-        let tries = self.only_tries();
-        let chunks = if tries { MAX_CHUNKS * CHUNK } else { MAX_CHUNKS };
-        // Allow one more call than there are chunks. The call that gets the last ids returns an
-        // incomplete chunk without stalling, so only the next call reports the stall.
-        for _ in 0..=chunks {
-            if let End::Stalled(_) = self.call(Call::TryFill, CHUNK)? {
+        let first = self.ids;
+        let mut count = CHUNK;
+        while self.ids - first <= MAX_IDS {
+            let before = self.ids;
+            if let End::Stalled(_) = self.call(Call::TryFill, count)? {
                 return Ok(());
             }
+            // A generator may fill only a few ids in each call. Large buffers would waste time.
+            count = CHUNK.min(2 * (self.ids - before));
         }
         ensure!(
-            room >= (MAX_CHUNKS * CHUNK) as u128,
-            "there was room for {room} ids, and after {} there was no stall",
-            MAX_CHUNKS * CHUNK,
+            room >= MAX_IDS as u128,
+            "there was room for {room} ids, and after {MAX_IDS} there was no stall",
         );
         Ok(())
     }
@@ -152,11 +165,39 @@ impl<'s, 'a> Play<'s, 'a> {
             return Ok(false);
         };
         self.crashes += 1;
-        self.workers.clear();
-        (self.workers, self.expectation) =
-            start(self.suite, self.schedule, &self.ticks, window, 1)?;
+        self.end_generator();
+        let (workers, expectation) = start(self.suite, self.schedule, &self.ticks, window, 1)?;
+        self.callers = callers(workers, self.crashes);
+        self.expectation = expectation;
         Ok(true)
     }
+}
+
+/// Makes a caller of each worker of the generator that follows this many restarts.
+fn callers(workers: Workers<'_>, restarts: u64) -> Vec<Caller<'_>> {
+    let generator = format!("generator {}", restarts + 1);
+    let has_lanes = workers.len() > 1;
+    let name =
+        |lane| if has_lanes { format!("lane {lane} of {generator}") } else { generator.clone() };
+    (1..).zip(workers).map(|(lane, worker)| Caller { worker, log: Log::new(name(lane)) }).collect()
+}
+
+fn tick_length(suite: &Suite<'_>) -> Duration {
+    suite.scheme.timebase.map_or(Duration::from_millis(1), |base| base.tick())
+}
+
+/// Makes a clock, and a generator for this number of threads. Its window has no end, and begins far
+/// from the end of the layout.
+pub(crate) fn start_for_threads<'a>(
+    suite: &Suite<'a>,
+    schedule: &Schedule,
+    threads: usize,
+) -> Result<(Arc<ScriptedTicks>, Vec<Caller<'a>>, Expectation), Violation> {
+    let start_tick = schedule.start_tick / 2 + 1;
+    let ticks = Arc::new(ScriptedTicks::new(start_tick, tick_length(suite)));
+    let window = Window::from_start(start_tick);
+    let (workers, expectation) = start(suite, schedule, &ticks, window, threads)?;
+    Ok((ticks, Caller::for_threads(workers), expectation))
 }
 
 /// Makes a generator with this number of workers, and the model that predicts its behaviour.
@@ -178,9 +219,7 @@ pub(crate) fn start<'a>(
     let max_wait = setup.max_wait;
     let made = catch_unwind(AssertUnwindSafe(|| (suite.make)(setup, workers)));
     let workers = made
-        .map_err(|panic| {
-            Violation::new(format!("making the generator panicked: {}", message(&*panic)))
-        })?
+        .map_err(|panic| Violation::of_panic("making the generator", &*panic))?
         .map_err(|error| {
             Violation::new(format!(
                 "no generator was made for node id {} and the window {}..{}: {error}",
@@ -190,8 +229,7 @@ pub(crate) fn start<'a>(
             ))
         })?;
     ensure!(!workers.is_empty(), "no lanes were made");
-    let grid = Grid::for_scheme(&suite.scheme, suite.promise.block_bits);
-    let mut expectation = Expectation::with_constants(grid, suite.scheme.name, window);
+    let mut expectation = Expectation::with_constants(suite.grid(), suite.scheme.name, window);
     expectation.node = schedule.node;
     expectation.block_bits = suite.promise.block_bits;
     expectation.drift = match suite.scheme.timebase {
@@ -206,22 +244,6 @@ pub(crate) fn start<'a>(
     expectation.slack = u128::from(suite.promise.max_skip) * workers.len() as u128;
     let expectation = expectation.begin(workers.len(), ticks.now());
     Ok((workers, expectation))
-}
-
-/// Makes a call, and returns a panic as an error.
-pub(crate) fn call_catching_panics(
-    worker: &mut dyn Worker,
-    call: Call,
-    count: usize,
-    words: &mut Vec<u128>,
-) -> Result<End, String> {
-    catch_unwind(AssertUnwindSafe(|| worker.call(call, count, words)))
-        .map_err(|panic| message(&*panic).to_owned())
-}
-
-fn message(panic: &(dyn core::any::Any + Send)) -> &str {
-    let text = panic.downcast_ref::<&str>().copied();
-    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no message")
 }
 
 fn in_call(violation: &Violation, call: Call, count: usize, tick: u64) -> Violation {

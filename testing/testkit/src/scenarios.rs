@@ -8,10 +8,13 @@ use crate::{Call, Event, Schedule};
 /// How many times a stalled generator is called again.
 const MANY_POLLS: usize = 100_000;
 
+/// The most ids that a schedule takes to fill one tick.
+pub(crate) const MAX_IDS_TO_FILL: u128 = 1 << 20;
+
 /// All named schedules that apply to the scheme.
 ///
-/// If a tick has room for more than 2^17 ids, the schedules that exhaust a tick are left out,
-/// because they would take too long for a test.
+/// If a tick has room for more than 2^17 ids, the schedules that exhaust many ticks would take
+/// too long for a test. One schedule then fills a single tick, up to [`MAX_IDS_TO_FILL`].
 pub(crate) fn scenarios(scheme: &Scheme, block_bits: u32) -> Vec<Schedule> {
     let limits = Limits::for_scheme(scheme, block_bits);
     let mut all = vec![
@@ -35,6 +38,13 @@ pub(crate) fn scenarios(scheme: &Scheme, block_bits: u32) -> Vec<Schedule> {
         let mut end = schedule(&limits, "the layout's last tick", u64::MAX, layout_used_up());
         end.start_tick = limits.end_tick.saturating_sub(2);
         all.push(end);
+    } else if limits.per_tick <= MAX_IDS_TO_FILL {
+        let one_too_many = usize::try_from(limits.per_tick + 1).unwrap_or(0);
+        let events = vec![Event::Freeze, Event::Call(Call::Fill, one_too_many)];
+        all.push(Schedule {
+            max_drift_ticks: 0,
+            ..schedule(&limits, "a full tick", 1_000, events)
+        });
     }
     all
 }

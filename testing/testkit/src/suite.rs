@@ -6,6 +6,7 @@ use std::sync::Arc;
 use idgen_core::generator::{ErasedGenerator, Generator};
 use idgen_core::{Id, IdScheme, Scheme, Stall};
 
+use crate::grid::Grid;
 use crate::worker::{Erased, Owned, Typed, Worker, Workers};
 use crate::{Promise, Schedule, Setup};
 
@@ -81,6 +82,10 @@ impl<'a> Suite<'a> {
     #[must_use]
     pub fn schedule(&self, seed: u64) -> Schedule {
         Schedule::of_seed(seed, &self.scheme, self.promise.block_bits)
+    }
+
+    pub(crate) fn grid(&self) -> Grid {
+        Grid::for_scheme(&self.scheme, self.promise.block_bits)
     }
 }
 

@@ -1,19 +1,18 @@
 //! Runs many threads on one generator, in rounds that are separated by barriers. Checks that all
 //! ids are distinct, that each thread's ids increase, and that ids increase from round to round.
 
-use core::time::Duration;
-use std::sync::{Arc, Barrier};
+use std::sync::Barrier;
 use std::thread;
 
-use idgen_core::Window;
 use idgen_core::clock::Ticks;
 
 use crate::expectation::Expectation;
-use crate::play::{call_catching_panics, start};
+use crate::log::{Log, check_distinct};
+use crate::play::start_for_threads;
 use crate::suite::Suite;
 use crate::violation::ensure;
-use crate::worker::{End, Worker};
-use crate::{Call, Oracle, Order, ScriptedTicks, SplitMix64, Violation};
+use crate::worker::{Caller, End};
+use crate::{Call, Order, ScriptedTicks, SplitMix64, Violation};
 
 /// How many threads share a generator. When lanes are tested, each lane gets one thread instead.
 const THREADS: usize = 8;
@@ -28,22 +27,19 @@ const ROUNDS: usize = 8;
 /// The ids that a thread got, by round.
 type IdsByRound = Vec<Vec<u128>>;
 
-pub(crate) fn check(suite: &Suite<'_>, seed: u64) -> Result<(), Violation> {
-    let schedule = suite.schedule(seed);
-    let start_tick = suite.schedule(seed).start_tick / 2 + 1;
-    let tick_length = suite.scheme.timebase.map_or(Duration::from_millis(1), |base| base.tick());
-    let ticks = Arc::new(ScriptedTicks::new(start_tick, tick_length));
-    let window = Window::from_start(start_tick);
-    let (workers, expectation) = start(suite, &schedule, &ticks, window, THREADS)?;
+/// Runs the rounds of a seed, and returns the number of ids.
+pub(crate) fn check(suite: &Suite<'_>, seed: u64) -> Result<usize, Violation> {
+    let (ticks, mut callers, expectation) =
+        start_for_threads(suite, &suite.schedule(seed), THREADS)?;
 
-    let barrier = Barrier::new(workers.len());
+    let barrier = Barrier::new(callers.len());
     let ids_by_thread: Vec<Result<IdsByRound, Violation>> = thread::scope(|scope| {
         let threads: Vec<_> = (0_u64..)
-            .zip(workers)
-            .map(|(number, mut worker)| {
+            .zip(&mut callers)
+            .map(|(number, caller)| {
                 let random = SplitMix64::new(seed ^ number << 32);
                 let (ticks, barrier) = (&*ticks, &barrier);
-                scope.spawn(move || run_thread(&mut *worker, random, ticks, barrier))
+                scope.spawn(move || run_thread(caller, random, ticks, barrier))
             })
             .collect();
         let joined = threads.into_iter().map(thread::ScopedJoinHandle::join);
@@ -52,17 +48,22 @@ pub(crate) fn check(suite: &Suite<'_>, seed: u64) -> Result<(), Violation> {
             .collect()
     });
     let ids_by_thread = ids_by_thread.into_iter().collect::<Result<Vec<_>, _>>()?;
-    check_words(suite, &ids_by_thread, &expectation, ticks.highest())?;
+    let logs: Vec<Log> = callers.into_iter().map(|caller| caller.log).collect();
+    let ids = check_distinct(&logs)?;
+    if suite.scheme.layout.is_time_ordered() {
+        logs.iter().try_for_each(Log::check_order)?;
+    }
+    check_words(&ids_by_thread, &expectation, ticks.highest())?;
     if suite.promise.order == Order::Strict {
         check_rounds(&ids_by_thread, &expectation)?;
     }
-    Ok(())
+    Ok(ids)
 }
 
 /// Runs all rounds of one thread. Even after a failure, the thread must still arrive at every
 /// barrier, or the other threads would wait forever.
 fn run_thread(
-    worker: &mut dyn Worker,
+    caller: &mut Caller<'_>,
     mut random: SplitMix64,
     ticks: &ScriptedTicks,
     barrier: &Barrier,
@@ -70,23 +71,22 @@ fn run_thread(
     let mut outcome = Ok(());
     let mut by_round = Vec::new();
     for round in 0..ROUNDS {
-        let mut words = Vec::new();
+        let first = caller.log.ids.len();
         barrier.wait();
         if outcome.is_ok() {
-            outcome = one_round(worker, round, &mut random, ticks, &mut words);
+            outcome = one_round(caller, round, &mut random, ticks);
         }
         barrier.wait();
-        by_round.push(words);
+        by_round.push(caller.log.ids[first..].to_vec());
     }
     outcome.map(|()| by_round)
 }
 
 fn one_round(
-    worker: &mut dyn Worker,
+    caller: &mut Caller<'_>,
     round: usize,
     random: &mut SplitMix64,
     ticks: &ScriptedTicks,
-    words: &mut Vec<u128>,
 ) -> Result<(), Violation> {
     let still = round % 2 == 1;
     let calls = if still { CALLS / 10 } else { CALLS };
@@ -99,18 +99,12 @@ fn one_round(
         };
         let count =
             if call.is_batch() { 1 + usize::try_from(random.below(90)).unwrap_or(0) } else { 1 };
-        match call_catching_panics(worker, call, count, words) {
-            Ok(End::Done) => {}
-            Ok(End::Broken(what)) => return Err(Violation::new(what)),
-            // A stall is not a failure. Wait for the next tick, but only in rounds in which the
-            // clock may move, because waiting advances the scripted clock.
-            Ok(End::Stalled(stall)) if !still => {
-                ticks.wait_for(stall.retry_tick().unwrap_or(u64::MAX), ticks.tick_length());
-            }
-            Ok(_) => {}
-            Err(what) => {
-                return Err(Violation::new(format!("{call:?} of {count} panicked: {what}")));
-            }
+        // A stall is not a failure. Wait for the next tick, but only in rounds in which the clock
+        // may move, because waiting advances the scripted clock.
+        if let End::Stalled(stall) = caller.call(call, count, ticks)?
+            && !still
+        {
+            ticks.wait_for(stall.retry_tick().unwrap_or(u64::MAX), ticks.tick_length());
         }
         if !still {
             match random.below(40) {
@@ -118,7 +112,7 @@ fn one_round(
                 2 => ticks.back(1),
                 _ => {}
             }
-            if words.len().is_multiple_of(64) {
+            if caller.log.ids.len().is_multiple_of(64) {
                 ticks.take_waits();
             }
         }
@@ -127,19 +121,14 @@ fn one_round(
 }
 
 fn check_words(
-    suite: &Suite<'_>,
     ids_by_thread: &[IdsByRound],
     expectation: &Expectation,
     highest: u64,
 ) -> Result<(), Violation> {
-    let ordered = suite.scheme.layout.is_time_ordered();
-    let mut oracle = if ordered { Oracle::new() } else { Oracle::unordered() };
-    for (thread, by_round) in (0_u64..).zip(ids_by_thread) {
+    for (thread, by_round) in (1_u64..).zip(ids_by_thread) {
         let mut next = 0;
         for &word in by_round.iter().flatten() {
-            oracle.try_see(thread, word)?;
-            expectation.check_fields(word)?;
-            let position = expectation.grid.position_of(word);
+            let position = expectation.grid.position_of(&expectation.check_fields(word)?);
             ensure!(position >= next, "id {word} of thread {thread} is out of order");
             next = position + u128::from(expectation.grid.is_exact());
             let tick = expectation.grid.tick_of(position);
@@ -163,7 +152,7 @@ fn check_rounds(ids_by_thread: &[IdsByRound], expectation: &Expectation) -> Resu
         let words = || ids_by_thread.iter().flat_map(|by_round| &by_round[round]);
         let mut greatest = next;
         for &word in words() {
-            let position = expectation.grid.position_of(word);
+            let position = expectation.grid.position_of(&expectation.grid.layout().unpack(word));
             ensure!(
                 position >= next,
                 "id {word} is out of order: before the last barrier, another thread had already \

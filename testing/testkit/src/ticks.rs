@@ -1,10 +1,13 @@
 //! A fake clock for tests. It counts in ticks, and records every wait.
 
 use core::time::Duration;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread::{self, ThreadId};
 
 use idgen_core::clock::Ticks;
+
+use crate::pause::Pause;
 
 /// After this many waits, the clock assumes that the generator is stuck, and panics.
 const MANY_WAITS: usize = 1_000_000;
@@ -35,6 +38,9 @@ pub struct ScriptedTicks {
     /// The highest tick that the clock has shown so far. `show` updates it before it updates `now`.
     highest: AtomicU64,
     tick_length: Duration,
+    /// Whether `script` has a trap. Only the trapped thread writes it, and only that thread needs
+    /// the right value, so relaxed ordering is enough.
+    has_trap: AtomicBool,
     script: Mutex<Script>,
 }
 
@@ -42,6 +48,16 @@ pub struct ScriptedTicks {
 struct Script {
     frozen: bool,
     waits: Vec<Wait>,
+    trap: Option<Trap>,
+}
+
+/// A pause that awaits a thread in one of its next readings of the clock.
+#[derive(Debug)]
+struct Trap {
+    thread: ThreadId,
+    /// Which reading pauses the thread. The next one is number 1.
+    reading: u32,
+    pause: Pause,
 }
 
 /// A wait of a generator.
@@ -64,6 +80,7 @@ impl ScriptedTicks {
             now: AtomicU64::new(now),
             highest: AtomicU64::new(now),
             tick_length: tick_length.max(Duration::from_nanos(1)),
+            has_trap: AtomicBool::new(false),
             script: Mutex::default(),
         }
     }
@@ -110,9 +127,36 @@ impl ScriptedTicks {
         core::mem::take(&mut self.script().waits)
     }
 
+    /// Runs `call`, and pauses this thread in the reading of the clock that has this number,
+    /// counted from 1. The reading returns the tick from before the pause.
+    pub(crate) fn pausing<R>(&self, reading: u32, pause: Pause, call: impl FnOnce() -> R) -> R {
+        self.script().trap = Some(Trap { thread: thread::current().id(), reading, pause });
+        self.has_trap.store(true, Ordering::Relaxed);
+        let result = call();
+        self.has_trap.store(false, Ordering::Relaxed);
+        self.script().trap = None;
+        result
+    }
+
+    /// Counts a reading, and pauses the thread if the trap is set for this one.
+    fn spring_trap(&self) {
+        let sprung = self.script().trap.take_if(|trap| {
+            trap.reading -= u32::from(trap.thread == thread::current().id());
+            trap.reading == 0
+        });
+        if let Some(trap) = sprung {
+            trap.pause.hold();
+        }
+    }
+
+    /// The present tick. Unlike [`Ticks::now`], this never pauses.
+    pub(crate) fn shown(&self) -> u64 {
+        self.now.load(Ordering::Relaxed)
+    }
+
     fn change(&self, to: impl FnOnce(u64) -> u64) {
         let _script = self.script();
-        self.show(to(self.now()));
+        self.show(to(self.shown()));
     }
 
     /// Sets the clock to this tick. The caller holds the lock.
@@ -130,7 +174,11 @@ impl ScriptedTicks {
 
 impl Ticks for ScriptedTicks {
     fn now(&self) -> u64 {
-        self.now.load(Ordering::Relaxed)
+        let now = self.shown();
+        if self.has_trap.load(Ordering::Relaxed) {
+            self.spring_trap();
+        }
+        now
     }
 
     /// Returns immediately. See [`ScriptedTicks`] for how it moves the ticks.
@@ -142,9 +190,9 @@ impl Ticks for ScriptedTicks {
         let mut script = self.script();
         let allowed = at_most.as_nanos().div_ceil(self.tick_length.as_nanos());
         let allowed = u64::try_from(allowed).unwrap_or(u64::MAX);
-        let count = tick.saturating_sub(self.now()).min(allowed).max(1);
+        let count = tick.saturating_sub(self.shown()).min(allowed).max(1);
         if !script.frozen {
-            self.show(self.now().saturating_add(count));
+            self.show(self.shown().saturating_add(count));
         }
         let nanos = u128::from(count) * self.tick_length.as_nanos();
         let waited = Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX));

@@ -1,5 +1,6 @@
 //! A broken promise, as a message.
 
+use core::any::Any;
 use core::fmt;
 
 /// A broken promise. The message says which one, with the values.
@@ -9,6 +10,13 @@ pub struct Violation(String);
 impl Violation {
     pub(crate) fn new(text: impl Into<String>) -> Self {
         Self(text.into())
+    }
+
+    /// Reports that `what` panicked, with the panic's message.
+    pub(crate) fn of_panic(what: &str, panic: &(dyn Any + Send)) -> Self {
+        let text = panic.downcast_ref::<&str>().copied();
+        let text = text.or_else(|| panic.downcast_ref::<String>().map(String::as_str));
+        Self(format!("{what} panicked: {}", text.unwrap_or("no message")))
     }
 }
 

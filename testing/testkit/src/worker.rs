@@ -1,13 +1,15 @@
 //! A common interface for calls to a typed generator, a `Lane`, or a type-erased generator. The
 //! calls return ids as plain integers.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use idgen_core::generator::{ErasedGenerator, Generator};
-use idgen_core::layout::Parts;
+use idgen_core::layout::{Parts, RangeError};
 use idgen_core::{GenerateError, Id, IdScheme, Stall};
 
-use crate::Call;
+use crate::log::Log;
+use crate::{Call, ScriptedTicks, Violation};
 
 /// One thread's handle for calling the generator under test.
 pub(crate) trait Worker {
@@ -23,6 +25,35 @@ pub(crate) trait Worker {
 
 /// The workers of a generator.
 pub(crate) type Workers<'a> = Vec<Box<dyn Worker + Send + 'a>>;
+
+/// A worker, with the log of its calls.
+pub(crate) struct Caller<'a> {
+    pub(crate) worker: Box<dyn Worker + Send + 'a>,
+    pub(crate) log: Log,
+}
+
+impl<'a> Caller<'a> {
+    /// Makes a caller of each worker, to run on a thread of its own.
+    pub(crate) fn for_threads(workers: Workers<'a>) -> Vec<Self> {
+        let workers = workers.into_iter().enumerate();
+        workers.map(|(index, worker)| Self { worker, log: Log::of_thread(index) }).collect()
+    }
+
+    /// Makes one call, and logs its ids. Fails if the call panics or contradicts itself.
+    pub(crate) fn call(
+        &mut self,
+        call: Call,
+        count: usize,
+        ticks: &ScriptedTicks,
+    ) -> Result<End, Violation> {
+        self.log.begin(call, ticks.shown());
+        match catch_unwind(AssertUnwindSafe(|| self.worker.call(call, count, &mut self.log.ids))) {
+            Ok(End::Broken(fault)) => Err(Violation::new(fault)),
+            Ok(end) => Ok(end),
+            Err(panic) => Err(Violation::of_panic(&format!("{call:?} of {count}"), &*panic)),
+        }
+    }
+}
 
 /// The result of a call.
 #[derive(Clone, Debug)]
@@ -41,11 +72,13 @@ pub(crate) enum End {
 pub(crate) struct Typed<G: Generator> {
     ids: Arc<G>,
     batch: Vec<Id<G::Scheme>>,
+    /// The id whose fields are all 0.
+    blank: Result<Id<G::Scheme>, RangeError>,
 }
 
 impl<G: Generator> Typed<G> {
     pub(crate) fn over(ids: Arc<G>) -> Self {
-        Self { ids, batch: Vec::new() }
+        Self { ids, batch: Vec::new(), blank: Id::from_parts(Parts::default()) }
     }
 
     fn take_batch(&mut self, len: usize, words: &mut Vec<u128>) {
@@ -56,7 +89,7 @@ impl<G: Generator> Typed<G> {
     /// ids than it wrote. A leftover placeholder fails the checks, because it has tick 0, which no
     /// test allows.
     fn clear(&mut self, count: usize) -> Result<(), End> {
-        let blank = Id::from_parts(Parts::default()).map_err(|error| {
+        let blank = *self.blank.as_ref().map_err(|error| {
             End::Broken(format!("the id with all fields 0 is refused: {error}"))
         })?;
         self.batch.clear();
@@ -67,15 +100,16 @@ impl<G: Generator> Typed<G> {
 
 impl<G: Generator> Worker for Typed<G> {
     fn call(&mut self, call: Call, count: usize, words: &mut Vec<u128>) -> End {
-        let ids = Arc::clone(&self.ids);
         match call {
-            Call::TryGenerate => single(ids.try_generate().map(Into::into), words, End::Stalled),
-            Call::Generate => single(ids.generate().map(Into::into), words, failed),
+            Call::TryGenerate => {
+                single(self.ids.try_generate().map(Into::into), words, End::Stalled)
+            }
+            Call::Generate => single(self.ids.generate().map(Into::into), words, failed),
             Call::TryFill => {
                 if let Err(end) = self.clear(count) {
                     return end;
                 }
-                let filled = ids.try_fill(&mut self.batch);
+                let filled = self.ids.try_fill(&mut self.batch);
                 let (len, end) = try_fill_outcome(filled, count);
                 self.take_batch(len, words);
                 end
@@ -84,7 +118,7 @@ impl<G: Generator> Worker for Typed<G> {
                 if let Err(end) = self.clear(count) {
                     return end;
                 }
-                let (len, end) = match ids.fill(&mut self.batch) {
+                let (len, end) = match self.ids.fill(&mut self.batch) {
                     Ok(()) => (count, End::Done),
                     Err(error) => {
                         failed_batch_outcome(error.filled, error.asked, count, error.error)
@@ -93,7 +127,7 @@ impl<G: Generator> Worker for Typed<G> {
                 self.take_batch(len, words);
                 end
             }
-            Call::Batch => match ids.generate_batch(count) {
+            Call::Batch => match self.ids.generate_batch(count) {
                 Ok(batch) if batch.len() == count => {
                     words.extend(batch.into_iter().map(u128::from));
                     End::Done

@@ -2,5 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
-mod catches;
+mod catalog;
+mod drawn;
 mod layers;
+mod planted;
+mod unique;

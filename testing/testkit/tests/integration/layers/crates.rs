@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{in_workspace, members, read};
+use super::{checked_crates, in_workspace, read};
 
 /// The beginnings of the folders of each layer, the lowest layer first. `idgen-` stands for the
 /// families of schemes, and `idgen/` is the facade. `testing/` is last, so that only tests use it.
@@ -21,8 +21,10 @@ const LAYERS: [&str; 9] = [
 #[test]
 fn no_crate_depends_on_a_higher_layer() {
     let manifest = |folder: &str| read(&in_workspace(folder).join("Cargo.toml"));
-    let folders: BTreeMap<String, String> =
-        members().into_iter().map(|folder| (package_name(&manifest(&folder)), folder)).collect();
+    let folders: BTreeMap<String, String> = checked_crates()
+        .into_iter()
+        .map(|folder| (package_name(&manifest(&folder)), folder))
+        .collect();
     let (mut found, mut upward) = (0, Vec::new());
     for folder in folders.values() {
         for used in dependencies(&manifest(folder)).iter().filter_map(|&name| folders.get(name)) {

@@ -29,3 +29,19 @@ fn members() -> Vec<String> {
     let list = manifest.split_once("\ndefault-members = [").unwrap().1.split_once(']').unwrap().0;
     list.split('"').skip(1).step_by(2).map(str::to_owned).collect()
 }
+
+/// The folders of the crates whose structure is checked: the product without its bindings, the
+/// testkit and the simulator.
+fn checked_crates() -> Vec<String> {
+    let mut folders = vec!["testing/sim".to_owned(), "testing/testkit".to_owned()];
+    for parent in ["", "fleet/", "platform/", "programs/", "tools/"] {
+        for entry in fs::read_dir(in_workspace(parent)).unwrap() {
+            let folder = format!("{parent}{}", entry.unwrap().file_name().display());
+            let is_product = !parent.is_empty() || folder.starts_with("idgen");
+            if is_product && in_workspace(&folder).join("Cargo.toml").exists() {
+                folders.push(folder);
+            }
+        }
+    }
+    folders
+}

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::circles::{Imports, circles};
-use super::{in_workspace, members, read};
+use super::{checked_crates, in_workspace, read};
 
 /// A path from the root of a crate, without `crate::`.
 type Segments = Vec<String>;
@@ -26,7 +26,7 @@ struct Paths {
 #[test]
 fn no_module_imports_one_that_imports_it() {
     let (mut found, mut report) = (0, String::new());
-    for member in members() {
+    for member in checked_crates() {
         let roots = ["lib.rs", "main.rs"].map(|root| in_workspace(&member).join("src").join(root));
         assert!(roots.iter().any(|root| root.exists()), "{member} has no sources");
         for root in roots.iter().filter(|root| root.exists()) {

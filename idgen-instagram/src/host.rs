@@ -31,8 +31,10 @@ use crate::{Instagram, Shard};
 ///
 /// db1.start(shard)?;
 /// let before = db1.generate(shard)?;
-/// db2.accept(db1.release(shard)?)?; // the rows have been copied
+/// let handover = db1.release(shard)?;
 /// assert!(db1.generate(shard).is_err());
+/// // Wait until the shard's writes on db1 have ended, and make the last copy of its rows.
+/// db2.accept(handover)?;
 /// assert!(db2.generate(shard)? > before);
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
@@ -120,7 +122,8 @@ impl<T: Ticks + Clone> Host<T> {
     /// Ends a shard's generator on this server. The result is the handover for its next server.
     ///
     /// No other caller can be using the generator, because this method borrows the host
-    /// exclusively.
+    /// exclusively. A caller may still write a row with an id that it got earlier, so wait for such
+    /// writes before you make the last copy of the shard's rows.
     ///
     /// # Errors
     /// If the shard is not here.

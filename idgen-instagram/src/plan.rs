@@ -19,7 +19,10 @@ pub enum Change {
     Unpin(Shard),
 }
 
-/// The shards that a change moves. Copy their rows first, and then apply the plan.
+/// The shards that a change moves. Move each of them, and then apply the plan.
+///
+/// Make the last copy of a shard's rows after its writes have stopped. A row that is written after
+/// the last copy stays on the old server, where the router no longer looks for it.
 ///
 /// `Router::plan` makes a plan, and `Router::apply` applies it. `apply` refuses a plan if the
 /// router has changed since the plan was made.
@@ -32,7 +35,9 @@ pub enum Change {
 /// let plan = router.plan(&Change::Add("db4".into()))?;
 /// for step in plan.moves() {
 ///     assert_eq!(step.to(), "db4"); // never between two old servers
-///     // copy the rows of step.shard() from step.from()
+///     // 1. On step.from(), call `Host::release`, and stop all writes to step.shard().
+///     // 2. Make the last copy of the shard's rows.
+///     // 3. On step.to(), call `Host::accept`.
 /// }
 /// router.apply(&plan)?;
 /// # Ok::<(), idgen_instagram::RouterError>(())

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
+#[cfg(feature = "router")]
+mod adding;
 mod conformance;
 #[cfg(feature = "router")]
 mod moves;

@@ -13,6 +13,9 @@ use super::name::split_name;
 /// The script. Names in double braces are replaced by values.
 const TEMPLATE: &str = include_str!("postgres.sql");
 
+/// The end of the script, if the function is to be a column's default.
+const COLUMN_TEMPLATE: &str = include_str!("column.sql");
+
 /// The first of the advisory lock's two keys: the bytes of `idgn`. The second key is the OID of the
 /// sequence that stores the last position.
 const LOCK_CLASS: u32 = u32::from_be_bytes(*b"idgn");
@@ -100,7 +103,9 @@ impl Postgres {
         self
     }
 
-    /// Makes the function the default of this column, which must have the type BIGINT.
+    /// Makes the function the default of this column, which should have the type BIGINT. The script
+    /// fails if the column's type would reject or change today's ids, and warns if that holds only
+    /// for later ids.
     ///
     /// Write the table as `orders` or `shop.orders`. If a name contains a dot, put it in quotes:
     /// `shop."orders.2024"`. Names keep their letter case.
@@ -161,7 +166,7 @@ impl Postgres {
             let random = format!("pg_catalog.floor(pg_catalog.random() * {count})::bigint");
             format!(" + CASE WHEN last >= lowest - {count} THEN 0 ELSE {random} END")
         });
-        let values = [
+        let mut values = vec![
             ("offset", offset.unwrap_or_default()),
             ("scheme", name.to_string()),
             ("mark", self.body_delimiter()),
@@ -176,7 +181,6 @@ impl Postgres {
             ("era_literal", literal(&era)),
             ("era", era),
             ("comment_literal", literal(&comment)),
-            ("column_default", self.column_default()?),
             ("clock", self.clock.clone()),
             ("lock_class", LOCK_CLASS.to_string()),
             ("per_tick", plan.per_tick.to_string()),
@@ -189,13 +193,23 @@ impl Postgres {
             ("tick_micros", plan.tick_micros.to_string()),
             ("dressed", plan.dressed),
         ];
-        Ok(fill(TEMPLATE, &values))
+        let Some((table, column)) = &self.column else { return Ok(fill(TEMPLATE, &values)) };
+        let table = table_name(table)?;
+        values.extend([
+            ("table_literal", literal(&table)),
+            ("table", table),
+            ("column_literal", literal(column)),
+            ("column", identifier(column)?),
+        ]);
+        Ok(fill(&[TEMPLATE, COLUMN_TEMPLATE].concat(), &values))
     }
 
-    /// The dollar-quote delimiter around the function's body. It occurs nowhere in the body.
+    /// The dollar-quote delimiter around the script's blocks of code. It occurs nowhere in them.
     fn body_delimiter(&self) -> String {
         let mut mark = String::from("$idgen$");
-        while self.schema.contains(&mark) || self.clock.contains(&mark) {
+        let mut texts = vec![&self.schema, &self.clock];
+        texts.extend(self.column.iter().flat_map(|(table, column)| [table, column]));
+        while texts.iter().any(|text| text.contains(&mark)) {
             mark.insert(1, '_');
         }
         mark
@@ -206,18 +220,6 @@ impl Postgres {
         let scheme = self.scheme.name.as_str().replace('-', "_");
         let name = format!("idgen_{scheme}_{}{suffix}", self.node);
         Ok(format!("{}.{}", identifier(&self.schema)?, identifier(&name)?))
-    }
-
-    fn column_default(&self) -> Result<String, SqlError> {
-        let Some((table, column)) = &self.column else { return Ok(String::new()) };
-        let table: Result<Vec<_>, _> = match split_name(table) {
-            Some(parts) => parts.iter().map(|part| identifier(&part.text)).collect(),
-            // The name is malformed, for example by an unclosed quote. Split it at every dot, and
-            // treat quotes as ordinary characters.
-            None => table.split('.').map(identifier).collect(),
-        };
-        let (table, column, function) = (table?.join("."), identifier(column)?, self.object("")?);
-        Ok(format!("\nALTER TABLE {table} ALTER COLUMN {column} SET DEFAULT {function}();\n"))
     }
 }
 
@@ -314,6 +316,17 @@ fn unquoted(name: String) -> String {
         Some([part]) => part.text.clone(),
         _ => name,
     }
+}
+
+/// Quotes a table's name, which may begin with its schema.
+fn table_name(table: &str) -> Result<String, SqlError> {
+    let parts: Result<Vec<_>, _> = match split_name(table) {
+        Some(parts) => parts.iter().map(|part| identifier(&part.text)).collect(),
+        // The name is malformed, for example by an unclosed quote. Split it at every dot, and
+        // treat quotes as ordinary characters.
+        None => table.split('.').map(identifier).collect(),
+    };
+    Ok(parts?.join("."))
 }
 
 /// Quotes a name for SQL.

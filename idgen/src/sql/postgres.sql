@@ -135,4 +135,3 @@ COMMENT ON FUNCTION {{function}}() IS
 
 -- Another role needs: GRANT USAGE ON SCHEMA {{schema}} TO role;
 --                     GRANT USAGE, UPDATE ON SEQUENCE {{position}}, {{era}} TO role;
-{{column_default}}

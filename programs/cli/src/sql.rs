@@ -58,7 +58,7 @@ pub(crate) struct Arguments {
     /// that contains a dot: "a.b"
     #[arg(long, value_name = "NAME", requires = "column")]
     pub(crate) table: Option<String>,
-    /// Column of that table, of type BIGINT
+    /// Column of that table, of type BIGINT. The script fails if its type cannot hold the ids
     #[arg(long, value_name = "NAME", requires = "table")]
     pub(crate) column: Option<String>,
     /// How far ids may run ahead of the clock, such as 10ms

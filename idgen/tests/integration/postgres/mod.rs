@@ -3,6 +3,7 @@
 //! `IDGEN_TEST_POSTGRES` is the address of the server. `IDGEN_TEST_POSTGRES_IDS` is the number of
 //! ids that the sessions make together, by default 240,000.
 
+mod columns;
 mod harness;
 
 use std::env;

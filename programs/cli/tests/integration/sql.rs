@@ -199,7 +199,7 @@ fn script_with_odd_names() -> String {
 fn names_stay_inside_quotes_and_comments() {
     let script = script_with_odd_names();
     assert!(script.contains(&format!("TABLE {ODD_NAME}.{ODD_NAME} ALTER COLUMN {ODD_NAME} ")));
-    assert_eq!(script.matches("$_idgen$").count(), 2);
+    assert_eq!(script.matches("$_idgen$").count(), 4, "two blocks");
     let (head, _) = script.split_once("\n\nCREATE").unwrap();
     assert!(head.split(['\n', '\r']).all(|line| line.starts_with("--")), "{head}");
 }

@@ -11,7 +11,7 @@ use crate::{Name, Stall, Timebase};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum GenerateError {
-    /// The clock shows an earlier time than before.
+    /// The clock shows an earlier time than before, or is behind the generator's window.
     ClockSkew(ClockSkewError),
     /// The caller asked for more ids than the layout can provide within the allowed wait.
     SequenceOverflow(SequenceOverflowError),
@@ -38,7 +38,8 @@ impl core::error::Error for GenerateError {}
 wraps!(GenerateError: ClockSkew(ClockSkewError), SequenceOverflow(SequenceOverflowError));
 wraps!(GenerateError: WindowEnded(WindowEndedError), LayoutEnded(LayoutEndedError));
 
-/// The clock regressed by more than the allowed drift, and did not catch up in the allowed wait.
+/// The clock regressed or is behind the window by more than the allowed drift, and did not catch up
+/// in the allowed wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ClockSkewError {
@@ -46,7 +47,7 @@ pub struct ClockSkewError {
     pub scheme: Name,
     /// The clock's tick.
     pub now: u64,
-    /// Latest tick that the clock has shown.
+    /// Latest tick that the clock has shown, or that it should have shown by the window's start.
     pub last: u64,
     /// How long the generator waited.
     pub waited: Duration,
@@ -57,9 +58,9 @@ impl fmt::Display for ClockSkewError {
         let Self { scheme, now, last, waited } = self;
         write!(
             f,
-            "{scheme}: clock regressed {} (now {now}, last {last}) and did not catch up in \
-             {waited:?}; check the time service (chronyc tracking, timedatectl timesync-status): \
-             it should slew, not step; or allow a longer wait or drift",
+            "{scheme}: clock regressed or is behind by {} (now {now}, last {last}) and did not \
+             catch up in {waited:?}; check the time service (chronyc tracking, timedatectl \
+             timesync-status): it should slew, not step; or allow a longer wait or drift",
             TickCount(last - now)
         )
     }
@@ -210,7 +211,7 @@ impl GenerateError {
         }
     }
 
-    /// Whether the clock regressed too far.
+    /// Whether the clock regressed too far, or is too far behind the window.
     #[must_use]
     pub const fn is_clock_skew(&self) -> bool {
         matches!(self, Self::ClockSkew(_))

@@ -62,6 +62,7 @@ const BATCH: u64 = 64;
 /// |---|---|
 /// | the sequence of a tick is exhausted | continues in the next tick, up to the allowed drift |
 /// | the clock steps back | continues from its last position, up to the allowed drift |
+/// | the window begins further ahead than the drift | stalls until the clock catches up: [`Stall::ClockRegressed`] |
 /// | the window ends, or is revoked | stalls: [`Stall::WindowEnded`] |
 /// | the process forks | stalls in the child, until the child is granted its own window |
 /// | the program calls `after_restore` | stalls until it is granted a new window |
@@ -509,8 +510,13 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         }
         // The earliest tick of the clock at which `next` is within the allowed drift.
         let retry = self.axis.tick_of(next).saturating_sub(self.max_drift());
+        // If the window's previous holder used up its drift, its clock showed this tick. A clock
+        // that is earlier still cannot be explained by load.
+        let implied = self.axis.tick_of(self.held.start()).saturating_sub(self.reach);
         if now < latest {
             Stall::ClockRegressed { now, last: latest, retry }
+        } else if now < implied {
+            Stall::ClockRegressed { now, last: implied, retry }
         } else {
             let last = self.axis.tick_of(next.saturating_sub(1));
             Stall::SequenceExhausted { now, last, retry }

@@ -12,8 +12,8 @@ use core::fmt;
 /// assert_eq!(stall.retry_tick(), Some(102));
 /// assert_eq!(
 ///     stall.to_string(),
-///     "clock regressed 3 ticks (now 100, last 103); retry at tick 102, \
-///      and check that the time service slews rather than steps",
+///     "clock regressed or is behind by 3 ticks (now 100, last 103); retry at tick 102, \
+///      and check that the clock is right, and that the time service slews rather than steps",
 /// );
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -30,10 +30,11 @@ pub enum Stall {
         retry: u64,
     },
     /// The clock shows an earlier tick than before, and the difference exceeds the allowed drift.
+    /// Or the clock is behind the generator's window, which another machine may have handed over.
     ClockRegressed {
         /// The clock's tick.
         now: u64,
-        /// Latest tick that the clock has shown.
+        /// Latest tick that the clock has shown, or that it should have shown by the window's start.
         last: u64,
         /// The tick at which ids will be available again.
         retry: u64,
@@ -65,8 +66,9 @@ impl fmt::Display for Stall {
             ),
             Self::ClockRegressed { now, last, retry } => write!(
                 f,
-                "clock regressed {} (now {now}, last {last}); retry at tick {retry}, and check \
-                 that the time service slews rather than steps",
+                "clock regressed or is behind by {} (now {now}, last {last}); retry at tick \
+                 {retry}, and check that the clock is right, and that the time service slews \
+                 rather than steps",
                 TickCount(last - now)
             ),
             Self::WindowEnded { now, end } => NoWindow { now: *now, end: *end }.fmt(f),

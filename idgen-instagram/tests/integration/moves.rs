@@ -185,10 +185,9 @@ fn a_moved_shard_continues_where_its_old_server_stopped() {
     // The new server's clock is a minute behind. Its generator waits instead of issuing earlier
     // ticks.
     let early = new.generator(shard).unwrap().try_generate();
-    assert!(
-        matches!(early, Err(Stall::ClockRegressed { .. } | Stall::SequenceExhausted { .. })),
-        "{early:?}"
-    );
+    assert!(matches!(early, Err(Stall::ClockRegressed { .. })), "{early:?}");
+    let error = new.generator(shard).unwrap().generate().unwrap_err();
+    assert!(error.is_clock_skew() && error.to_string().contains("is behind by"), "{error}");
     behind.advance(Duration::from_secs(60));
     behind.advance(Duration::from_millis(20));
     assert!(new.generate(shard).unwrap() > last);

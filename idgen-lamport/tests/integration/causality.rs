@@ -394,3 +394,12 @@ fn id<S: IdScheme>(tick: u64, node: u64) -> Id<S> {
     let parts = Parts { tick, node, ..Default::default() };
     Id::from_parts(parts).unwrap()
 }
+
+#[test]
+fn a_window_far_ahead_is_blamed_on_the_clock() {
+    let clock = ScriptedClock::at(UnixTime::from_millis(NOON));
+    let window = Window::from_start(NOON.unsigned_abs() + 10_000);
+    let ids = Builder::<Hlc>::on(&clock).node(1).window(window).shared().unwrap();
+    let error = idgen_core::generator::Generator::generate(&ids).unwrap_err();
+    assert!(error.is_clock_skew(), "{error}");
+}

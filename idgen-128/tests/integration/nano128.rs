@@ -62,3 +62,21 @@ fn ids_by_the_system_clock_are_in_order() {
         "node id 281474976710656 is not in 0..=281474976710655 for the nano128 layout",
     );
 }
+
+#[test]
+fn the_layout_gives_the_same_ids_at_run_time() {
+    use idgen_core::generator::ErasedGenerator;
+
+    let clock = std::sync::Arc::new(ScriptedClock::at(UnixTime::from_seconds(1_800_000_000)));
+    let window = Window::from_start(0);
+    let typed = Builder::<Nano128>::on(clock.clone()).node(7).window(window).ticked().unwrap();
+    let builder = Builder::of(Scheme::of::<Nano128>()).clock(clock);
+    let erased = builder.node(7).window(window).erased().unwrap();
+    let made = |ids: &dyn ErasedGenerator| {
+        let mut words = vec![0; 70_000];
+        ids.fill_words(&mut words).unwrap();
+        words.extend([ids.generate_word().unwrap(), ids.try_generate_word().unwrap()]);
+        words
+    };
+    assert!(made(&*erased) == made(&typed));
+}

@@ -18,6 +18,8 @@ use super::Tailed;
 #[cfg(feature = "std")]
 use super::any::{AnyGenerator, Inner};
 #[cfg(feature = "alloc")]
+use super::ticked::{CustomTicked, ids_in_a_tick};
+#[cfg(feature = "alloc")]
 use super::{Custom, ErasedGenerator, settings::Settings};
 #[cfg(feature = "random")]
 use crate::random::{RandomSource, Seeded};
@@ -315,6 +317,15 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
         self.engine_over(&layout)
     }
 
+    /// Builds an engine that counts only ticks, and the dressing that adds a sequence to its ids.
+    #[expect(clippy::type_complexity, reason = "both callers take the pair apart at once")]
+    fn engine_of_ticks<W: Word>(self) -> Result<(Engine<W, T, O>, Dressing<W>), BuildError> {
+        let layout = self.layout()?;
+        let dressing = Dressing::new(&layout.sequence_alone(), 0, 0);
+        let sequence = dressing.map_err(|error| self.dressing_error(error))?;
+        Ok((self.refined(layout.without_sequence()).engine()?, sequence))
+    }
+
     /// Returns the layout that the generator uses: the finer layout if one was set, else the
     /// scheme's.
     pub(super) fn layout(&self) -> Result<Layout, BuildError> {
@@ -441,10 +452,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
     /// # Errors
     /// The same errors as [`shared`](Self::shared).
     pub fn ticked(self) -> Result<Ticked<S, T, O>, BuildError> {
-        let layout = self.layout()?;
-        let dressing = Dressing::new(&layout.sequence_alone(), 0, 0);
-        let sequence = dressing.map_err(|error| self.dressing_error(error))?;
-        let engine = self.refined(layout.without_sequence()).engine()?;
+        let (engine, sequence) = self.engine_of_ticks()?;
         Ok(Ticked { engine: engine.with_const_cut::<OfTicks<S>>(), sequence })
     }
 
@@ -489,14 +497,19 @@ impl<S: IdScheme, T: Ticks, O: Observer> Builder<S, T, O> {
 #[cfg(feature = "alloc")]
 impl<T: Ticks + 'static, O: Observer + 'static> Builder<AtRunTime, T, O> {
     /// Builds a generator whose ids are in strict order, for a scheme that is known only at run
-    /// time.
+    /// time. If tick and sequence have more than 64 bits together, it works like [`Ticked`].
     ///
     /// # Errors
     /// The same errors as [`shared`](Self::shared).
     pub fn erased(self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
         let scheme = self.scheme;
+        let layout = self.layout()?;
         if scheme.layout.width() == 64 {
             Ok(Box::new(Custom::<u64, T, O> { engine: self.engine()?, scheme }))
+        } else if layout.counted() != layout {
+            let (engine, sequence) = self.engine_of_ticks()?;
+            let in_a_tick = ids_in_a_tick(&layout);
+            Ok(Box::new(CustomTicked { engine, sequence, in_a_tick, scheme }))
         } else {
             Ok(Box::new(Custom::<u128, T, O> { engine: self.engine()?, scheme }))
         }

@@ -5,9 +5,9 @@ use core::fmt;
 use super::engine::{Engine, OfTicks};
 use super::{DefaultTicks, ErasedGenerator, Generator};
 use crate::clock::Ticks;
-use crate::layout::Dressing;
+use crate::layout::{Dressing, Layout};
 use crate::observer::{Observer, Silent};
-use crate::{FillError, GenerateError, Id, IdScheme, Line, Scheme, Stall, Windowed};
+use crate::{FillError, GenerateError, Id, IdScheme, Line, Scheme, Stall, Windowed, Word};
 
 /// A generator that starts a new tick for each call. A single id takes one tick and has the
 /// sequence 0. A batch uses the whole sequence of each tick that it takes.
@@ -52,10 +52,7 @@ pub struct Ticked<S: IdScheme, T = DefaultTicks, O = Silent> {
 
 impl<S: IdScheme, T: Ticks, O: Observer> Ticked<S, T, O> {
     /// Number of ids in a tick.
-    const IN_A_TICK: usize = match 1_usize.checked_shl(S::LAYOUT.sequence_bits()) {
-        Some(count) => count,
-        None => usize::MAX,
-    };
+    const IN_A_TICK: usize = ids_in_a_tick(&S::LAYOUT);
 
     /// The counter behind this generator. Use it to grant or revoke windows, the ranges of ticks
     /// that the generator may issue.
@@ -64,28 +61,8 @@ impl<S: IdScheme, T: Ticks, O: Observer> Ticked<S, T, O> {
         &self.engine.line
     }
 
-    /// Claims the next tick.
-    ///
-    /// If the clock is read for every id, it has usually advanced since the previous id, and
-    /// `take_of_new_tick` is optimised for that case. If the tick is cached, plain `take` is used.
-    #[inline(always)]
-    fn take(&self) -> Result<u64, Stall> {
-        let line = &self.engine.line;
-        if line.ticks().is_kept() { line.take() } else { line.take_of_new_tick() }
-    }
-
     fn try_fill_as<I>(&self, out: &mut [I], wrap: impl Fn(Id<S>) -> I) -> Result<usize, Stall> {
-        if out.is_empty() {
-            return Ok(0);
-        }
-        let run = self.engine.line.reserve(out.len().div_ceil(Self::IN_A_TICK) as u64)?;
-        let mut filled = 0;
-        for (tick, ids) in (run.start..run.end).zip(out.chunks_mut(Self::IN_A_TICK)) {
-            let first = self.engine.dressing.dress(tick);
-            self.sequence.dress_run(0, ids, |sequence| wrap(Id::dressed(first | sequence)));
-            filled += ids.len();
-        }
-        Ok(filled)
+        try_fill(&self.engine, &self.sequence, Self::IN_A_TICK, out, |word| wrap(Id::dressed(word)))
     }
 }
 
@@ -94,7 +71,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Ticked<S, T, O> {
 
     #[inline(always)]
     fn try_generate(&self) -> Result<Id<S>, Stall> {
-        match self.take() {
+        match take(self.line()) {
             Ok(position) => Ok(Id::dressed(self.engine.dress::<OfTicks<S>>(position))),
             Err(stall) => Err(stall),
         }
@@ -102,7 +79,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Ticked<S, T, O> {
 
     #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
-        match self.take() {
+        match take(self.line()) {
             Ok(position) => Ok(Id::dressed(self.engine.dress::<OfTicks<S>>(position))),
             Err(stall) => self.engine.until(stall, || self.try_generate()),
         }
@@ -150,4 +127,81 @@ impl<S: IdScheme, T, O> fmt::Debug for Ticked<S, T, O> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Ticked").field("scheme", &S::NAME).finish_non_exhaustive()
     }
+}
+
+/// Like [`Ticked`], for a scheme that is known only at run time.
+#[cfg(feature = "alloc")]
+pub(super) struct CustomTicked<T, O> {
+    pub(super) engine: Engine<u128, T, O>,
+    pub(super) sequence: Dressing<u128>,
+    pub(super) in_a_tick: usize,
+    pub(super) scheme: Scheme,
+}
+
+#[cfg(feature = "alloc")]
+impl<T: Ticks, O: Observer> ErasedGenerator for CustomTicked<T, O> {
+    fn scheme(&self) -> &Scheme {
+        &self.scheme
+    }
+
+    fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
+        try_fill(&self.engine, &self.sequence, self.in_a_tick, out, |word| word)
+    }
+
+    fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
+        self.engine.fill(out, |rest| self.try_fill_words(rest))
+    }
+
+    fn windowed(&self) -> Option<&dyn Windowed> {
+        Some(&self.engine.line)
+    }
+
+    #[inline]
+    fn try_generate_word(&self) -> Result<u128, Stall> {
+        take(&self.engine.line).map(|tick| self.engine.dressing.dress(tick))
+    }
+
+    fn generate_word(&self) -> Result<u128, GenerateError> {
+        let attempt = || self.try_generate_word();
+        attempt().or_else(|stall| self.engine.until(stall, attempt))
+    }
+}
+
+/// The number of ids in a tick of this layout, up to `usize::MAX`.
+pub(super) const fn ids_in_a_tick(layout: &Layout) -> usize {
+    match 1_usize.checked_shl(layout.sequence_bits()) {
+        Some(count) => count,
+        None => usize::MAX,
+    }
+}
+
+/// Claims the next tick.
+///
+/// If the clock is read for every id, it has usually advanced since the previous id, and
+/// `take_of_new_tick` is optimised for that case. If the tick is cached, plain `take` is used.
+#[inline(always)]
+fn take<T: Ticks, O: Observer>(line: &Line<T, O>) -> Result<u64, Stall> {
+    if line.ticks().is_kept() { line.take() } else { line.take_of_new_tick() }
+}
+
+/// Fills the front of `out` from one reservation of whole ticks.
+#[inline(always)]
+fn try_fill<W: Word, T: Ticks, O: Observer, I>(
+    engine: &Engine<W, T, O>,
+    sequence: &Dressing<W>,
+    in_a_tick: usize,
+    out: &mut [I],
+    wrap: impl Fn(W) -> I,
+) -> Result<usize, Stall> {
+    if out.is_empty() {
+        return Ok(0);
+    }
+    let run = engine.line.reserve(out.len().div_ceil(in_a_tick) as u64)?;
+    let mut filled = 0;
+    for (tick, ids) in (run.start..run.end).zip(out.chunks_mut(in_a_tick)) {
+        let first = engine.dressing.dress(tick);
+        sequence.dress_run(0, ids, |sequence| wrap(first | sequence));
+        filled += ids.len();
+    }
+    Ok(filled)
 }

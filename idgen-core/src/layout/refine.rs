@@ -89,6 +89,18 @@ impl Layout {
         word
     }
 
+    /// The fields that a generator's counter covers: this is the layout to give to a
+    /// [`Dressing`](super::Dressing). If tick and sequence have more than 64 bits together, the
+    /// counter holds only the tick, so the sequence is marked as unused.
+    #[must_use]
+    pub fn counted(&self) -> Self {
+        let sequence = self.sequence_bits();
+        // No generator can fill a sequence of 64 bits. Leave it for `Dressing` to refuse.
+        let is_too_wide = sequence < u64::BITS && self.tick_bits() + sequence > u64::BITS;
+        // Leave a UUID as it is too. With another epoch or generator, its version would be false.
+        if is_too_wide && self.field("ver").is_none() { self.without_sequence() } else { *self }
+    }
+
     /// The same layout with the sequence always 0. A generator with this layout counts only ticks.
     #[must_use]
     pub(crate) const fn without_sequence(&self) -> Self {

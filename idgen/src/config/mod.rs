@@ -146,10 +146,11 @@ fn check_together(draft: &Draft, settings: &Settings, checks_time: bool, faults:
         return;
     }
     let node = settings.node.unwrap_or(0); // every block size can start at 0
+    let counted = layout.counted();
     let dressed = if layout.width() == 64 {
-        Dressing::<u64>::new(layout, node, settings.block_bits).map(|dressing| dressing.axis())
+        Dressing::<u64>::new(&counted, node, settings.block_bits).map(|dressing| dressing.axis())
     } else {
-        Dressing::<u128>::new(layout, node, settings.block_bits).map(|dressing| dressing.axis())
+        Dressing::<u128>::new(&counted, node, settings.block_bits).map(|dressing| dressing.axis())
     };
     match dressed {
         Ok(axis) => {

@@ -59,3 +59,22 @@ fn reference_refusals_that_need_a_clock_or_a_machine_id() {
     let error = Builder::of(scheme).node(1_024).erased().map(drop).unwrap_err();
     assert!(error.to_string().starts_with("node id 1024 is not in 0..=1023"), "{error}");
 }
+
+/// Sony's library starts with sequence 0 in the clock's tick. That tick must be past all of our ids
+/// after the wait that the manual gives for going back.
+#[test]
+fn the_original_can_start_20_ms_after_our_last_id() {
+    use idgen_core::clock::{Clock, ScriptedClock};
+
+    let scheme = Settings::new().scheme().unwrap();
+    let clock = std::sync::Arc::new(ScriptedClock::at(UnixTime::from_millis(1_800_000_000_000)));
+    let ids = Builder::of(scheme).clock(clock.clone()).node(7).erased().unwrap();
+    let last = std::iter::from_fn(|| ids.try_generate_word().ok()).last().unwrap();
+    let is_past_last = || {
+        scheme.timebase.unwrap().tick_at(clock.wall()).unwrap() > scheme.layout.unpack(last).tick
+    };
+    clock.advance(core::time::Duration::from_millis(19));
+    assert!(!is_past_last());
+    clock.advance(core::time::Duration::from_millis(1));
+    assert!(is_past_last());
+}

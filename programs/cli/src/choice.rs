@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use idgen::catalog::Entry;
 use idgen::generator::BuildError;
+use idgen::layout::{Field, Kind};
 use idgen::succession::Succession;
 use idgen::text::Form;
-use idgen::{Name, Recipe, Scheme, Timebase};
+use idgen::{Name, Recipe, Scheme, Timebase, UnixTime};
 
 use crate::arguments::Custom;
-use crate::exit::Failure;
+use crate::exit::{Failure, note};
 use crate::input::configuration;
 
 /// The name of a scheme that is given by its layout alone.
@@ -42,6 +43,7 @@ pub(crate) fn recipe(name: &str, custom: &Custom) -> Result<(Recipe, Option<Sche
     if custom.sets_time() {
         recipe.scheme.timebase = Some(timebase(&recipe.scheme, custom)?);
     }
+    note_unrounded_epoch(&recipe.scheme);
     // `--layout` requires `--epoch`.
     Ok((recipe, custom.sets_time().then_some(original)))
 }
@@ -87,7 +89,9 @@ pub(crate) fn described(name: Option<&str>, custom: &Custom) -> Result<Option<Sc
         let name = scheme.name;
         return Err(usage(format!("{name} ids have no tick; leave out --epoch and --tick")));
     }
-    Ok(Some(Scheme { timebase: Some(timebase(&scheme, custom)?), ..scheme }))
+    let scheme = Scheme { timebase: Some(timebase(&scheme, custom)?), ..scheme };
+    note_unrounded_epoch(&scheme);
+    Ok(Some(scheme))
 }
 
 /// Like [`described`], but also returns the succession if `--config` has a predecessor. The file
@@ -109,6 +113,24 @@ fn timebase(scheme: &Scheme, custom: &Custom) -> Result<Timebase, Failure> {
     let epoch = custom.epoch.or(scheme.timebase.map(|base| base.epoch()));
     let epoch = epoch.ok_or_else(|| usage("--tick needs --epoch here"))?;
     Timebase::try_new(epoch, tick.unwrap_or(Duration::from_millis(1))).map_err(usage)
+}
+
+/// Names the epoch that Sony's library would use, if the scheme has Sonyflake's fields and another
+/// epoch. The epoch is not rounded here, because ids that were made with it must keep their times.
+fn note_unrounded_epoch(scheme: &Scheme) {
+    let kinds = scheme.layout.fields().iter().map(Field::kind).filter(|it| *it != Kind::Unused);
+    let is_sonyflake =
+        scheme.layout.width() == 64 && kinds.eq([Kind::Tick, Kind::Sequence, Kind::Node]);
+    let Some(base) = scheme.timebase.filter(|_| is_sonyflake) else { return };
+    let epoch = base.epoch().as_nanos();
+    let excess = epoch.rem_euclid(base.tick_nanos().into());
+    if excess > 0 {
+        let rounded = UnixTime::from_nanos(epoch - excess);
+        note(&format!(
+            "Sony's library rounds its start time down to a whole tick; if it makes ids of this \
+             scheme too, give the epoch {rounded}, or times are late and ids can repeat"
+        ));
+    }
 }
 
 fn usage(message: impl ToString) -> Failure {

@@ -21,7 +21,9 @@ pub(crate) fn grouped(all: Command) -> Command {
         all.get_subcommands().map(Command::get_name).filter(|it| !is_grouped(it)).collect();
     let (style, mut lists) = (*all.get_styles().get_header(), String::new());
     for (heading, names) in GROUPS.into_iter().chain([("Commands for other tasks", &*rest)]) {
-        let members = names.iter().filter_map(|name| all.find_subcommand(name).cloned());
+        // `find_subcommand` would also match aliases, and so list one command several times.
+        let named = |name: &&str| all.get_subcommands().find(|it| it.get_name() == *name).cloned();
+        let members = names.iter().filter_map(named);
         let members = members.enumerate().map(|(order, member)| member.display_order(order));
         let list = Command::new("").subcommands(members).disable_help_subcommand(true);
         let list = list.help_template("-\n{subcommands}").render_help().ansi().to_string();

@@ -20,7 +20,7 @@ use crate::habits::{FEW_NODES, FROM_ZERO, OWN_EPOCH, Usual};
 use crate::java::JAVA;
 use crate::presets::{PRESETS, SIGNED, millis, tick};
 use crate::spelling::Spelling;
-use crate::uuid::Swap;
+use crate::uuid::{GOOGLE_V6, Swap};
 
 /// All formats: the schemes of this workspace, the presets, and the ids of other systems.
 pub fn formats() -> impl Iterator<Item = &'static Format> {
@@ -106,6 +106,10 @@ static SCHEMES: &[Format] = &[
     scheme::<UuidV4>(100.0),
     scheme::<UuidV5>(8.0),
     scheme::<UuidV6>(1.0).since(1990),
+    Format::of(GOOGLE_V6).since(2023).described(
+        "UUIDv6 from Go's google/uuid 1.6.0, which loses 4 bits of the time and can repeat ids",
+        "the Go module github.com/google/uuid 1.6.0, version6.go",
+    ),
     scheme::<UuidV7>(30.0).since(2020).spelled(&[
         (Spelling::Swapped(Swap::Microsoft, Form::Hex), 7.0),
         (Spelling::Swapped(Swap::Microsoft, Form::Uuid), 7.0),

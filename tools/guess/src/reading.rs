@@ -4,7 +4,7 @@ use std::fmt::{self, Write};
 
 use idgen_core::text::Form;
 use idgen_core::{IdScheme, Scheme, UnixTime};
-use idgen_uuid::AnyUuid;
+use idgen_uuid::{AnyUuid, UuidV6};
 
 use crate::codec::media_and_user;
 use crate::decoded::{Decoded, Tick, Value};
@@ -246,6 +246,11 @@ impl<'f> Reading<'f> {
         decoded.tick = (bits > 0).then_some(Tick { value, bits, time });
         if let Spelling::Swapped(swap, _) = spelling {
             decoded = decoded.note(swap.explanation());
+        }
+        if scheme.name.as_str() == UuidV6::NAME && uuid::is_google_v6(word) {
+            decoded = decoded.note(
+                "Go's google/uuid 1.6.0 has another layout; for its time, use --scheme google-uuid-v6",
+            );
         }
         if let Some((_, note)) = habits.counted_below.filter(|(limit, _)| word < *limit) {
             decoded = Decoded::costing(64.0).note(note).unusual_if(time.is_none());

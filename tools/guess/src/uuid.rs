@@ -1,10 +1,40 @@
-//! Decodes UUIDs that no scheme covers, and UUIDs with swapped bytes.
+//! Decodes UUIDs that no scheme covers, UUIDs with swapped bytes, and those of a faulty library.
 //!
 //! Source: RFC 9562, sections 4.1 (variants), 4.2 (versions), 5.9 (nil) and 5.10 (max).
+
+use std::time::Duration;
+
+use idgen_core::layout::{Field, Kind, Layout};
+use idgen_core::text::Form;
+use idgen_core::{Name, Scheme, Timebase, UnixTime};
 
 use crate::decoded::Decoded;
 use crate::habits::either;
 use crate::radix::bits;
+
+/// The ids of `NewV6` in Go's google/uuid 1.6.0. It writes its count of 100 ns as one 64-bit number,
+/// and then overwrites bits 12 to 15 with the version. Only the bits above them give a time, so a
+/// tick is 2^16 times 100 ns long.
+pub(crate) const GOOGLE_V6: Scheme = Scheme {
+    name: Name::new("google-uuid-v6"),
+    layout: Layout::new(
+        128,
+        &[
+            Field::new(Kind::Unused, 4),
+            Field::new(Kind::Tick, 44),
+            Field::new(Kind::Version(6), 4).named("ver"),
+            Field::new(Kind::Data, 12).named("time_low"),
+            Field::new(Kind::Version(2), 2).named("var"),
+            Field::new(Kind::Random, 14).named("clock_seq"),
+            Field::new(Kind::Node, 48),
+        ],
+    ),
+    timebase: Some(Timebase::new(
+        UnixTime::from_seconds(-12_219_292_800),
+        Duration::from_nanos(100 << 16),
+    )),
+    text: Form::Uuid,
+};
 
 /// An order in which programs store the bytes of a UUID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,6 +110,11 @@ pub fn uuid_kind(word: u128) -> &'static str {
 /// The version of a UUID; `None` for variants that have no version.
 pub(crate) fn version(word: u128) -> Option<u64> {
     matches!(variant(word), 0b100 | 0b101).then(|| bits(word, 76, 4))
+}
+
+/// Whether a UUID has the layout of [`GOOGLE_V6`], and in it a time from 2023 to 2100.
+pub(crate) fn is_google_v6(word: u128) -> bool {
+    version(word) == Some(6) && (0x01ed..0x0245).contains(&(word >> 112))
 }
 
 fn variant(word: u128) -> u64 {

@@ -16,6 +16,7 @@ mod migrate_killed;
 mod namespaces;
 #[cfg(unix)]
 mod never_twice;
+mod other_layouts;
 mod plan;
 mod public;
 mod range;

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use idgen_core::Scheme;
+use idgen_core::text::Form;
 use idgen_input::prose::grouped;
 use serde::Serialize;
 
@@ -37,6 +38,8 @@ pub enum Cause {
     SharedNode,
     /// Different rows have the id, although no generator would have made it twice.
     ReusedId,
+    /// Go's google/uuid 1.6.0 made the ids. Its UUIDv6 lacks four bits of the time.
+    GoogleUuidV6,
 }
 
 /// A probable cause of duplicates.
@@ -64,6 +67,7 @@ impl Cause {
             Self::GeneratorPerCall => "a new generator for each call",
             Self::SharedNode => "two generators with one node id",
             Self::ReusedId => "one id used for different rows",
+            Self::GoogleUuidV6 => "the UUIDv6 of Go's google/uuid 1.6.0",
         }
     }
 
@@ -88,6 +92,9 @@ impl Cause {
                 "compare the rows before you delete one, and look for code that copies a row with \
                  its id"
             }
+            Self::GoogleUuidV6 => {
+                "call NewV7 instead of NewV6, and compare the rows before you delete one"
+            }
         }
     }
 }
@@ -103,6 +110,7 @@ enum Sign {
     StepBack,
     StillSequence,
     SameTick,
+    LostTimeBits,
 }
 
 impl Sign {
@@ -115,6 +123,7 @@ impl Sign {
             Self::StepBack => Cause::ClockSetBack,
             Self::StillSequence => Cause::GeneratorPerCall,
             Self::SameTick => Cause::SharedNode,
+            Self::LostTimeBits => Cause::GoogleUuidV6,
         }
     }
 }
@@ -177,8 +186,13 @@ impl<W: Record> Case<'_, W> {
         // ObjectIds draw their node id and the start of their counter at random.
         let is_drawn = layout.node_bits() >= MANY_RANDOM_BITS && node.sequences[0] >> 16 > 0;
         let is_random = layout.payload_bits() >= MANY_RANDOM_BITS || is_drawn;
+        let is_google = is_google_v6(self.scheme, suspect.word.into());
+        // Ids that collide by chance do not repeat in long stretches, all equally often.
+        let is_block = (suspect.run >= 10 || is_all_again) && suspect.times == self.most_times;
         Some(match copies.has_equal_rows {
             Some(true) => Sign::EqualRows,
+            _ if is_google && is_block => Sign::CopiedRun,
+            _ if is_google => Sign::LostTimeBits,
             // Only for single ids: the rows of a repeated stretch may differ in a line number.
             Some(false) if suspect.is_copied && suspect.run == 1 => Sign::OtherRows,
             _ if suspect.is_copied => Sign::CopiedRun,
@@ -248,6 +262,12 @@ impl<W: Record> Case<'_, W> {
                 a snapshot has copied look the same"
                     .into()
             }
+            Sign::LostTimeBits => {
+                "the ids have that library's layout, in which the version overwrites four bits of \
+                the time. Two calls within 6.6 ms can get the same id. Single rows that were \
+                exported twice look the same"
+                    .into()
+            }
             Sign::StepBack => {
                 let (ticks, record) = node.longest;
                 let length = self.scheme.timebase.map_or(format!("{ticks} ticks"), |base| {
@@ -300,4 +320,11 @@ impl<W: Record> Case<'_, W> {
 fn has_clock_steps(node: &History) -> bool {
     let span = node.ticks[1] - node.ticks[0];
     node.steps <= (node.ids / 100).max(3) && node.longest.0 > 1 && node.ticks_back < span - span / 8
+}
+
+/// Whether an id is a UUIDv6 that begins with a whole 64-bit count of 100 ns, from 2023 to 2100. In
+/// the layout of RFC 9562, its time would be before 1620.
+fn is_google_v6(scheme: &Scheme, word: u128) -> bool {
+    let is_version_6 = (word >> 76) & 0xf == 6 && (word >> 62) & 0b11 == 0b10;
+    scheme.text == Form::Uuid && is_version_6 && (0x01ed..0x0245).contains(&(word >> 112))
 }

@@ -6,10 +6,14 @@
 //!
 //! | system | call | answer |
 //! |---|---|---|
-//! | Linux | `adjtimex` | the kernel's state, unless a sandbox forbids the call |
+//! | Linux | `adjtimex` | the kernel's state, unless a filter of system calls is in place |
 //! | FreeBSD, DragonFly | `ntp_adjtime` | the kernel's state |
 //! | macOS | `ntp_adjtime` | the kernel's state if the clock is synchronised, otherwise none |
 //! | others, such as NetBSD and Windows | | none |
+//!
+//! A filter of system calls (seccomp) may kill the process for this call, as systemd's
+//! `@system-service` does. So under any filter, the crate asks only if the environment variable
+//! `IDGEN_ASK_TIME_SERVICE` is `1`.
 //!
 //! On macOS the system's own time service does not always inform the kernel. The kernel may then
 //! report "not synchronised" for a correct clock, so that answer is ignored.
@@ -39,6 +43,9 @@
 #[doc = include_str!("../README.md")]
 pub struct Readme;
 
+#[cfg(target_os = "linux")]
+mod sandbox;
+
 /// The kernel's state of its clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -63,6 +70,10 @@ pub struct KernelState {
 ))]
 #[must_use]
 pub fn kernel_state() -> Option<KernelState> {
+    #[cfg(target_os = "linux")]
+    if !sandbox::may_ask() {
+        return None;
+    }
     let (code, timex) = read()?;
     state_of(code, &timex)
 }

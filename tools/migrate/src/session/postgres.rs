@@ -20,10 +20,12 @@ pub(super) static FACTS: Facts = Facts {
         id: "SELECT pg_backend_pid()",
         count: "SELECT count(*) FROM pg_stat_activity WHERE pid = ?::bigint",
     }),
+    // An archiver such as pg_receivewal replays nothing, so its `replay_lag` only grows.
     replica_lag: Some(
         "SELECT (extract(epoch FROM replay_lag) * 1000)::bigint, \
          coalesce(nullif(application_name, ''), 'process ' || pid) || coalesce(' at ' || host(client_addr), '') \
-         FROM pg_stat_replication WHERE replay_lag IS NOT NULL ORDER BY replay_lag DESC, pid LIMIT 1",
+         FROM pg_stat_replication WHERE replay_lag IS NOT NULL AND replay_lsn IS NOT NULL \
+         ORDER BY replay_lag DESC, pid LIMIT 1",
     ),
     write_behind: None,
     codes: Codes {

@@ -1,5 +1,6 @@
 //! Lost connections and lost replicas.
 
+use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use crate::heard::Heard;
 use crate::races::{PATH, shop, waits_for_a_row};
 use crate::server::{Database, run};
 use crate::shop::old_id;
+use crate::trial::{PAIR, Trial};
 
 /// Kills the workers' connections before and during a backfill of many small chunks, and checks
 /// that the backfill still finishes.
@@ -212,4 +214,31 @@ async fn postgres_a_lagging_replica_is_waited_for_with_a_limit_and_a_lost_one_is
         assert_eq!(migration.verify().await.unwrap().faults(), []);
     }
     is_waited_for_with_a_limit(&mut standby).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a second PostgreSQL: scripts/test migrate"]
+async fn postgres_an_archiver_does_not_hold_up_the_backfill() {
+    // The other test of replicas disturbs those of the first server.
+    let database = Database::on(Engine::Postgres, "IDGEN_TEST_POSTGRES_PUBLISHER").await;
+    let mut trial = Trial::within(database, PAIR).await;
+    let folder = tempfile::tempdir().unwrap();
+    let mut archiver = Command::new("pg_receivewal");
+    archiver.args(["--synchronous", "--no-loop", "-d", &trial.database.address, "-D"]);
+    let mut archiver = archiver.arg(folder.path()).spawn().unwrap();
+    let lags = "pg_stat_replication WHERE application_name = 'pg_receivewal' AND replay_lag > '2s'";
+    let deadline = Deadline::start();
+    while trial.count(lags).await == 0 {
+        deadline.check();
+        trial.run("UPDATE p SET n = n + 1").await;
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    advance_to(&mut trial.begin(&[]).await, Phase::Backfilling).await;
+    let (max_lag, lag_patience) = (Duration::from_secs(2), Duration::from_secs(30));
+    let options = Options { max_lag, lag_patience, ..options() };
+    let mut migration = Migration::open(&trial.database.address, "p", options).await.unwrap();
+    let filled = migration.advance().await;
+    archiver.kill().unwrap();
+    archiver.wait().unwrap();
+    filled.unwrap();
 }

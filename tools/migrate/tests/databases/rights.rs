@@ -11,6 +11,7 @@ use crate::course::advance_to;
 use crate::references::{begun, shop};
 use crate::server::run;
 use crate::shop::flakes;
+use crate::trial::{PAIR, Trial};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test migrate"]
@@ -77,4 +78,22 @@ async fn postgres_rows_that_a_policy_hides_from_the_operator_are_an_error() {
     assert!(error.contains("row-level security") && error.contains("\"c\""), "{error}");
     drop(keeper);
     run(&mut session, &format!("REASSIGN OWNED BY {role} TO idgen; DROP ROLE {role}")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+async fn postgres_the_plan_names_a_lacking_schema_and_an_existing_one_is_enough() {
+    let role = format!("idgen_owner_{}", std::process::id());
+    let schema = format!(
+        "{PAIR}; CREATE ROLE {role} LOGIN; ALTER TABLE p OWNER TO {role}; ALTER TABLE a OWNER TO {role}; \
+         GRANT CREATE ON SCHEMA public TO {role}"
+    );
+    let mut trial = Trial::new(Engine::Postgres, &schema).await;
+    let (_, server) = trial.database.address.split_once('@').unwrap();
+    trial.database.address = format!("postgres://{role}@{server}");
+    let advice = format!("CREATE SCHEMA idgen_migrate AUTHORIZATION {role}");
+    trial.assert_finding("rights", &advice).await;
+    trial.run(&advice).await;
+    advance_to(&mut trial.begin(&[]).await, Phase::Contracted).await;
+    trial.run(&format!("DROP OWNED BY {role}; DROP ROLE {role}")).await;
 }

@@ -67,7 +67,11 @@ static FACTS: Facts = Facts {
     now: "floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint",
     uuid_type: ("uuid", Kind::Uuid),
     integer_type: "bigint",
-    prepare: Some("CREATE SCHEMA IF NOT EXISTS idgen_migrate"),
+    // With IF NOT EXISTS alone, the server wants the right to create a schema even if it exists.
+    prepare: Some(
+        "DO $$ BEGIN IF to_regnamespace('idgen_migrate') IS NULL THEN \
+         CREATE SCHEMA IF NOT EXISTS idgen_migrate; END IF; END $$",
+    ),
     replace_view: Some("CREATE OR REPLACE VIEW"),
     long_text: "TEXT",
     table_options: "",

@@ -1,5 +1,6 @@
 //! Checks the server's version and the operator's rights.
 
+use super::SCHEMA;
 use super::partitions::tree_of;
 use super::references::is_enforced;
 use crate::check::{LATE, RIGHTS};
@@ -13,6 +14,7 @@ const SCANS_PAGE_RANGES: i64 = 140_000;
 
 pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     find_hidden_replicas(session, plan).await?;
+    find_lacking_schema(session, plan).await?;
     let version = session.number("SELECT current_setting('server_version_num')", &[]).await?;
     for (number, table) in plan.tables.iter().enumerate() {
         let name = &table.name;
@@ -34,6 +36,25 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
                  add a key, or raise --chunk-rows"
             )));
         }
+    }
+    Ok(())
+}
+
+/// Adds a finding if the role can neither use nor create the schema of the migration's own tables.
+async fn find_lacking_schema(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
+    let query = format!(
+        "SELECT CASE WHEN oid IS NULL THEN format('CREATE SCHEMA {SCHEMA} AUTHORIZATION %I', current_user) \
+         ELSE format('GRANT USAGE, CREATE ON SCHEMA {SCHEMA} TO %I', current_user) END \
+         FROM (SELECT to_regnamespace('{SCHEMA}')::oid) AS own (oid) \
+         WHERE NOT coalesce(has_schema_privilege(oid, 'USAGE') AND has_schema_privilege(oid, 'CREATE'), \
+         has_database_privilege(current_database(), 'CREATE'))"
+    );
+    for statement in session.texts(&query).await? {
+        let what = format!(
+            "this role lacks the right CREATE for the migration's own tables: let an administrator \
+             run `{statement}`"
+        );
+        plan.findings.push(Finding::stop(RIGHTS, what));
     }
     Ok(())
 }

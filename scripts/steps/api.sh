@@ -67,9 +67,15 @@ compare() {
 # one build for all libraries. Left to itself, cargo-semver-checks would build the dependencies
 # again for each library.
 describe() {
-    local libraries
-    libraries=$(cargo metadata --locked --no-deps --format-version 1 --manifest-path "$1/Cargo.toml" |
-        grep -oE '"kind":\["lib"\],"crate_types":\["lib"\],"name":"[^"]+"' | cut -d'"' -f12 | paste -sd,)
+    local libraries packages
+    need_debian jq jq
+    # The libraries that other programs use: not those of the bindings, the benchmarks or our own tests.
+    cargo metadata --locked --no-deps --format-version 1 --manifest-path "$1/Cargo.toml" |
+        jq -r '.workspace_root as $root | .packages[] | select(.manifest_path | ltrimstr($root) |
+            test("^/(benches|bindings|examples|testing/(databases|fuzz|models|wasm))/") | not) |
+            .name as $package | .targets[] | select(.kind == ["lib"]) | "\($package) \(.name)"' >"$scratch/libraries"
+    libraries=$(cut -d ' ' -f 2 "$scratch/libraries" | paste -sd,)
+    mapfile -t packages < <(sed 's/^/--package=/; s/ .*//' "$scratch/libraries")
     [[ -n $libraries ]] || fail "cargo metadata names no library in $1"
     # Remove earlier output. Our crates have the same names in the released and the present
     # workspace, so Cargo would reuse the output of one for the other.
@@ -79,6 +85,6 @@ describe() {
     RUSTC_BOOTSTRAP=$libraries RUSTDOCFLAGS='-Z unstable-options --output-format=json --document-private-items
         --document-hidden-items --cap-lints=allow' \
         run cargo doc --locked --manifest-path "$1/Cargo.toml" --target-dir "$target_dir/api" \
-        --all-features --no-deps --lib
+        --all-features --no-deps --lib "${packages[@]}"
     mv "$target_dir/api/doc" "$2"
 }

@@ -30,8 +30,25 @@ pub struct Evidence {
 
 impl Evidence {
     pub(crate) fn new(from: Phase, to: Phase, checks: Vec<Check>, steps: Vec<Done>) -> Self {
-        let longest_lock_millis = steps.iter().map(|step| step.held_up_millis).max().unwrap_or(0);
-        let held_up_in_all_millis = steps.iter().map(|step| step.held_up_in_all_millis).sum();
-        Self { from, to, checks, steps, longest_lock_millis, held_up_in_all_millis, report: None }
+        let mut evidence = Self {
+            from,
+            to,
+            checks,
+            steps: Vec::new(),
+            longest_lock_millis: 0,
+            held_up_in_all_millis: 0,
+            report: None,
+        };
+        evidence.record(steps);
+        evidence
+    }
+
+    /// Adds steps that were carried out.
+    pub(crate) fn record(&mut self, steps: Vec<Done>) {
+        for step in steps {
+            self.longest_lock_millis = self.longest_lock_millis.max(step.held_up_millis);
+            self.held_up_in_all_millis += step.held_up_in_all_millis;
+            self.steps.push(step);
+        }
     }
 }

@@ -134,13 +134,13 @@ impl Migration {
         // must be stored before they run.
         self.state.plan = self.plan_with_fence(to)?;
         let [preparing, entering] = self.state.plan.steps_into(to)?;
-        let steps = runner::carry_out(&mut self.session, &preparing, &self.options).await?;
-        let mut evidence = Evidence::new(from, to, checks, steps);
+        let mut evidence = Evidence::new(from, to, checks, Vec::new());
+        evidence.record(runner::carry_out(&mut self.session, &preparing, &self.options).await?);
         // The steps of `verified` show the new ids to apps, so the verification comes first.
         if to == Phase::Verified {
             self.verify_ids(&mut evidence).await?;
         }
-        evidence.steps.extend(self.carry_out(to, &entering).await?);
+        evidence.record(self.carry_out(to, &entering).await?);
         self.backfill(to, &mut evidence).await?;
         self.shift(to, false, &evidence).await?;
         Ok(evidence)

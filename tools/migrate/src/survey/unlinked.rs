@@ -276,7 +276,14 @@ impl Candidate<'_> {
     /// all rows of a table, but a flag or a status matches the first ids too.
     fn may_refer_to_few(self, ids: usize) -> bool {
         let name = &self.column.name;
-        self.is_indexed() && (names_a_person(name) || ids > 1 && !names_a_category(name))
+        let is_unique = self.catalog.indexes.iter().map(|found| &found.index).any(|index| {
+            index.unique
+                && index.columns == [name.as_str()]
+                && self.catalog.tables[index.table].is_same(self.table)
+        });
+        // The first rows of any numbered table match the first ids.
+        let is_shared = ids > 1 && !is_unique && !names_a_category(name);
+        self.is_indexed() && (names_a_person(name) || is_shared)
     }
 
     /// Whether an index begins with the column, as it does for most references.

@@ -95,7 +95,8 @@ async fn postgres_a_generated_key_and_a_foreign_owner_stop_the_plan() {
     let mut trial = Trial::new(Engine::Postgres, schema).await;
     let plan = survey(&mut trial.session, &trial.wish, &SystemClock).await.unwrap();
     let names: Vec<_> = plan.findings.iter().map(|found| found.name.as_str()).collect();
-    assert_eq!(names, ["rights", "dependents"], "{:?}", plan.findings);
+    // The role may neither create the migration's schema nor alter the table.
+    assert_eq!(names, ["rights", "rights", "dependents"], "{:?}", plan.findings);
 }
 
 /// One finding applies only before PostgreSQL 14, and another only from 18 on. Set

@@ -56,12 +56,13 @@ pub(super) async fn forget(mut migration: Migration, drop_mapping: bool) -> Resu
         return migration.forget_with_mapping().await.map_err(failure);
     }
     let mapping = migration.mapping().await.map_err(failure)?;
-    let lookup = migration.lookup().await.map_err(failure)?;
+    // The view is broken if an earlier release has run the last phase.
+    let lookup = migration.lookup().await.ok().flatten();
     migration.forget().await.map_err(failure)?;
     if let Some(table) = mapping {
-        let after = lookup.map(|view| format!(", after the view {view}")).unwrap_or_default();
+        let with = lookup.map(|view| format!(", with the view {view}")).unwrap_or_default();
         exit::note(&format!(
-            "the table {table} still maps old to new ids; drop it when you like{after}"
+            "the table {table} still maps old to new ids; drop it when you like{with}"
         ));
     }
     Ok(())

@@ -63,6 +63,12 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         expression.into()
     }
 
+    /// Returns the statement that creates the function `name`, which yields the pairs of ids of
+    /// `query`. `None` if a view on that query would not keep its tables from being changed.
+    fn pairs_function(&self, _plan: &Plan, _name: &str, _query: &str) -> Option<String> {
+        None
+    }
+
     /// Returns a new id as an SQL constant, for use in a trigger.
     fn constant(&self, id: &str, column: &Column) -> String {
         self.write(&self.literal(id), column)

@@ -2,6 +2,9 @@
 //!
 //! The view reads the migrated table from `verified` on. The last phase points it to the mapping,
 //! before it drops the old ids.
+//!
+//! **Invariant:** the view keeps no column or table from being dropped. Earlier releases and their
+//! users' scripts do not know it. So on PostgreSQL it reads a function of the same name.
 
 use super::{Step, dialect, mapping};
 use crate::schema::{Finding, Plan, Property, suffixed};
@@ -47,15 +50,23 @@ pub(super) fn of_mapping(plan: &Plan) -> Vec<String> {
 }
 
 fn define(plan: &Plan, query: &str) -> Vec<String> {
-    match (is_offered(plan), dialect(plan.engine).facts().replace_view) {
-        (false, _) => Vec::new(),
-        (true, Some(replace)) => vec![format!("{replace} {} AS {query}", view(plan))],
-        (true, None) => vec![drop(plan), format!("CREATE VIEW {} AS {query}", view(plan))],
+    let (sql, view) = (dialect(plan.engine), view(plan));
+    match (sql.facts().replace_view, sql.pairs_function(plan, &view, query)) {
+        _ if !is_offered(plan) => Vec::new(),
+        (Some(replace), Some(function)) => {
+            vec![function, format!("{replace} {view} AS SELECT old_id, new_id FROM {view}()")]
+        }
+        (Some(replace), None) => vec![format!("{replace} {view} AS {query}")],
+        (None, _) => vec![drop(plan), format!("CREATE VIEW {view} AS {query}")],
     }
 }
 
 pub(crate) fn drop(plan: &Plan) -> String {
-    format!("DROP VIEW IF EXISTS {}", view(plan))
+    let view = view(plan);
+    match dialect(plan.engine).pairs_function(plan, &view, "") {
+        Some(_) => format!("DROP VIEW IF EXISTS {view}; DROP FUNCTION IF EXISTS {view}()"),
+        None => format!("DROP VIEW IF EXISTS {view}"),
+    }
 }
 
 /// Returns the step that creates the view. It replaces that of an earlier migration with this name,

@@ -162,7 +162,7 @@ impl Migration {
             let check = gate::forget(&mut self.session, &self.state, &self.options).await?;
             gate::require("forgotten", &[check], &self.options)?;
             if drops_mapping {
-                if self.lookup().await?.is_some() {
+                if lookup::is_offered(&self.state.plan) {
                     self.session.run(&lookup::drop(&self.state.plan)).await?;
                 }
                 let table = mapping::table(&self.state.plan);

@@ -53,10 +53,18 @@ async fn the_lookup_has_one_name_from_verified_on(engine: Engine) {
     assert_eq!(pairs, rows(&mut trial.session, "SELECT id, id_new FROM p").await);
     migration.roll_back().await.unwrap();
     assert!(trial.session.run(&query).await.is_err());
+    advance_to(&mut migration, Phase::Verified).await;
+    if engine == Engine::Postgres {
+        let grant = "GRANT USAGE ON SCHEMA idgen_migrate TO pg_monitor; GRANT SELECT ON p";
+        trial.run(&format!("{grant}, {lookup} TO pg_monitor; SET ROLE pg_monitor")).await;
+    }
+    assert_eq!(rows(&mut trial.session, &query).await, pairs);
     advance_to(&mut migration, Phase::Contracted).await;
     migration.rename().await.unwrap();
     migration.forget().await.unwrap();
     assert_eq!(rows(&mut trial.session, &query).await, pairs);
+
+    trial.session = trial.database.session().await;
 
     // The next migration of the table takes the name, and its plan says so.
     trial.wish.target = Target::uuid();

@@ -10,7 +10,7 @@ use super::locks::lock;
 use super::names::{changed, create_function, for_each, own, trigger};
 use super::steps::is_contracted;
 use super::{Dialect, Postgres, partitions};
-use crate::engine::{Step, Work, mapping};
+use crate::engine::{Step, Work, lookup, mapping};
 use crate::schema::{Plan, Property};
 
 /// The name suffixes of the trigger for inserts and deletions, and of the trigger for updates.
@@ -105,7 +105,19 @@ pub(super) fn complete(plan: &Plan) -> Vec<String> {
         format!("DELETE FROM {table} WHERE old_id {is_logged}"),
         format!("INSERT INTO {table} {} AND {old} {is_logged}", mapping::select(plan)),
     ];
-    attached.into_iter().chain(copy).chain(end_log(plan)).collect()
+    attached.into_iter().chain(copy).chain([grant(plan)]).chain(end_log(plan)).collect()
+}
+
+/// Returns SQL that lets the readers of the lookup read the mapping, which they now need.
+fn grant(plan: &Plan) -> String {
+    let readers = format!(
+        "SELECT grantee FROM pg_class, aclexplode(relacl) WHERE oid = to_regclass({}) AND privilege_type = 'SELECT'",
+        Postgres.literal(&lookup::view(plan))
+    );
+    let grant = Postgres.literal(&format!("GRANT SELECT ON {} TO ", mapping::table(plan)));
+    let role =
+        "CASE it.grantee WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(it.grantee)) END";
+    for_each(&readers, &format!("{grant} || {role}"))
 }
 
 /// Returns the step that drops what [`prepare`] has left, if the last phase did not follow.

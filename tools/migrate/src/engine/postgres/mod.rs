@@ -173,6 +173,17 @@ impl Dialect for Postgres {
         format!("{expression}::{}", column.stored_type())
     }
 
+    /// The server records no dependency on the text of a function. The planner puts that text into
+    /// the caller's query, so a lookup uses the index.
+    fn pairs_function(&self, plan: &Plan, name: &str, query: &str) -> Option<String> {
+        Some(format!(
+            "CREATE OR REPLACE FUNCTION {name}() RETURNS TABLE (old_id {}, new_id {}) LANGUAGE sql STABLE AS {}",
+            plan.key().column.stored_type(),
+            self.new_column(&plan.target, "").sql_type,
+            names::dollar_quoted(query)
+        ))
+    }
+
     fn millis(&self, expression: &str, column: &Column) -> String {
         match column.kind {
             // Infinite times count as the first or the last instant of the type.

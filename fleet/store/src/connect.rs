@@ -1,10 +1,10 @@
 //! Chooses the client for an address or a pool.
 
+#[cfg(feature = "zookeeper")]
+use idgen_connect::Parts;
+use idgen_connect::{Address, Kind};
 use idgen_lease::StoreError;
 
-use crate::address::Address;
-#[cfg(feature = "zookeeper")]
-use crate::address::Parts;
 use crate::{Fault, RemoteStore};
 
 impl RemoteStore {
@@ -22,7 +22,7 @@ impl RemoteStore {
     pub fn connect(address: &str) -> Result<Self, StoreError> {
         let scheme = address.split(':').next().unwrap_or_default();
         let store = Address::read(address).map_err(Fault::from);
-        store.and_then(|address| Self::of_scheme(scheme, address)).map_err(|source| {
+        store.and_then(Self::of_address).map_err(|source| {
             // Keep passwords out of the error. For a URL, show only the scheme. If the text is not
             // a URL, show none of it, because a password could be anywhere.
             let is_url =
@@ -32,15 +32,15 @@ impl RemoteStore {
         })
     }
 
-    fn of_scheme(scheme: &str, address: Address) -> Result<Self, Fault> {
-        let feature = match scheme {
-            "postgres" | "postgresql" => "postgres",
-            "mysql" | "mariadb" => "mysql",
-            "sqlite" => "sqlite",
-            _ if is_redis(scheme) => "redis",
-            "etcd" | "etcds" => "etcd",
-            "zookeeper" => "zookeeper",
-            "kubernetes" | "kubernetess" => "kubernetes",
+    fn of_address(address: Address) -> Result<Self, Fault> {
+        let feature = match address.kind() {
+            Some(Kind::Postgres) => "postgres",
+            Some(Kind::MySql) => "mysql",
+            Some(Kind::Sqlite) => "sqlite",
+            Some(Kind::Redis) => "redis",
+            Some(Kind::Etcd) => "etcd",
+            Some(Kind::ZooKeeper) => "zookeeper",
+            Some(Kind::Kubernetes) => "kubernetes",
             _ => {
                 return Err("the address must begin with postgres://, mysql://, sqlite:, \
                      redis://, etcd://, zookeeper:// or kubernetes:"
@@ -49,10 +49,20 @@ impl RemoteStore {
         };
         match feature {
             #[cfg(feature = "postgres")]
-            "postgres" => Self::of_database::<sqlx::Postgres>(address, crate::sql::postgres_hosts),
+            "postgres" => Self::of_database::<sqlx::Postgres>(address, |address| {
+                let connector =
+                    std::sync::Arc::new(idgen_connect::postgres::Connector::new(address)?);
+                Ok(vec![Box::new(move || {
+                    let connector = std::sync::Arc::clone(&connector);
+                    Box::pin(async move { connector.connect().await })
+                })])
+            }),
             #[cfg(feature = "mysql")]
             "mysql" => Self::of_database::<sqlx::MySql>(address, |address| {
-                Ok(vec![crate::sql::direct::<sqlx::MySql>(crate::sql::mysql_host(address)?)])
+                let options = idgen_connect::mysql::options(address)?;
+                // Vitess rejects both modes, and no statement of the store needs them.
+                let options = options.pipes_as_concat(false).no_engine_substitution(false);
+                Ok(vec![crate::sql::direct::<sqlx::MySql>(options)])
             }),
             #[cfg(feature = "sqlite")]
             "sqlite" => Self::of_database::<sqlx::Sqlite>(address, |address| {
@@ -72,7 +82,7 @@ impl RemoteStore {
             "redis" => Ok(Self::new(address, crate::redis::RedisClient::connect)),
             #[cfg(feature = "etcd")]
             "etcd" => {
-                let http = http(scheme, "etcds");
+                let http = http(address.scheme(), "etcds");
                 Ok(Self::new(address, move |address| crate::etcd::Etcd::connect(http, address)))
             }
             #[cfg(feature = "zookeeper")]
@@ -82,7 +92,7 @@ impl RemoteStore {
             })),
             #[cfg(feature = "kubernetes")]
             "kubernetes" => {
-                let http = http(scheme, "kubernetess");
+                let http = http(address.scheme(), "kubernetess");
                 Ok(Self::new(address, move |address| {
                     crate::kubernetes::Kubernetes::connect(http, address)
                 }))
@@ -95,13 +105,6 @@ impl RemoteStore {
     }
 }
 
-/// Whether this is `redis` or `valkey`, perhaps with `s` for TLS and a suffix such as `+sentinel`.
-fn is_redis(scheme: &str) -> bool {
-    let (server, suffix) = scheme.split_once(['+', '-']).unwrap_or((scheme, ""));
-    let is_server = ["redis", "rediss", "valkey", "valkeys"].contains(&server);
-    scheme == "unix" || (is_server && ["", "sentinel", "cluster", "unix"].contains(&suffix))
-}
-
 /// Returns `https` if `scheme` equals `encrypted`, and `http` otherwise.
 #[cfg(any(feature = "etcd", feature = "kubernetes"))]
 fn http(scheme: &str, encrypted: &str) -> &'static str {
@@ -110,11 +113,11 @@ fn http(scheme: &str, encrypted: &str) -> &'static str {
 
 #[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
 mod databases {
+    use idgen_connect::Address;
     use idgen_lease::PerProcess;
     use sqlx::{Connection, Pool};
 
     use crate::RemoteStore;
-    use crate::address::Address;
     use crate::sql::{Connections, Engine, Host, SqlClient, direct};
 
     impl RemoteStore {

@@ -6,13 +6,13 @@ use core::time::Duration;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use idgen_connect::Address;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{Name, UnixTime};
 use idgen_lease::remote::{Acquisition, Reading, Rewrite, Server, Update};
 use idgen_lease::{Block, PerProcess, StoreError};
 use idgen_range::{Entry, Error, SequenceStore, moving};
 
-use crate::address::Address;
 use crate::advice::Advised;
 use crate::client::{Answer, Client, Fault, Refusal, Search, Shelf};
 use crate::{advice, runtime};

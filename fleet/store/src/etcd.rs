@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use idgen_connect::{Address, Parts, with_port};
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
 use idgen_range::Entry as SequenceEntry;
@@ -17,7 +18,6 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
-use crate::address::{Address, Parts, with_port};
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
 use crate::check::Finding;
 use crate::check::consensus::Cluster;

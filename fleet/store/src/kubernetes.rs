@@ -12,13 +12,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use idgen_connect::{Address, Parts};
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
 use idgen_range::Entry as SequenceEntry;
 use reqwest::{Certificate, Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::address::{Address, Parts};
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
 use crate::check::consensus::Cluster;
 use crate::client::{Client, Fault, Pending, Refusal, Shelf, Shelves};

@@ -69,7 +69,6 @@
 #[doc = include_str!("../README.md")]
 pub struct Readme;
 
-mod address;
 mod advice;
 #[cfg(any(feature = "etcd", feature = "kubernetes", feature = "zookeeper"))]
 mod by_version;
@@ -86,7 +85,6 @@ mod http;
 #[cfg(feature = "kubernetes")]
 mod kubernetes;
 mod moving;
-mod options;
 pub mod recovery;
 #[cfg(feature = "redis")]
 mod redis;

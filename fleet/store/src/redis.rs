@@ -5,12 +5,13 @@
 //! unnoticed.
 
 mod check;
-mod endpoint;
+pub(crate) mod endpoint;
 
 use core::fmt::Display;
 use core::time::Duration;
 use std::sync::Arc;
 
+use idgen_connect::Address;
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
 use idgen_lease::remote::{
@@ -22,7 +23,6 @@ use redis::{Script, ScriptInvocation};
 use tokio::sync::Mutex;
 
 use self::endpoint::Endpoint;
-use crate::address::Address;
 use crate::check::Finding;
 use crate::client::{Answer, Client, Fault, Pending, Refusal, Search, Shelf, Shelves};
 

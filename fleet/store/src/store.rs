@@ -4,6 +4,7 @@ use core::fmt;
 use core::time::Duration;
 use std::sync::Arc;
 
+use idgen_connect::Address;
 use idgen_core::UnixTime;
 use idgen_lease::fleet::{FleetId, FleetTerms, Nodes, Records, Reserve};
 use idgen_lease::remote::{self, Initialised, Margins, Server, Terms};
@@ -11,7 +12,6 @@ use idgen_lease::shell::with_options;
 use idgen_lease::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, StoreError, Wanted};
 use idgen_range::{Options, SequenceStore, Sequences, moving};
 
-use crate::address::Address;
 use crate::client::{Client, Fault};
 use crate::connection::Connection;
 

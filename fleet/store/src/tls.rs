@@ -1,6 +1,7 @@
 //! Reads the certificates that an address names, for client libraries that take no such options.
 
-use crate::address::Address;
+use idgen_connect::Address;
+
 use crate::client::Fault;
 
 /// The contents of PEM files.

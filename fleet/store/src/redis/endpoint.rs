@@ -4,13 +4,13 @@
 use core::time::Duration;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use idgen_connect::Address;
 use redis::aio::MultiplexedConnection;
 use redis::{
     AsyncConnectionConfig, Client, ConnectionAddr, ConnectionInfo, IntoConnectionInfo, RedisError,
     RedisResult, Value,
 };
 
-use crate::address::Address;
 use crate::client::{Fault, Refusal};
 use crate::tls::Certificates;
 
@@ -23,7 +23,7 @@ const CONNECT_WITHIN: Duration = Duration::from_secs(2);
 /// again.
 const ANSWER_WITHIN: Duration = Duration::from_millis(1_500);
 
-pub(super) struct Endpoint {
+pub(crate) struct Endpoint {
     /// The hosts of the address, each with its login and database.
     hosts: Vec<ConnectionInfo>,
     /// The index of the host to ask first, modulo their number.
@@ -42,14 +42,19 @@ enum Kind {
 }
 
 impl Endpoint {
-    pub(super) fn new(address: &Address) -> Result<Self, Fault> {
+    pub(crate) fn new(address: &Address) -> Result<Self, Fault> {
         let url =
             address.url().replacen("valkey", "redis", address.url().starts_with("valkey").into());
         let (scheme, rest) = url.split_once("://").ok_or("write :// after the kind of server")?;
         let (plain, mode) = scheme.split_once(['+', '-']).unwrap_or((scheme, ""));
         let certificates = Certificates::of(address, plain == "rediss")?;
+        let accepts_any = plain == "rediss" && address.option("ssl_cert_reqs").is_some();
+        if accepts_any && certificates.authority.is_some() {
+            return Err("ssl_cert_reqs=none would ignore ssl-ca; remove one".into());
+        }
+        let fragment = if accepts_any { "#insecure" } else { "" };
         let endpoint = |urls: Vec<String>, kind| {
-            let hosts = urls.into_iter().map(IntoConnectionInfo::into_connection_info);
+            let hosts = urls.into_iter().map(|url| (url + fragment).into_connection_info());
             let (hosts, first) = (hosts.collect::<Result<_, _>>()?, AtomicUsize::new(0));
             Ok(Self { hosts, first, kind, certificates })
         };
@@ -67,8 +72,17 @@ impl Endpoint {
             (name, database) => (Kind::Sentinel(name.into()), 26_379, database),
         };
         let url =
-            |host| format!("{plain}://{login}{}/{database}", crate::address::with_port(host, port));
+            |host| format!("{plain}://{login}{}/{database}", idgen_connect::with_port(host, port));
         endpoint(hosts.split(',').map(url).collect(), kind)
+    }
+
+    /// The same endpoint, which in a cluster leads to the shard with another program's key.
+    #[cfg(all(feature = "postgres", feature = "mysql"))]
+    pub(crate) fn for_key(mut self, key: &str) -> Self {
+        if let Kind::Cluster(own) = &mut self.kind {
+            key.clone_into(own);
+        }
+        self
     }
 
     /// How all keys begin. In a cluster, braces put them into one slot, and so on one server.
@@ -77,7 +91,7 @@ impl Endpoint {
     }
 
     /// Connects to the server that accepts idgen's writes.
-    pub(super) async fn connect(&self) -> Result<MultiplexedConnection, Fault> {
+    pub(crate) async fn connect(&self) -> Result<MultiplexedConnection, Fault> {
         let mut failure = None;
         for _ in &self.hosts {
             // Move on first, because the caller may give up on a host that hangs.
@@ -135,7 +149,7 @@ impl Endpoint {
         let mut connection = self.open(host.clone()).await?;
         match redis::cmd("HGET").arg(key).arg("").exec_async(&mut connection).await {
             // While a slot migrates, its old owner stays the first to ask.
-            Err(error) if error.code() != Some("ASK") => {
+            Err(error) if !matches!(error.code(), Some("ASK" | "WRONGTYPE")) => {
                 Ok(self.open(redirected(host, error)?).await?)
             }
             _ => Ok(connection),

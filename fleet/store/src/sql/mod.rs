@@ -5,8 +5,6 @@
 //! crash empties it. A missing token therefore warns that the other three tables may have lost
 //! writes. If the token survives a loss, as on MySQL, the evidence beside it shows that.
 
-#[cfg(any(feature = "mysql", feature = "postgres"))]
-mod authority;
 mod check;
 mod connection;
 mod engine;
@@ -25,8 +23,6 @@ mod shelves;
 mod sqlite;
 mod standby;
 mod statements;
-#[cfg(all(feature = "postgres", feature = "tls"))]
-mod tunnel;
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -46,10 +42,6 @@ pub(crate) use evidence::Mishap;
 use identity::Examined;
 use identity::Identity;
 pub(crate) use identity::Verdict;
-#[cfg(feature = "mysql")]
-pub(crate) use mysql::host as mysql_host;
-#[cfg(feature = "postgres")]
-pub(crate) use postgres::hosts as postgres_hosts;
 use records::{micros, read_found, read_node, time};
 use statements::Statements;
 

@@ -1,13 +1,11 @@
 //! The SQL that is specific to MariaDB and MySQL.
 
 use futures_util::future::BoxFuture;
-use sqlx::mysql::{MySqlConnectOptions, MySqlSslMode};
 use sqlx::{MySql, MySqlConnection};
 
 use super::engine::{Engine, Row, Value, rows};
 use super::evidence::CANARY_COLUMN;
-use crate::address::Address;
-use crate::client::{Fault, Refusal};
+use crate::client::Refusal;
 
 impl Engine for MySql {
     const NOW: &'static str = super::MYSQL_NOW;
@@ -79,24 +77,6 @@ impl Engine for MySql {
             Ok((done.rows_affected() > 0).then(|| done.last_insert_id().cast_signed()))
         })
     }
-}
-
-/// The settings for the host of an address.
-pub(crate) fn host(address: &Address) -> Result<MySqlConnectOptions, Fault> {
-    let scheme = address.url().split(':').next().unwrap_or_default();
-    let mut options: MySqlConnectOptions = address.url().replacen(scheme, "mysql", 1).parse()?;
-    if matches!(options.get_ssl_mode(), MySqlSslMode::Required)
-        && super::authority::named(address).is_some()
-    {
-        options = options.ssl_mode(MySqlSslMode::VerifyCa);
-    }
-    let verifies =
-        matches!(options.get_ssl_mode(), MySqlSslMode::VerifyCa | MySqlSslMode::VerifyIdentity);
-    super::authority::check(address, verifies, "ssl-mode=VERIFY_IDENTITY")?;
-    // sqlx keeps the brackets of an IPv6 address, and then cannot resolve it.
-    let host = options.get_host().trim_matches(['[', ']']).to_owned();
-    // Vitess rejects both modes, and no statement here needs them.
-    Ok(options.host(&host).pipes_as_concat(false).no_engine_substitution(false))
 }
 
 /// Sets `READ COMMITTED` for the `SESSION`, or without a scope for the next transaction.

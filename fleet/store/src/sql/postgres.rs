@@ -2,12 +2,10 @@
 
 use futures_util::future::BoxFuture;
 use sqlx::Postgres;
-use sqlx::postgres::{PgConnectOptions, PgSslMode};
 
 use super::engine::{Engine, OtherTables, Row, Value, rows};
 use super::schemas::{self, Schemas};
-use crate::address::Address;
-use crate::client::{Fault, Pending};
+use crate::client::Pending;
 
 impl Engine for Postgres {
     const NOW: &'static str = "CAST(extract(epoch FROM clock_timestamp()) * 1000000 AS bigint)";
@@ -77,70 +75,4 @@ fn with_values(sql: &str, values: &[Value]) -> String {
             }
         }
     })
-}
-
-/// The hosts of an address. This accepts the forms of libpq that sqlx does not.
-pub(crate) fn hosts(address: &Address) -> Result<Vec<super::Host<Postgres>>, Fault> {
-    let (path, query) = address.url().split_once('?').unwrap_or((address.url(), ""));
-    let (scheme, rest) = path.split_once("://").ok_or("write :// after postgres")?;
-    let (login, rest) = rest.split_at(rest.rfind('@').map_or(0, |at| at + 1));
-    let (hosts, database) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    let named = super::authority::named(address);
-    let authority = named.clone().or_else(|| address.environment.text("PGSSLROOTCERT"));
-    let has_mode =
-        address.option("sslmode").is_some() || address.environment.text("PGSSLMODE").is_some();
-    let trusts_system = authority.as_deref() == Some("system") && (named.is_some() || !has_mode);
-    // libpq ignores the variable's file if it is missing, unless the mode verifies.
-    let has_file = named.is_some() || authority.iter().any(|it| std::path::Path::new(it).exists());
-    let query = match trusts_system {
-        true => format!("sslmode=verify-full&{}", query.replace("sslrootcert=system", "")),
-        false => query.into(),
-    };
-    let options = |host: &str| {
-        let defaults = defaults(address, login, host, database);
-        // With `?host=/folder` there is no host, but a URL with a login needs one.
-        let host = if host.is_empty() && !login.is_empty() { "localhost" } else { host };
-        let mut options: PgConnectOptions =
-            format!("{scheme}://{login}{host}{database}?{defaults}{query}").parse()?;
-        if trusts_system && !matches!(options.get_ssl_mode(), PgSslMode::VerifyFull) {
-            return Err("sslrootcert=system needs sslmode=verify-full".into());
-        }
-        if matches!(options.get_ssl_mode(), PgSslMode::Require) && has_file {
-            options = options.ssl_mode(PgSslMode::VerifyCa);
-        }
-        let verifies =
-            matches!(options.get_ssl_mode(), PgSslMode::VerifyCa | PgSslMode::VerifyFull);
-        super::authority::check(address, verifies, "sslmode=verify-full")?;
-        let host = options.get_host().trim_matches(['[', ']']).to_owned();
-        // PgBouncer refuses a connection that sets the precision of floats.
-        let options = options.host(&host).extra_float_digits(None);
-        #[cfg(feature = "tls")]
-        return Ok(super::tunnel::host(options, authority.clone().filter(|_| verifies), address));
-        #[cfg(not(feature = "tls"))]
-        Ok(super::direct::<Postgres>(options))
-    };
-    hosts.split(',').map(options).collect()
-}
-
-/// sqlx reads libpq's variables from the process. This returns options for those that only the
-/// address's environment has, unless a part of the address says otherwise.
-fn defaults(address: &Address, login: &str, host: &str, database: &str) -> String {
-    let has_port = host.rsplit(']').next().is_some_and(|end| end.contains(':'));
-    let all = [
-        ("PGUSER", "user", !login.is_empty()),
-        ("PGPASSWORD", "password", login.contains(':')),
-        ("PGHOST", "host", !host.is_empty()),
-        ("PGPORT", "port", has_port),
-        ("PGDATABASE", "dbname", database.len() > 1),
-        ("PGOPTIONS", "options", false),
-        ("PGSSLMODE", "sslmode", false),
-        ("PGSSLCERT", "sslcert", false),
-        ("PGSSLKEY", "sslkey", false),
-    ];
-    let option = |(variable, option, is_given): (&str, &str, bool)| {
-        let value = address.environment.text(variable).filter(|_| !is_given)?;
-        let encoded: String = value.bytes().map(|byte| format!("%{byte:02x}")).collect();
-        (std::env::var(variable) != Ok(value)).then(|| format!("{option}={encoded}&"))
-    };
-    all.into_iter().filter_map(option).collect()
 }

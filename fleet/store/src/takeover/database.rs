@@ -1,6 +1,8 @@
 //! Connects to the database that contains the counter to be stopped. Closing the connection
 //! releases all its locks.
 
+use idgen_connect::postgres::{Connector, set_search_path};
+use idgen_connect::{Address, Kind, mysql};
 use sqlx::{Connection, Executor, MySql, MySqlConnection, PgConnection, Postgres};
 
 use crate::client::Fault;
@@ -14,20 +16,23 @@ pub(super) enum Database {
 impl Database {
     /// Connects, and sets a lock timeout of 5 s. While this connection waits for a lock, the
     /// applications that use the counter queue up behind it, so the wait must be short.
-    pub(super) async fn connect(url: &str) -> Result<Self, Fault> {
-        let (mut database, settings) = match url.split_once("://") {
-            Some(("postgres" | "postgresql", _)) => (
-                Self::Postgres(PgConnection::connect(url).await?),
-                "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '5s'; \
-                 SET LOCAL synchronous_commit = on",
+    pub(super) async fn connect(address: &Address) -> Result<Self, Fault> {
+        let (mut database, settings) = match address.kind() {
+            Some(Kind::Postgres) => (
+                Self::Postgres(Connector::new(&address.without_schema())?.connect().await?),
+                format!(
+                    "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '5s'; \
+                     SET LOCAL synchronous_commit = on; {}",
+                    set_search_path(address, true)
+                ),
             ),
-            Some(("mysql" | "mariadb", rest)) => (
-                Self::MySql(MySqlConnection::connect(&format!("mysql://{rest}")).await?),
-                "SET lock_wait_timeout = 5, autocommit = 1",
+            Some(Kind::MySql) => (
+                Self::MySql(MySqlConnection::connect_with(&mysql::options(address)?).await?),
+                "SET lock_wait_timeout = 5, autocommit = 1".into(),
             ),
             _ => return Err("the address must begin with postgres:// or mysql://".into()),
         };
-        database.run(settings).await?;
+        database.run(&settings).await?;
         Ok(database)
     }
 

@@ -3,6 +3,8 @@
 //! A Leaf server reserves numbers by raising `max_id`. To stop the counters, idgen renames the
 //! table. The rename waits for reservations that are in progress, and makes all later ones fail.
 
+use idgen_connect::Address;
+
 use super::database::Database;
 use super::report::{Counter, Mode, Report};
 use crate::client::Fault;
@@ -12,13 +14,13 @@ const SUFFIX: &str = "_moved_to_idgen";
 /// PostgreSQL cuts names off after 63 bytes.
 const LONGEST_NAME: usize = 63 - SUFFIX.len();
 
-pub(super) async fn visit(url: &str, table: &str, mode: Mode) -> Result<Report, Fault> {
+pub(super) async fn visit(address: &Address, table: &str, mode: Mode) -> Result<Report, Fault> {
     let is_letter = |c: char| c.is_ascii_alphanumeric() || c == '_';
     if !(1..=LONGEST_NAME).contains(&table.len()) || !table.chars().all(is_letter) {
         let rule = format!("the table's name must have 1 to {LONGEST_NAME} letters, digits and _");
         return Err(rule.into());
     }
-    let (mut database, moved) = (Database::connect(url).await?, format!("{table}{SUFFIX}"));
+    let (mut database, moved) = (Database::connect(address).await?, format!("{table}{SUFFIX}"));
     let (found, was_stopped) = match (database.find(table).await?, database.find(&moved).await?) {
         (Some(found), None) => (found, false),
         (None, Some(found)) => (found, true),

@@ -26,9 +26,9 @@ mod sequence;
 use core::fmt;
 use core::time::Duration;
 
+use idgen_connect::{Address, kind_of};
 use idgen_lease::StoreError;
 
-use crate::address::Address;
 use crate::runtime;
 use report::Mode;
 pub use report::{Counter, Report};
@@ -96,19 +96,18 @@ impl Source {
     fn visit(&self, mode: Mode, doing: &'static str) -> Result<Report, StoreError> {
         let failed =
             |place: &str, source| StoreError::Server { doing, place: place.into(), source };
-        // Accept only URLs. Error messages must hide the password, and we could not find it in an
-        // address of another form.
-        let address = match self.address.contains("://") {
-            true => Address::read(&self.address),
-            false => Err("give a URL that begins with postgres://, mysql:// or redis://".into()),
+        // The text of an unknown form is not shown, because a password could be anywhere in it.
+        let address = match kind_of(&self.address) {
+            Some(_) => Address::of_app(&self.address),
+            None => Err("give a URL that begins with postgres://, mysql:// or redis://".into()),
         };
         let address = address.map_err(|why| failed("this address", why.into()))?;
-        let (url, name, kind) = (address.url().to_owned(), self.name.clone(), self.kind);
+        let (old, name, kind) = (address.clone(), self.name.clone(), self.kind);
         let report = runtime::wait_for(ANSWER_WITHIN, async move {
             match kind {
-                Kind::Sequence { headroom } => sequence::visit(&url, &name, headroom, mode).await,
-                Kind::Redis => redis::visit(&url, &name, mode).await,
-                Kind::Leaf => leaf::visit(&url, &name, mode).await,
+                Kind::Sequence { headroom } => sequence::visit(&old, &name, headroom, mode).await,
+                Kind::Redis => redis::visit(&old, &name, mode).await,
+                Kind::Leaf => leaf::visit(&old, &name, mode).await,
             }
         });
         report.map_err(|fault| failed(address.shown(), address.without_password(fault)))

@@ -1,9 +1,11 @@
 //! Stops a Redis counter: a key that clients increment with `INCR`.
 
-use redis::{AsyncConnectionConfig, Client, Script};
+use idgen_connect::{Address, Kind};
+use redis::Script;
 
 use super::report::{Counter, Mode, Report};
 use crate::client::Fault;
+use crate::redis::endpoint::Endpoint;
 
 /// A counter is stopped by putting this text in front of its value, as in
 /// `moved to idgen after 42`. `INCR` then fails, because the value is not a number. Deleting the
@@ -20,13 +22,12 @@ const STOP: &str = "
     end
     return value";
 
-pub(super) async fn visit(url: &str, key: &str, mode: Mode) -> Result<Report, Fault> {
-    let url = url.strip_prefix("valkey").map_or(url.into(), |rest| format!("redis{rest}"));
-    // The connection needs no timeouts, because the caller limits the time of this whole function.
-    let settings =
-        AsyncConnectionConfig::new().set_connection_timeout(None).set_response_timeout(None);
-    let mut connection =
-        Client::open(url)?.get_multiplexed_async_connection_with_config(&settings).await?;
+pub(super) async fn visit(address: &Address, key: &str, mode: Mode) -> Result<Report, Fault> {
+    if address.kind() != Some(Kind::Redis) {
+        return Err("the address must begin with redis://".into());
+    }
+    let mut connection = Endpoint::new(address)?.for_key(key).connect().await?;
+    connection.set_response_timeout(super::ANSWER_WITHIN);
     let found = report(key, redis::cmd("GET").arg(key).query_async(&mut connection).await?)?;
     match mode {
         Mode::Inspect => Ok(found),

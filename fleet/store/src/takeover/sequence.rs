@@ -6,6 +6,8 @@
 //! idgen also notes the old and the new maximum in the sequence's SQL comment. This lets a repeated
 //! takeover see that the sequence is already stopped.
 
+use idgen_connect::Address;
+
 use super::database::Database;
 use super::report::{Counter, Mode, Report};
 use crate::client::Fault;
@@ -25,12 +27,12 @@ struct Settings {
 }
 
 pub(super) async fn visit(
-    url: &str,
+    address: &Address,
     name: &str,
     headroom: u64,
     mode: Mode,
 ) -> Result<Report, Fault> {
-    let mut database = Database::connect(url).await?;
+    let mut database = Database::connect(address).await?;
     let quoted =
         database.find(name).await?.ok_or_else(|| format!("there is no sequence {name}"))?;
     let mut settings = read(&mut database, name, &quoted).await?;

@@ -15,7 +15,8 @@ fn no_error_shows_a_password() {
         ("redis://:secret@127.0.0.1:1", "127.0.0.1:1"),
         ("redis://secret@127.0.0.1:1", "127.0.0.1:1"),
         ("redis://:secret?secret@127.0.0.1:1", "%3F"),
-        ("host=127.0.0.1 password=secret", "postgres://"),
+        ("host=127.0.0.1 port=1 password=secret", "127.0.0.1:1"),
+        ("Server=127.0.0.1;Pwd=secret", "postgres://"),
     ] {
         let store = RemoteStore::connect(address);
         let shown = format!("{store:?}");

@@ -79,7 +79,8 @@ fn source(Arguments { from, replica, .. }: &Arguments) -> Result<Source, Failure
 }
 
 fn is_address(text: &str) -> bool {
-    text.contains("://") || ["sqlite:", "kubernetes:"].iter().any(|kind| text.starts_with(kind))
+    text.contains("://")
+        || ["sqlite:", "kubernetes:", "host=", "dbname="].iter().any(|kind| text.starts_with(kind))
 }
 
 fn connect(address: &str) -> Result<RemoteStore, Failure> {

@@ -1,8 +1,9 @@
-//! Helpers for database URLs: finding the engine from a URL, and hiding the password in it.
+//! The text of an address. Each new session parses it again, and so reads a rotated password.
 
 use core::fmt;
 use core::ops::Deref;
 
+use idgen_connect::{Kind, kind_of};
 use idgen_lease::password::without_password;
 
 use super::Engine;
@@ -10,11 +11,10 @@ use super::Engine;
 /// The engine that an address names.
 #[must_use]
 pub fn engine_of(address: &str) -> Option<Engine> {
-    let (scheme, _) = address.split_once(':')?;
-    match scheme {
-        "postgres" | "postgresql" => Some(Engine::Postgres),
-        "mysql" | "mariadb" => Some(Engine::MariaDb),
-        "sqlite" => Some(Engine::Sqlite),
+    match kind_of(address)? {
+        Kind::Postgres => Some(Engine::Postgres),
+        Kind::MySql => Some(Engine::MariaDb),
+        Kind::Sqlite => Some(Engine::Sqlite),
         _ => None,
     }
 }
@@ -24,7 +24,8 @@ pub(crate) fn file_of(address: &str) -> Option<std::path::PathBuf> {
     match engine_of(address)? {
         #[cfg(feature = "sqlite")]
         Engine::Sqlite => {
-            let options: sqlx::sqlite::SqliteConnectOptions = address.parse().ok()?;
+            let address = idgen_connect::Address::of_app(address).ok()?;
+            let options: sqlx::sqlite::SqliteConnectOptions = address.url().parse().ok()?;
             Some(options.get_filename().into())
         }
         _ => None,

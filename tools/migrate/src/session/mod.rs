@@ -72,7 +72,8 @@ pub struct Session {
 }
 
 impl Session {
-    /// Connects to the database at this address: `postgres://`, `mysql://` or `sqlite:PATH`.
+    /// Connects to the database at this address: `postgres://`, `mysql://` or `sqlite:PATH`. The
+    /// forms of libpq, JDBC and ORMs work too.
     ///
     /// # Errors
     /// If the database cannot be reached, or the address names no engine that was built in.
@@ -89,7 +90,8 @@ impl Session {
     pub(crate) async fn connect_to_read(address: &str) -> Result<Self, Error> {
         #[cfg(feature = "postgres")]
         if engine_of(address) == Some(Engine::Postgres) {
-            let open = postgres::connect_to_read(address);
+            let address = parsed(address)?;
+            let open = postgres::connect_to_read(&address);
             let (connection, begin) = in_time(Patience::Within(CONNECT_TIMEOUT), open).await?;
             return Ok(Self { begin_reading: Some(begin), ..Self::new(connection) });
         }
@@ -115,11 +117,11 @@ impl Session {
         let refused = || Error::Address { address: without_password(address) };
         match engine_of(address).ok_or_else(refused)? {
             #[cfg(feature = "postgres")]
-            Engine::Postgres => postgres::connect(address).await.map(Self::new),
+            Engine::Postgres => postgres::connect(&parsed(address)?).await.map(Self::new),
             #[cfg(feature = "mysql")]
-            Engine::MariaDb => mysql::connect(address).await,
+            Engine::MariaDb => mysql::connect(&parsed(address)?).await,
             #[cfg(feature = "sqlite")]
-            Engine::Sqlite => sqlite::connect(address).await.map(Self::new),
+            Engine::Sqlite => sqlite::connect(parsed(address)?.url()).await.map(Self::new),
             #[cfg(not(feature = "postgres"))]
             Engine::Postgres => Err(refused()),
             #[cfg(not(feature = "mysql"))]
@@ -307,6 +309,15 @@ impl Session {
             _ => Ok(0),
         }
     }
+}
+
+fn parsed(address: &str) -> Result<idgen_connect::Address, Error> {
+    idgen_connect::Address::of_app(address).map_err(|why| unusable(why.into()))
+}
+
+/// The error for an address that names an engine, but is invalid.
+fn unusable(why: idgen_connect::Fault) -> Error {
+    Error::database(CONNECTING)(sqlx::Error::Configuration(why))
 }
 
 /// The beginning of a statement, for errors.

@@ -3,12 +3,13 @@
 use std::borrow::Cow;
 
 use futures_util::future::BoxFuture;
+use idgen_connect::Address;
 use sqlx::error::DatabaseError;
 use sqlx::mysql::{MySqlConnection, MySqlDatabaseError, MySqlRow};
 use sqlx::{Connection as _, Executor as _, MySql, Row as _};
 
 use super::driver::{Codes, Connection, Facts, driver, take_lock};
-use super::{CONNECTING, Engine, Row, Session, Value};
+use super::{CONNECTING, Engine, Row, Session, Value, unusable};
 use crate::Error;
 
 driver!(MySql);
@@ -49,10 +50,10 @@ struct Connected {
 }
 
 /// Connects to the server. A MySQL that is too old is refused before anything is changed.
-pub(super) async fn connect(address: &str) -> Result<Session, Error> {
+pub(super) async fn connect(address: &Address) -> Result<Session, Error> {
     let failed = || Error::database(CONNECTING);
-    let address = address.replacen("mariadb:", "mysql:", 1);
-    let mut connection = MySqlConnection::connect(&address).await.map_err(failed())?;
+    let options = idgen_connect::mysql::options(address).map_err(unusable)?;
+    let mut connection = MySqlConnection::connect_with(&options).await.map_err(failed())?;
     let version = sqlx::query_scalar("SELECT CAST(VERSION() AS CHAR)");
     let version: String = version.fetch_one(&mut connection).await.map_err(failed())?;
     let is_mysql = !is_mariadb(&version);

@@ -4,12 +4,14 @@ use std::borrow::Cow;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use idgen_connect::Address;
+use idgen_connect::postgres::{Connector, set_search_path};
 use sqlx::error::DatabaseError;
-use sqlx::postgres::{PgConnectOptions, PgConnection, PgDatabaseError, PgRow};
+use sqlx::postgres::{PgConnection, PgDatabaseError, PgRow};
 use sqlx::{Connection as _, Executor as _, Postgres, Row as _};
 
 use super::driver::{Codes, Connection, Driver, Facts, driver, take_lock};
-use super::{CONNECTING, Engine, Row, Value};
+use super::{CONNECTING, Engine, Row, Value, unusable};
 use crate::{Error, fnv};
 
 driver!(Postgres);
@@ -48,28 +50,32 @@ struct Connected {
     connection: PgConnection,
 }
 
-pub(super) async fn connect(address: &str) -> Result<Box<dyn Driver>, Error> {
-    let connection = open_connection(address).await.map_err(Error::database(CONNECTING))?;
+pub(super) async fn connect(address: &Address) -> Result<Box<dyn Driver>, Error> {
+    let connection = open_connection(&connector(address)?, address)
+        .await
+        .map_err(Error::database(CONNECTING))?;
     Ok(Box::new(Connected { connection }))
 }
 
 /// Connects without changing the server's session, which a pooler may share with other clients.
 /// Also returns the SQL that begins a read-only transaction with our settings.
-pub(super) async fn connect_to_read(address: &str) -> Result<(Box<dyn Driver>, String), Error> {
-    let open = async {
-        // By default, PgBouncer refuses a client that names this setting when it connects.
-        let options = address.parse::<PgConnectOptions>()?.extra_float_digits(None);
-        PgConnection::connect_with(&options).await
-    };
-    let connection = open.await.map_err(Error::database(CONNECTING))?;
-    Ok((Box::new(Connected { connection }), format!("BEGIN READ ONLY; {}", settings("SET LOCAL"))))
+pub(super) async fn connect_to_read(address: &Address) -> Result<(Box<dyn Driver>, String), Error> {
+    let connection = connector(address)?.connect().await.map_err(Error::database(CONNECTING))?;
+    let path = set_search_path(address, true);
+    let begin = format!("BEGIN READ ONLY; {}; {path}", settings("SET LOCAL"));
+    Ok((Box::new(Connected { connection }), begin))
+}
+
+/// The session sets its search path later, because PgBouncer refuses it as a startup option.
+fn connector(address: &Address) -> Result<Connector, Error> {
+    Connector::new(&address.without_schema()).map_err(unusable)
 }
 
 /// Returns statements that begin with `set`, and that:
 ///
 /// - limit how long a statement waits for a lock, but not how long it runs, since it may read a
 ///   whole table;
-/// - use UTC and a fixed date style;
+/// - use UTC, a fixed date style and all digits of a float;
 /// - turn `row_security` off, so that a policy that would silently hide rows causes an error;
 /// - turn JIT off, because compiling the catalog queries takes longer than running them.
 fn settings(set: &str) -> String {
@@ -78,6 +84,7 @@ fn settings(set: &str) -> String {
         "statement_timeout = 0",
         "timezone = 'UTC'",
         "datestyle = 'ISO, MDY'",
+        "extra_float_digits = 2",
         "row_security = off",
         "standard_conforming_strings = on",
         "jit = off",
@@ -85,14 +92,15 @@ fn settings(set: &str) -> String {
     all.map(|setting| format!("{set} {setting}")).join("; ")
 }
 
-async fn open_connection(address: &str) -> sqlx::Result<PgConnection> {
-    let mut connection = PgConnection::connect(address).await?;
-    if is_shared(&mut connection, address).await? {
+async fn open_connection(connector: &Connector, address: &Address) -> sqlx::Result<PgConnection> {
+    let mut connection = connector.connect().await?;
+    if is_shared(&mut connection, connector).await? {
         let what = "a pooler shares this session with other clients, which would get idgen's settings; \
                     connect to the server itself, or use PgBouncer's session mode";
         return Err(sqlx::Error::Configuration(what.into()));
     }
-    connection.execute(settings("SET").as_str()).await?;
+    let settings = format!("{}; {}", settings("SET"), set_search_path(address, false));
+    connection.execute(settings.as_str()).await?;
     // Keep an idle session alive, because the operator's lock would be lost with it. Turn off the
     // server's timeouts, and send keepalive packets so that routers do not drop the connection.
     // Older servers lack some of these settings, so change only those that `pg_settings` lists.
@@ -105,7 +113,7 @@ async fn open_connection(address: &str) -> sqlx::Result<PgConnection> {
 
 /// Whether a pooler lends the server's session to other clients between transactions. The test
 /// sets nothing and prepares nothing.
-async fn is_shared(connection: &mut PgConnection, address: &str) -> sqlx::Result<bool> {
+async fn is_shared(connection: &mut PgConnection, connector: &Connector) -> sqlx::Result<bool> {
     const PROCESS: &str = "SELECT pg_backend_pid()";
     // The driver names a time zone when it connects. A pooler passes that on only with SET.
     let is_direct = "SELECT source = 'client' FROM pg_settings WHERE name = 'TimeZone'";
@@ -114,7 +122,7 @@ async fn is_shared(connection: &mut PgConnection, address: &str) -> sqlx::Result
     }
     let own: i32 = connection.fetch_one(PROCESS).await?.try_get(0)?;
     let reaches_own = async {
-        let mut other = PgConnection::connect(address).await?;
+        let mut other = connector.connect().await?;
         let process: i32 = other.fetch_one(PROCESS).await?.try_get(0)?;
         other.close().await.map(|()| process == own)
     };

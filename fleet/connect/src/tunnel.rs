@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use futures_util::future::{BoxFuture, try_join};
+use futures_util::future::try_join;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::{self, WebPkiSupportedAlgorithms};
@@ -15,13 +15,13 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
 use sqlx::postgres::{PgConnectOptions, PgSslMode};
-use sqlx::{Connection, Error, PgConnection, Postgres};
+use sqlx::{Connection, Error, PgConnection};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsConnector;
 
+use crate::Fault;
 use crate::address::Address;
-use crate::client::Fault;
 
 /// The message `SSLRequest`: its length and its code.
 const ASK_FOR_TLS: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
@@ -29,52 +29,48 @@ const ASK_FOR_TLS: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 /// The longest startup message that the server accepts, in bytes.
 const LONGEST_STARTUP: u32 = 10_000;
 
-/// `authority` is `None` if the mode verifies nothing, or trusts the system.
-pub(super) fn host(
-    options: PgConnectOptions,
-    authority: Option<String>,
-    address: &Address,
-) -> super::Host<Postgres> {
-    let own = |name: &str| {
-        let option =
-            address.option(&format!("ssl{name}")).or(address.option(&format!("ssl-{name}")));
-        option.or_else(|| address.environment.text(&format!("PGSSL{}", name.to_uppercase())))
-    };
-    // sqlx would take `system` for the name of a file.
-    let options = options.ssl_root_cert_from_pem(Vec::new());
-    let authority = authority.filter(|it| it != "system");
-    let tunnel = Arc::new(Tunnel { options, authority, own: own("cert").zip(own("key")) });
-    Box::new(move || Arc::clone(&tunnel).open())
-}
-
-/// Each text is the path of a PEM file, or its content. Each new connection reads the files.
-struct Tunnel {
+/// The way to one host. Each text is the path of a PEM file, or its content. Each new connection
+/// reads the files.
+pub(crate) struct Tunnel {
     options: PgConnectOptions,
     authority: Option<String>,
     own: Option<(String, String)>,
 }
 
 impl Tunnel {
-    fn open(self: Arc<Self>) -> BoxFuture<'static, sqlx::Result<PgConnection>> {
-        Box::pin(async move {
-            let is_socket =
-                self.options.get_socket().is_some() || self.options.get_host().starts_with('/');
-            if self.authority.is_some() && !is_socket {
-                return self.relayed().await;
-            }
-            let is_lenient =
-                matches!(self.options.get_ssl_mode(), PgSslMode::Prefer | PgSslMode::Require);
-            let is_certificate = |error: &std::io::Error| {
-                let cause = error.get_ref().and_then(|it| it.downcast_ref());
-                matches!(cause, Some(rustls::Error::InvalidCertificate(_)))
-            };
-            match PgConnection::connect_with(&self.options).await {
-                Err(Error::Io(error)) if is_lenient && is_certificate(&error) => {
-                    self.relayed().await
-                }
-                opened => opened,
-            }
-        })
+    /// `authority` is `None` if the mode verifies nothing, or trusts the system.
+    pub(crate) fn new(
+        options: PgConnectOptions,
+        authority: Option<String>,
+        address: &Address,
+    ) -> Self {
+        let own = |name: &str| {
+            let option =
+                address.option(&format!("ssl{name}")).or(address.option(&format!("ssl-{name}")));
+            option.or_else(|| address.environment.text(&format!("PGSSL{}", name.to_uppercase())))
+        };
+        // sqlx would take `system` for the name of a file.
+        let options = options.ssl_root_cert_from_pem(Vec::new());
+        let authority = authority.filter(|it| it != "system");
+        Self { options, authority, own: own("cert").zip(own("key")) }
+    }
+
+    pub(crate) async fn connect(&self) -> sqlx::Result<PgConnection> {
+        let is_socket =
+            self.options.get_socket().is_some() || self.options.get_host().starts_with('/');
+        if self.authority.is_some() && !is_socket {
+            return self.relayed().await;
+        }
+        let is_lenient =
+            matches!(self.options.get_ssl_mode(), PgSslMode::Prefer | PgSslMode::Require);
+        let is_certificate = |error: &std::io::Error| {
+            let cause = error.get_ref().and_then(|it| it.downcast_ref());
+            matches!(cause, Some(rustls::Error::InvalidCertificate(_)))
+        };
+        match PgConnection::connect_with(&self.options).await {
+            Err(Error::Io(error)) if is_lenient && is_certificate(&error) => self.relayed().await,
+            opened => opened,
+        }
     }
 
     async fn relayed(&self) -> sqlx::Result<PgConnection> {
@@ -90,7 +86,7 @@ impl Tunnel {
 
         // Another user of this machine could connect first, and would have our client certificate.
         // So sqlx shows a secret in its first message.
-        let secret = format!("{:016x}", crate::random().map_err(|it| Error::Tls(it.into()))?);
+        let secret = format!("{:016x}", getrandom::u64().map_err(|it| Error::Tls(it.into()))?);
         let name = format!("{secret}{}", self.options.get_application_name().unwrap_or_default());
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let local = self.options.clone().host("127.0.0.1").port(listener.local_addr()?.port());

@@ -1,11 +1,15 @@
-//! Parses the address of a store, and keeps its password out of messages.
+//! The parsed address of a server. It keeps its password out of messages.
+
+use core::fmt;
 
 use idgen_core::environment::Environment;
 use idgen_lease::password::{passwords, without_password};
 use idgen_lease::shell::with_options;
 
-use crate::client::Fault;
+use crate::escapes::{decoded, encoded_name};
+use crate::kind::{Kind, SYNONYMS};
 use crate::options::Options;
+use crate::{Fault, search_path, selection, spelling};
 
 /// The prefix if the address has no `idgen=` option.
 const PREFIX: &str = "idgen";
@@ -16,8 +20,8 @@ const LONGEST_PREFIX: usize = 40;
 
 /// An address, split into idgen's own options and the URL for the client library.
 #[derive(Clone)]
-pub(crate) struct Address {
-    /// The address as it was given.
+pub struct Address {
+    /// The address as a URL, with all its options.
     text: String,
     /// The address for the client library: without our options.
     url: String,
@@ -27,22 +31,38 @@ pub(crate) struct Address {
     /// Each password, both as it is written and decoded.
     passwords: Vec<String>,
     prefix: String,
-    pub(crate) options: Options,
+    /// The options, sorted by what reads them.
+    pub options: Options,
     /// The variables that applied when the address was read. Other threads connect later.
-    pub(crate) environment: Environment,
+    pub environment: Environment,
 }
 
 impl Address {
-    /// Parses an address. Only the scheme is required.
-    pub(crate) fn read(text: &str) -> Result<Self, String> {
+    /// Parses the address of a store. Only the scheme is required.
+    ///
+    /// # Errors
+    /// If an option is invalid, would leave the connection less protected than it says, or looks
+    /// like a mistyped one of ours. No error shows the password.
+    pub fn read(text: &str) -> Result<Self, String> {
+        let address = Self::of_url(&spelling::url(text)?)?;
+        address.options.check_spelling()?;
+        Ok(address)
+    }
+
+    /// Parses the address of an app's own data, for a takeover or a migration. It follows the
+    /// options with which the app selects a schema or a database.
+    ///
+    /// # Errors
+    /// If an option is invalid, would leave the connection less protected than it says, or selects
+    /// data in a way that idgen cannot follow. No error shows the password.
+    pub fn of_app(text: &str) -> Result<Self, String> {
+        let address = Self::of_url(&selection::followed(&spelling::url(text)?)?)?;
+        selection::check_ignored(&address.options.ignored)?;
+        Ok(address)
+    }
+
+    fn of_url(text: &str) -> Result<Self, String> {
         let (path, query) = text.split_once('?').unwrap_or((text, ""));
-        if has_delimiter_in_login(text) {
-            return Err(
-                "the address has / ? or # before an @; in a password write them as %2F, %3F \
-                and %23, and elsewhere write @ as %40"
-                    .into(),
-            );
-        }
         let mut options = Options::read(path.split(':').next().unwrap_or_default(), query)?;
         let with_password =
             options.password_file.as_deref().map(|file| with_password(path, file)).transpose()?;
@@ -79,8 +99,8 @@ impl Address {
 
     /// Creates a placeholder address with the name `shown`, for use in error messages. A store that
     /// uses the program's own connection pool has no real address.
-    #[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
-    pub(crate) fn named(shown: &str) -> Self {
+    #[must_use]
+    pub fn named(shown: &str) -> Self {
         let (url, shown, bare) = (String::new(), shown.into(), shown.into());
         Self {
             text: String::new(),
@@ -95,7 +115,10 @@ impl Address {
     }
 
     /// The same address with another prefix.
-    pub(crate) fn prefixed(&self, prefix: &str) -> Result<Self, String> {
+    ///
+    /// # Errors
+    /// If the prefix cannot begin the name of a table.
+    pub fn prefixed(&self, prefix: &str) -> Result<Self, String> {
         let is_letter = |c: char| c.is_ascii_alphanumeric() || c == '_';
         if prefix.is_empty() || prefix.len() > LONGEST_PREFIX || !prefix.chars().all(is_letter) {
             let rule = format!("use 1 to {LONGEST_PREFIX} ASCII letters, digits and _");
@@ -106,27 +129,63 @@ impl Address {
 
     /// The same address with the password that its file has now. If the file cannot be read, as
     /// while it is replaced, the password stays.
-    pub(crate) fn reread(&self) -> Self {
+    #[must_use]
+    pub fn reread(&self) -> Self {
         let read =
-            |_| self.environment.apply(|| Self::read(&self.text)?.prefixed(&self.prefix)).ok();
+            |_| self.environment.apply(|| Self::of_url(&self.text)?.prefixed(&self.prefix)).ok();
         self.options.password_file.as_ref().and_then(read).unwrap_or_else(|| self.clone())
     }
 
     /// The password and the present contents of the certificates' files, to compare them later.
-    pub(crate) fn secrets(&self) -> Vec<Vec<u8>> {
+    #[must_use]
+    pub fn secrets(&self) -> Vec<Vec<u8>> {
         let paths = ["ssl-ca", "ssl-cert", "ssl-key"].into_iter().filter_map(|it| self.option(it));
         let files = paths.map(|path| std::fs::read(path).unwrap_or_default());
         files.chain([self.url.clone().into()]).collect()
     }
 
+    /// The scheme of the URL, such as `postgres` or `rediss+sentinel`.
+    #[must_use]
+    pub fn scheme(&self) -> &str {
+        self.url.split(':').next().unwrap_or_default()
+    }
+
+    /// The kind of server, if idgen knows the scheme.
+    #[must_use]
+    pub fn kind(&self) -> Option<Kind> {
+        Kind::of_scheme(self.scheme())
+    }
+
+    /// The search path that the address sets on PostgreSQL, in the syntax of that setting.
+    #[must_use]
+    pub fn search_path(&self) -> Option<String> {
+        search_path::split(&self.options.theirs).0
+    }
+
+    /// The real name of the schema, if the [search path](Self::search_path) has exactly one.
+    #[must_use]
+    pub fn schema(&self) -> Option<String> {
+        search_path::only_schema(&self.search_path()?)
+    }
+
+    /// The same address, whose connections send no [search path](Self::search_path).
+    #[must_use]
+    pub fn without_schema(&self) -> Self {
+        let (_, theirs) = search_path::split(&self.options.theirs);
+        let place = self.url.split('?').next().unwrap_or_default();
+        let url = with_options(place, theirs.iter().map(String::as_str));
+        Self { url, options: Options { theirs, ..self.options.clone() }, ..self.clone() }
+    }
+
     /// The address for the client library, with the password.
-    pub(crate) fn url(&self) -> &str {
+    #[must_use]
+    pub fn url(&self) -> &str {
         &self.url
     }
 
     /// Scheme, login, hosts and path, for client libraries that cannot parse a URL.
-    #[cfg(any(feature = "etcd", feature = "kubernetes", feature = "zookeeper"))]
-    pub(crate) fn parts(&self) -> Parts<'_> {
+    #[must_use]
+    pub fn parts(&self) -> Parts<'_> {
         let (_, rest) = self.url.split_once(':').unwrap_or_default();
         let rest = rest.split_once('?').map_or(rest, |(rest, _)| rest);
         let Some(rest) = rest.strip_prefix("//") else {
@@ -142,27 +201,67 @@ impl Address {
     }
 
     /// The decoded value of an option for the client library.
-    pub(crate) fn option(&self, name: &str) -> Option<String> {
+    #[must_use]
+    pub fn option(&self, name: &str) -> Option<String> {
         let mut theirs = self.options.theirs.iter();
         theirs.find_map(|option| option.strip_prefix(name)?.strip_prefix('=')).map(decoded)
     }
 
     /// The address for errors and lists, without the password.
-    pub(crate) fn shown(&self) -> &str {
+    #[must_use]
+    pub fn shown(&self) -> &str {
         &self.shown
     }
 
     /// Like `shown`, and with the prefix unless it is the default.
-    pub(crate) fn place(&self) -> String {
+    #[must_use]
+    pub fn place(&self) -> String {
         with_options(&self.shown, self.prefix_option().as_deref())
     }
 
     /// The address without login, and with only the options that select the records.
-    pub(crate) fn label(&self) -> String {
+    #[must_use]
+    pub fn label(&self) -> String {
         let selects = ["host", "port", "dbname", "options", "socket", "db="];
         let theirs = self.options.theirs.iter().map(String::as_str);
         let theirs = theirs.filter(|option| selects.iter().any(|name| option.starts_with(name)));
         with_options(&self.bare, theirs.chain(self.prefix_option().as_deref()))
+    }
+
+    /// The [label](Self::label), and then the labels of the other spellings of the same place.
+    #[must_use]
+    pub fn labels(&self) -> Vec<String> {
+        let label = self.label();
+        let synonyms = SYNONYMS.iter().find(|(schemes, _)| schemes.contains(&self.scheme()));
+        let (Some((schemes, port)), Some((_, rest))) = (synonyms, label.split_once("://")) else {
+            return vec![label];
+        };
+        let (hosts, rest) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+        let (path, query) = rest.split_at(rest.find('?').unwrap_or(rest.len()));
+        let default = format!(":{port}");
+        let each_host = |spell: &dyn Fn(&str) -> String| {
+            hosts.split(',').map(spell).collect::<Vec<_>>().join(",")
+        };
+        let all_hosts = [
+            hosts.to_owned(),
+            each_host(&|host| host.strip_suffix(&default).unwrap_or(host).into()),
+            each_host(&|host| if host.is_empty() { host.into() } else { with_port(host, *port) }),
+        ];
+        let first_database = ["", "/", "/0"];
+        let is_first = self.kind() == Some(Kind::Redis) && first_database.contains(&path);
+        let paths = if is_first { &first_database[..] } else { &[path] };
+        let mut labels = vec![label.clone()];
+        for scheme in schemes {
+            for hosts in &all_hosts {
+                for path in paths {
+                    let other = format!("{scheme}://{hosts}{path}{query}");
+                    if !labels.contains(&other) {
+                        labels.push(other);
+                    }
+                }
+            }
+        }
+        labels
     }
 
     fn prefix_option(&self) -> Option<String> {
@@ -170,37 +269,47 @@ impl Address {
     }
 
     /// How many hosts the address lists.
-    pub(crate) fn hosts(&self) -> usize {
+    #[must_use]
+    pub fn hosts(&self) -> usize {
         self.shown.split('/').nth(2).map_or(1, |hosts| hosts.split(',').count())
     }
 
     /// The prefix of the names of idgen's tables and keys on the server.
-    pub(crate) fn prefix(&self) -> &str {
+    #[must_use]
+    pub fn prefix(&self) -> &str {
         &self.prefix
     }
 
-    pub(crate) const fn has_password(&self) -> bool {
+    /// Whether the address or its `password-file` has a password.
+    #[must_use]
+    pub const fn has_password(&self) -> bool {
         !self.passwords.is_empty()
     }
 
     /// Removes the password from an error of the client library.
-    pub(crate) fn without_password(&self, fault: Fault) -> Fault {
+    #[must_use]
+    pub fn without_password(&self, fault: Fault) -> Fault {
         let text = fault.to_string();
         let hidden = self.passwords.iter().fold(text.clone(), |text, it| without(&text, it));
         if hidden == text { fault } else { hidden.into() }
     }
 }
 
+impl fmt::Debug for Address {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.shown.fmt(f)
+    }
+}
+
 /// The parts of an address.
-#[cfg(any(feature = "etcd", feature = "kubernetes", feature = "zookeeper"))]
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Parts<'a> {
+pub struct Parts<'a> {
     /// User and password.
-    pub(crate) login: Option<(String, String)>,
+    pub login: Option<(String, String)>,
     /// Empty if the address names none.
-    pub(crate) hosts: &'a str,
+    pub hosts: &'a str,
     /// The rest of the address: `c` in both `scheme://a,b/c` and `scheme:c`.
-    pub(crate) path: &'a str,
+    pub path: &'a str,
 }
 
 /// Replaces a password in `text`. A short one stays where it is only a part of a word: the gaps
@@ -221,8 +330,8 @@ fn without(text: &str, password: &str) -> String {
 }
 
 /// Appends a port to a host, unless it has one.
-#[cfg(any(feature = "etcd", feature = "redis"))]
-pub(crate) fn with_port(host: &str, default: u16) -> String {
+#[must_use]
+pub fn with_port(host: &str, default: u16) -> String {
     match host.rsplit_once(':') {
         Some((_, port)) if port.parse::<u16>().is_ok() => host.into(),
         _ => format!("{host}:{default}"),
@@ -245,34 +354,7 @@ fn with_password(address: &str, file: &str) -> Result<String, String> {
     if user.contains(':') {
         return Err("the address has both a password and password-file; remove one".into());
     }
-    let encoded: String = password.bytes().map(|byte| format!("%{byte:02X}")).collect();
-    Ok(format!("{scheme}://{user}:{encoded}@{host}"))
-}
-
-/// Whether the login contains an unescaped `/`, `?` or `#`. A client library would end the login at
-/// that character, and mistake part of the password for the host, the path or an option. That part
-/// could then leak into an error message.
-fn has_delimiter_in_login(address: &str) -> bool {
-    let rest = address.split_once("://").filter(|&(scheme, _)| scheme != "sqlite");
-    let login = rest.and_then(|(_, rest)| rest.rsplit_once('@'));
-    login.is_some_and(|(login, _)| login.contains(['/', '?', '#']))
-}
-
-/// Decodes a part of an address: `%40` is `@`.
-fn decoded(text: &str) -> String {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((&first, after)) = rest.split_first() {
-        let code = after
-            .get(..2)
-            .filter(|_| first == b'%')
-            .and_then(|code| std::str::from_utf8(code).ok());
-        match code.and_then(|code| u8::from_str_radix(code, 16).ok()) {
-            Some(byte) => (bytes.push(byte), rest = &after[2..]),
-            None => (bytes.push(first), rest = after),
-        };
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
+    Ok(format!("{scheme}://{user}:{}@{host}", encoded_name(password)))
 }
 
 #[cfg(test)]
@@ -302,7 +384,6 @@ mod tests {
     }
 
     #[test]
-    #[cfg(any(feature = "etcd", feature = "kubernetes", feature = "zookeeper"))]
     fn an_address_has_parts() {
         let parts = |address: &str| {
             let address = Address::read(address).unwrap();
@@ -331,6 +412,31 @@ mod tests {
             "postgres://host/db?idgen=shop"
         );
         assert_eq!(label("redis://secret@host/1"), "redis://host/1");
+    }
+
+    #[test]
+    fn two_spellings_of_a_place_have_each_other_s_label() {
+        let knows = |one, other| {
+            Address::read(one).unwrap().labels().contains(&Address::read(other).unwrap().label())
+        };
+        assert!(knows("postgresql://me@db:5432/shop?idgen=a", "postgres://db/shop?idgen=a"));
+        assert!(knows("host=db dbname=shop", "postgresql://db:5432/shop"));
+        assert!(knows("valkey://cache", "redis://cache:6379/0"));
+        assert!(!knows("postgres://db:5433/shop", "postgres://db/shop"));
+        assert!(!knows("redis://cache/1", "redis://cache"));
+    }
+
+    #[test]
+    fn only_an_app_s_address_follows_the_app_s_options() {
+        let redis = "redis://cache?db=3";
+        assert_eq!(Address::of_app(redis).unwrap().url(), "redis://cache/3");
+        assert_eq!(Address::read(redis).unwrap().url(), "redis://cache");
+        let postgres = "postgres://db/shop?schema=Staging";
+        assert_eq!(Address::of_app(postgres).unwrap().schema().unwrap(), "Staging");
+        assert_eq!(Address::read(postgres).unwrap().schema(), None);
+        for address in ["redis://cache/2?db=3", "mysql://db/shop?database=staging"] {
+            assert!(Address::of_app(address).is_err(), "{address}");
+        }
     }
 
     #[test]

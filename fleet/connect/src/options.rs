@@ -7,6 +7,10 @@ use core::time::Duration;
 
 use idgen_lease::fleet::{FleetTerms, Reserve};
 
+use crate::escapes::{letters, name_and_value};
+use crate::kind::Kind;
+use crate::protection::{Protection, turns_verification_off};
+
 /// The options that idgen reads itself.
 const OURS: [&str; 10] = [
     "idgen",
@@ -32,10 +36,6 @@ const STEMS: [(&str, &str); 8] = [
     ("takeover", "take-over"),
     ("passfile", "password-file"),
 ];
-
-/// An unknown option that contains one of these concerns TLS.
-const TLS_STEMS: [&str; 9] =
-    ["ssl", "tls", "cert", "verif", "crypt", "secur", "trust", "keystore", "channelbinding"];
 
 /// The options that a client library reads, and how to ask it for TLS.
 fn library(scheme: &str) -> (&'static str, &'static str) {
@@ -71,35 +71,39 @@ fn library(scheme: &str) -> (&'static str, &'static str) {
 
 /// The options of an address, sorted by what reads them.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Options {
+#[non_exhaustive]
+pub struct Options {
     /// The prefix of the names of tables and keys.
     pub(crate) prefix: Option<String>,
-    pub(crate) is_durable: bool,
-    pub(crate) terms: FleetTerms,
-    pub(crate) takes_over: bool,
+    /// The option `durable`.
+    pub is_durable: bool,
+    /// The options that describe the fleet.
+    pub terms: FleetTerms,
+    /// The option `take-over`.
+    pub takes_over: bool,
     /// The path of the file with the password, as it was written.
-    pub(crate) password_file: Option<String>,
+    pub password_file: Option<String>,
     /// The options for the client library, as they were written.
     pub(crate) theirs: Vec<String>,
     /// The names of the options that nothing reads.
-    pub(crate) ignored: Vec<String>,
+    pub ignored: Vec<String>,
 }
 
 impl Options {
     /// Parses the text after the `?`. No error shows the value of an option that is not ours.
     pub(crate) fn read(scheme: &str, query: &str) -> Result<Self, String> {
-        let (mut options, (known, tls)) = (Self::default(), library(scheme));
+        let mut options = Self::default();
+        let (known, tls) = library(scheme);
+        let mut protection = Protection::of(scheme, query);
         let mut percent = None;
         for option in query.split('&').filter(|option| !option.is_empty()) {
-            let (name, value) = option.split_once('=').unwrap_or((option, ""));
+            let (name, value) = name_and_value(option);
             let is_joined = |ours: &&str| {
                 ['?', ';', ','].iter().any(|c| value.contains(&format!("{c}{ours}=")))
             };
             if let Some(ours) = OURS.into_iter().find(is_joined) {
                 return Err(format!("write & before the option {ours}"));
             }
-            let is_setting = scheme.starts_with("postgres")
-                && (name.starts_with("options[") || name.to_uppercase().starts_with("OPTIONS%5B"));
             match name {
                 "idgen" => options.prefix = Some(value.into()),
                 "durable" => {
@@ -133,18 +137,12 @@ impl Options {
                     options.terms.place = u32::from_str_radix(value, 16).ok();
                 }
                 "window" => set_once(&mut options.terms.window, duration(option)?, "window")?,
-                _ if is_setting
-                    || known.split(' ').any(|known| known == name && !name.is_empty()) =>
-                {
-                    options.theirs.push(option.into());
-                }
-                _ => {
-                    let is_harmless = verifies(scheme, query) || turns_tls_off(name, value);
-                    check_unknown(name, Some(tls).filter(|_| !is_harmless))?;
-                    options.ignored.push(name.into());
-                }
+                _ if is_theirs(scheme, known, option) => options.theirs.push(option.into()),
+                _ if protection.take(name, value, tls)? => {}
+                _ => options.ignored.push(name.into()),
             }
         }
+        protection.apply(&mut options.theirs);
         if let Some(percent) = percent {
             let reserve = options
                 .terms
@@ -154,11 +152,38 @@ impl Options {
         }
         Ok(options)
     }
+
+    /// Refuses an ignored option that looks like one of ours.
+    pub(crate) fn check_spelling(&self) -> Result<(), String> {
+        for name in &self.ignored {
+            let letters = letters(name);
+            let is_near = |ours: &&str| strsim::osa_distance(&letters, ours) <= 1 + ours.len() / 7;
+            let by_stem =
+                || STEMS.iter().find(|(stem, _)| letters.contains(stem)).map(|(_, ours)| *ours);
+            if let Some(ours) = OURS.into_iter().find(is_near).or_else(by_stem) {
+                return Err(format!("there is no option '{name}'; write {ours}, or remove it"));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether the client library reads this option. `known` lists those with a fixed name.
+fn is_theirs(scheme: &str, known: &str, option: &str) -> bool {
+    let (name, value) = name_and_value(option);
+    let is_special = match Kind::of_scheme(scheme) {
+        Some(Kind::Postgres) => {
+            name.starts_with("options[") || name.to_uppercase().starts_with("OPTIONS%5B")
+        }
+        Some(Kind::Redis) => turns_verification_off((name, value)),
+        _ => false,
+    };
+    is_special || (!name.is_empty() && known.split(' ').any(|known| known == name))
 }
 
 /// Reads the value of an option such as `outage=90s`, `outage=10m` or `outage=1h`.
 fn duration(option: &str) -> Result<Duration, String> {
-    let (name, value) = option.split_once('=').unwrap_or((option, ""));
+    let (name, value) = name_and_value(option);
     let seconds = [("s", 1), ("m", 60), ("h", 3_600)].into_iter().find_map(|(unit, seconds)| {
         Some(u64::from(value.strip_suffix(unit)?.parse::<u32>().ok()?) * seconds)
     });
@@ -177,44 +202,6 @@ fn set_once<T: PartialEq>(place: &mut Option<T>, value: T, what: &str) -> Result
         return Err(format!("the address names more than one {what}; keep the right one"));
     }
     *place = Some(value);
-    Ok(())
-}
-
-/// Whether the address makes the client check the server's certificate. The last mode counts.
-fn verifies(scheme: &str, query: &str) -> bool {
-    let options = query.rsplit('&').filter_map(|option| option.split_once('='));
-    let mut modes = options.filter(|(name, _)| ["sslmode", "ssl-mode"].contains(name));
-    match scheme.split('+').next() {
-        Some("rediss" | "valkeys" | "etcds" | "kubernetess") => true,
-        Some("postgres" | "postgresql" | "mysql" | "mariadb") => {
-            modes.next().is_some_and(|(_, mode)| mode.to_lowercase().starts_with("verify"))
-        }
-        _ => false,
-    }
-}
-
-/// Whether an option asks for less protection, as `useSSL=false` does. `insecure=false` asks for more.
-fn turns_tls_off(name: &str, value: &str) -> bool {
-    let negations = ["insecur", "skip", "trust", "allow", "accept", "disab", "ignor", "no"];
-    ["false", "0", "no", "off", "disable", "disabled"].contains(&&*value.to_lowercase())
-        && !negations.iter().any(|negation| name.to_lowercase().contains(negation))
-}
-
-/// Refuses an unknown option that looks like one of ours. With the advice `tls`, also refuses one
-/// that concerns TLS.
-fn check_unknown(name: &str, tls: Option<&str>) -> Result<(), String> {
-    let letters =
-        name.chars().filter(char::is_ascii_alphanumeric).collect::<String>().to_lowercase();
-    let is_near = |ours: &&str| strsim::osa_distance(&letters, ours) <= 1 + ours.len() / 7;
-    let by_stem = || STEMS.iter().find(|(stem, _)| letters.contains(stem)).map(|(_, ours)| *ours);
-    if let Some(ours) = OURS.into_iter().find(is_near).or_else(by_stem) {
-        return Err(format!("there is no option '{name}'; write {ours}, or remove it"));
-    }
-    let Some(tls) = tls else { return Ok(()) };
-    if TLS_STEMS.iter().any(|stem| letters.contains(stem)) || ["ca", "cafile"].contains(&&*letters)
-    {
-        return Err(format!("the option '{name}' would have no effect; {tls}"));
-    }
     Ok(())
 }
 
@@ -237,7 +224,8 @@ mod tests {
             ("data-centre=3", "datacenter"),
             ("outgae=1h", "outage"),
         ] {
-            let error = Options::read("redis", query).unwrap_err();
+            let error =
+                Options::read("redis", query).and_then(|it| it.check_spelling()).unwrap_err();
             assert!(error.contains(&format!(" {meant}")), "{query}: {error}");
         }
     }
@@ -245,11 +233,8 @@ mod tests {
     #[test]
     fn an_unknown_option_for_tls_is_refused() {
         for (scheme, query, way) in [
-            ("mysql", "sslMode=VERIFY_IDENTITY", "ssl-mode"),
-            ("mysql", "verifyServerCertificate=true", "ssl-mode"),
-            ("postgres", "ssl=true", "sslmode"),
-            ("postgres", "channel_binding=require", "sslmode"),
-            ("postgres", "sslmode=require&channel_binding=require", "sslmode"),
+            ("postgres", "sslmode=disable&ssl=true", "remove one"),
+            ("postgres", "gssencmode=require", "sslmode"),
             ("mysql", "trustServerCertificate=false", "ssl-mode"),
             ("redis", "sslmode=verify-full", "rediss://"),
             ("redis", "tls=true", "rediss://"),
@@ -257,6 +242,20 @@ mod tests {
         ] {
             let error = Options::read(scheme, query).unwrap_err();
             assert!(error.contains(way), "{query}: {error}");
+        }
+    }
+
+    #[test]
+    fn the_demand_of_another_library_sets_the_mode() {
+        for (scheme, query, mode) in [
+            ("mysql", "sslMode=VERIFY_IDENTITY", "ssl-mode=VERIFY_IDENTITY"),
+            ("mysql", "verifyServerCertificate=true&useSSL=true", "ssl-mode=VERIFY_CA"),
+            ("mysql", r#"ssl={"rejectUnauthorized":true}"#, "ssl-mode=VERIFY_IDENTITY"),
+            ("postgres", "ssl=true", "sslmode=verify-full"),
+            ("postgres", "ssl=true&sslmode=require", "sslmode=require"),
+            ("postgres", "sslmode=require&channel_binding=require", "sslmode=verify-full"),
+        ] {
+            assert_eq!(Options::read(scheme, query).unwrap().theirs, [mode], "{query}");
         }
     }
 

@@ -1,18 +1,18 @@
 //! Checks the authority that the address of a SQL server names.
 
+use crate::Fault;
 use crate::address::Address;
-use crate::client::Fault;
 
 const OPTIONS: [&str; 4] = ["sslrootcert", "ssl-root-cert", "ssl-ca", "sslca"];
 
 /// The authority that the address names. A mode that requires TLS must verify it, as in libpq.
-pub(super) fn named(address: &Address) -> Option<String> {
+pub(crate) fn named(address: &Address) -> Option<String> {
     OPTIONS.iter().find_map(|option| address.option(option))
 }
 
 /// Fails if sqlx would ignore the authority, or would report its missing file as a fault of the
 /// network. `verifies` is whether the address's mode checks certificates, and `mode` is one that does.
-pub(super) fn check(address: &Address, verifies: bool, mode: &str) -> Result<(), Fault> {
+pub(crate) fn check(address: &Address, verifies: bool, mode: &str) -> Result<(), Fault> {
     for option in OPTIONS {
         let Some(path) = address.option(option) else { continue };
         if !verifies {

@@ -1,0 +1,69 @@
+//! The options with which an app selects its schema or database, such as Prisma's `schema=`.
+//!
+//! A takeover or a migration changes the app's own data, so it must follow these options. A store
+//! must not: released programs ignore them, and a fleet whose records were in two places would
+//! repeat ids.
+
+use idgen_lease::shell::with_options;
+
+use crate::escapes::{decoded_value, encoded_value, letters, name_and_value};
+use crate::kind::Kind;
+
+/// The options that lead to other data in some client library.
+const SELECTORS: [&str; 8] =
+    ["schema", "db", "database", "dbname", "host", "port", "socket", "service"];
+
+/// Rewrites these options in a URL to those that our client libraries read.
+pub(crate) fn followed(url: &str) -> Result<String, String> {
+    let Some((place, query)) = url.split_once('?') else { return Ok(url.into()) };
+    let kind = Kind::of_scheme(place.split(':').next().unwrap_or_default());
+    let mut place = place.to_owned();
+    let mut options = Vec::new();
+    for option in query.split('&') {
+        let (name, value) = name_and_value(option);
+        match (kind, &*letters(name)) {
+            _ if value.is_empty() => options.push(option.to_owned()),
+            (Some(Kind::Postgres), "schema") => {
+                let quoted = format!("\"{}\"", decoded_value(value).replace('"', "\"\""));
+                options.push(format!("options[search_path]={}", encoded_value(&quoted)));
+            }
+            (Some(Kind::Postgres), "currentschema" | "searchpath" | "schemasearchpath") => {
+                options.push(format!("options[search_path]={value}"));
+            }
+            (Some(Kind::MySql), "unixsocket" | "socketpath") => {
+                options.push(format!("socket={value}"));
+            }
+            (Some(Kind::Redis), "db" | "database") if !place.contains("unix://") => {
+                place = with_database(&place, value)?;
+            }
+            // Prisma's templates leave this in the addresses of MySQL, where Prisma ignores it.
+            (Some(Kind::MySql), "schema") => {}
+            _ => options.push(option.to_owned()),
+        }
+    }
+    Ok(with_options(&place, options.iter().map(String::as_str)))
+}
+
+/// Fails if an ignored option could lead the app to other data than idgen.
+pub(crate) fn check_ignored(names: &[String]) -> Result<(), String> {
+    match names.iter().find(|name| SELECTORS.contains(&&*letters(name))) {
+        Some(name) => Err(format!(
+            "idgen cannot follow the option '{name}'; name the server and the database before the ?, \
+             and remove the option"
+        )),
+        None => Ok(()),
+    }
+}
+
+/// Puts the number of a database into the path of an address of Redis.
+fn with_database(place: &str, database: &str) -> Result<String, String> {
+    let number: u32 = database.parse().or(Err("the option db must be a number, such as db=3"))?;
+    let place = place.trim_end_matches('/');
+    // Behind Sentinels, the name of the primary comes first.
+    let is_named = place.split("://").next().is_some_and(|scheme| scheme.ends_with("sentinel"));
+    match place.split('/').nth(3 + usize::from(is_named)) {
+        None => Ok(format!("{place}/{number}")),
+        Some(named) if named.parse() == Ok(number) => Ok(place.into()),
+        Some(_) => Err("the path and the option db name different databases; remove one".into()),
+    }
+}

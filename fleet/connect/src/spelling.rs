@@ -1,0 +1,201 @@
+//! Turns the addresses of libpq, JDBC and ORMs into URLs with one of our schemes.
+//!
+//! Invariant: the scheme, the hosts and the path of a URL that a released program accepted stay as
+//! they are written, because `place=` is a checksum of that text.
+
+use idgen_lease::shell::with_options;
+
+use crate::escapes::{decoded_value, encoded_name, encoded_value, letters, name_and_value};
+use crate::kind::Kind;
+
+/// The keywords with which an address in libpq's form can begin.
+const FIRST_KEYWORDS: [&str; 7] =
+    ["host", "hostaddr", "port", "dbname", "user", "password", "sslmode"];
+
+/// The kind of server that an address names, in any spelling. The rest may still be invalid.
+#[must_use]
+pub fn kind_of(address: &str) -> Option<Kind> {
+    if has_keywords(address) {
+        return Some(Kind::Postgres);
+    }
+    Kind::of_scheme(scheme_and_rest(address)?.0)
+}
+
+/// Returns the address as a URL. No error shows a part of the address.
+pub(crate) fn url(address: &str) -> Result<String, String> {
+    if has_keywords(address) {
+        return Ok(of_keywords(&keywords(address)?));
+    }
+    let Some((scheme, rest)) = scheme_and_rest(address) else { return Ok(address.into()) };
+    let kind = Kind::of_scheme(scheme);
+    let Some(rest) = rest.strip_prefix("//").filter(|_| kind != Some(Kind::Sqlite)) else {
+        return Ok(format!("{scheme}:{rest}"));
+    };
+    let rest = with_escaped_options(rest);
+    let (login, _) = rest.rsplit_once('@').unwrap_or_default();
+    // A client library would end the login at such a character, and mistake a part of the password
+    // for the host, the path or an option. That part could then leak into an error message.
+    if login.contains(['/', '?', '#']) {
+        return Err("the address has / ? or # before an @; in a password write them as %2F, %3F \
+            and %23, and elsewhere write @ as %40"
+            .into());
+    }
+    let rest = match kind {
+        Some(Kind::MySql) => of_mysql(&rest),
+        Some(Kind::Redis) if rest.contains("#insecure") => {
+            with_options(&rest.replacen("#insecure", "", 1), ["ssl_cert_reqs=none"])
+        }
+        _ => rest,
+    };
+    Ok(format!("{scheme}://{rest}"))
+}
+
+/// Returns our scheme for that of the address, and the text after its colon.
+fn scheme_and_rest(address: &str) -> Option<(&str, &str)> {
+    let (scheme, rest) = address.strip_prefix("jdbc:").unwrap_or(address).split_once(':')?;
+    // SQLAlchemy appends the driver, as in `postgresql+psycopg`.
+    let scheme = match scheme.split('+').next()? {
+        server @ ("postgres" | "postgresql" | "mysql" | "mariadb") => server,
+        "postgis" => "postgres",
+        "mysql2" | "mysqlgis" | "trilogy" => "mysql",
+        _ => scheme,
+    };
+    Some((scheme, rest))
+}
+
+/// Escapes each `@` in the options, as in JDBC's `?user=app@corp`. `rest` follows the `//`. If the
+/// `?` may belong to a password, nothing changes.
+fn with_escaped_options(rest: &str) -> String {
+    let Some((place, query)) = rest.split_once('?') else { return rest.into() };
+    let Some((authority, _)) = place.split_once('/') else { return rest.into() };
+    let host = authority.rsplit(['@', ']', ',']).next().unwrap_or_default();
+    let is_host = host.split_once(':').is_none_or(|(_, port)| port.parse::<u16>().is_ok());
+    let begins_with_option = query.chars().find(|&c| "=@".contains(c)) == Some('=');
+    match is_host && begins_with_option {
+        true => format!("{place}?{}", query.replace('@', "%40")),
+        false => rest.into(),
+    }
+}
+
+/// Takes a missing login from the options, where JDBC has it. Without a host, also takes the socket
+/// under the names that other drivers use.
+fn of_mysql(rest: &str) -> String {
+    let Some((place, query)) = rest.split_once('?') else { return rest.into() };
+    let (login, host) = place.rsplit_once('@').unwrap_or(("", place));
+    let mut user = login.to_owned();
+    let mut password = String::new();
+    let mut options = Vec::new();
+    for option in query.split('&') {
+        let (name, value) = name_and_value(option);
+        match &*letters(name) {
+            "user" if login.is_empty() => user = encoded_name(&decoded_value(value)),
+            "password" if login.is_empty() => {
+                password = format!(":{}", encoded_name(&decoded_value(value)));
+            }
+            "unixsocket" | "socketpath" if host.starts_with('/') => {
+                options.push(format!("socket={value}"));
+            }
+            _ => options.push(option.to_owned()),
+        }
+    }
+    let at = if user.is_empty() && password.is_empty() && host == place { "" } else { "@" };
+    with_options(&format!("{user}{password}{at}{host}"), options.iter().map(String::as_str))
+}
+
+fn has_keywords(address: &str) -> bool {
+    address.split_once('=').is_some_and(|(first, _)| FIRST_KEYWORDS.contains(&first.trim()))
+}
+
+/// Splits libpq's form, such as `host=db password='it\'s'`, into keywords and values.
+fn keywords(address: &str) -> Result<Vec<(&str, String)>, String> {
+    let is_letter = |c: char| c.is_ascii_alphanumeric() || "_-".contains(c);
+    let mut pairs = Vec::new();
+    let mut rest = address.trim_start();
+    while !rest.is_empty() {
+        let (keyword, after) = rest
+            .split_once('=')
+            .map(|(keyword, after)| (keyword.trim_end(), after.trim_start()))
+            .filter(|(keyword, _)| keyword.chars().all(is_letter))
+            .ok_or("write KEYWORD=VALUE, and put a value with spaces in single quotes")?;
+        let is_quoted = after.starts_with('\'');
+        let mut chars = after[usize::from(is_quoted)..].chars();
+        let mut value = String::new();
+        loop {
+            match chars.next() {
+                None if is_quoted => return Err("a quote in the address is not closed".into()),
+                None => break,
+                Some('\\') => value.extend(chars.next()),
+                Some('\'') if is_quoted => break,
+                Some(c) if c.is_whitespace() && !is_quoted => break,
+                Some(c) => value.push(c),
+            }
+        }
+        pairs.push((keyword, value));
+        rest = chars.as_str().trim_start();
+    }
+    Ok(pairs)
+}
+
+fn of_keywords(pairs: &[(&str, String)]) -> String {
+    let value = |name| pairs.iter().rfind(|(it, _)| *it == name).map_or("", |(_, value)| value);
+    let login = match (encoded_name(value("user")), encoded_name(value("password"))) {
+        (user, password) if !password.is_empty() => format!("{user}:{password}@"),
+        (user, _) if !user.is_empty() => format!("{user}@"),
+        _ => String::new(),
+    };
+    let mut used = vec!["user", "password", "dbname"];
+    let mut hosts = Vec::new();
+    // The folder of a socket stays an option.
+    if !value("host").is_empty() && !value("host").starts_with('/') {
+        used.extend(["host", "port"]);
+        // A single port applies to every host.
+        for (host, port) in value("host").split(',').zip(value("port").split(',').cycle()) {
+            let host = if host.contains(':') { format!("[{host}]") } else { encoded_name(host) };
+            let colon = if port.is_empty() { "" } else { ":" };
+            hosts.push(format!("{host}{colon}{}", encoded_name(port)));
+        }
+    }
+    let place = format!("postgres://{login}{}/{}", hosts.join(","), encoded_name(value("dbname")));
+    let options = pairs.iter().filter(|(name, value)| !used.contains(name) && !value.is_empty());
+    let options: Vec<_> =
+        options.map(|(name, value)| format!("{name}={}", encoded_value(value))).collect();
+    with_options(&place, options.iter().map(String::as_str))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_forms_of_other_programs_become_urls() {
+        for (address, expected) in [
+            ("postgresql+psycopg://app@db/shop", "postgresql://app@db/shop"),
+            ("mysql2://app@db/shop?pool=5", "mysql://app@db/shop?pool=5"),
+            ("jdbc:postgresql://db/shop?user=a@b", "postgresql://db/shop?user=a%40b"),
+            ("jdbc:mariadb://db/shop?user=a&password=b@c/&x=1", "mariadb://a:b%40c%2F@db/shop?x=1"),
+            ("mysql+pymysql://app@/shop?unix_socket=/s", "mysql://app@/shop?socket=/s"),
+            ("host=db dbname=shop", "postgres://db/shop"),
+            ("host=a,::1 port = 7 user=me", "postgres://me@a:7,[::1]:7/"),
+            (
+                r"password='it\'s &x=1' host=/run port=7",
+                "postgres://:it%27s%20%26x%3D1@/?host=/run&port=7",
+            ),
+            ("rediss://cache/#insecure", "rediss://cache/?ssl_cert_reqs=none"),
+        ] {
+            assert_eq!(url(address).unwrap(), expected);
+            assert_eq!(url(expected).unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn an_error_shows_no_part_of_a_password() {
+        for address in [
+            "host=db password=my secret user=me",
+            "host=db password='secret",
+            "postgres://me:secret/a?b=c@db/shop",
+            "redis://:secret?secret@cache",
+        ] {
+            assert!(!url(address).unwrap_err().contains("secret"), "{address}");
+        }
+    }
+}

@@ -79,7 +79,7 @@ impl Place {
     pub fn at(text: &str) -> Result<Self, OpenError> {
         if Path::new(text).is_absolute() || text.starts_with('.') {
             Ok(Self::in_folder(text))
-        } else if text.contains(':') {
+        } else if text.contains([':', '=']) {
             Self::server(text)
         } else {
             Err(OpenError::Setting(

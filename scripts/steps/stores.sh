@@ -21,6 +21,9 @@ step_stores() {
         tests fleet/store --include-ignored --test-threads 1 many_clients "${debian[@]}"
     tests programs/cli --ignored sequence::
     need_debian faketime faketime
+    # For a login that sends its password in the clear, as those by IAM do.
+    need_debian mariadb-server /usr/lib/mysql/plugin/auth_pam_v1.so
+    need_debian libpam-wrapper '/usr/lib/*/libpam_wrapper.so'
     ((!thorough)) || export IDGEN_TEST_EVERY_REQUEST=1
     tests programs/cli --ignored --test-threads 6 fleet_changes:: --skip released:: --skip scripts:: "${debian[@]}"
     three_replicas

@@ -4,7 +4,7 @@
 //! of a failure is found by phrases.
 
 /// Phrases in lower case, and the advice for a failure that contains one. The first match counts.
-const ADVICE: [(&[&str], &str); 12] = [
+const ADVICE: [(&[&str], &str); 13] = [
     (
         &["unable to open database file"],
         "correct the path; `idgen store setup` creates a new file, and so does ?mode=rwc",
@@ -12,6 +12,11 @@ const ADVICE: [(&[&str], &str); 12] = [
     (
         &["unsupportedcertversion"],
         "a certificate of X.509 version 1 cannot be verified; issue one with a subjectAltName",
+    ),
+    (
+        &["mysql_cleartext_plugin"],
+        "this login sends the password itself, so the server must be verified; add \
+         ssl-mode=VERIFY_IDENTITY",
     ),
     (
         &["not allowed from script"],

@@ -3,6 +3,8 @@
 //!
 //! `scripts/test stores` starts the servers. `scripts/test released` also builds the last release.
 
+#[cfg(feature = "migrate")]
+mod addresses;
 mod clocks;
 mod combined;
 mod identity;

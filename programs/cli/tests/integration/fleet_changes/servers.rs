@@ -102,7 +102,7 @@ impl Redis {
 }
 
 /// These ports lie below those that the kernel gives to clients.
-fn claim_port() -> (u16, UdpSocket) {
+pub(crate) fn claim_port() -> (u16, UdpSocket) {
     let is_free = |port: &u16| TcpStream::connect(("127.0.0.1", *port)).is_err();
     let claim = |port| Some((port, UdpSocket::bind(("127.0.0.1", port)).ok()?));
     (9_000..10_000).filter(is_free).find_map(claim).unwrap()

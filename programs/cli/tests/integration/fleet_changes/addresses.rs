@@ -1,0 +1,248 @@
+//! An address means the same to the store, to the takeovers and to a migration.
+
+use std::fs;
+use std::net::{TcpStream, UdpSocket};
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use tempfile::{TempDir, tempdir};
+
+use super::machine::{Machine, Process, wait_until};
+use super::servers::{Postgres, Redis, claim_port};
+
+/// A table for a migration, and a counter for each kind of takeover.
+const SHOP: &str = "CREATE TABLE customers (id bigint PRIMARY KEY); CREATE SEQUENCE counter; \
+    CREATE TABLE leaf_alloc (biz_tag varchar(9), max_id bigint); \
+    INSERT INTO leaf_alloc VALUES ('tag', 100);";
+
+const WORKS: Option<&str> = None;
+
+/// Runs each command with each address. It must work, or fail with these words.
+#[track_caller]
+fn check_all(table: &[(String, Option<&str>)]) {
+    let machine = Machine::new();
+    let mut wrong = Vec::new();
+    for (address, refusal) in table {
+        for line in [
+            "sequence list --store ADDRESS",
+            "sequence from-database ADDRESS counter --dry-run",
+            "sequence from-leaf ADDRESS --dry-run",
+            "migrate plan customers --to uuid-v7 --database ADDRESS",
+        ] {
+            let line = line.replace("ADDRESS", &address.replace(' ', "·"));
+            match (machine.run(&line), refusal) {
+                (Ok(_), None) => {}
+                (Err(error), Some(words)) if error.contains(words) && !error.contains("s3cret") => {
+                }
+                (result, _) => wrong.push(format!("{line}: {result:?}")),
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// A command that runs in `folder`, and not as root.
+fn unprivileged(folder: &Path, line: &str) -> Command {
+    let mut shell = Command::new("bash");
+    shell.current_dir(folder).args(["-ec", line]).stdout(Stdio::null());
+    if rustix::process::geteuid().is_root() {
+        shell.uid(65_534).gid(65_534);
+    }
+    shell
+}
+
+/// A folder with the authorities `ca.pem` and `other.pem`, with `own.pem` and `own.key` for
+/// 127.0.0.1 from the first, and with the file `password`.
+fn secrets() -> TempDir {
+    let folder = tempdir().unwrap();
+    fs::set_permissions(&folder, PermissionsExt::from_mode(0o777)).unwrap();
+    let script = "new() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
+            -subj /CN=$1 -keyout $1.key -out $1.pem ${@:2}; }
+        new ca; new other; echo 's3cret@/' >password
+        new own -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE \
+            -addext subjectAltName=IP:127.0.0.1";
+    let output = unprivileged(folder.path(), script).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    folder
+}
+
+/// A server that a shell command starts in a folder, on the port `$PORT`.
+struct Listening {
+    port: u16,
+    _process: Process,
+    _claim: UdpSocket,
+}
+
+impl Listening {
+    fn start(folder: &Path, script: &str) -> Self {
+        let (port, claim) = claim_port();
+        let mut command = unprivileged(folder, script);
+        let child = command.env("PORT", port.to_string()).stderr(Stdio::null()).spawn().unwrap();
+        wait_until(script, || TcpStream::connect(("127.0.0.1", port)).is_ok());
+        Self { port, _process: Process(child), _claim: claim }
+    }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and PgBouncer: scripts/test stores"]
+fn every_command_reads_the_addresses_of_postgres() {
+    let (postgres, secrets) = (Postgres::start(), secrets());
+    let at = secrets.path().display();
+    let host = postgres.address().split(['@', '/']).nth(3).unwrap().to_owned();
+    let port = host.split_once(':').unwrap().1;
+    postgres.run(&format!(
+        "psql -c \"{SHOP} CREATE ROLE app SUPERUSER LOGIN PASSWORD 's3cret@/'\"
+         sed -i '1i host all app samehost scram-sha-256' data/pg_hba.conf
+         stop; pg_ctl start -l log -o '-h 127.0.0.1 -k {at}'"
+    ));
+    let pooler = Listening::start(
+        secrets.path(),
+        &format!(
+            "printf '%s\\n' [databases] 'shop = host=127.0.0.1 port={port} dbname=postgres user=postgres' \
+             [pgbouncer] listen_addr=127.0.0.1 listen_port=$PORT unix_socket_dir= auth_type=any >ini
+             exec /usr/sbin/pgbouncer ini"
+        ),
+    );
+    let (closed, _claim) = claim_port();
+    let plain = postgres.address();
+    let pooled = format!("postgres://app@127.0.0.1:{}/shop", pooler.port);
+    check_all(&[
+        (format!("postgres://app@{host}/postgres?password-file={at}/password"), WORKS),
+        (format!("postgres://app:s3cret@{host}/postgres"), Some("authentication failed")),
+        (format!("postgres://postgres@127.0.0.1:{closed},{host}/postgres"), WORKS),
+        (format!("postgres://app@/postgres?host={at}&port={port}"), WORKS),
+        (format!("{pooled}?schema=public&pgbouncer=true"), WORKS),
+        (format!("postgresql+psycopg://app:s3cret%40%2F@{host}/postgres"), WORKS),
+        (format!("jdbc:postgresql://{host}/postgres?user=app&password=s3cret@/"), WORKS),
+        (format!("host=127.0.0.1 port={port} dbname=postgres user=app password='s3cret@/'"), WORKS),
+        (format!("{plain}?ssl=true"), Some("does not support TLS")),
+        (format!("{plain}?sslMode=verify-full"), Some("does not support TLS")),
+        (format!("{plain}?channel_binding=require"), Some("does not support TLS")),
+        (format!("{plain}?gssencmode=require"), Some("would have no effect")),
+    ]);
+
+    postgres.run(&format!(
+        "stop; printf '%s\\n' ssl=on \"ssl_cert_file='{at}/own.pem'\" \"ssl_key_file='{at}/own.key'\" \
+         >>data/postgresql.conf; start"
+    ));
+    let system = format!("{plain}?sslmode=verify-full&sslrootcert=system");
+    let neon = format!("{plain}?sslmode=require&channel_binding=require");
+    check_all(&[
+        (format!("{plain}?sslmode=require"), WORKS),
+        (format!("{plain}?sslmode=require&sslrootcert={at}/ca.pem"), WORKS),
+        (format!("{plain}?sslmode=require&sslrootcert={at}/other.pem"), Some("UnknownIssuer")),
+        (format!("{neon}&sslrootcert={at}/ca.pem"), WORKS),
+        (neon, Some("UnknownIssuer")),
+        (system.clone(), Some("UnknownIssuer")),
+    ]);
+    for line in [
+        format!("sequence from-database {system} counter --dry-run"),
+        format!("migrate plan customers --to uuid-v7 --database {system}"),
+    ] {
+        let trusting =
+            Machine::new().command(&line).env("SSL_CERT_FILE", format!("{at}/ca.pem")).output();
+        assert!(trusting.as_ref().unwrap().status.success(), "{line}: {trusting:?}");
+    }
+}
+
+/// Starts a MariaDB with the user `app`, and the user `iam`, who sends the password itself.
+fn mariadb(folder: &Path, settings: &str) -> Listening {
+    let users = "CREATE USER IF NOT EXISTS app IDENTIFIED BY 's3cret@/', iam IDENTIFIED VIA pam;\n\
+        GRANT ALL ON *.* TO app, iam;";
+    let shop = SHOP.replace("; ", ";\n");
+    let sql = format!("{users}\nCREATE OR REPLACE DATABASE shop;\nUSE shop;\n{shop}\n");
+    fs::write(folder.join("init.sql"), sql).unwrap();
+    // With pam_wrapper, PAM reads its rules from this folder.
+    let script = format!(
+        "[[ -e data ]] || mariadb-install-db --no-defaults --datadir=$PWD/data --tmpdir=$PWD --skip-test-db
+         mkdir -p pam; echo 'iam:s3cret@/:mysql' >users; module=$(echo /usr/lib/*/pam_wrapper/pam_matrix.so)
+         printf \"%s required $module passdb=$PWD/users\\n\" auth account >pam/mysql
+         LD_PRELOAD=libpam_wrapper.so PAM_WRAPPER=1 PAM_WRAPPER_SERVICE_DIR=$PWD/pam TMPDIR=$PWD \
+         exec /usr/sbin/mariadbd --no-defaults --datadir=$PWD/data --tmpdir=$PWD --socket=$PWD/socket \
+             --bind-address=127.0.0.1 --port=$PORT --init-file=$PWD/init.sql --skip-name-resolve \
+             --plugin-load=auth_pam_v1 --pam-use-cleartext-plugin {settings}"
+    );
+    Listening::start(folder, &script)
+}
+
+#[test]
+#[ignore = "needs MariaDB: scripts/test stores"]
+fn every_command_reads_the_addresses_of_mariadb() {
+    let secrets = secrets();
+    let at = secrets.path().display();
+    let password = format!("password-file={at}/password");
+    let server = mariadb(secrets.path(), "");
+    let shop = format!("127.0.0.1:{}/shop", server.port);
+    let plain = format!("mysql://app@{shop}?{password}");
+    wait_until("the shop exists", || {
+        Machine::new().run(&format!("sequence from-leaf {plain} --dry-run")).is_ok()
+    });
+    check_all(&[
+        (plain.clone(), WORKS),
+        (format!("mysql2://app:s3cret%40%2F@{shop}?pool=5"), WORKS),
+        (format!("jdbc:mariadb://{shop}?user=app&password=s3cret@/&useSSL=false"), WORKS),
+        (format!("mysql+pymysql://app@/shop?unix_socket={at}/socket&{password}"), WORKS),
+        (format!("{plain}&sslMode=VERIFY_IDENTITY"), Some("does not support TLS")),
+        (format!("{plain}&ssl_mode=VERIFY_IDENTITY"), Some("does not support TLS")),
+        (format!("{plain}&sslaccept=strict"), Some("does not support TLS")),
+        (format!("{plain}&tls=true"), Some("does not support TLS")),
+        (format!("mysql://iam@{shop}?{password}"), Some("cleartext")),
+    ]);
+
+    drop(server);
+    let server = mariadb(secrets.path(), "--ssl-cert=$PWD/own.pem --ssl-key=$PWD/own.key");
+    let [app, iam] = ["app", "iam"].map(|user| {
+        format!("mysql://{user}@127.0.0.1:{}/shop?{password}&ssl-mode=REQUIRED", server.port)
+    });
+    wait_until("the shop exists", || {
+        Machine::new().run(&format!("sequence from-leaf {app} --dry-run")).is_ok()
+    });
+    check_all(&[
+        (format!("{app}&ssl-ca={at}/ca.pem"), WORKS),
+        (format!("{app}&ssl-ca={at}/other.pem"), Some("UnknownIssuer")),
+        (format!("{iam}&ssl-ca={at}/ca.pem"), WORKS),
+        (iam, Some("cleartext")),
+    ]);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and Redis: scripts/test stores"]
+fn a_takeover_stops_the_counter_that_the_app_s_option_selects() {
+    let (postgres, redis, machine) = (Postgres::start(), Redis::start(), Machine::new());
+    postgres.run(&format!(
+        "psql -c \"{SHOP} CREATE SCHEMA staging; SET search_path = staging; {SHOP} \
+         SELECT setval('counter', 5000); UPDATE leaf_alloc SET max_id = 5000\""
+    ));
+    redis.send("SET hits 100");
+    redis.send("-n 3 SET hits 5000");
+    let staging = format!("{}?schema=staging", postgres.address());
+    machine.ok(&format!("sequence from-database {staging} counter"));
+    machine.ok(&format!("sequence from-leaf {staging}"));
+    machine.ok(&format!("sequence from-redis {}?db=3 hits", redis.address()));
+    for name in ["counter", "tag", "hits"] {
+        assert_eq!(machine.ok(&format!("sequence next {name}")), "5001\n", "{name}");
+    }
+    postgres.run("psql -c \"SELECT nextval('counter'), nextval('counter') FROM leaf_alloc\"");
+    assert_eq!(redis.send("INCR hits"), "101");
+}
+
+#[test]
+#[ignore = "needs Redis: scripts/test stores"]
+fn redis_accepts_an_unknown_certificate_only_if_the_address_says_so() {
+    let (secrets, (port, _claim), machine) = (secrets(), claim_port(), Machine::new());
+    let at = secrets.path().display();
+    let redis = Redis::with(&format!(
+        "tls-port {port}\ntls-auth-clients no\ntls-cert-file {at}/own.pem\ntls-key-file {at}/own.key"
+    ));
+    redis.send("SET hits 100");
+    for line in ["sequence list --store ADDRESS", "sequence from-redis ADDRESS hits --dry-run"] {
+        let with = |end: &str| line.replace("ADDRESS", &format!("rediss://127.0.0.1:{port}{end}"));
+        machine.refuses(&with(""), "UnknownIssuer");
+        machine.refuses(&with(&format!("?ssl-ca={at}/ca.pem&ssl_cert_reqs=none")), "remove one");
+        machine.ok(&with(&format!("?ssl-ca={at}/ca.pem")));
+        machine.ok(&with("?ssl_cert_reqs=none"));
+        machine.ok(&with("/#insecure"));
+    }
+}

@@ -58,6 +58,13 @@ pub(crate) trait Client: Send + Sync {
         false
     }
 
+    /// Whether earlier answers have shown that the [last visit](crate::copies) was to this run of
+    /// the server. Sends nothing, so that a usual start needs no request for it. The default suits a
+    /// server that keeps no visits.
+    fn is_visited(&self) -> bool {
+        true
+    }
+
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading>;
 
     fn prepare(self: Arc<Self>) -> Answer<()> {

@@ -15,7 +15,7 @@ use idgen_range::{Entry, Error, SequenceStore, moving};
 
 use crate::advice::Advised;
 use crate::client::{Answer, Client, Fault, Refusal, Search, Shelf};
-use crate::{advice, runtime};
+use crate::{advice, copies, runtime};
 
 /// How long to wait for the server to answer a request. A lease begins each renewal early, so that
 /// more than one request can time out before its reserved ticks run out.
@@ -140,7 +140,12 @@ impl Connection {
         StoreError::Server { doing, place: self.place.clone(), source }
     }
 
-    fn entry(&self, doing: &'static str, shelf: Shelf, key: &str) -> Result<Entry, StoreError> {
+    pub(crate) fn entry(
+        &self,
+        doing: &'static str,
+        shelf: Shelf,
+        key: &str,
+    ) -> Result<Entry, StoreError> {
         self.query(doing, |client| {
             let key = key.to_owned();
             Box::pin(async move { client.shelves().entry(shelf, &key).await })
@@ -168,6 +173,10 @@ impl Server for Connection {
 
     fn label(&self) -> String {
         self.address.label()
+    }
+
+    fn labels(&self) -> Vec<String> {
+        self.address.labels()
     }
 
     fn clock(&self) -> &dyn Clock {
@@ -227,8 +236,15 @@ impl Server for Connection {
     }
 
     fn is_copy(&self) -> Result<bool, StoreError> {
-        // Every entry tells of the last restore, even a missing one.
-        Ok(self.entry("read sequences", Shelf::Sequences, "any")?.restore.is_some())
+        copies::is_copy(self)
+    }
+
+    fn record_visit(&self, identity: &str) -> Result<(), StoreError> {
+        copies::record_visit(self, identity)
+    }
+
+    fn presume_visit(&self, identity: &str) -> Result<(), StoreError> {
+        copies::presume_visit(self, identity)
     }
 
     fn record_loss(&self) -> Result<(), StoreError> {

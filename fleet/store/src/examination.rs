@@ -8,8 +8,8 @@ use idgen_lease::StoreError;
 use idgen_lease::remote::Server;
 use idgen_lease::shell::flag_for;
 
-use crate::RemoteStore;
 use crate::check::{Finding, Level, fleet, report};
+use crate::{RemoteStore, copies};
 
 impl RemoteStore {
     /// Examines the server, its records and the address. If the server cannot be reached, that is
@@ -51,12 +51,7 @@ impl RemoteStore {
             findings
                 .push(self.check_clock().unwrap_or_else(|error| fleet::failure("clock", &error)));
             findings.extend(fleet::findings(self.records(), Some((terms, &flag))));
-            let is_elsewhere = terms.place.is_some_and(|sum| sum != self.records().checksum());
-            if is_elsewhere && connection.is_copy().unwrap_or(false) {
-                let fact = "a copy of the store that the address was printed for";
-                let remedy = "correct the address, or add --new-fleet or --moved-here to";
-                findings.push(Finding::fault("identity", fact, remedy).running("store recover"));
-            }
+            findings.extend(self.check_copy());
             findings.extend(fleet::sequences(self.stored_sequences()));
         }
         report(findings, &flag)
@@ -67,6 +62,30 @@ impl RemoteStore {
     #[must_use]
     pub fn check_records(&self) -> Vec<Finding> {
         report(fleet::findings(self.records(), Some((&self.client.terms, ""))), "")
+    }
+
+    /// Says that the server may be a copy of the store. A certain copy is refused instead.
+    pub(crate) fn copy_warning(&self) -> Option<String> {
+        let is_elsewhere = self.records().is_at_printed_place() == Some(false);
+        let is_in_doubt = is_elsewhere && copies::may_be_copy(&self.connection).ok()?;
+        (is_in_doubt && !self.connection.is_copy().ok()?).then(|| {
+            let (fact, remedy) = copies::warning(self.records());
+            format!("{fact}; {remedy}")
+        })
+    }
+
+    fn check_copy(&self) -> Option<Finding> {
+        if self.records().is_at_printed_place()? {
+            return None;
+        }
+        if self.connection.is_copy().ok()? {
+            let fact = "a copy of the store that the address was printed for";
+            let remedy = "correct the address, or add --new-fleet or --moved-here to";
+            return Some(Finding::fault("identity", fact, remedy).running("store recover"));
+        }
+        let (fact, remedy) = copies::warning(self.records());
+        let is_in_doubt = copies::may_be_copy(&self.connection).ok()?;
+        is_in_doubt.then(|| Finding::warning("identity", fact, remedy))
     }
 
     /// Says how far the clocks of the server and this machine differ, if that is a fault.

@@ -76,6 +76,7 @@ pub mod check;
 mod client;
 mod connect;
 mod connection;
+mod copies;
 mod deployment;
 #[cfg(feature = "etcd")]
 mod etcd;

@@ -81,6 +81,9 @@ impl Recovery {
         if self.role == Role::NewFleet {
             server.client.found_new_fleet().map_err(Error::unavailable)?;
         }
+        if self.role != Role::Same || server.client.is_at_printed_place() == Some(true) {
+            server.client.adopt_server().map_err(Error::unavailable)?;
+        }
         Ok(sequences)
     }
 
@@ -102,7 +105,7 @@ impl Recovery {
 
 /// Checks the server's role, and compares its terms with those of the address.
 fn lost_terms(server: &mut RemoteStore, role: Role) -> Result<Vec<Difference>, StoreError> {
-    let is_home = server.client.terms.place == Some(server.client.checksum());
+    let is_home = server.client.is_at_printed_place() == Some(true);
     server.client.terms.place.take_if(|_| role != Role::Same);
     let (fleet, place) = (server.client.inspect()?, server.client.place());
     if role == Role::NewFleet && (is_home || fleet.id.is_none()) {

@@ -10,6 +10,7 @@ pub(crate) mod endpoint;
 use core::fmt::Display;
 use core::time::Duration;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_connect::Address;
 use idgen_core::{Name, UnixTime};
@@ -25,6 +26,7 @@ use tokio::sync::Mutex;
 use self::endpoint::Endpoint;
 use crate::check::Finding;
 use crate::client::{Answer, Client, Fault, Pending, Refusal, Search, Shelf, Shelves};
+use crate::copies::{VISIT, Visit, run_of};
 
 /// How many keys Redis looks at in one `SCAN`, and how many of these a quick search sends.
 const KEYS_PER_SCAN: u64 = 2_000;
@@ -36,6 +38,8 @@ pub(crate) struct RedisClient {
     connection: Mutex<Option<MultiplexedConnection>>,
     prefix: String,
     scripts: Scripts,
+    /// See [`Client::is_visited`]. No other memory depends on it, so relaxed ordering is enough.
+    is_visited: AtomicBool,
 }
 
 struct Scripts {
@@ -58,6 +62,7 @@ impl RedisClient {
             prefix: endpoint.key_prefix(address.prefix()),
             endpoint,
             connection: Mutex::new(None),
+            is_visited: AtomicBool::new(false),
             scripts: Scripts {
                 read: script(include_str!("redis/read.lua")),
                 rewrite: script(include_str!("redis/rewrite.lua")),
@@ -167,10 +172,10 @@ impl RedisClient {
         .into())
     }
 
-    /// Reads the entry with this key, or all entries.
-    async fn entries(&self, shelf: Shelf, key: Option<&str>) -> Result<Vec<Entry>, Fault> {
-        let key = Vec::from_iter(key.map(Into::into));
-        let answer = self.run(&self.scripts.read_sequences, shelf.name(), key).await?;
+    /// Reads the entries with these keys. Without a key, reads all entries.
+    async fn entries(&self, shelf: Shelf, keys: &[&str]) -> Result<Vec<Entry>, Fault> {
+        let keys = keys.iter().map(|&key| key.into()).collect();
+        let answer = self.run(&self.scripts.read_sequences, shelf.name(), keys).await?;
         let entry = |[key, text, server, past]: &[String; 4]| {
             let mut entry =
                 Entry::new(key, Some(text.clone()).filter(|text| !text.is_empty()), server);
@@ -194,6 +199,10 @@ impl Client for RedisClient {
 
     fn warnings(self: Arc<Self>) -> Answer<Vec<String>> {
         Box::pin(async move { check::warnings(self.connection().await?).await })
+    }
+
+    fn is_visited(&self) -> bool {
+        self.is_visited.load(Ordering::Relaxed)
     }
 
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading> {
@@ -276,7 +285,13 @@ impl Client for RedisClient {
 impl Shelves for RedisClient {
     fn entry<'a>(&'a self, shelf: Shelf, key: &'a str) -> Pending<'a, Entry> {
         Box::pin(async move {
-            Ok(self.entries(shelf, Some(key)).await?.pop().ok_or("the answer is empty")?)
+            let keys: &[&str] = if shelf == Shelf::Notes { &[VISIT, key] } else { &[key] };
+            let mut entries = self.entries(shelf, keys).await?;
+            if let [Entry { text, incarnation, .. }, _] = &entries[..] {
+                let run = text.as_deref().and_then(Visit::parse).map(|visit| visit.run);
+                self.is_visited.store(run == Some(run_of(incarnation)), Ordering::Relaxed);
+            }
+            Ok(entries.pop().ok_or("the answer is empty")?)
         })
     }
 
@@ -292,7 +307,7 @@ impl Shelves for RedisClient {
     }
 
     fn sequences(&self) -> Pending<'_, Vec<Entry>> {
-        Box::pin(self.entries(Shelf::Sequences, None))
+        Box::pin(self.entries(Shelf::Sequences, &[]))
     }
 }
 

@@ -57,7 +57,11 @@ impl SequenceStore for RemoteStore {
     }
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
-        self.stored_sequences().replace(read, text)
+        let is_written = self.stored_sequences().replace(read, text)?;
+        if is_written {
+            self.client.visit(&read.incarnation);
+        }
+        Ok(is_written)
     }
 
     fn entries(&self) -> Result<Vec<Entry>, Error> {

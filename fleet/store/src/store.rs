@@ -295,7 +295,8 @@ impl RemoteStore {
     }
 
     /// What an operator should know at the start of a process: options of the address that have no
-    /// effect, losses that cannot be noticed on this server, and clocks that are seconds apart.
+    /// effect, losses that cannot be noticed on this server, clocks that are seconds apart, and a server
+    /// that may be a copy of the store.
     ///
     /// The call may wait a few seconds for the server. If the server does not answer, only the
     /// warnings about the address are returned.
@@ -306,7 +307,8 @@ impl RemoteStore {
             ignored.map(|name| format!("the option '{name}' in the address has no effect"));
         let found = self.connection.query("inspect the server", Client::warnings);
         let clock = found.is_ok().then(|| self.clock_warning()).flatten();
-        ignored.chain(found.unwrap_or_default()).chain(clock).collect()
+        let copy = found.is_ok().then(|| self.copy_warning()).flatten();
+        ignored.chain(found.unwrap_or_default()).chain(clock).chain(copy).collect()
     }
 
     pub(crate) fn failed(&self, doing: &'static str, fault: Fault) -> StoreError {

@@ -51,6 +51,9 @@ impl Client {
     pub fn identify(&self) -> Result<(Fleet, bool), StoreError> {
         let id = Some(FleetId(self.server().random()?));
         let fleet = amend(self, |fleet| Ok(Fleet { id: fleet.id.or(id), ..fleet.clone() }))?;
+        if fleet.id == id {
+            self.adopt_server()?;
+        }
         Ok((fleet.clone(), fleet.id == id))
     }
 

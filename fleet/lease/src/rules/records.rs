@@ -32,6 +32,11 @@ pub trait Records: Store + Changes {
     /// A name for the store that has no secret, and is the same in all processes that use it.
     fn label(&self) -> String;
 
+    /// The [label](Self::label), followed by those of the other spellings of the same place.
+    fn labels(&self) -> Vec<String> {
+        vec![self.label()]
+    }
+
     /// The terms that the store's address names.
     fn named_terms(&self) -> FleetTerms {
         FleetTerms::default()
@@ -45,6 +50,13 @@ pub trait Records: Store + Changes {
     /// The checksum of the [label](Self::label), for [`FleetTerms::place`].
     fn checksum(&self) -> u32 {
         crc32fast::hash(self.label().as_bytes())
+    }
+
+    /// Whether the address was printed for this host, database and prefix, in any spelling. It is
+    /// `None` if the address does not say for which place it was printed.
+    fn is_at_printed_place(&self) -> Option<bool> {
+        let sum = self.named_terms().place?;
+        Some(self.labels().iter().any(|label| crc32fast::hash(label.as_bytes()) == sum))
     }
 
     /// Takes the block that this process held in the store from which the fleet has moved. Returns
@@ -205,7 +217,7 @@ pub(crate) fn check_terms(
 
 /// Whether the address was printed for another host, database or prefix.
 pub(crate) fn is_elsewhere(store: &dyn Records) -> bool {
-    store.named_terms().place.is_some_and(|sum| sum != store.checksum())
+    store.is_at_printed_place() == Some(false)
 }
 
 /// Fails if the store is not that of the fleet in its address. An empty store cannot show whether it

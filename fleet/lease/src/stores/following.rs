@@ -70,9 +70,14 @@ impl Following {
             }
             // The target also knows the source by its label, because a source can be cut off, or
             // forget its seal and get another. That note cannot tell two moves apart.
-            Ok(!has_ever_moved.load(Ordering::Relaxed)
-                && is_noted(key_of_source(&here.label()))?
-                && there.fleet()?.door == Door::Open)
+            if !has_ever_moved.load(Ordering::Relaxed) {
+                for label in here.labels() {
+                    if is_noted(key_of_source(&label))? {
+                        return Ok(there.fleet()?.door == Door::Open);
+                    }
+                }
+            }
+            Ok(false)
         };
         match has_arrived() {
             Ok(true) => {

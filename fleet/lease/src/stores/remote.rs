@@ -82,6 +82,7 @@ mod remote_hold;
 mod server;
 mod step;
 mod taking;
+mod visits;
 
 pub use client::{Client, Terms};
 pub use clock::ServerClock;

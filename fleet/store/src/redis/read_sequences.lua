@@ -2,9 +2,12 @@
 -- since that record, and 'replica' if the server continues the replication of an earlier primary.
 --
 -- Arguments:
--- - 1 (optional): the key of the only sequence to read
-local records = ARGV[1] and { ARGV[1], redis.call('HGET', KEYS[1], ARGV[1]) or '' }
-    or redis.call('HGETALL', KEYS[1])
+-- - 1 onwards (optional): the keys of the only sequences to read
+local records = ARGV[1] and {} or redis.call('HGETALL', KEYS[1])
+for _, key in ipairs(ARGV) do
+    records[#records + 1] = key
+    records[#records + 1] = redis.call('HGET', KEYS[1], key) or ''
+end
 local past = string.find(replication, 'master_replid2:0*[1-9a-f]') and 'replica' or ''
 local answer, identities = {}, {}
 for i = 1, #records, 2 do

@@ -200,6 +200,10 @@ impl Identity {
 }
 
 impl Examined {
+    pub(super) fn is_visited(&self) -> bool {
+        self.live.is_visited()
+    }
+
     pub(super) fn has_synchronous_standby(&self) -> bool {
         self.live.get(SYNCHRONOUS) == Some("t")
     }

@@ -297,6 +297,10 @@ impl<DB: Engine> Client for SqlClient<DB> {
         })
     }
 
+    fn is_visited(&self) -> bool {
+        self.known_identity().is_some_and(|known| known.is_visited())
+    }
+
     fn read(self: Arc<Self>, namespace: Name, block: Option<Block>) -> Answer<Reading> {
         Box::pin(async move {
             // Read the namespace before the blocks, because the server may lose writes between the

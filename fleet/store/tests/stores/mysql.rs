@@ -7,6 +7,8 @@ use tempfile::TempDir;
 
 use crate::daemon::{Daemon, as_server, folder_of_server, free_port, shell};
 
+const MARIADB: [&str; 4] = ["mariadbd", "mariadb", "mariadb-dump", "mariadb-binlog"];
+
 pub(crate) struct MySql {
     // Declared first, so that the server ends before its folder is removed.
     pub(crate) daemon: Daemon,
@@ -21,7 +23,7 @@ impl MySql {
     pub(crate) fn mariadb(settings: &[&str]) -> Self {
         let root = "--auth-root-authentication-method=normal";
         Self::start(
-            ["mariadbd", "mariadb", "mariadb-dump", "mariadb-binlog"],
+            MARIADB,
             &["mariadb-install-db", "--no-defaults", root, "--skip-test-db"],
             settings,
         )
@@ -38,6 +40,15 @@ impl MySql {
         server.dump += " --set-gtid-purged=OFF";
         server.replay += " --skip-gtids";
         server
+    }
+
+    /// Starts a MariaDB on a copy of this one's files, as a snapshot of the disk would have them.
+    pub(crate) fn copy(&self) -> Self {
+        // The command that installs the copy gets its folder as `--datadir=FOLDER`.
+        let script = format!("cp -a {}/data \"${{0#*=}}\"", self.folder.path().display());
+        let mut copy = None;
+        self.daemon.frozen(|| copy = Some(Self::start(MARIADB, &["sh", "-c", &script], &[])));
+        copy.unwrap()
     }
 
     /// `programs` are the server, the client, the dump tool and the reader of binary logs.
@@ -62,7 +73,7 @@ impl MySql {
         let replay = format!("{replay} --no-defaults");
         let server = Self { daemon, folder, port, client, dump, replay };
         // Not logged, so that two such servers can replicate each other.
-        server.run("SET sql_log_bin = 0; CREATE USER app@localhost");
+        server.run("SET sql_log_bin = 0; CREATE USER IF NOT EXISTS app@localhost");
         server
     }
 

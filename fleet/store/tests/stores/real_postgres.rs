@@ -15,11 +15,15 @@ use crate::real_servers::certificates;
 use crate::server::{new_database, sql};
 use crate::{failure, pause, realm, works};
 
-#[test]
-#[ignore = "needs PostgreSQL and PgBouncer: scripts/test stores"]
-fn pgbouncer_works_in_session_and_in_transaction_mode() {
-    for mode in ["session", "transaction"] {
-        let database = new_database(&format!("bouncer_{mode}"));
+/// A PgBouncer for one database.
+pub(crate) struct Bouncer {
+    pub(crate) address: String,
+    _pooler: Daemon,
+    _folder: tempfile::TempDir,
+}
+
+impl Bouncer {
+    pub(crate) fn in_front_of(database: &str, mode: &str) -> Self {
         let (server, name) = database.split_once('@').unwrap().1.split_once('/').unwrap();
         let (host, port) = server.split_once(':').unwrap();
         let (folder, own) = (tempfile::tempdir().unwrap(), free_port());
@@ -33,8 +37,19 @@ fn pgbouncer_works_in_session_and_in_transaction_mode() {
              pool_mode = {mode}\ndefault_pool_size = {size}\nserver_round_robin = 1\n"
         );
         fs::write(&file, settings).unwrap();
-        let _pooler = Daemon::start(own, &["/usr/sbin/pgbouncer", file.to_str().unwrap()]);
+        let pooler = Daemon::start(own, &["/usr/sbin/pgbouncer", file.to_str().unwrap()]);
         let address = format!("postgres://idgen@127.0.0.1:{own}/shop");
+        Self { address, _pooler: pooler, _folder: folder }
+    }
+}
+
+#[test]
+#[ignore = "needs PostgreSQL and PgBouncer: scripts/test stores"]
+fn pgbouncer_works_in_session_and_in_transaction_mode() {
+    for mode in ["session", "transaction"] {
+        let database = new_database(&format!("bouncer_{mode}"));
+        let bouncer = Bouncer::in_front_of(&database, mode);
+        let address = bouncer.address.clone();
         works(&address);
         let take = || {
             let store = Arc::new(RemoteStore::connect(&address).unwrap());

@@ -103,7 +103,7 @@ fn seal_to_use(
         (Door::Sealed { seal, .. }, _) => *seal,
         // The source has forgotten the seal of this very move.
         (Door::Open, Door::Arriving { seal, source, .. })
-            if *source == key_of_source(&from.label()) =>
+            if from.labels().iter().any(|label| *source == key_of_source(label)) =>
         {
             *seal
         }
@@ -119,7 +119,7 @@ fn caught_up(source: &Fleet, to: &Client, door: &Door) -> Option<Door> {
         (
             Door::Sealed { seal: ours, to: named, arrival: Some(arrival) },
             Door::Arriving { seal, source: key, .. },
-        ) if seal == ours && *named == address_in(source, to) => {
+        ) if seal == ours && to.labels().iter().any(|it| *named == address_in(source, it)) => {
             Some(Door::Arriving { seal: *seal, arrival: *arrival, source: key.clone() })
         }
         _ => None,
@@ -127,9 +127,9 @@ fn caught_up(source: &Fleet, to: &Client, door: &Door) -> Option<Door> {
 }
 
 /// The target's address for the source's record. One that does not fit is cut, and ends in its hash.
-fn address_in(source: &Fleet, to: &Client) -> String {
+fn address_in(source: &Fleet, label: &str) -> String {
     let is_plain = |letter: &char| letter.is_ascii_graphic() && !"\"\\".contains(*letter);
-    let address: String = to.label().chars().filter(is_plain).collect();
+    let address: String = label.chars().filter(is_plain).collect();
     let (room, end) =
         (source.room_for_address(), format!("...{:08x}", crc32fast::hash(address.as_bytes())));
     if address.len() <= room { address } else { address[..room - end.len()].to_owned() + &end }
@@ -224,7 +224,8 @@ fn seal_source(from: &dyn Records, to: &Client, ours: u64) -> Result<Fleet, Stor
         Door::Sealed { seal, .. } if seal != ours => Err(overtaken(from)),
         Door::Arriving { .. } => Err(overtaken(from)),
         _ => {
-            let door = Door::Sealed { seal: ours, to: address_in(fleet, to), arrival: None };
+            let door =
+                Door::Sealed { seal: ours, to: address_in(fleet, &to.label()), arrival: None };
             Ok(Fleet { door, ..fleet.clone() })
         }
     })
@@ -261,8 +262,11 @@ fn name_target(from: &dyn Records, to: &Client, ours: u64, target: u64) -> Resul
             if *seal == ours && arrival.is_none_or(|it| it == target) =>
         {
             // A move to another target may have left its address since step 1.
-            let door =
-                Door::Sealed { seal: ours, to: address_in(fleet, to), arrival: Some(target) };
+            let door = Door::Sealed {
+                seal: ours,
+                to: address_in(fleet, &to.label()),
+                arrival: Some(target),
+            };
             Ok(Fleet { door, ..fleet.clone() })
         }
         _ => Err(overtaken(from)),
@@ -288,6 +292,7 @@ fn begin_target(
     for key in [key_of_move(seal), key_of_source(&from.label())] {
         put_note(to, &key, &ours.to_string())?;
     }
+    to.adopt_server()?;
     Ok(namespaces)
 }
 

@@ -100,6 +100,8 @@ pub(crate) struct Memory {
     /// The namespaces in which a later holder has taken this process's node id. Taking it back would
     /// let the two processes starve each other.
     pub(crate) replaced_in: Vec<Name>,
+    /// The server's identity at the last visit that this process has recorded.
+    pub(crate) visited: Option<String>,
 }
 
 /// A namespace that is ready for writes, with the requested records of its blocks.
@@ -280,6 +282,7 @@ impl Client {
                 }
                 continue;
             }
+            self.visit_namespace(&read.reading);
             match read.reading.current() {
                 Some(known) if known.format == PLAIN && fleet.restricts() => {
                     self.namespaces.retoken(name, known, fleet.format())?;

@@ -66,6 +66,10 @@ impl Records for Client {
         self.server().label()
     }
 
+    fn labels(&self) -> Vec<String> {
+        self.server().labels()
+    }
+
     fn named_terms(&self) -> FleetTerms {
         let Terms { fleet: id, nodes, reserve, margins, requires_window, place, .. } = self.terms;
         let window = Some(margins.longest_window).filter(|_| requires_window);

@@ -23,6 +23,11 @@ pub trait Server: Send + Sync + fmt::Debug {
         self.place().into()
     }
 
+    /// See [`Records::labels`](crate::fleet::Records::labels).
+    fn labels(&self) -> Vec<String> {
+        vec![self.label()]
+    }
+
     /// The clock of this process.
     fn clock(&self) -> &dyn Clock;
 
@@ -71,9 +76,22 @@ pub trait Server: Send + Sync + fmt::Debug {
     /// See [`Records::replace_note`](crate::fleet::Records::replace_note).
     fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError>;
 
-    /// Whether the server shows that its records were once restored or copied.
+    /// Whether the server shows that its records were restored or copied since the last
+    /// [visit](Self::record_visit).
     fn is_copy(&self) -> Result<bool, StoreError> {
         Ok(false)
+    }
+
+    /// Records that the server with this identity is the fleet's own store, and no copy of it.
+    fn record_visit(&self, identity: &str) -> Result<(), StoreError> {
+        let _ = identity;
+        Ok(())
+    }
+
+    /// Like [`record_visit`](Self::record_visit), but only if no visit was ever recorded.
+    fn presume_visit(&self, identity: &str) -> Result<(), StoreError> {
+        let _ = identity;
+        Ok(())
     }
 
     /// Records a loss in everything that the server keeps beside node ids, such as sequences.

@@ -17,6 +17,9 @@ use core::fmt;
 use core::time::Duration;
 use std::collections::BTreeMap;
 
+use crate::client::Shelf;
+use crate::copies::{VISIT, Visit};
+
 /// The name of the row of the table of namespaces that holds the evidence.
 pub(super) const NOTE: &str = "server.evidence";
 
@@ -108,6 +111,13 @@ impl Probe {
         Self { fact, sql: sql.into(), purpose }
     }
 
+    /// The note of the last visit. It comes with the facts to save a request.
+    fn visit(prefix: &str) -> Self {
+        let name = format!("{}/{VISIT}", Shelf::Notes.name());
+        let sql = format!("(SELECT realm FROM {prefix}_namespaces WHERE namespace = '{name}')");
+        Self::new(VISIT, Purpose::Context, sql)
+    }
+
     pub(super) const fn is_recorded(&self) -> bool {
         matches!(self.purpose, Purpose::Both | Purpose::Record | Purpose::Show)
     }
@@ -144,6 +154,12 @@ impl Evidence {
 
     pub(super) fn remove(&mut self, fact: &str) {
         self.0.remove(fact);
+    }
+
+    /// See [`Client::is_visited`](crate::client::Client::is_visited). An identity ends with the token.
+    pub(super) fn is_visited(&self) -> bool {
+        let visit = self.get(VISIT).and_then(Visit::parse);
+        visit.and_then(|visit| visit.run.rsplit('-').next()) == self.get(TOKEN)
     }
 
     /// Whether both sides have this fact, with different values.

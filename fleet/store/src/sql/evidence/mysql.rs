@@ -50,6 +50,7 @@ impl Testimony for MySql {
             Probe::new("engine", Record, of_table("engine")),
             Probe::new("written", Context, of_table("UNIX_TIMESTAMP(update_time)")),
             Probe::new("now", Context, MYSQL_NOW),
+            Probe::visit(prefix),
         ];
         if !is_mariadb {
             probes.push(Probe::new("uuid", Both, "@@server_uuid"));

@@ -53,6 +53,7 @@ impl Testimony for Postgres {
             Probe::new("logged", Both, format!("(SELECT {logged})")),
             Probe::new(SYNCHRONOUS, Guard, "current_setting('synchronous_standby_names') <> ''"),
             Probe::new("major", Record, major),
+            Probe::visit(prefix),
         ]
     }
 

@@ -1,6 +1,7 @@
 //! Tests that a client notices when a server comes back with its records but without its latest
 //! writes, and that routine work raises no alarm.
 
+mod copies;
 mod mysql;
 mod postgres;
 mod redis;

@@ -1,0 +1,127 @@
+//! Tells the fleet's own store from a copy, for an address that was printed for another place.
+//!
+//! Such an address leads to a proxy of the store, or to a copy. A restored dump shows in the server's
+//! evidence. A copy of the server's files shows only as a crash, and so does a promoted standby.
+//!
+//! So the store keeps a note of the last *visit*: the run of the server that a process last reached
+//! at the printed place, or that an operator has adopted. A proxy leads to that run. A copy has the
+//! note too, but is another run.
+
+use core::fmt;
+
+use idgen_lease::StoreError;
+use idgen_lease::fleet::Records;
+use idgen_lease::remote::Server;
+use idgen_range::Entry;
+
+use crate::client::Shelf;
+use crate::connection::Connection;
+
+/// The key of the note.
+pub(crate) const VISIT: &str = "visit";
+
+/// The length of a `run_id` of Redis. No identity of a SQL server is longer.
+const RUN_LENGTH: usize = 40;
+
+/// The note. Its text is `1.RUN.RESTORE`, where 1 is the format.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Visit<'a> {
+    pub(crate) run: &'a str,
+    /// The server's [last restore](Entry::restore) at that time.
+    restore: Option<u64>,
+}
+
+impl<'a> Visit<'a> {
+    pub(crate) fn parse(text: &'a str) -> Option<Self> {
+        let (run, restore) = text.strip_prefix("1.")?.split_once('.')?;
+        Some(Self { run, restore: restore.parse().ok() })
+    }
+}
+
+impl fmt::Display for Visit<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.restore {
+            Some(restore) => write!(f, "1.{}.{restore}", self.run),
+            None => write!(f, "1.{}.none", self.run),
+        }
+    }
+}
+
+/// The part of an identity that only a start of the server changes. Redis appends its replication
+/// id, which also changes when the first replica connects.
+pub(crate) fn run_of(identity: &str) -> &str {
+    identity.get(..RUN_LENGTH).unwrap_or(identity)
+}
+
+/// The server's identity and its last restore. Every entry has them, even a missing one.
+fn present(server: &Connection) -> Result<Entry, StoreError> {
+    server.entry("read sequences", Shelf::Sequences, "any")
+}
+
+fn is_visited(server: &Connection) -> bool {
+    server.client().is_ok_and(|client| client.is_visited())
+}
+
+/// See [`Server::is_copy`].
+pub(crate) fn is_copy(server: &Connection) -> Result<bool, StoreError> {
+    let Some(restore) = present(server)?.restore else { return Ok(false) };
+    let note = server.note(VISIT)?;
+    Ok(note.as_deref().and_then(Visit::parse).is_none_or(|visit| visit.restore != Some(restore)))
+}
+
+/// Whether the server has crashed or was replaced since the last visit. Writes nothing.
+pub(crate) fn may_be_copy(server: &Connection) -> Result<bool, StoreError> {
+    if is_visited(server) {
+        return Ok(false);
+    }
+    let (present, note) = (present(server)?, server.note(VISIT)?);
+    if let Some(visit) = note.as_deref().and_then(Visit::parse) {
+        return Ok(visit.run != run_of(&present.incarnation));
+    }
+    // An earlier release has set the store up. Its namespaces show whether this run was ever used.
+    let names = server.likely_namespaces()?;
+    for &name in &names {
+        if server.read(name, None)?.current().is_some() {
+            return Ok(false);
+        }
+    }
+    Ok(!names.is_empty())
+}
+
+/// The warning for [`may_be_copy`]: a fact, and the remedy.
+pub(crate) fn warning(store: &dyn Records) -> (&'static str, String) {
+    let flag = idgen_lease::shell::flag_for(&store.advised_address());
+    let fact = "the server may be a copy of the store, so ids and numbers could repeat: the address \
+        was printed for another place, and no process has come from there since the server's last \
+        crash or replacement";
+    let remedy = format!(
+        "if it is the store behind a proxy, start one process with the printed address; if it \
+         replaces the store, run `idgen store recover --moved-here {flag}`; if it is for other ids, \
+         as in staging, run that with --new-fleet instead"
+    );
+    (fact, remedy)
+}
+
+/// See [`Server::record_visit`].
+pub(crate) fn record_visit(server: &Connection, identity: &str) -> Result<(), StoreError> {
+    if is_visited(server) {
+        return Ok(());
+    }
+    let (old, present) = (server.note(VISIT)?, present(server)?);
+    let visit = Visit { run: run_of(identity), restore: present.restore };
+    let is_needed = old.as_deref().and_then(Visit::parse).as_ref() != Some(&visit);
+    if is_needed && visit.run == run_of(&present.incarnation) {
+        // If the write is refused, another process has just recorded its visit.
+        server.replace_note(VISIT, old.as_deref(), &visit.to_string())?;
+    }
+    Ok(())
+}
+
+/// See [`Server::presume_visit`].
+pub(crate) fn presume_visit(server: &Connection, identity: &str) -> Result<(), StoreError> {
+    if !is_visited(server) {
+        let visit = Visit { run: run_of(identity), restore: None };
+        server.replace_note(VISIT, None, &visit.to_string())?;
+    }
+    Ok(())
+}

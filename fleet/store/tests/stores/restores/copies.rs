@@ -1,0 +1,166 @@
+//! Copies of a store under another address, and proxies of the store.
+
+use std::sync::Arc;
+
+use idgen_lease::Wanted;
+use idgen_range::{Options, Sequences};
+use idgen_store::RemoteStore;
+use idgen_store::Source;
+use idgen_store::check::Level;
+use idgen_store::recovery::{Answers, Recovery, Role};
+
+use super::shell;
+use crate::faults::{Postgres, Redis};
+use crate::mysql::MySql;
+use crate::proxy::Proxy;
+use crate::real_postgres::Bouncer;
+use crate::server::{new_database, sql};
+use crate::{failure, realm, take};
+
+fn store(address: &str) -> RemoteStore {
+    RemoteStore::connect(address).unwrap()
+}
+
+/// Sets a store up with a sequence, and returns the address to deploy.
+fn set_up(address: &str) -> String {
+    let store = store(address).durable();
+    store.set_up(&[realm()], &[], None).unwrap();
+    Sequences::new(Arc::new(store.clone()), Options::new()).create("orders", 1).unwrap();
+    store.address_to_deploy().unwrap()
+}
+
+fn recover(address: &str, role: Role) -> String {
+    let (store, mut answers) = (store(address), Answers::default());
+    answers.nothing_was_lost = true;
+    Recovery::examine(&Source::Server(store.clone()), role).unwrap().run(&answers).unwrap();
+    store.address_to_deploy().unwrap()
+}
+
+/// Whether the check warns of a copy. A process must agree, before and after it takes a node id.
+#[track_caller]
+fn is_in_doubt(address: &str) -> bool {
+    let names_flags = |text: &str| text.contains("--moved-here") && text.contains("--new-fleet");
+    let is_found = || {
+        let findings = store(address).check().into_iter();
+        let mut warnings = findings.filter(|it| it.level == Level::Warning);
+        warnings.any(|it| it.remedy.is_some_and(|it| names_flags(&it)))
+    };
+    let (found, process) = (is_found(), store(address));
+    assert_eq!(names_flags(&process.warnings().concat()), found);
+    take(&process, Wanted::Any { bits: 0 });
+    assert_eq!(names_flags(&process.warnings().concat()), found);
+    assert_eq!(is_found(), found);
+    found
+}
+
+/// `copy` leads to a copy of the files of `printed`. `crash` restarts the original.
+fn only_the_copy_is_in_doubt(printed: &str, copy: &str, crash: impl FnOnce()) {
+    let proxy = Proxy::in_front_of(printed);
+    assert!(is_in_doubt(copy));
+    assert!(!is_in_doubt(proxy.address()));
+
+    let moved = recover(copy, Role::MovedHere);
+    assert!(!is_in_doubt(copy) && !is_in_doubt(&moved));
+
+    crash();
+    assert!(is_in_doubt(proxy.address()), "nothing tells this from a copy");
+    let sequences = Sequences::new(Arc::new(store(printed)), Options::new());
+    sequences.take_unbuffered("orders", 1).unwrap();
+    assert!(!is_in_doubt(proxy.address()));
+}
+
+fn with_port(address: &str, old: u16, new: u16) -> String {
+    address.replace(&format!(":{old}"), &format!(":{new}"))
+}
+
+fn base_backup(original: &Postgres) -> Postgres {
+    let copy = Postgres::start(Some(&original.address()));
+    copy.run("SELECT pg_promote()");
+    copy
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn a_base_backup_of_postgres_gets_a_warning() {
+    let mut original = Postgres::start(None);
+    original.run("SELECT 1");
+    let printed = set_up(&original.address());
+    let copy = base_backup(&original);
+    only_the_copy_is_in_doubt(&printed, &with_port(&printed, original.port, copy.port), || {
+        original.server.kill();
+        original.server.restart();
+        original.run("SELECT 1");
+    });
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn a_copy_of_a_store_of_an_earlier_release_gets_a_warning() {
+    let original = Postgres::start(None);
+    original.run("SELECT 1");
+    let printed = set_up(&original.address());
+    sql(&original.address(), "DELETE FROM idgen_namespaces WHERE namespace = 'fleet.d/visit'");
+    let copy = base_backup(&original);
+    assert!(is_in_doubt(&with_port(&printed, original.port, copy.port)));
+    assert!(!is_in_doubt(Proxy::in_front_of(&printed).address()));
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn a_snapshot_of_redis_gets_a_warning() {
+    let mut original = Redis::start(&["--repl-diskless-sync-delay", "0"]);
+    let printed = set_up(&original.address());
+    let mut copy = Redis::start(&[]);
+    // This also changes the replication id of the original.
+    let file = copy.folder.path().join("data/dump.rdb");
+    shell(&format!("redis-cli -p {} --rdb {}", original.port, file.display()));
+    copy.server.kill();
+    copy.server.restart();
+    only_the_copy_is_in_doubt(&printed, &with_port(&printed, original.port, copy.port), || {
+        original.ask(&["SAVE"]);
+        original.server.kill();
+        original.server.restart();
+    });
+}
+
+#[test]
+#[ignore = "needs MariaDB: scripts/test stores"]
+fn a_copied_folder_of_mariadb_gets_a_warning() {
+    let mut original = MySql::mariadb(&[]);
+    let printed = set_up(&original.empty_database("shop"));
+    let copy = original.copy();
+    only_the_copy_is_in_doubt(&printed, &with_port(&printed, original.port, copy.port), || {
+        original.restart(&[]);
+    });
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL and PgBouncer: scripts/test stores"]
+fn a_recovered_store_is_no_copy_but_its_dump_is() {
+    let [first, second, third] = ["original", "recovered", "dumped_again"].map(new_database);
+    let dump = |from: &str, to: &str| shell(&format!("pg_dump {from} | psql -q {to}"));
+    let printed = set_up(&first);
+    dump(&first, &second);
+    let restored = printed.replace(&first, &second);
+    assert!(failure(&restored).contains("is a copy of the store"));
+
+    let moved = recover(&restored, Role::MovedHere);
+    let bouncer = Bouncer::in_front_of(&second, "transaction");
+    assert!(!is_in_doubt(&moved.replace(&second, &bouncer.address)));
+    assert!(!is_in_doubt(&moved.replace("postgres://", "postgresql://")));
+
+    dump(&second, &third);
+    assert!(failure(&moved.replace(&second, &third)).contains("is a copy of the store"));
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn an_emptied_store_is_recovered_under_another_spelling() {
+    let redis = Redis::start(&[]);
+    let printed = set_up(&redis.address());
+    redis.ask(&["FLUSHALL"]);
+    let examine = |address: &str| Recovery::examine(&Source::Server(store(address)), Role::Same);
+    let refusal = examine(Proxy::in_front_of(&printed).address()).unwrap_err().to_string();
+    assert!(refusal.contains("printed for another place"), "{refusal}");
+    examine(&printed.replace("redis://", "valkey://")).unwrap();
+}

@@ -37,11 +37,15 @@ step_released() {
     start_redis
     start_etcd
     start_zookeeper
+    need_debian pgbouncer /usr/sbin/pgbouncer
     for release in "${releases[@]}"; do
         [[ -n ${IDGEN_TEST_RELEASES:-} ]] || build_release "$release"
         export IDGEN_TEST_RELEASED=$programs/$release/idgen
         tests programs/cli --ignored fleet_changes::scripts:: released::an_upgrade
     done
+    # The earlier releases have no `store setup`.
+    IDGEN_TEST_RELEASED=$programs/5182362f/idgen
+    tests programs/cli --ignored fleet_changes::schemas::released::
     # The other tests are about formats that the oldest of them cannot read.
     IDGEN_TEST_RELEASED=$programs/${releases[0]}/idgen
     tests programs/cli --ignored last_release::

@@ -168,6 +168,22 @@ impl Address {
         search_path::only_schema(&self.search_path()?)
     }
 
+    /// The same address with this schema as its [search path](Self::search_path). The name must need
+    /// neither quotes nor escapes.
+    #[must_use]
+    pub fn with_schema(&self, name: &str) -> Self {
+        let option = format!("options[search_path]={name}");
+        let mut address = self.clone();
+        // The placeholder for a pool has no URL.
+        for text in [&mut address.text, &mut address.url, &mut address.shown] {
+            if !text.is_empty() {
+                *text = with_options(text, [&*option]);
+            }
+        }
+        address.options.theirs.push(option);
+        address
+    }
+
     /// The same address, whose connections send no [search path](Self::search_path).
     #[must_use]
     pub fn without_schema(&self) -> Self {

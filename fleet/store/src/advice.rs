@@ -4,7 +4,7 @@
 //! of a failure is found by phrases.
 
 /// Phrases in lower case, and the advice for a failure that contains one. The first match counts.
-const ADVICE: [(&[&str], &str); 13] = [
+const ADVICE: [(&[&str], &str); 16] = [
     (
         &["unable to open database file"],
         "correct the path; `idgen store setup` creates a new file, and so does ?mode=rwc",
@@ -26,6 +26,12 @@ const ADVICE: [(&[&str], &str); 13] = [
         &["'info'", "can't run this command or subcommand script"],
         "allow the user +info and +time, and +hget +hset +hmget +hgetall on idgen's keys: INFO shows \
          whether the server has restarted, and so may have lost writes",
+    ),
+    (&["'select' command"], "allow the user +select, which every database but 0 needs"),
+    (&["db index is out of range"], "correct the number of the database in the address"),
+    (
+        &["row-level security"],
+        "row security keeps this role from idgen's tables; `idgen store check` names the remedy",
     ),
     (
         &["moved: ", "crossslot"],

@@ -54,6 +54,11 @@ pub(crate) trait Client: Send + Sync {
     /// Examines the server's settings and the user's rights. `is_durable` is the address's claim.
     fn check(self: Arc<Self>, is_durable: bool) -> Answer<Vec<Finding>>;
 
+    /// Fails if the server has records that this client cannot see, and so only looks empty.
+    fn refuse_hidden_records(self: Arc<Self>, _: SecondSet) -> Answer<()> {
+        Box::pin(async { Ok(()) })
+    }
+
     fn has_one_block_size(&self) -> bool {
         false
     }
@@ -89,6 +94,13 @@ pub(crate) trait Client: Send + Sync {
 
     /// The sequences and the notes, on the same connection.
     fn shelves(&self) -> &dyn Shelves;
+}
+
+/// Whether a client may begin tables in a schema of its own, although another schema has them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SecondSet {
+    Allowed,
+    Refused,
 }
 
 /// How hard to look for namespaces: see `Records::likely_namespaces`.

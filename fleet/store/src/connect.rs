@@ -118,7 +118,7 @@ mod databases {
     use sqlx::{Connection, Pool};
 
     use crate::RemoteStore;
-    use crate::sql::{Connections, Engine, Host, SqlClient, direct};
+    use crate::sql::{Connections, Engine, Host, SqlClient, direct, qualified_prefix};
 
     impl RemoteStore {
         /// Creates a store that uses the program's existing PostgreSQL connection pool. After a
@@ -177,7 +177,13 @@ mod databases {
                     Some(pool) => Connections::ProgramPool(pool.clone()),
                     None => Connections::new(vec![direct::<DB>((*options).clone())]), // a child of fork
                 };
-                Ok(SqlClient::on(connections, address.prefix()))
+                match qualified_prefix(address) {
+                    Some(_) if DB::NAME != "PostgreSQL" => {
+                        Err(crate::deployment::NO_SCHEMAS.into())
+                    }
+                    Some(prefix) => Ok(SqlClient::on(connections, &prefix)),
+                    None => Ok(SqlClient::on(connections, address.prefix())),
+                }
             })
         }
 
@@ -187,7 +193,12 @@ mod databases {
         ) -> Result<Self, crate::Fault> {
             hosts(&address)?;
             Ok(Self::new(address, move |address| {
-                Ok(SqlClient::<DB>::on(Connections::new(hosts(address)?), address.prefix()))
+                // PgBouncer refuses a connection that sets the search path.
+                let (hosts, prefix) = match qualified_prefix(address) {
+                    Some(prefix) => (hosts(&address.without_schema())?, prefix),
+                    None => (hosts(address)?, address.prefix().into()),
+                };
+                Ok(SqlClient::<DB>::on(Connections::new(hosts), &prefix))
             }))
         }
     }

@@ -9,12 +9,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use idgen_connect::Address;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::{Name, UnixTime};
+use idgen_lease::fleet::FLEET;
 use idgen_lease::remote::{Acquisition, Reading, Rewrite, Server, Update};
 use idgen_lease::{Block, PerProcess, StoreError};
 use idgen_range::{Entry, Error, SequenceStore, moving};
 
 use crate::advice::Advised;
-use crate::client::{Answer, Client, Fault, Refusal, Search, Shelf};
+use crate::client::{Answer, Client, Fault, Refusal, Search, SecondSet, Shelf};
 use crate::{advice, copies, runtime};
 
 /// How long to wait for the server to answer a request. A lease begins each renewal early, so that
@@ -226,7 +227,13 @@ impl Server for Connection {
     }
 
     fn note(&self, key: &str) -> Result<Option<String>, StoreError> {
-        self.entry("read the fleet's record", Shelf::Notes, key).map(|entry| entry.text)
+        const DOING: &str = "read the fleet's record";
+        let text = self.entry(DOING, Shelf::Notes, key)?.text;
+        // The caller would take the missing record for a loss, and advise a recovery.
+        if text.is_none() && key == FLEET && self.address.options.terms.id.is_some() {
+            self.query(DOING, |client| client.refuse_hidden_records(SecondSet::Allowed))?;
+        }
+        Ok(text)
     }
 
     fn replace_note(&self, key: &str, old: Option<&str>, new: &str) -> Result<bool, StoreError> {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use idgen_connect::Kind;
 use idgen_lease::change::Changes;
 use idgen_lease::fleet::{self, Fleet, Nodes, Records, Reserve};
 use idgen_lease::remote::Margins;
@@ -10,6 +11,9 @@ use idgen_range::moving::survey;
 use idgen_range::{Options, Sequences};
 
 use crate::RemoteStore;
+use crate::client::SecondSet;
+
+pub(crate) const NO_SCHEMAS: &str = "only PostgreSQL has schemas; leave the schema out";
 
 /// What [`RemoteStore::set_up`] has done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,6 +49,44 @@ impl RemoteStore {
         Ok(self.clone().naming(terms).address_with_options())
     }
 
+    /// Keeps the tables in this schema of PostgreSQL, where an app's schema tools leave them alone.
+    /// The [address](Self::address_to_deploy) gets the option `options[search_path]`.
+    ///
+    /// [`set_up`](Self::set_up) creates the schema, and refuses if another schema has the tables.
+    /// The SQL of [`schema`](Self::schema) creates it too.
+    ///
+    /// # Errors
+    /// If the server is not PostgreSQL, or the address names another schema. Also if the address
+    /// does not name this one, and `name` is not 1 to 63 lower-case ASCII letters, digits and `_`.
+    ///
+    /// # Example
+    /// ```no_run
+    /// let store = idgen_store::RemoteStore::connect("postgres://app@db/shop")?.in_schema("idgen")?;
+    /// assert_eq!(store.address(), "postgres://app@db/shop?options[search_path]=idgen");
+    /// # Ok::<(), idgen_lease::StoreError>(())
+    /// ```
+    pub fn in_schema(self, name: &str) -> Result<Self, StoreError> {
+        let address = &self.connection.address;
+        let refused = |why: String| Err(self.failed("choose a schema", why.into()));
+        let address = match address.search_path() {
+            _ if address.kind().is_some_and(|kind| kind != Kind::Postgres) => {
+                return refused(NO_SCHEMAS.into());
+            }
+            Some(_) if address.schema().as_deref() == Some(name) => address.clone(),
+            Some(path) => {
+                return refused(format!("the address has the search_path {path} already"));
+            }
+            None if is_plain_schema(name) => address.with_schema(name),
+            None => {
+                return refused(format!(
+                    "'{name}' is not a valid name; use 1 to 63 lower-case ASCII letters, digits \
+                     and _, and begin with neither a digit nor pg_"
+                ));
+            }
+        };
+        Ok(Self { chosen_schema: Some(name.into()), ..self.at(address) })
+    }
+
     /// Prepares the server, as `idgen store setup` does after its [check](Self::check). Then deploy
     /// the [address](Self::address_to_deploy).
     ///
@@ -53,7 +95,7 @@ impl RemoteStore {
     /// fleet, the call declares nothing, and every deployment may repeat it.
     ///
     /// # Errors
-    /// As for [`init`](Self::init).
+    /// As for [`init`](Self::init), and see [`in_schema`](Self::in_schema).
     pub fn set_up(
         &self,
         realms: &[Realm],
@@ -61,6 +103,10 @@ impl RemoteStore {
         reserve: Option<Reserve>,
     ) -> Result<Setup, StoreError> {
         self.create_file()?;
+        if self.chosen_schema.is_some() {
+            let doing = "set up the store";
+            self.connection.query(doing, |it| it.refuse_hidden_records(SecondSet::Refused))?;
+        }
         let found = self.client.inspect()?;
         if self.fleet_id().is_some() {
             let is_restored = self.client.restore_identity()?;
@@ -125,4 +171,12 @@ impl RemoteStore {
         }
         Ok(())
     }
+}
+
+/// Whether PostgreSQL can create this schema, and finds it by an unquoted search path.
+fn is_plain_schema(name: &str) -> bool {
+    (1..=63).contains(&name.len())
+        && name.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '_'))
+        && !name.starts_with(|c: char| c.is_ascii_digit())
+        && !name.starts_with("pg_")
 }

@@ -40,6 +40,8 @@ pub struct RemoteStore {
     pub(crate) client: remote::Client,
     /// The sequences of a simulated server.
     pub(crate) simulated: Option<Arc<dyn SequenceStore>>,
+    /// The argument of [`in_schema`](Self::in_schema).
+    pub(crate) chosen_schema: Option<Arc<str>>,
 }
 
 impl RemoteStore {
@@ -87,6 +89,7 @@ impl RemoteStore {
             client: remote::Client::new(Arc::clone(&connection) as _, terms),
             connection,
             simulated: None,
+            chosen_schema: None,
         }
     }
 
@@ -235,10 +238,17 @@ impl RemoteStore {
     /// # Errors
     /// If the name is not 1 to 40 ASCII letters, digits and `_`.
     pub fn named(self, name: &str) -> Result<Self, StoreError> {
-        let Connection { address, connect, .. } = &*self.connection;
-        let address =
-            address.prefixed(name).map_err(|why| self.failed("name tables", why.into()))?;
-        Ok(Self::on(Connection::new(address, Arc::clone(connect)), self.client.terms))
+        let address = self.connection.address.prefixed(name);
+        Ok(self.at(address.map_err(|why| self.failed("name tables", why.into()))?))
+    }
+
+    /// The same store with another address, and a connection of its own.
+    pub(crate) fn at(&self, address: Address) -> Self {
+        let connection = Connection::new(address, Arc::clone(&self.connection.connect));
+        Self {
+            chosen_schema: self.chosen_schema.clone(),
+            ..Self::on(connection, self.client.terms)
+        }
     }
 
     /// The SQL that makes the tables, for an administrator; `None` if the server needs no tables.
@@ -249,7 +259,11 @@ impl RemoteStore {
     pub fn schema(&self) -> Result<Option<String>, StoreError> {
         let client =
             self.connection.client().map_err(|fault| self.failed("use the store", fault))?;
-        Ok(client.schema())
+        let create = |schema: &Arc<str>| {
+            format!("CREATE SCHEMA IF NOT EXISTS \"{}\";\n", schema.replace('"', "\"\""))
+        };
+        let start = self.chosen_schema.as_ref().map(create).unwrap_or_default();
+        Ok(client.schema().map(|tables| start + &tables))
     }
 
     /// Frees a block of node ids, and returns whether a process held it. This is safe even if that

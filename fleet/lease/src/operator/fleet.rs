@@ -27,7 +27,7 @@ pub use range::{Effect, effects, effects_of_reserve, set_range};
 use crate::StoreError;
 pub use crate::rules::fleet_record::{Door, Fleet, FleetId};
 pub use crate::rules::nodes::Nodes;
-pub use crate::rules::records::{Contents, Records};
+pub use crate::rules::records::{Contents, FLEET, Records};
 pub use crate::rules::reserve::Reserve;
 pub use crate::rules::terms::{Difference, FleetTerms, Term};
 use crate::stores::notes::stored;

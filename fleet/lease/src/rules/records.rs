@@ -16,7 +16,8 @@ use super::terms::{FleetTerms, Term};
 use crate::{Block, Hold, Realm, Remedy, Store, StoreError};
 
 /// The key of the note that holds the [`Fleet`] record.
-const FLEET: &str = "fleet";
+#[doc(hidden)]
+pub const FLEET: &str = "fleet";
 
 /// The most attempts at a step that can conflict with other processes.
 pub(crate) const TRIES: u32 = 20;

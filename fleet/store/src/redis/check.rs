@@ -15,7 +15,8 @@ for _, call in ipairs({ { 'HGET', KEYS[1], 'a' }, { 'HMGET', KEYS[1], 'a' }, { '
 end
 return denied";
 
-const RIGHTS: &str = "+eval +evalsha +script|load +hget +hset +hmget +hgetall +info +time +scan";
+const RIGHTS: &str =
+    "+eval +evalsha +script|load +hget +hset +hmget +hgetall +info +time +scan +select";
 
 pub(crate) async fn findings(
     mut connection: MultiplexedConnection,

@@ -1,11 +1,14 @@
 //! Checks the settings of SQL databases, and the user's rights.
 
+mod neighbours;
+mod obstacles;
+mod rights;
+
 use crate::Fault;
 use crate::check::durability::Durability;
 use crate::check::{Finding, SPLIT, without_sign_of_restore};
 use crate::sql::evidence::CANARY_COLUMN;
-use crate::sql::facts::hides_token;
-use crate::sql::{Engine, Mishap, OtherTables, Verdict, is_missing_table};
+use crate::sql::{Engine, Mishap, OtherTables, Verdict};
 
 /// No primary is left waiting for its replica for a week.
 const ENDLESS_MILLIS: u64 = 7 * 86_400_000;
@@ -27,10 +30,15 @@ impl<DB: Engine> Database<'_, DB> {
     ) -> Result<Vec<Finding>, Fault> {
         // SQLite has no users. The caller checks the rights on its file.
         if DB::NAME == "SQLite" {
-            return self.sqlite().await;
+            let mut findings = self.sqlite().await?;
+            findings.extend(self.neighbours().await);
+            return Ok(findings);
         }
         let mut findings = vec![self.rights().await?];
-        findings.extend(others.map(|OtherTables { has_own, fact, remedy }| match has_own {
+        if others.as_ref().is_none_or(|others| others.has_own) {
+            findings.extend(self.neighbours().await);
+        }
+        findings.extend(others.map(|OtherTables { has_own, fact, remedy, .. }| match has_own {
             true => Finding::warning("tables", fact, remedy),
             false => Finding::fault("tables", fact, remedy),
         }));
@@ -68,71 +76,6 @@ impl<DB: Engine> Database<'_, DB> {
     async fn value(&mut self, expression: &str) -> Option<String> {
         let sql = format!("SELECT {expression}");
         DB::rows(self.connection, &sql, &[]).await.ok()?.first()?.text(0).map(Into::into)
-    }
-
-    /// `EXPLAIN` needs the same rights as the statement, and does not run it.
-    async fn rights(&mut self) -> Result<Finding, Fault> {
-        let prefix = self.prefix;
-        let tables = [
-            ("namespaces", "format"),
-            ("nodes", "mark"),
-            ("sequences", "record"),
-            ("server", "token"),
-        ];
-        let hides_token = hides_token::<DB>(self.connection, prefix).await?;
-        let (mut denied, mut missing) = (Vec::new(), Vec::new());
-        for (table, column) in tables.into_iter().filter(|it| !(hides_token && it.0 == "server")) {
-            let table = format!("{prefix}_{table}");
-            let mut rights = Vec::new();
-            for (right, rest) in [
-                ("SELECT", format!("{column} FROM {table}")),
-                ("INSERT", format!("INTO {table} ({column}) VALUES ('1')")),
-                ("UPDATE", format!("{table} SET {column} = '1'")),
-            ] {
-                match DB::rows(self.connection, &format!("EXPLAIN {right} {rest}"), &[]).await {
-                    Err(error) if is_missing_table(&error) => {
-                        missing.push(table.clone());
-                        break;
-                    }
-                    Err(sqlx::Error::Database(error))
-                        if error.message().contains("denied")
-                            || error.code().as_deref() == Some("42501") =>
-                    {
-                        rights.push(right)
-                    }
-                    Err(error @ sqlx::Error::Io(_)) => return Err(error.into()),
-                    _ => {}
-                }
-            }
-            if !rights.is_empty() {
-                denied.push(format!("{} on {table}", rights.join(", ")));
-            }
-        }
-        if !denied.is_empty() {
-            let remedy = format!("grant SELECT, INSERT and UPDATE on the tables {prefix}_*");
-            let fact = format!("the user lacks {}", denied.join("; "));
-            return Ok(Finding::fault("rights", fact, remedy));
-        }
-        if missing.is_empty() {
-            return Ok(Finding::ok("rights", "the user may read, insert and update"));
-        }
-        let may_create = match DB::NAME {
-            "PostgreSQL" => {
-                let right = "has_schema_privilege(current_schema(), 'CREATE')";
-                self.value(&format!("CAST(COALESCE({right}, false) AS text)")).await
-            }
-            _ => None,
-        };
-        let fact = format!("missing tables: {}", missing.join(", "));
-        let remedy = "let an administrator run the output of";
-        Ok(match may_create.as_deref() {
-            Some("true") => Finding::ok("rights", format!("{fact}; the user may create them")),
-            Some(_) => {
-                Finding::fault("rights", format!("{fact}; the user may not create them"), remedy)
-            }
-            None => Finding::unknown("rights", fact, format!("if the user lacks CREATE, {remedy}")),
-        }
-        .running("store sql"))
     }
 
     async fn postgres(&mut self, durability: &mut Durability) -> [Finding; 2] {

@@ -142,6 +142,8 @@ pub(super) fn schema<DB: Engine>(prefix: &str) -> String {
 pub(crate) struct OtherTables {
     /// Whether the connection has tables of its own.
     pub(crate) has_own: bool,
+    /// The schemas that have the other sets.
+    pub(crate) schemas: String,
     pub(crate) fact: String,
     pub(crate) remedy: String,
 }

@@ -15,6 +15,7 @@ mod identity;
 mod mysql;
 #[cfg(feature = "postgres")]
 mod postgres;
+mod prefix;
 mod records;
 #[cfg(feature = "postgres")]
 mod schemas;
@@ -33,7 +34,7 @@ use idgen_lease::remote::{Acquisition, Margins, Namespace, Present, Reading, Rew
 use sqlx::Connection;
 
 use crate::check::Finding;
-use crate::client::{Answer, Client, Fault, Refusal, Search, Shelves};
+use crate::client::{Answer, Client, Fault, Refusal, Search, SecondSet, Shelves};
 use check::Database;
 pub(crate) use connection::{Connections, Host, direct};
 use engine::is_conflict;
@@ -42,6 +43,8 @@ pub(crate) use evidence::Mishap;
 use identity::Examined;
 use identity::Identity;
 pub(crate) use identity::Verdict;
+pub(crate) use prefix::qualified_prefix;
+use prefix::split_prefix;
 use records::{micros, read_found, read_node, time};
 use statements::Statements;
 
@@ -280,6 +283,10 @@ impl<DB: Engine> Client for SqlClient<DB> {
             let all = second_set.into_iter().chain(blind_spot);
             Ok(all.map(|(fact, remedy)| format!("{fact}; {remedy}")).collect())
         })
+    }
+
+    fn refuse_hidden_records(self: Arc<Self>, second_set: SecondSet) -> Answer<()> {
+        Box::pin(async move { self.refuse_hidden(second_set).await })
     }
 
     fn check(self: Arc<Self>, is_durable: bool) -> Answer<Vec<Finding>> {

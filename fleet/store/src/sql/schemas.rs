@@ -2,11 +2,13 @@
 //!
 //! Each role can have a schema of its own at the start of its search path. Without a check, each
 //! would create its own tables there, and the two sets would grant the same node ids and numbers.
+//!
+//! If the address names a schema, the prefix of the tables begins with it: `"ids".idgen`.
 
 use sqlx::{Connection, PgConnection, Postgres};
 
 use super::engine::schema;
-use super::{Engine, OtherTables, Value};
+use super::{Engine, OtherTables, Value, split_prefix};
 use crate::client::{Fault, Refusal};
 
 /// The key of the advisory lock under which clients create tables: `idgen` in ASCII.
@@ -14,69 +16,134 @@ const LOCK: i64 = 0x69_6467_656e;
 
 /// The schemas that hold idgen's tables, as quoted names.
 pub(super) struct Schemas {
-    /// The schema whose tables this connection uses, or else the one that its address names.
-    own: Option<String>,
+    own: Own,
     others: Vec<String>,
+}
+
+/// Where the tables of a connection belong.
+enum Own {
+    /// This schema has them, or it exists and the address names it.
+    Schema(String),
+    /// The address names this schema, which does not exist.
+    Missing(String),
+    /// The address names this schema, which has no tables. But a pooler may have dropped the
+    /// option for released programs, which then use the tables on the role's search path.
+    Bypassed(String),
+    /// The address names no schema, and the search path has no tables.
+    Unnamed,
 }
 
 impl Schemas {
     /// Reads the catalog, which also lists the schemas that the role has no right to use.
     pub(super) async fn read(connection: &mut PgConnection, prefix: &str) -> sqlx::Result<Self> {
-        let sql = "SELECT quote_ident(nspname), CAST(pg_table_is_visible(class.oid) AS text) \
+        let sql = "SELECT quote_ident(nspname), CAST(pg_table_is_visible(class.oid) AS text), \
+            CAST(nspname = CAST($2 AS name) AS text) \
             FROM pg_class AS class JOIN pg_namespace AS space ON space.oid = relnamespace \
             WHERE relkind IN ('r', 'p') AND relpersistence <> 't' \
             AND CAST(relname AS text) IN ($1 || '_namespaces', $1 || '_nodes', $1 || '_sequences') \
             ORDER BY relname, nspname";
-        let prefix = Value::Text(prefix.to_ascii_lowercase());
-        let rows = Postgres::rows(connection, sql, &[prefix]).await?;
-        let visible = rows.iter().find(|row| row.text(1) == Some("true"));
-        // These two sources are the address's options, and a `SET` by the program's own pool.
-        let named = "SELECT quote_ident(current_schema()) FROM pg_settings \
-            WHERE name = 'search_path' AND source IN ('client', 'session')";
-        let named = match visible {
-            Some(_) => Vec::new(),
-            None => Postgres::rows(connection, named, &[]).await?,
+        let (named, prefix) = split_prefix(prefix);
+        let values = [prefix.to_ascii_lowercase(), named.unwrap_or_default().into()];
+        let rows = Postgres::rows(connection, sql, &values.map(Value::Text)).await?;
+        let first_with = |column| rows.iter().find(|row| row.text(column) == Some("true"))?.text(0);
+        let (visible, in_named) = (first_with(1), first_with(2));
+        let own = match (named, visible, in_named) {
+            (None, Some(schema), _) | (Some(_), _, Some(schema)) => Own::Schema(schema.into()),
+            (None, None, _) => Own::from_search_path(connection).await?,
+            (Some(named), _, None) => Own::from_name(connection, named, visible.is_some()).await?,
         };
-        let own = visible.or(named.first()).and_then(|row| row.text(0));
+        let is_other = |it: &&str| !matches!(&own, Own::Schema(own) if own == it);
         let all = rows.iter().filter_map(|row| row.text(0));
-        let mut others: Vec<String> = all.filter(|&it| Some(it) != own).map(Into::into).collect();
+        let mut others: Vec<String> = all.filter(is_other).map(Into::into).collect();
         others.sort_unstable();
         others.dedup();
-        Ok(Self { own: own.map(Into::into), others })
+        Ok(Self { own, others })
     }
 
     /// If another schema has the tables, returns that fact and the ways to go on.
     pub(super) fn conflict(&self, prefix: &str) -> Option<OtherTables> {
         let (other, all) = (self.others.first()?, self.others.join(", "));
-        let apart =
-            "for a separate fleet, whose ids may equal theirs, add ?idgen=NAME to the address";
+        let (_, prefix) = split_prefix(prefix);
+        let elsewhere = |why: String| {
+            format!(
+                "the tables {prefix}_* exist in the schema {all}, {why}; a second set would issue \
+                 the same ids and numbers"
+            )
+        };
         let (fact, remedy) = match &self.own {
-            Some(own) => (
+            Own::Schema(own) => (
                 format!(
                     "this address uses the tables {prefix}_* in the schema {own}, and {all} has \
                      them too; the two sets can issue the same ids and numbers"
                 ),
+                "move one set into the other with `idgen store move`, then drop it".into(),
+            ),
+            Own::Missing(named) => (
+                elsewhere(format!("and the schema {named} does not exist")),
                 format!(
-                    "move one set into the other with `idgen store move`, then drop it; {apart}"
+                    "to share them, name {other} instead; to move them with \
+                     `idgen store move`, first create {named}"
                 ),
             ),
-            None => (
+            Own::Bypassed(named) => (
+                elsewhere(format!("where a pooler sends earlier releases instead of {named}")),
+                "to share them, remove the schema from the address".into(),
+            ),
+            Own::Unnamed => (
+                elsewhere("which this role does not search".into()),
                 format!(
-                    "the tables {prefix}_* exist in the schema {all}, which this role does not \
-                     search; a second set would issue the same ids and numbers"
-                ),
-                format!(
-                    "to share them, add {other} to the role's search_path, and grant it USAGE on \
-                     {other} and SELECT, INSERT, UPDATE on the tables; {apart}"
+                    "to share them, add options[search_path]={other} to the address, and grant the \
+                     role USAGE on {other} and SELECT, INSERT, UPDATE on the tables"
                 ),
             ),
         };
-        Some(OtherTables { has_own: self.own.is_some(), fact, remedy })
+        let remedy = format!(
+            "{remedy}; for a separate fleet, whose ids may equal theirs, add ?idgen=NAME to the \
+             address"
+        );
+        let has_own = matches!(self.own, Own::Schema(_));
+        Some(OtherTables { has_own, schemas: all, fact, remedy })
     }
 }
 
-/// Creates the missing tables beside the existing ones. Begins a second set only in a schema that
-/// the address names.
+impl Own {
+    /// For a connection whose search path has no tables.
+    async fn from_search_path(connection: &mut PgConnection) -> sqlx::Result<Self> {
+        // These two sources are the address's options, and a `SET` by the program's own pool.
+        let sql = "SELECT quote_ident(current_schema()) FROM pg_settings \
+            WHERE name = 'search_path' AND source IN ('client', 'session')";
+        let rows = Postgres::rows(connection, sql, &[]).await?;
+        let schema = rows.first().and_then(|row| row.text(0));
+        Ok(schema.map_or(Self::Unnamed, |schema| Self::Schema(schema.into())))
+    }
+
+    /// For a named schema that has no tables. `sees_others` tells whether the search path has some.
+    async fn from_name(
+        connection: &mut PgConnection,
+        name: &str,
+        sees_others: bool,
+    ) -> sqlx::Result<Self> {
+        // sqlx sends these two settings when it connects. They have the source `client` only if
+        // no pooler stands between.
+        let sql = "SELECT quote_ident($1), \
+            (SELECT count(*) FROM pg_namespace WHERE nspname = CAST($1 AS name)), \
+            (SELECT count(*) FROM pg_settings \
+            WHERE name IN ('DateStyle', 'TimeZone') AND source = 'client')";
+        let rows = Postgres::rows(connection, sql, &[Value::Text(name.into())]).await?;
+        let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;
+        let quoted = row.text(0).unwrap_or(name).into();
+        let exists = row.number(1) != Some(0);
+        let has_pooler = row.number(2) == Some(0);
+        Ok(match exists {
+            _ if has_pooler && sees_others => Self::Bypassed(quoted),
+            true => Self::Schema(quoted),
+            false => Self::Missing(quoted),
+        })
+    }
+}
+
+/// Creates the missing tables beside the existing ones. Begins a second set only in an existing
+/// schema that the address names. Creates a named schema only for the database's first set.
 pub(super) async fn make_tables(connection: &mut PgConnection, prefix: &str) -> Result<(), Fault> {
     // At this level, the catalog shows the tables of the client that held the lock before.
     let mut transaction = connection.begin_with("BEGIN ISOLATION LEVEL READ COMMITTED").await?;
@@ -87,13 +154,17 @@ pub(super) async fn make_tables(connection: &mut PgConnection, prefix: &str) -> 
         Postgres::rows(&mut transaction, lock, &[LOCK.into()]).await?;
     }
     let schemas = Schemas::read(&mut transaction, prefix).await?;
-    let qualified = match (&schemas.own, schemas.conflict(prefix)) {
-        (Some(own), _) => format!("{own}.{prefix}"),
-        (None, None) => prefix.into(),
-        (None, Some(OtherTables { fact, remedy, .. })) => {
-            transaction.rollback().await?;
-            return Err(Refusal(format!("{fact}; {remedy}")).into());
-        }
+    if let Some(others) = schemas.conflict(prefix).filter(|others| !others.has_own) {
+        transaction.rollback().await?;
+        return Err(Refusal(format!("{}; {}", others.fact, others.remedy)).into());
+    }
+    // `IF NOT EXISTS` would need the right to create schemas even if this one exists.
+    if let Own::Missing(named) = &schemas.own {
+        Postgres::rows(&mut transaction, &format!("CREATE SCHEMA {named}"), &[]).await?;
+    }
+    let qualified = match &schemas.own {
+        Own::Schema(own) => format!("{own}.{}", split_prefix(prefix).1),
+        _ => prefix.into(),
     };
     for sql in schema::<Postgres>(&qualified).split_terminator(";\n") {
         Postgres::rows(&mut transaction, sql, &[]).await?;

@@ -122,6 +122,36 @@ fn two_sets_that_exist_keep_working_with_a_warning() {
 }
 
 #[test]
+#[ignore = "needs a PostgreSQL: scripts/test stores"]
+fn a_pool_and_an_address_share_a_schema() {
+    let database = new_database("pool_schema");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let pool = runtime.block_on(sqlx::PgPool::connect(&database)).unwrap();
+    let store = RemoteStore::postgres(&pool).in_schema("order").unwrap();
+    let address = format!("{database}?options[search_path]=order");
+    // The runtime must go on driving the pool's connections.
+    let numbers = runtime.spawn_blocking(move || {
+        store.set_up(&[realm()], &[], None).unwrap();
+        let of_pool = Sequences::new(Arc::new(store), Options::new());
+        [next(&address).unwrap(), of_pool.take_unbuffered("orders", 1).unwrap().first]
+    });
+    assert_eq!(runtime.block_on(numbers).unwrap(), [1, 2]);
+    assert_eq!(schemas(&database), ["order"]);
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test stores"]
+fn the_name_of_a_schema_stays_a_name() {
+    let database = new_database("odd_schemas");
+    for (name, written) in [("My.Shop", "%22My.Shop%22"), ("it's$1?", "%22it%27s%241%3F%22")] {
+        sql(&database, &format!("CREATE SCHEMA \"{name}\""));
+        let address = format!("{database}?options[search_path]={written}");
+        assert_eq!([next(&address).unwrap(), next(&address).unwrap()], [1, 2]);
+        assert!(schemas(&database).contains(&name.into()));
+    }
+}
+
+#[test]
 #[ignore = "needs a PostgreSQL and a MariaDB: scripts/test stores"]
 fn reads_create_no_table_and_no_token() {
     for server in [Server::postgres("reads"), Server::mariadb("reads")] {

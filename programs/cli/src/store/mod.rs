@@ -25,7 +25,7 @@ use crate::state;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
-  idgen store setup postgres://app@db/shop
+  idgen store setup postgres://app@db/shop --schema idgen
   idgen store recover
   idgen store check --store redis://cache
   idgen store range 32-511 --store redis://cache
@@ -92,7 +92,7 @@ enum Action {
     /// Print the SQL that creates the tables, for an administrator to run
     ///
     /// Programs create the tables themselves if they have the privilege to do so.
-    Sql(NodeIds),
+    Sql(Sql),
 }
 
 #[derive(Args, Debug)]
@@ -104,6 +104,15 @@ struct Init {
     json: bool,
 }
 
+#[derive(Args, Debug)]
+struct Sql {
+    #[command(flatten)]
+    ids: NodeIds,
+    /// On PostgreSQL, also create this schema, and put the tables there
+    #[arg(long, value_name = "NAME")]
+    schema: Option<String>,
+}
+
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.action {
         Action::Setup(arguments) => setup::run(arguments),
@@ -113,7 +122,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Action::Reserve(arguments) => reserve::run(arguments),
         Action::Move(arguments) => moving::run(arguments),
         Action::Recover(arguments) => recover::run(arguments),
-        Action::Sql(ids) => sql(ids),
+        Action::Sql(arguments) => sql(arguments),
     }
 }
 
@@ -122,6 +131,11 @@ fn server(ids: &NodeIds) -> Result<RemoteStore, Failure> {
         let way = "name a server with --store URL or IDGEN_STORE";
         Failure::Usage(format!("a folder needs no preparation; {way}"))
     })
+}
+
+fn in_schema(store: RemoteStore, schema: Option<&str>) -> Result<RemoteStore, Failure> {
+    let Some(schema) = schema else { return Ok(store) };
+    store.in_schema(schema).map_err(|error| Failure::Usage(error.to_string()))
 }
 
 fn init(Init { ids, json }: &Init) -> Result<(), Failure> {
@@ -214,8 +228,8 @@ pub(crate) fn deployment(store: &RemoteStore, address: &str) -> String {
     format!("give every process this address{password}:\n  {STORE_VARIABLE}={address}\n")
 }
 
-fn sql(ids: &NodeIds) -> Result<(), Failure> {
-    let store = server(ids)?;
+fn sql(Sql { ids, schema }: &Sql) -> Result<(), Failure> {
+    let store = in_schema(server(ids)?, schema.as_deref())?;
     match store.schema().map_err(|error| state::failure(&error))? {
         Some(sql) => print(&sql),
         None => Err(Failure::Usage(format!("{} needs no tables", store.address()))),

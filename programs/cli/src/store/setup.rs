@@ -11,14 +11,14 @@ use idgen::store::{RemoteStore, Setup};
 use idgen::{Recipe, STORE_VARIABLE};
 
 use super::answers::{agrees, flags, has_terminal};
-use super::{deployed, note_folder, note_loss, note_no_reserve, print};
+use super::{deployed, in_schema, note_folder, note_loss, note_no_reserve, print};
 use crate::exit::{Failure, complain, note};
 use crate::nodes::NodeIds;
 use crate::state::{default_server, failure};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
-  idgen store setup postgres://app@db/shop --durable
+  idgen store setup postgres://app@db/shop --schema idgen --durable
   idgen store setup 'redis://cache?nodes=32-1023' --namespace orders
   idgen store setup redis://cache --for '--config orders.toml'";
 
@@ -37,6 +37,9 @@ pub(super) struct Arguments {
     /// The same, as other commands take it
     #[arg(long, value_name = "URL", conflicts_with = "address")]
     store: Option<String>,
+    /// On PostgreSQL, create this schema for the tables, where an app's schema tools leave them alone
+    #[arg(long, value_name = "NAME")]
+    schema: Option<String>,
     /// Let sequences go on through a restart or a crash. The server's settings must keep every
     /// confirmed write
     #[arg(long)]
@@ -64,6 +67,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         )
     })?;
     let store = RemoteStore::connect(&address).map_err(|it| Failure::Usage(it.to_string()))?;
+    let store = in_schema(store, arguments.schema.as_deref())?;
     if arguments.no_reserve && store.records().named_reserve().is_some() {
         return Err(Failure::Usage("give either --no-reserve or outage= in the address".into()));
     }
@@ -126,7 +130,7 @@ fn examine(store: &RemoteStore) -> Result<Restarts, Failure> {
         ("range" | "reserve", level) => {
             level == Level::Fault && !is_lost && is_named(store, it.topic)
         }
-        (topic, Level::Unknown) => ["compaction", "losses"].contains(&topic),
+        (topic, Level::Unknown) => ["tables", "compaction", "losses"].contains(&topic),
         (topic, level) => level != Level::Ok && !RECORDS.contains(&topic),
     });
     for Finding { topic, level, fact, remedy, .. } in &findings {

@@ -17,6 +17,8 @@ mod recovery;
 mod released;
 mod reserves;
 #[cfg(feature = "migrate")]
+mod schemas;
+#[cfg(feature = "migrate")]
 mod scripts;
 mod servers;
 mod setup;

@@ -153,3 +153,41 @@ impl Drop for Postgres {
         let _ = self.shell("crash").output();
     }
 }
+
+/// A PgBouncer in transaction mode, before one database.
+#[cfg(feature = "migrate")]
+pub(crate) struct Pooler {
+    pub(crate) address: String,
+    _process: Process,
+    _claim: UdpSocket,
+    _folder: TempDir,
+}
+
+#[cfg(feature = "migrate")]
+impl Pooler {
+    /// `settings` are further lines of its configuration file.
+    pub(crate) fn start(database: &str, settings: &str) -> Self {
+        let (login, rest) = database.split_once('@').unwrap();
+        let user = login.rsplit('/').next().unwrap();
+        let (server, name) = rest.split_once('/').unwrap();
+        let (host, server_port) = server.split_once(':').unwrap();
+        let (port, claim) = claim_port();
+        let folder = tempdir().unwrap();
+        fs::set_permissions(&folder, PermissionsExt::from_mode(0o777)).unwrap();
+        let file = format!(
+            "[databases]\n{name} = host={host} port={server_port} user={user}\n[pgbouncer]\n\
+             listen_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\nauth_type = any\n\
+             pool_mode = transaction\n{settings}\n"
+        );
+        fs::write(folder.path().join("conf"), file).unwrap();
+        let mut command = Command::new("/usr/sbin/pgbouncer");
+        command.args(["--quiet", "conf"]).current_dir(&folder);
+        if rustix::process::geteuid().is_root() {
+            command.uid(65_534).gid(65_534);
+        }
+        let process = Process(command.spawn().unwrap());
+        wait_until("PgBouncer listens", || TcpStream::connect(("127.0.0.1", port)).is_ok());
+        let address = format!("{login}@127.0.0.1:{port}/{name}");
+        Self { address, _process: process, _claim: claim, _folder: folder }
+    }
+}

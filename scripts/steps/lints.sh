@@ -83,7 +83,7 @@ step_docs() {
     need_debian python3 python3
     run python3 scripts/steps/pages.py
     lint_python scripts/steps/structure.py scripts/monitor/panels.py scripts/clients/django_cache.py \
-        scripts/fixtures/surface.py scripts/platforms/trial.py scripts/picture.py
+        scripts/fixtures/surface.py scripts/platforms/trial.py scripts/picture.py scripts/orm/neighbours.py
     run ruff format --no-cache --line-length 120 --diff scripts/orm
     run ruff check --no-cache --line-length 120 scripts/orm
     python3 scripts/picture.py | cmp - benches/picture.svg || fail "run scripts/report picture"

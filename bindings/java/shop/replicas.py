@@ -84,10 +84,12 @@ def idgen(*arguments: str) -> str:
 
 
 def main() -> None:
-    own = Replica("datasource?window=4s")
+    database = f"{os.environ['SHOP_DATABASE']}?window=4s"
+    printed = json.loads(idgen("store", "setup", database, "--schema", "ids", "--no-reserve", "--json"))["address"]
+    own = Replica(f"datasource?{printed.split('?')[1]}")
     until("a replica starts on its own database", Replica.is_up, own)
     check_kinds_of_keys(own)
-    assert str(own.process.pid) in idgen("node", "list", "--store", f"{os.environ['SHOP_DATABASE']}?window=4s")
+    assert str(own.process.pid) in idgen("node", "list", "--store", printed)
     own.process.terminate()
     own.process.wait(120)
 

@@ -22,7 +22,8 @@ final class JdbcAddress {
     private static final Pattern SERVER = Pattern.compile("jdbc:(postgresql|mysql|mariadb)://([^?]*)\\??(.*)");
     /** The options that mean the same to idgen. Most others only tune the driver. */
     private static final Pattern KEPT = Pattern.compile("idgen|durable|fleet|place|nodes|datacenter|outage|reserve"
-        + "|window|take-over|password-file|options|ssl(mode|rootcert|cert|key|-.*)");
+        + "|window|take-over|password-file|options(\\[.*])?|ssl(mode|rootcert|ca|cert|key|-.*)"
+        + "|application_name|statement-cache-capacity|charset|collation|time-zone");
 
     private JdbcAddress() {
     }
@@ -49,7 +50,8 @@ final class JdbcAddress {
         Map<String, String> given = new TreeMap<>(Map.of("user", user, "password", password));
         for (String option : parts.group(3).split("&")) {
             String[] pair = option.split("=", 2);
-            given.put(pair[0], pair.length == 1 ? "true" : URLDecoder.decode(pair[1], UTF_8));
+            String value = pair.length == 1 ? "true" : URLDecoder.decode(pair[1], UTF_8);
+            given.put(URLDecoder.decode(pair[0], UTF_8), value);
         }
         boolean isPostgres = parts.group(1).equals("postgresql");
         Map<String, String> options = isPostgres ? ofPostgres(given) : ofMysql(given);

@@ -124,13 +124,13 @@ impl Metrics {
     #[must_use]
     pub fn snapshot(&self) -> Snapshot {
         let sources = lock(&self.sources).clone();
-        let in_use = sources.sequences.as_ref().map(Sequences::in_use).unwrap_or_default();
+        let in_use = sources.sequences.as_ref().map(Sequences::statuses).unwrap_or_default();
         Snapshot {
             clock: self.clock.snapshot(),
             generators: sources.meters.values().map(Meter::snapshot).collect(),
             requests: sources.requests.values().map(Requests::snapshot).collect(),
-            sequences: most_urgent(&in_use),
             sequences_open: in_use.len(),
+            sequences: most_urgent(in_use),
             gossip: sources.gossip.and_then(|source| source.0()),
         }
     }

@@ -1,6 +1,6 @@
 //! A copy of all measurements.
 
-use idgen_range::{Sequence, State, Status};
+use idgen_range::{State, Status};
 
 use crate::clock::ClockSnapshot;
 use crate::gossip::GossipSnapshot;
@@ -34,8 +34,7 @@ pub struct Snapshot {
 
 /// Returns the status of up to `MAX_SEQUENCES` sequences. Failing sequences come first, followed by
 /// those that will soon reach their limit.
-pub(crate) fn most_urgent(sequences: &[Sequence]) -> Vec<Status> {
-    let mut all: Vec<_> = sequences.iter().map(Sequence::status).collect();
+pub(crate) fn most_urgent(mut all: Vec<Status>) -> Vec<Status> {
     all.sort_by_key(|sequence| (sequence.state == State::Ready, !has_short_runway(sequence)));
     all.truncate(MAX_SEQUENCES);
     all

@@ -1,5 +1,6 @@
 //! Keeps one process's state for a sequence. Nothing here waits for the store.
 
+use core::mem::discriminant;
 use core::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
@@ -27,6 +28,9 @@ pub(crate) struct Local {
     pub(crate) last: Option<u64>,
     /// Why the last refill failed. `Error::Exhausted` is not kept here.
     pub(crate) error: Option<Error>,
+    /// A stop that a review has found while the store still showed all that this process has
+    /// reserved. It is reported, but the buffered numbers are safe to issue.
+    foreseen_stop: Option<Error>,
     /// The monotonic time before which no refill starts in the background.
     pub(crate) retry_at: Option<Duration>,
     pub(crate) is_turn_taken: bool,
@@ -50,6 +54,7 @@ impl Local {
             last: record.last(),
             record,
             error: None,
+            foreseen_stop: None,
             retry_at: None,
             is_turn_taken: false,
             is_queued: false,
@@ -113,6 +118,30 @@ impl Local {
             && !record.has_forgotten(&self.record, self.buffer.end())
     }
 
+    /// Takes note of a record that a review has read, with the reason not to reserve from it. Returns
+    /// `false` if only a request to the store can bring this state up to date.
+    pub(crate) fn accept_review(&mut self, read: Result<(Record, Option<Error>), Error>) -> bool {
+        let refusal = match read {
+            Ok((record, refusal)) if self.agrees_with(&record) => {
+                let is_settled = matches!(refusal, None | Some(Error::Stopped { .. }));
+                self.foreseen_stop = refusal.filter(|_| is_settled);
+                return is_settled;
+            }
+            Ok((record, _)) if record.has_forgotten(&self.record, self.buffer.end()) => None,
+            Ok((_, refusal)) => refusal,
+            Err(error) => Some(error),
+        };
+        refusal
+            .zip(self.error.as_ref())
+            .is_some_and(|(new, old)| discriminant(&new) == discriminant(old))
+    }
+
+    pub(crate) fn note_success(&mut self) {
+        self.error = None;
+        self.foreseen_stop = None;
+        self.retry_at = None;
+    }
+
     pub(crate) fn check_forwards(&self, next: u64) -> Result<(), Error> {
         let name = self.record.name.clone();
         match (self.issued_floor(), &self.error) {
@@ -157,7 +186,7 @@ impl Local {
     pub(crate) fn note_refusal(&mut self, error: &Error, count: u64) {
         match error {
             Error::NoneFree { wait, .. } => {
-                (self.error, self.retry_at) = (None, None);
+                self.note_success();
                 self.none_free_until = (count == 1).then(|| now() + *wait).or(self.none_free_until);
             }
             // The caller may only have asked for too many numbers. That stops no other caller.
@@ -169,7 +198,11 @@ impl Local {
     /// `grant_time` is the monotonic time of the clock by which grants expire.
     pub(crate) fn status(&mut self, newer: Option<&Record>, grant_time: Duration) -> Status {
         let buffered = self.buffer.len() + self.expiring.len(grant_time);
-        let mut status = Status::new(newer.unwrap_or(&self.record), buffered, self.error.clone());
+        if newer.is_some() {
+            self.foreseen_stop = None;
+        }
+        let error = self.error.clone().or_else(|| self.foreseen_stop.clone());
+        let mut status = Status::new(newer.unwrap_or(&self.record), buffered, error);
         if status.state == State::Ready && self.none_free_until.is_some_and(|until| now() < until) {
             status.state = State::Exhausted;
         }

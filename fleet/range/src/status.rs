@@ -116,7 +116,7 @@ pub enum State {
     Ready,
     /// The last request to the store failed. Buffered numbers are still issued.
     Unavailable,
-    /// The sequence issues no numbers until an operator intervenes.
+    /// The sequence reserves no numbers until an operator intervenes.
     Stopped,
     /// The sequence has reached its limit. A cycle or a dated sequence has this state only in a
     /// process that got [`Error::NoneFree`] for a single number, and only until one is free.

@@ -1,8 +1,10 @@
 //! Reports whether the server can issue ids. A report uses only state in memory, so a hanging store
 //! cannot delay it.
 
+use std::time::Duration;
+
 use idgen::clock::{Clock, SystemClock};
-use idgen_range::Status;
+use idgen_range::{Error, Status};
 
 use crate::advice::Advice;
 use crate::served::Served;
@@ -10,6 +12,8 @@ use crate::service::Service;
 
 /// A report names at most this many sequences.
 pub(crate) const MAX_SEQUENCES: usize = 20;
+
+const WATCH_INTERVAL: Duration = Duration::from_secs(15);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum State {
@@ -50,9 +54,7 @@ impl State {
 
 impl Report {
     pub(crate) fn collect(service: &Service, advice: &Advice) -> Self {
-        let sequences: Vec<_> = service.sequences().in_use().iter().map(|it| it.status()).collect();
-        let errors = sequences.iter().filter_map(|status| status.error.as_ref());
-        errors.take(MAX_SEQUENCES).for_each(|error| service.troubles.note(error));
+        let sequences = logged_statuses(service);
         let mut problems = minor_problems(service, &sequences, advice);
         let state = match obstacle(service, &sequences, advice) {
             Some((state, problem)) => {
@@ -66,6 +68,23 @@ impl Report {
     }
 }
 
+/// Notices stopped sequences even if no client or probe asks. Only a remote store can stop them by
+/// itself, so on a folder the server sleeps.
+pub(crate) async fn watch_sequences(service: &Service) {
+    while service.place.folder().is_none() || service.place.next().is_some() {
+        tokio::time::sleep(WATCH_INTERVAL).await;
+        logged_statuses(service);
+    }
+}
+
+/// The state of the open sequences. Logs their errors.
+fn logged_statuses(service: &Service) -> Vec<Status> {
+    let statuses = service.sequences().statuses();
+    let errors = statuses.iter().filter_map(|status| status.error.as_ref());
+    errors.take(MAX_SEQUENCES).for_each(|error| service.troubles.note(error));
+    statuses
+}
+
 /// The most serious problem of the server and its required generators, and the state that follows.
 fn obstacle(service: &Service, sequences: &[Status], advice: &Advice) -> Option<(State, String)> {
     if service.is_draining() {
@@ -73,9 +92,11 @@ fn obstacle(service: &Service, sequences: &[Status], advice: &Advice) -> Option<
     }
     // If the operator has named no generator and no client has used one, the server may be meant
     // only for sequences. A load balancer should then keep it while it has numbers.
+    let has_numbers =
+        |status: &Status| status.buffered > 0 && !matches!(status.error, Some(Error::Moved));
     let is_spare = |served: &Served| {
         !service.arguments.names_generator()
-            && sequences.iter().any(|status| status.buffered > 0 && !status.is_stale())
+            && sequences.iter().any(has_numbers)
             && !served.was_asked()
     };
     service.generators.required().find_map(|generator| match generator {

@@ -14,7 +14,7 @@ use tracing::{error, info, warn};
 use crate::advice::Advice;
 use crate::arguments::Arguments;
 use crate::error::Error;
-use crate::health::MAX_SEQUENCES;
+use crate::health::{MAX_SEQUENCES, watch_sequences};
 use crate::http::Http;
 use crate::listener::{Connections, bind};
 use crate::log;
@@ -79,6 +79,8 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
     tokio::spawn(async move {
         watched.leftovers.watch(&watched.numbers, &Advice::full(&watched.place)).await;
     });
+    let watched = Arc::clone(service);
+    tokio::spawn(async move { watch_sequences(&watched).await });
     // `reload` logs its result, and a failed reload leaves the old configuration in effect.
     let reload = || drop(service.reload());
     tokio::select! {

@@ -50,7 +50,7 @@ mod status;
 mod vote;
 
 pub use proposal::Proposal;
-pub use status::{Status, Voter, for_file, present, status};
+pub use status::{Status, Voter, for_file, present, starting_nodes, status};
 pub use vote::{Vote, abort};
 
 pub use crate::rules::configuration::{

@@ -128,6 +128,31 @@ impl Sequence {
         status
     }
 
+    /// Like [`status`](Self::status), but starts no request.
+    pub(crate) fn known_status(&self) -> Status {
+        self.lock().status(None, self.0.ledger.clock.monotonic())
+    }
+
+    /// Takes note of a read of the record, and returns whether the sequence's state has changed.
+    /// Contacts the store only if the read disagrees with what this process knows.
+    pub(crate) fn review(
+        &self,
+        read: Result<(Record, Option<Error>), Error>,
+    ) -> Result<bool, Error> {
+        if let Err(error @ Error::Unavailable(_)) = read {
+            return Err(error);
+        }
+        let before = self.known_status().state;
+        let mut local = self.lock();
+        // The thread that has the turn learns the same, and may have written since the read.
+        if local.is_turn_taken || local.accept_review(read) {
+            drop(local);
+        } else if let Ok(local) = self.refill(local, 0, false) {
+            self.start_due_request(local);
+        }
+        Ok(self.known_status().state != before)
+    }
+
     /// Does for this sequence what [`Sequences::close`](crate::Sequences::close) does for all. A
     /// forked child needs it for the handles that it has inherited, because its `Sequences` begin
     /// with no open sequence.
@@ -198,7 +223,8 @@ impl Sequence {
         self.lock().check_forwards(next)?;
         let record = self.0.ledger.set(self.name(), next, Some(&known), kind, may_widen)?;
         let mut local = turn.end();
-        (local.last, local.error, local.retry_at) = (record.last(), None, None);
+        local.last = record.last();
+        local.note_success();
         (local.record, local.none_free_until) = (record, None);
         Ok(())
     }
@@ -252,7 +278,7 @@ impl Sequence {
             local.buffer.push(range.run);
             local.pace.note_refill(now(), size);
         }
-        (local.error, local.retry_at) = (None, None);
+        local.note_success();
         Ok(local)
     }
 

@@ -1,6 +1,7 @@
 //! The sequences of one store, by name.
 
 mod kinds;
+mod review;
 
 use core::fmt;
 use std::collections::HashMap;
@@ -21,6 +22,7 @@ use crate::sequence::Sequence;
 use crate::status::Status;
 use crate::store::SequenceStore;
 use crate::workers::Workers;
+use review::Reviews;
 
 type ByName = HashMap<Box<str>, Sequence>;
 
@@ -30,14 +32,16 @@ const MAX_SINGLE_READS: usize = 100;
 /// The sequences of one store. Clones share the open sequences and the refill threads. There are at
 /// most four such threads, and they end when no refill is due.
 ///
-/// All calls but [`cached`](Self::cached) and [`in_use`](Self::in_use) may wait for the store, and
-/// return [`Error::Unavailable`] if it fails. [The crate's page](crate) has an example.
+/// All calls but [`cached`](Self::cached), [`in_use`](Self::in_use) and [`statuses`](Self::statuses)
+/// may wait for the store, and return [`Error::Unavailable`] if it fails. [The crate's page](crate)
+/// has an example.
 #[derive(Clone)]
 pub struct Sequences {
     ledger: Arc<Ledger>,
     workers: Workers,
     open: Arc<PerProcess<RwLock<ByName>>>,
     memory: Arc<PerProcess<Mutex<Memory>>>,
+    reviews: Arc<PerProcess<Mutex<Reviews>>>,
 }
 
 impl Sequences {
@@ -316,8 +320,13 @@ impl Sequences {
     }
 
     fn with_ledger(ledger: Ledger) -> Self {
-        let (open, memory) = (Arc::default(), Arc::default());
-        Self { ledger: Arc::new(ledger), workers: Workers::default(), open, memory }
+        Self {
+            ledger: Arc::new(ledger),
+            workers: Workers::default(),
+            open: Arc::default(),
+            memory: Arc::default(),
+            reviews: Arc::default(),
+        }
     }
 
     fn resume_after(&self, accepts: fn(Loss) -> bool) -> Result<Vec<Status>, Error> {

@@ -71,7 +71,7 @@ pub(super) fn nodes_in(wanted: State, survey: &Survey, place: &Place) -> Vec<Str
     names.collect()
 }
 
-/// The namespaces in which more than 80% of the node ids are held.
+/// The namespaces in which more than 80% of the available node ids are held.
 pub(super) fn crowded(survey: &Survey) -> Vec<String> {
     let is_crowded = |records: &&Records| {
         // A single holder that takes all node ids does so on purpose.
@@ -140,13 +140,19 @@ impl Records {
         self.nodes.iter().filter(|node| node.holder == Some(node.block))
     }
 
-    /// The number of held node ids.
+    /// How many of the available node ids are held.
     fn held(&self) -> f64 {
-        self.holders().map(|node| 1_u128 << node.block.bits()).sum::<u128>() as f64
+        self.holders().map(|node| self.available_among(node.block.first(), node.block.last())).sum()
     }
 
     fn capacity(&self) -> f64 {
-        self.scheme.capacity().nodes as f64
+        self.available_among(0, u64::MAX)
+    }
+
+    fn available_among(&self, first: u64, last: u64) -> f64 {
+        let first = first.max(*self.available.start());
+        let last = last.min(*self.available.end());
+        last.checked_sub(first).map_or(0.0, |others| others as f64 + 1.0)
     }
 }
 

@@ -1,6 +1,7 @@
 //! Reads the store's records of node ids in the background, and keeps the last result. One such
 //! reading is a *survey*.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
@@ -47,6 +48,8 @@ pub(crate) struct Survey {
 pub(super) struct Records {
     pub(super) scheme: Scheme,
     pub(super) nodes: Vec<NodeState>,
+    /// The node ids that a starting process can get if they are free.
+    pub(super) available: RangeInclusive<u64>,
     pub(super) read_at: UnixTime,
     /// When the newest record was written, by the store's clock.
     pub(super) newest: Option<UnixTime>,
@@ -70,11 +73,18 @@ impl Surveyor {
         let (state, place) = (self.0.clone(), service.place.clone());
         let (served, others) = schemes(service);
         let read = move |(name, realm): Named| {
+            let available = change::starting_nodes(place.records(), &realm)?;
             let realm = change::present(place.records(), &realm)?;
             let scheme = Scheme { name, ..*realm.scheme() };
             let nodes = place.node_store().nodes(&realm)?;
             let newest = nodes.iter().filter_map(|node| node.written).max();
-            Ok::<_, StoreError>(Records { scheme, nodes, newest, read_at: SystemClock.wall() })
+            Ok::<_, StoreError>(Records {
+                scheme,
+                nodes,
+                available,
+                newest,
+                read_at: SystemClock.wall(),
+            })
         };
         let survey = move || {
             // Ignore errors in namespaces that this replica does not serve: another program may

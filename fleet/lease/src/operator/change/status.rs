@@ -1,12 +1,14 @@
 //! Reads the configuration of a namespace, the votes, and which holders have applied it.
 
+use core::ops::RangeInclusive;
+
 use idgen_core::succession::Succession;
 use idgen_core::{Name, Scheme, UnixTime};
 
 use crate::rules::configuration::{Ballot, Change, Configuration, Stage};
 use crate::rules::node::Node;
 use crate::rules::records::{Contents, Records};
-use crate::stores::notes::{ballot, configuration, stored};
+use crate::stores::notes::{ballot, configuration, stored, usual_nodes};
 use crate::{Realm, StoreError};
 
 /// A live holder, and what it has said about a change.
@@ -60,6 +62,25 @@ pub fn present(store: &dyn Records, realm: &Realm) -> Result<Realm, StoreError> 
         Some(change) => present(store, &change.configuration.realm(realm)),
         None => Ok(*realm),
     }
+}
+
+/// The node ids from which a starting process gets its own: those that the store's range and the
+/// fleet's present configuration allow, without those of the reserve.
+///
+/// # Errors
+/// If the store cannot be reached, or its range does not fit the layout.
+pub fn starting_nodes(
+    store: &dyn Records,
+    realm: &Realm,
+) -> Result<RangeInclusive<u64>, StoreError> {
+    let mut realm = *realm;
+    let mut last = None;
+    while let Some(change) = stored(store, realm.namespace())?.filter(|it| is_in_force(store, it)) {
+        realm = change.configuration.realm(&realm);
+        last = Some(change.configuration);
+    }
+    let usual = usual_nodes(store, &realm)?;
+    Ok(last.map_or(usual.clone(), |configuration| configuration.share(&usual)))
 }
 
 /// Reads the state of the realm's configurations. Writes nothing.

@@ -216,7 +216,7 @@ fn post(address: &str, path: &str) -> Option<Vec<u64>> {
     request(address, "POST", path).filter(|body| body.ends_with('\n')).map(|body| parsed(&body))
 }
 
-fn request(address: &str, method: &str, path: &str) -> Option<String> {
+pub(crate) fn request(address: &str, method: &str, path: &str) -> Option<String> {
     let (mut connection, mut answer) = (TcpStream::connect(address).ok()?, String::new());
     let head = "Host: localhost\r\nConnection: close\r\nContent-Length: 0";
     connection.write_all(format!("{method} {path} HTTP/1.1\r\n{head}\r\n\r\n").as_bytes()).ok()?;

@@ -13,6 +13,8 @@ harmless=(
     # idgen-migrate checks the traits. Remove these entries after the next release.
     "idgen_migrate enum_missing: enum idgen_migrate::"{Phase,Reads,Writes,app::Either,app::Untimely},
     "idgen_migrate struct_missing: struct idgen_migrate::"{UnknownPhase,app::Known,app::Moment,app::New,app::Old},
+    # Likewise, this type moved to idgen-fork.
+    "idgen_lease struct_missing: struct idgen_lease::PerProcess,"
 )
 
 # unpack_release COMMIT FOLDER: replaces the folder with the files of a release.

@@ -24,6 +24,7 @@ mod sync {
 
     pub(super) use idgen_core::restore::era;
 
-    pub(super) use crate::rules::list::List;
+    pub(super) use idgen_fork::List;
+
     pub(super) use crate::rules::process::{PerProcess, lock};
 }

@@ -9,7 +9,6 @@ pub(crate) mod fleet_record;
 pub mod grant;
 pub(crate) mod granted;
 pub(crate) mod health;
-pub(crate) mod list;
 pub(crate) mod margins;
 pub(crate) mod node;
 pub(crate) mod nodes;

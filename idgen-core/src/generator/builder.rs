@@ -414,7 +414,15 @@ impl<S, T: Ticks, O: Observer> Builder<S, T, O> {
             Start::Nothing => {}
         }
         let max_wait = self.options.max_wait.unwrap_or(MAX_WAIT.max(two_ticks));
-        Ok(Engine { line, dressing, max_wait, scheme: name, uses_const_cut: false })
+        Ok(Engine {
+            line,
+            dressing,
+            max_wait,
+            scheme: name,
+            #[cfg(feature = "std")]
+            queue: super::queue::Queue::new(),
+            uses_const_cut: false,
+        })
     }
 }
 

@@ -8,6 +8,8 @@ use core::marker::PhantomData;
 use core::time::Duration;
 
 use super::patience::Patience;
+#[cfg(feature = "std")]
+use super::queue::{Queue, Served, Wants};
 use crate::clock::Ticks;
 use crate::layout::{Cut, Dressing};
 use crate::observer::Observer;
@@ -25,6 +27,9 @@ pub(super) struct Engine<W, T, O> {
     pub(super) dressing: Dressing<W>,
     pub(super) max_wait: Duration,
     pub(super) scheme: Name,
+    /// Without `std` there are no threads to put to sleep, and so no queue.
+    #[cfg(feature = "std")]
+    pub(super) queue: Queue,
     /// Whether this generator can take the fast path, which builds ids with shifts that were
     /// computed at compile time. See `with_const_cut`.
     pub(super) uses_const_cut: bool,
@@ -141,7 +146,7 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     fn erased_slowly(&self, missed: Option<u64>) -> Result<u128, GenerateError> {
         match self.line.take_slowly(missed) {
             Ok(position) => Ok(self.dressing.dress(position).into()),
-            Err(stall) => self.until(stall, || self.try_word().map(Into::into)),
+            Err(stall) => self.one_after(stall, || self.try_word(), |word| word).map(Into::into),
         }
     }
 
@@ -174,10 +179,18 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
         out: &mut [I],
         attempt: impl Fn(&mut [I]) -> Result<usize, Stall>,
     ) -> Result<(), FillError> {
-        self.patience().fill(out, attempt)
+        let mut filled = 0;
+        while filled < out.len() {
+            let rest = &mut out[filled..];
+            filled += attempt(rest)
+                .or_else(|stall| self.until(stall, || attempt(rest)))
+                .map_err(|error| FillError::new(filled, out.len(), error))?;
+        }
+        Ok(())
     }
 
-    /// Waits and retries until an attempt succeeds or the limit on waits is reached.
+    /// Waits for the caller's turn, and retries until an attempt succeeds or the limit on waits is
+    /// reached.
     #[cold]
     #[inline(never)]
     pub(super) fn until<R>(
@@ -185,7 +198,44 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
         stall: Stall,
         attempt: impl FnMut() -> Result<R, Stall>,
     ) -> Result<R, GenerateError> {
-        self.patience().until(stall, attempt)
+        #[cfg(not(feature = "std"))]
+        return self.patience().until(stall, attempt);
+        #[cfg(feature = "std")]
+        self.in_turn(Wants::Turn, stall, attempt)
+            .map(|served| served.or_given(|_| unreachable!("the caller wants a turn")))
+    }
+
+    /// Like `until`, for one id that is nothing but a dressed position. Another waiting thread may
+    /// make it, and `wrap` then converts it.
+    #[cold]
+    #[inline(never)]
+    #[cfg_attr(not(feature = "std"), expect(unused_variables, reason = "there is no queue"))]
+    pub(super) fn one_after<R>(
+        &self,
+        stall: Stall,
+        attempt: impl FnMut() -> Result<R, Stall>,
+        wrap: impl FnOnce(W) -> R,
+    ) -> Result<R, GenerateError> {
+        #[cfg(not(feature = "std"))]
+        return self.patience().until(stall, attempt);
+        #[cfg(feature = "std")]
+        self.in_turn(Wants::One, stall, attempt).map(|served| {
+            served.or_given(|word| {
+                wrap(W::from_u128(word).unwrap_or_else(|| unreachable!("this engine has made it")))
+            })
+        })
+    }
+
+    #[cfg(feature = "std")]
+    fn in_turn<R>(
+        &self,
+        wants: Wants,
+        stall: Stall,
+        mut attempt: impl FnMut() -> Result<R, Stall>,
+    ) -> Result<Served<R>, GenerateError> {
+        self.patience().in_turn(&mut self.queue.join(wants), stall, |place, is_last| {
+            place.attempt(is_last, |words| self.try_fill(words, Into::into), &mut attempt)
+        })
     }
 
     fn patience(&self) -> Patience<'_, T> {

@@ -187,7 +187,9 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Laned<S, T, O> {
 
     #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
-        self.generate_or(|stall| self.shared.engine.until(stall, || self.try_generate()))
+        self.generate_or(|stall| {
+            self.shared.engine.one_after(stall, || self.try_generate(), Id::dressed)
+        })
     }
 
     #[inline(always)]

@@ -39,6 +39,9 @@ mod lazy;
 mod monotonic;
 mod offsets;
 mod patience;
+#[cfg(feature = "std")]
+#[doc(hidden)]
+pub mod queue;
 #[cfg(feature = "random")]
 mod ready;
 #[cfg(feature = "alloc")]

@@ -2,6 +2,8 @@
 
 use core::time::Duration;
 
+#[cfg(feature = "std")]
+use super::queue::{Place, Served};
 use crate::clock::Ticks;
 use crate::{FillError, GenerateError, Name, Stall};
 
@@ -17,7 +19,7 @@ const MOST_PAUSES: u32 = 1_000_000;
 ///
 /// Depending on the `Stall`, it waits until a later tick begins or until a window is granted, but
 /// no longer than a limit. The wait ends even if the clock stands still. The waiting thread holds
-/// no lock.
+/// no lock. `Patience` alone serves threads in no order; the generators of this crate add a queue.
 ///
 /// # Example
 /// ```
@@ -86,23 +88,58 @@ impl<'a, T: Ticks> Patience<'a, T> {
         mut stall: Stall,
         mut attempt: impl FnMut() -> Result<R, Stall>,
     ) -> Result<R, GenerateError> {
-        let least = (self.max_wait / MOST_PAUSES).max(Duration::from_nanos(1));
         let mut waited = Duration::ZERO;
         loop {
-            let left = self.max_wait.saturating_sub(waited);
-            if left.is_zero() || matches!(stall, Stall::LayoutEnded { .. }) {
-                return Err(GenerateError::from_stall(self.scheme, stall, waited));
-            }
-            let paused = match stall.retry_tick() {
-                Some(tick) => self.ticks.wait_for(tick, left),
-                None => self.ticks.wait_for(u64::MAX, left.min(WINDOW_POLL)),
-            };
-            waited += paused.max(least);
+            waited += self.counted(self.pause(stall, self.time_left(stall, waited)?));
             match attempt() {
                 Ok(made) => return Ok(made),
                 Err(again) => stall = again,
             }
         }
+    }
+
+    /// Like `until`, for a caller in a queue. `attempt` calls [`Place::attempt`] with its arguments.
+    #[cfg(feature = "std")]
+    #[doc(hidden)]
+    #[cold]
+    pub fn in_turn<'q, R>(
+        &self,
+        place: &mut Place<'q>,
+        mut stall: Stall,
+        mut attempt: impl FnMut(&mut Place<'q>, bool) -> Option<Result<Served<R>, Stall>>,
+    ) -> Result<Served<R>, GenerateError> {
+        let mut waited = Duration::ZERO;
+        loop {
+            let left = self.time_left(stall, waited)?;
+            let paused = if place.is_first() { self.pause(stall, left) } else { place.sleep(left) };
+            waited += self.counted(paused);
+            match attempt(place, waited >= self.max_wait) {
+                Some(Ok(served)) => return Ok(served),
+                Some(Err(again)) => stall = again,
+                None => {}
+            }
+        }
+    }
+
+    /// Fails if the time is over, or if waiting cannot help.
+    fn time_left(&self, stall: Stall, waited: Duration) -> Result<Duration, GenerateError> {
+        let left = self.max_wait.saturating_sub(waited);
+        if left.is_zero() || matches!(stall, Stall::LayoutEnded { .. }) {
+            return Err(GenerateError::from_stall(self.scheme, stall, waited));
+        }
+        Ok(left)
+    }
+
+    fn pause(&self, stall: Stall, left: Duration) -> Duration {
+        match stall.retry_tick() {
+            Some(tick) => self.ticks.wait_for(tick, left),
+            None => self.ticks.wait_for(u64::MAX, left.min(WINDOW_POLL)),
+        }
+    }
+
+    /// How much of `max_wait` a pause has used.
+    fn counted(&self, paused: Duration) -> Duration {
+        paused.max(self.max_wait / MOST_PAUSES).max(Duration::from_nanos(1))
     }
 }
 

@@ -72,7 +72,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Shared<S, T, O> {
 
     #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
-        self.generate_or(|stall| self.engine.until(stall, || self.try_generate()))
+        self.generate_or(|stall| self.engine.one_after(stall, || self.try_generate(), Id::dressed))
     }
 
     #[inline(always)]

@@ -12,14 +12,12 @@ use idgen_lease::{Health, Lease, LeaseError, Leased, ReserveHealth};
 
 use super::any_id::{AnyId, interned};
 use super::repeatable::Repeatable;
+use super::tasks::Tasks;
 use super::{clock, installed, setup};
 use crate::{OpenError, Place, Recipe};
 
 /// How long a generator without a lease waits for an id by default.
 const MAX_WAIT: Duration = Duration::from_secs(1);
-
-/// The pause between two attempts of an asynchronous call without a lease.
-const POLL: Duration = Duration::from_millis(1);
 
 /// Makes ids of a scheme that is chosen at run time. In all else it works as [`Ids`](crate::Ids)
 /// does.
@@ -54,7 +52,7 @@ pub struct AnyIds {
 #[derive(Clone)]
 enum Engine {
     Leased(Leased<AnyGenerator>),
-    Unleased { generator: Arc<AnyGenerator>, max_wait: Duration },
+    Unleased { generator: Arc<AnyGenerator>, tasks: Arc<Tasks> },
 }
 
 impl AnyIds {
@@ -200,25 +198,10 @@ impl AnyIds {
     /// # Errors
     /// As for [`generate_batch`](Self::generate_batch).
     pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
-        let (generator, max_wait) = match &self.engine {
-            Engine::Leased(leased) => return leased.fill_words_async(out).await,
-            Engine::Unleased { generator, max_wait } => (generator, *max_wait),
-        };
-        let (mut filled, mut waited) = (0, Duration::ZERO);
-        while filled < out.len() {
-            match generator.try_fill_words(&mut out[filled..]) {
-                Ok(made) => (filled, waited) = (filled + made, Duration::ZERO),
-                Err(stall) if waited >= max_wait || matches!(stall, Stall::LayoutEnded { .. }) => {
-                    let error = GenerateError::from_stall(self.scheme.name, stall, waited);
-                    return Err(FillError::new(filled, out.len(), error));
-                }
-                Err(_) => {
-                    idgen_lease::pause(POLL).await;
-                    waited += POLL;
-                }
-            }
+        match &self.engine {
+            Engine::Leased(leased) => leased.fill_words_async(out).await,
+            Engine::Unleased { generator, tasks } => tasks.fill(generator, out).await,
         }
-        Ok(())
     }
 
     /// Reads an id from the scheme's text form.
@@ -332,8 +315,9 @@ impl AnyIds {
     }
 
     pub(super) fn unleased(generator: AnyGenerator, wait: Option<Duration>) -> Self {
-        let (scheme, max_wait) = (interned(generator.scheme()), wait.unwrap_or(MAX_WAIT));
-        Self { engine: Engine::Unleased { generator: generator.into(), max_wait }, scheme }
+        let scheme = interned(generator.scheme());
+        let tasks = Tasks::new(wait.unwrap_or(MAX_WAIT)).into();
+        Self { engine: Engine::Unleased { generator: generator.into(), tasks }, scheme }
     }
 
     pub(super) fn repeatable(scheme: Scheme, seed: u64) -> Self {

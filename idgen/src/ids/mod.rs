@@ -6,6 +6,7 @@ mod clock;
 mod installed;
 mod repeatable;
 mod setup;
+mod tasks;
 mod typed;
 
 pub use any::AnyIds;

@@ -8,7 +8,7 @@ use idgen::lease::fleet::overlaps;
 use idgen::lease::{ErrorKind, Event, Health, Idle, LeaseError, ReserveHealth, StoreError, Watch};
 use idgen::{AnyIds, Name, Place, Recipe, Scheme, Stall};
 use idgen_metrics::{Meter, Metrics};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
 use crate::access::Caller;
@@ -20,11 +20,7 @@ use crate::refusal::{Reason, Refusal};
 /// cache.
 const PIECE: usize = 1_024;
 
-/// The longest pause between two attempts to generate ids.
-///
-/// A request has to wait once its generator is 10 ms (by default) ahead of the clock. If the
-/// request then slept for more than 10 ms, the clock would overtake the generator, and the ids of
-/// the skipped ticks would be wasted.
+/// The longest pause between two attempts while the generator has no window.
 const MAX_PAUSE: Duration = Duration::from_millis(5);
 
 pub(crate) struct Served {
@@ -158,9 +154,15 @@ impl Order<'_> {
         while left > 0 {
             let began = Instant::now();
             let made = loop {
-                match ids.try_fill_words(&mut words[..left.min(PIECE)]) {
-                    Ok(made) => break made,
-                    Err(stall) => self.pause(stall, *first_stall.get_or_insert(began)).await?,
+                let piece = &mut words[..left.min(PIECE)];
+                let made = match ids.try_fill_words(piece) {
+                    Ok(made) => made,
+                    Err(stall) => {
+                        self.wait(stall, *first_stall.get_or_insert(began), piece).await?
+                    }
+                };
+                if made > 0 {
+                    break made;
                 }
             };
             meter.issued(&words[..made], began.elapsed());
@@ -171,16 +173,34 @@ impl Order<'_> {
         Ok(())
     }
 
-    /// Waits for the next attempt, or gives up. The pauses grow with the time since `first_stall`.
-    async fn pause(&self, stall: Stall, first_stall: Instant) -> Result<(), Refusal> {
+    /// Waits after a stall, or gives up. Returns how many ids the front of `piece` has then.
+    async fn wait(
+        &self,
+        stall: Stall,
+        first_stall: Instant,
+        piece: &mut [u128],
+    ) -> Result<usize, Refusal> {
         let (meter, waited) = (&self.served.meter, first_stall.elapsed());
         meter.stalled(&stall);
         if let Some(refusal) = self.served.refusal(stall, waited >= self.max_wait) {
             meter.failed();
             return Err(self.caller.refused(refusal));
         }
-        sleep((waited / 4).min(MAX_PAUSE)).await; // tokio rounds up to the next millisecond
-        Ok(())
+        if !matches!(stall, Stall::SequenceExhausted { .. }) {
+            sleep((waited / 4).min(MAX_PAUSE)).await; // tokio rounds up to the next millisecond
+            return Ok(0);
+        }
+        // Requests compete for the next ticks, so they wait in the generator's queue.
+        let in_turn = Box::pin(self.served.ids.fill_words_async(piece));
+        Ok(match timeout(self.max_wait - waited, in_turn).await {
+            Ok(Ok(())) => piece.len(),
+            Ok(Err(failed)) => {
+                // The generator's own `max_wait` may be zero.
+                sleep(Duration::from_millis(1)).await;
+                failed.filled
+            }
+            Err(_) => 0,
+        })
     }
 }
 

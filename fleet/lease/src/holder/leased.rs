@@ -3,6 +3,7 @@
 mod asynchronous;
 mod stalls;
 
+use core::convert::identity;
 use core::fmt;
 use std::sync::Arc;
 
@@ -225,7 +226,8 @@ impl<G: Generator + ErasedGenerator + 'static> Generator for Leased<G> {
 
     #[inline(always)]
     fn generate(&self) -> Result<Id<G::Scheme>, GenerateError> {
-        self.generator().generate_or(|stall| self.generate_after_stall(stall, G::try_generate))
+        self.generator()
+            .generate_or(|stall| self.generate_after_stall(stall, G::try_generate, stalls::typed))
     }
 
     #[inline]
@@ -263,7 +265,7 @@ impl<G: ErasedGenerator + 'static> ErasedGenerator for Leased<G> {
     }
 
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
-        self.fill_all(out, |rest| self.attempt(|ids| ids.try_fill_words(rest)))
+        self.fill_all(out, |rest| self.attempt(|ids| ids.try_fill_words(rest)), identity)
     }
 
     #[inline]
@@ -278,7 +280,7 @@ impl<G: ErasedGenerator + 'static> ErasedGenerator for Leased<G> {
     fn generate_word(&self) -> Result<u128, GenerateError> {
         match self.generator().try_generate_word() {
             Ok(word) => Ok(word),
-            Err(stall) => self.generate_after_stall(stall, G::try_generate_word),
+            Err(stall) => self.generate_after_stall(stall, G::try_generate_word, identity),
         }
     }
 }

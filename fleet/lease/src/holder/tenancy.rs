@@ -5,7 +5,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
 
 use idgen_core::generator::ErasedGenerator;
+use idgen_core::generator::queue::Queue;
 use idgen_core::{Scheme, Windowed};
+use idgen_fork::List;
 use idgen_fork::Thread;
 
 use super::granting::Lines;
@@ -14,7 +16,6 @@ use super::rest::{Phase, Rest};
 use super::stock::Reserve;
 use super::switch::Track;
 use super::timer::Signal;
-use crate::rules::list::List;
 use crate::rules::process::lock;
 use crate::{Event, Health, Lease, PerProcess};
 
@@ -32,6 +33,8 @@ pub(crate) struct Tenancy<G> {
     given_up: AtomicBool,
     /// Wakes the waiting tasks when there is a new window, or the lease has ended.
     pub(crate) changed: Signal,
+    /// The threads and tasks that wait for an id, from whichever generator.
+    pub(crate) queue: Queue,
     #[cfg(feature = "tracing")]
     pub(crate) calls: super::trace::Calls,
     pub(crate) process: PerProcess<Process>,
@@ -77,6 +80,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
             layouts: List::new(),
             given_up: AtomicBool::new(false),
             changed: Signal::default(),
+            queue: Queue::new(),
             #[cfg(feature = "tracing")]
             calls: super::trace::Calls::default(),
             process: PerProcess::new(),

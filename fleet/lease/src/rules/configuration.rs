@@ -7,10 +7,10 @@ use core::time::Duration;
 use idgen_core::layout::Layout;
 use idgen_core::succession::{AfterEnd, Predecessor, Succession, SuccessionError};
 use idgen_core::{Name, Scheme, Timebase, UnixTime};
+use idgen_fork::List;
 use serde::{Deserialize, Serialize};
 
 use super::charter::stem;
-use super::list::List;
 use crate::{Block, Realm, StoreError};
 
 /// What replaces a namespace at a certain time. It has a namespace of its own, and never changes.

@@ -68,7 +68,8 @@ impl Sequence {
                 grant?.check_fresh(&local.record.kind, ledger.clock.monotonic())
             });
             let grant = grant.inspect_err(|error| local.note_refusal(error, count))?;
-            (local.error, local.retry_at, local.none_free_until) = (None, None, None);
+            local.note_success();
+            local.none_free_until = None;
             local.pace.note_refill(now(), grant.run.count);
             break local.expiring.split(grant, count);
         };

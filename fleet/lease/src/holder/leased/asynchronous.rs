@@ -1,15 +1,21 @@
 //! The calls of a leased generator that wait without blocking the thread.
 
+use core::convert::identity;
 use core::time::Duration;
 
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_core::generator::queue::{Place, Served, Wants};
 use idgen_core::generator::{ErasedGenerator, Generator};
 use idgen_core::{FillError, GenerateError, Id, Stall};
 
 use super::Leased;
+use super::stalls::typed;
 
 /// The shortest and the longest sleep between two attempts, unless a tick is due sooner.
 const SLEEPS: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(250));
+
+/// The shortest sleep for a tick. It keeps a task from spinning on a layout with very short ticks.
+const SHORTEST_SLEEP: Duration = Duration::from_micros(100);
 
 /// By how much a sleep may overrun and still count towards `max_wait`. If it takes longer, the
 /// process was stopped, and the keeper thread had no chance to renew the window.
@@ -40,7 +46,9 @@ impl<G: Generator + ErasedGenerator + 'static> Leased<G> {
         match self.generator().try_generate() {
             Ok(id) => Ok(id),
             // The box keeps the future small for calls that need not wait.
-            Err(_) => Box::pin(self.wait_async(G::try_generate)).await,
+            Err(_) => {
+                Ok(Box::pin(self.wait_async(Wants::One, G::try_generate)).await?.or_given(typed))
+            }
         }
     }
 
@@ -51,7 +59,7 @@ impl<G: Generator + ErasedGenerator + 'static> Leased<G> {
     /// # Errors
     /// Those of `fill`, after the same `max_wait`.
     pub async fn fill_async(&self, out: &mut [Id<G::Scheme>]) -> Result<(), FillError> {
-        self.fill_all_async(out, G::try_fill).await
+        self.fill_all_async(out, G::try_fill, typed).await
     }
 }
 
@@ -65,7 +73,9 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     pub async fn generate_word_async(&self) -> Result<u128, GenerateError> {
         match self.generator().try_generate_word() {
             Ok(word) => Ok(word),
-            Err(_) => Box::pin(self.wait_async(G::try_generate_word)).await,
+            Err(_) => Ok(Box::pin(self.wait_async(Wants::One, G::try_generate_word))
+                .await?
+                .or_given(identity)),
         }
     }
 
@@ -75,7 +85,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     /// # Errors
     /// Those of `fill_words`, after the same `max_wait`.
     pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
-        self.fill_all_async(out, G::try_fill_words).await
+        self.fill_all_async(out, G::try_fill_words, identity).await
     }
 
     /// Fills `out` in parts, and sleeps whenever the generator stalls.
@@ -83,34 +93,40 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         &self,
         out: &mut [I],
         attempt: impl Fn(&G, &mut [I]) -> Result<usize, Stall>,
+        given: fn(u128) -> I,
     ) -> Result<(), FillError> {
         let (mut filled, asked) = (0, out.len());
         while filled < asked {
             let rest = &mut out[filled..];
             filled += match attempt(self.generator(), rest) {
                 Ok(len) => len,
-                Err(_) => Box::pin(self.wait_async(|ids| attempt(ids, rest)))
-                    .await
-                    .map_err(|error| FillError::new(filled, asked, error))?,
+                Err(_) => {
+                    Box::pin(self.wait_async(Wants::of(rest.len()), |ids| attempt(ids, rest)))
+                        .await
+                        .map_err(|error| FillError::new(filled, asked, error))?
+                        .fill(rest, given)
+                }
             };
         }
         Ok(())
     }
 
-    /// Retries until an attempt succeeds, the lease is closed, or `max_wait` has passed.
+    /// Waits in the queue until the caller is served, the lease is closed, or `max_wait` has passed.
     async fn wait_async<R>(
         &self,
+        wants: Wants,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
-    ) -> Result<R, GenerateError> {
-        let (mut limit, mut waited) = (self.tenancy().lease().max_wait(), Duration::ZERO);
+    ) -> Result<Served<R>, GenerateError> {
+        let tenancy = self.tenancy();
+        let (mut limit, mut waited) = (tenancy.lease().max_wait(), Duration::ZERO);
         let mut extension = Some(self.extension());
+        let mut seen = tenancy.changed.count();
+        let mut stall = match self.attempt(&mut attempt) {
+            Ok(made) => return Ok(Served::Own(made)),
+            Err(stall) => stall,
+        };
+        let mut place = tenancy.queue.join(wants);
         loop {
-            let tenancy = self.tenancy();
-            let seen = tenancy.changed.count();
-            let stall = match self.attempt(&mut attempt) {
-                Ok(made) => return Ok(made),
-                Err(stall) => stall,
-            };
             if waited >= limit
                 && let Some(more) = extension.take().and_then(|extension| extension())
             {
@@ -120,17 +136,26 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
                 let error = GenerateError::from_stall(self.scheme().name, stall, waited);
                 return Err(self.give_up(error));
             }
-            let sleep = self.next_sleep(stall, waited).min(limit - waited);
+            let sleep = match place.is_first() {
+                true => self.next_sleep(stall),
+                false => Place::LONGEST_SLEEP,
+            };
+            let sleep = sleep.min(limit - waited);
             let began = SystemClock.monotonic();
-            tenancy.changed.pause(seen, sleep).await;
+            place.sleep_async(tenancy.changed.pause(seen, sleep)).await;
             waited += SystemClock.monotonic().saturating_sub(began).min(sleep + LONGEST_OVERRUN);
+            seen = tenancy.changed.count();
+            let words = |words: &mut [u128]| self.words_for_others(words);
+            match place.attempt(waited >= limit, words, || self.attempt(&mut attempt)) {
+                Some(Ok(served)) => return Ok(served),
+                Some(Err(again)) => stall = again,
+                None => {}
+            }
         }
     }
 
-    /// How long a task sleeps before its next attempt, unless the lease wakes it.
-    ///
-    /// Thousands of tasks may be waiting, so each makes only a few attempts within `max_wait`.
-    fn next_sleep(&self, stall: Stall, waited: Duration) -> Duration {
+    /// How long the first task of the queue sleeps before its next attempt, unless the lease wakes it.
+    fn next_sleep(&self, stall: Stall) -> Duration {
         let tenancy = self.tenancy();
         let (Some(retry), Some(base)) = (stall.retry_tick(), self.scheme().timebase) else {
             // A new window wakes the task. These attempts restart a keeper thread that has ended.
@@ -140,6 +165,6 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         let whole = retry.saturating_sub(tenancy.line().now()).saturating_sub(1);
         let due =
             Duration::from_nanos(whole.saturating_mul(base.tick_nanos())).max(base.tick() / 4);
-        due.max(waited / 4).min(SLEEPS.1)
+        due.clamp(SHORTEST_SLEEP, SLEEPS.1)
     }
 }

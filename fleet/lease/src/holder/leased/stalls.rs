@@ -4,8 +4,9 @@
 use core::time::Duration;
 
 use idgen_core::clock::Ticks;
+use idgen_core::generator::queue::{Place, Served, Wants};
 use idgen_core::generator::{ErasedGenerator, Generator, Patience};
-use idgen_core::{FillError, GenerateError, Id, Stall, restore};
+use idgen_core::{FillError, GenerateError, Id, IdScheme, Stall, Word, restore};
 
 use super::Leased;
 use crate::Idle;
@@ -123,18 +124,27 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         &self,
         stall: Stall,
         attempt: impl Fn(&G) -> Result<R, Stall>,
+        given: fn(u128) -> R,
     ) -> Result<R, GenerateError> {
-        self.try_successors(stall, &attempt)
-            .or_else(|stall| self.wait(stall, || self.attempt(&attempt)))
+        self.try_successors(stall, &attempt).or_else(|stall| {
+            Ok(self.wait(Wants::One, stall, || self.attempt(&attempt))?.or_given(given))
+        })
     }
 
-    /// Retries until an attempt succeeds, the lease is closed, or its `max_wait` has passed.
+    /// Makes ids for the other callers in the queue.
+    pub(super) fn words_for_others(&self, words: &mut [u128]) -> Result<usize, Stall> {
+        self.attempt(|ids| ids.try_fill_words(words))
+    }
+
+    /// Waits in the queue until the caller is served, the lease is closed, or its `max_wait` has
+    /// passed.
     #[cold]
     fn wait<R>(
         &self,
+        wants: Wants,
         stall: Stall,
         mut attempt: impl FnMut() -> Result<R, Stall>,
-    ) -> Result<R, GenerateError> {
+    ) -> Result<Served<R>, GenerateError> {
         let (ticks, name) = (LastLine(self), self.scheme().name);
         let closed = |stall| GenerateError::from_stall(name, stall, Duration::ZERO);
         if self.is_closed() {
@@ -144,11 +154,19 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             Err(stall) if self.is_closed() => Ok(Err(closed(stall))),
             tried => tried.map(Ok),
         };
-        let mut wait = |most| Patience::new(&ticks, most, name).until(stall, &mut attempt);
+        let mut attempt = |place: &mut Place<'_>, is_last| {
+            place.attempt(is_last, |words| self.words_for_others(words), &mut attempt)
+        };
+        let mut place = self.tenancy().queue.join(wants);
+        let mut wait =
+            |most| Patience::new(&ticks, most, name).in_turn(&mut place, stall, &mut attempt);
         let extension = self.extension();
         wait(self.tenancy().lease().max_wait())
             .or_else(|error| extension().map_or(Err(error), wait))
-            .and_then(|made| made)
+            .and_then(|served| match served {
+                Served::Own(made) => made.map(Served::Own),
+                Served::Given(word) => Ok(Served::Given(word)),
+            })
             .map_err(|error| self.give_up(error))
     }
 
@@ -179,7 +197,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         G: Generator,
     {
         let (_, rest) = out.split_at_mut(filled);
-        self.fill_all(rest, |rest| self.attempt(|ids| ids.try_fill(rest)))
+        self.fill_all(rest, |rest| self.attempt(|ids| ids.try_fill(rest)), typed)
             .map_err(|failed| FillError::new(filled + failed.filled, out.len(), failed.error))
     }
 
@@ -188,12 +206,16 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         &self,
         out: &mut [I],
         attempt: impl Fn(&mut [I]) -> Result<usize, Stall>,
+        given: fn(u128) -> I,
     ) -> Result<(), FillError> {
         let (mut filled, asked) = (0, out.len());
         while filled < asked {
             let rest = &mut out[filled..];
             filled += attempt(rest)
-                .or_else(|stall| self.wait(stall, || attempt(rest)))
+                .or_else(|stall| {
+                    let served = self.wait(Wants::of(rest.len()), stall, || attempt(rest))?;
+                    Ok(served.fill(rest, given))
+                })
                 .map_err(|error| FillError::new(filled, asked, error))?;
         }
         Ok(())
@@ -224,6 +246,14 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             }
             None => error,
         }
+    }
+}
+
+/// Converts an id that the generator has made for a caller in the queue.
+pub(super) fn typed<S: IdScheme>(word: u128) -> Id<S> {
+    match S::Word::from_u128(word).map(Id::from_word) {
+        Some(Ok(id)) => id,
+        _ => unreachable!("a generator makes only ids of its scheme"),
     }
 }
 

@@ -4,10 +4,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use idgen_core::{Name, UnixTime};
+use idgen_fork::List;
 
 use super::Refusal;
 use crate::DatedTick;
-use crate::rules::list::List;
 
 /// Why an operation on a store failed.
 #[derive(Debug, thiserror::Error)]

@@ -12,7 +12,7 @@ use std::sync::Arc;
 std::thread_local!(static CURRENT: RefCell<Environment> = RefCell::default());
 
 /// A set of variables. The default is that of the process.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, PartialEq, Eq)]
 #[expect(missing_debug_implementations, reason = "variables hold passwords")]
 pub struct Environment {
     given: Arc<BTreeMap<String, String>>,

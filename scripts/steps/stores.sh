@@ -13,10 +13,12 @@ step_stores() {
     # Run the fleet tests separately. Their load could make the requests of other tests time out.
     local debian=(--skip oracles_mysql --skip kubernetes)
     tests fleet/store --include-ignored --skip faults:: --skip fleet:: --skip network:: \
-        --skip restores:: --skip outages:: "${debian[@]}"
+        --skip restores:: --skip outages:: --skip connections:: "${debian[@]}"
     tests fleet/store --ignored --test-threads 2 faults:: fleet:: network:: restores:: "${debian[@]}"
     export IDGEN_TEST_OUTAGE_SECONDS=${IDGEN_TEST_OUTAGE_SECONDS:-$(form 5 600)}
     tests fleet/store --ignored --test-threads 4 outages::
+    # These tests mostly wait. Their thorough outage lasts five minutes.
+    IDGEN_TEST_OUTAGE_SECONDS=$(form 5 300) tests fleet/store --ignored --test-threads 12 connections::
     ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 \
         tests fleet/store --include-ignored --test-threads 1 many_clients "${debian[@]}"
     tests programs/cli --ignored sequence::

@@ -1,5 +1,6 @@
 //! The traits that the client for each kind of server implements.
 
+use core::any::Any;
 use core::future::Future;
 use core::pin::Pin;
 use std::sync::Arc;
@@ -40,7 +41,13 @@ pub(crate) type Answer<T> = Pin<Box<dyn Future<Output = Result<T, Fault>> + Send
 /// The client of a server, in one process.
 ///
 /// This is the asynchronous form of [`idgen_lease::remote::Server`], with the same contract.
-pub(crate) trait Client: Send + Sync {
+pub(crate) trait Client: Any + Send + Sync {
+    /// Forgets what earlier examinations have found, so that a new handle starts as a process does.
+    fn forget(&self) {}
+
+    /// Takes over the unfinished business of the client that this one replaces.
+    fn succeed(&self, _old: &dyn Any) {}
+
     /// The SQL that makes the tables, if the server needs any.
     fn schema(&self) -> Option<String> {
         None
@@ -79,6 +86,11 @@ pub(crate) trait Client: Send + Sync {
     fn rewrite(self: Arc<Self>, namespace: Name, rewrite: Rewrite) -> Answer<bool>;
 
     fn namespaces(self: Arc<Self>, search: Search) -> Answer<Vec<Name>>;
+
+    /// See `Records::used_namespaces`.
+    fn used_namespaces(self: Arc<Self>) -> Answer<Vec<Name>> {
+        self.namespaces(Search::Quick)
+    }
 
     /// Takes a block of node ids for `holder`, and returns the server's time. Returns `None` if the
     /// namespace's record or a block's record has changed since the client read it.

@@ -174,7 +174,7 @@ mod databases {
             let pool = PerProcess::of(Some(pool.clone()));
             Self::new(address, move |address| {
                 let connections = match pool.try_here(|| Ok::<_, crate::Fault>(None))? {
-                    Some(pool) => Connections::ProgramPool(pool.clone()),
+                    Some(pool) => Connections::of_pool(pool.clone()),
                     None => Connections::new(vec![direct::<DB>((*options).clone())]), // a child of fork
                 };
                 match qualified_prefix(address) {

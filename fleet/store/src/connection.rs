@@ -1,10 +1,10 @@
 //! One process's connection to a server: runs the asynchronous client of its kind, and waits.
 
+use core::convert::Infallible;
 use core::fmt;
 use core::ops::Deref;
 use core::time::Duration;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use idgen_connect::Address;
 use idgen_core::clock::{Clock, SystemClock};
@@ -16,6 +16,8 @@ use idgen_range::{Entry, Error, SequenceStore, moving};
 
 use crate::advice::Advised;
 use crate::client::{Answer, Client, Fault, Refusal, Search, SecondSet, Shelf};
+use crate::request::BUSY_WITHIN;
+use crate::sharing::{Connect, SharedClient};
 use crate::{advice, copies, runtime};
 
 /// How long to wait for the server to answer a request. A lease begins each renewal early, so that
@@ -26,39 +28,20 @@ pub(crate) const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 /// learn whether the renewal succeeded.
 const GRANT_WITHIN: Duration = Duration::from_secs(2);
 
-/// How long to wait for a server that is busy. The limit is generous, because a thousand clients may
-/// start at once and queue up behind each other.
-const TAKE_WITHIN: Duration = Duration::from_secs(30);
-
 /// How long the search for all namespaces may take. On Redis it goes through all keys.
 const SEARCH_WITHIN: Duration = Duration::from_secs(600);
-
-/// Creates a client for an address. The calling thread must have entered the async runtime.
-pub(crate) type Connect = dyn Fn(&Address) -> Result<Arc<dyn Client>, Fault> + Send + Sync;
 
 /// A server. It is connected at the first request, and again in a forked child.
 pub(crate) struct Connection {
     pub(crate) address: Address,
     pub(crate) connect: Arc<Connect>,
     place: String,
-    clients: PerProcess<Mutex<Option<Connected>>>,
-    /// Counts the server's answers. No other memory depends on it, so relaxed ordering is enough.
-    answers: AtomicU64,
-}
-
-/// A client, with the secrets from which it was made.
-struct Connected {
-    client: Arc<dyn Client>,
-    address: Address,
-    secrets: Vec<Vec<u8>>,
-    /// A failed request ends its connection, and the next one may need a rotated secret.
-    has_failed: bool,
+    shared: PerProcess<Arc<SharedClient>>,
 }
 
 impl Connection {
     pub(crate) fn new(address: Address, connect: Arc<Connect>) -> Self {
-        let (place, clients) = (address.place(), PerProcess::new());
-        Self { address, connect, place, clients, answers: AtomicU64::new(0) }
+        Self { place: address.place(), address, connect, shared: PerProcess::new() }
     }
 
     /// Sends a request to the server, and waits for the answer.
@@ -70,10 +53,9 @@ impl Connection {
     ) -> Result<T, StoreError> {
         // Creating a client sends nothing, so its errors need no advice about the server.
         let client = self.client().map_err(|fault| self.failed(doing, fault))?;
-        let answer = runtime::wait_for(limit, request(client));
-        self.answers.fetch_add(answer.is_ok().into(), Ordering::Relaxed);
-        answer
-            .inspect_err(|_| self.connected().iter_mut().for_each(|it| it.has_failed = true))
+        let last_success = Arc::clone(&self.shared().last_success);
+        runtime::wait_for(limit, last_success.watch(request(client)))
+            .inspect_err(|_| self.shared().note_failure())
             .map_err(|fault| match Refusal::is_cause_of(&*fault) {
                 true => self.failed(doing, fault),
                 false => {
@@ -97,14 +79,12 @@ impl Connection {
         let (begun, mut hosts, mut is_first) =
             (SystemClock.monotonic(), 1..self.address.hosts(), true);
         loop {
-            let (asked, answers) = (SystemClock.monotonic(), self.answers.load(Ordering::Relaxed));
+            let asked = SystemClock.monotonic();
             let answer = self.ask(doing, ANSWER_WITHIN, &request);
             let now = SystemClock.monotonic();
             let is_worth_another = match now.saturating_sub(asked) < ANSWER_WITHIN {
                 true => core::mem::take(&mut is_first),
-                false => {
-                    self.answers.load(Ordering::Relaxed) != answers && now < begun + TAKE_WITHIN
-                }
+                false => self.shared().last_success.get() > asked && now < begun + BUSY_WITHIN,
             };
             if answer.is_ok() || !(is_worth_another || hosts.next().is_some()) {
                 return answer;
@@ -114,26 +94,17 @@ impl Connection {
 
     /// The client of this process.
     pub(crate) fn client(&self) -> Result<Arc<dyn Client>, Fault> {
-        let mut connected = self.connected();
-        if let Some(old) = connected.as_ref().filter(|old| !old.has_failed) {
-            return Ok(Arc::clone(&old.client));
-        }
-        let address = connected.as_ref().map_or(&self.address, |old| &old.address).reread();
-        let (secrets, _entered) = (address.secrets(), runtime::enter()?);
-        let client = match &*connected {
-            Some(old) if old.secrets == secrets => Arc::clone(&old.client),
-            _ => (self.connect)(&address)?,
-        };
-        let new = connected.insert(Connected { client, address, secrets, has_failed: false });
-        Ok(Arc::clone(&new.client))
+        self.shared().get(&self.address, &*self.connect)
     }
 
-    fn connected(&self) -> MutexGuard<'_, Option<Connected>> {
-        self.clients.here().lock().unwrap_or_else(PoisonError::into_inner)
+    fn shared(&self) -> &SharedClient {
+        let Ok(shared) =
+            self.shared.try_here(|| Ok::<_, Infallible>(SharedClient::of(&self.address)));
+        shared
     }
 
     fn without_password(&self, fault: Fault) -> Fault {
-        self.connected().as_ref().map_or(&self.address, |it| &it.address).without_password(fault)
+        self.shared().without_password(&self.address, fault)
     }
 
     pub(crate) fn failed(&self, doing: &'static str, fault: Fault) -> StoreError {
@@ -197,7 +168,7 @@ impl Server for Connection {
     }
 
     fn prepare(&self) -> Result<(), StoreError> {
-        self.ask("prepare the store", TAKE_WITHIN, Client::prepare)
+        self.ask("prepare the store", BUSY_WITHIN, Client::prepare)
     }
 
     fn rewrite(&self, namespace: Name, rewrite: Rewrite) -> Result<bool, StoreError> {
@@ -211,7 +182,7 @@ impl Server for Connection {
         holder: String,
     ) -> Result<Option<UnixTime>, StoreError> {
         let take = |client: Arc<dyn Client>| client.acquire(namespace, acquisition, holder);
-        self.ask("take a node id", TAKE_WITHIN, take)
+        self.ask("take a node id", BUSY_WITHIN, take)
     }
 
     fn update(&self, namespace: Name, update: Update) -> Result<Option<UnixTime>, StoreError> {
@@ -224,6 +195,10 @@ impl Server for Connection {
 
     fn likely_namespaces(&self) -> Result<Vec<Name>, StoreError> {
         self.query("list the namespaces", |client| client.namespaces(Search::Quick))
+    }
+
+    fn used_namespaces(&self) -> Result<Vec<Name>, StoreError> {
+        self.query("list the namespaces", Client::used_namespaces)
     }
 
     fn note(&self, key: &str) -> Result<Option<String>, StoreError> {

@@ -8,8 +8,10 @@ use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, DATE};
 use reqwest::redirect::Policy;
 use reqwest::{Client, ClientBuilder, Method, StatusCode, Url};
 use serde_json::Value;
+use tokio::sync::Mutex;
 
 use crate::client::Fault;
+use crate::request;
 use crate::tls::Certificates;
 
 const CONNECT_WITHIN: Duration = Duration::from_secs(1);
@@ -23,6 +25,8 @@ pub(crate) struct Http {
     servers: Vec<String>,
     /// Index of the server to ask first, modulo the number of servers.
     current: AtomicUsize,
+    /// Held during a request, because each concurrent request would open another connection.
+    turn: Mutex<()>,
 }
 
 /// An answer of the service.
@@ -47,7 +51,7 @@ impl Http {
                 false => attempt.stop(),
             }
         }));
-        let client = client.connect_timeout(CONNECT_WITHIN).no_proxy();
+        let client = client.connect_timeout(CONNECT_WITHIN).no_proxy().pool_max_idle_per_host(1);
         // Load the system's certificates only if a server uses HTTPS. Loading them is slow: it
         // takes longer than leasing a node id.
         #[cfg(feature = "tls")]
@@ -56,7 +60,7 @@ impl Http {
             false => client.tls_certs_only([]),
         };
         let client = configure(client).build().map_err(with_causes)?;
-        Ok(Self { client, servers, current: AtomicUsize::new(0) })
+        Ok(Self { client, servers, current: AtomicUsize::new(0), turn: Mutex::new(()) })
     }
 
     /// Sends a request to the server that answered last. If that server cannot be reached, tries
@@ -68,6 +72,7 @@ impl Http {
         authorization: Option<&str>,
         body: Option<&Value>,
     ) -> Result<Reply, Fault> {
+        let _turn = request::queue(self.turn.lock()).await;
         let (current, count) = (self.current.load(Ordering::Relaxed), self.servers.len());
         let mut unreached = None;
         for index in (current..current + count).map(|index| index % count) {
@@ -89,6 +94,7 @@ impl Http {
                     let reply = read(response).await?;
                     if !reply.status.is_server_error() {
                         core::mem::forget(unanswered);
+                        request::note_answer();
                     }
                     return Ok(reply);
                 }

@@ -89,8 +89,10 @@ mod moving;
 pub mod recovery;
 #[cfg(feature = "redis")]
 mod redis;
+mod request;
 mod runtime;
 mod sequences;
+mod sharing;
 #[cfg(any(feature = "postgres", feature = "mysql", feature = "sqlite"))]
 mod sql;
 mod store;

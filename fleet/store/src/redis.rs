@@ -27,6 +27,7 @@ use self::endpoint::Endpoint;
 use crate::check::Finding;
 use crate::client::{Answer, Client, Fault, Pending, Refusal, Search, Shelf, Shelves};
 use crate::copies::{VISIT, Visit, run_of};
+use crate::request;
 
 /// How many keys Redis looks at in one `SCAN`, and how many of these a quick search sends.
 const KEYS_PER_SCAN: u64 = 2_000;
@@ -145,7 +146,7 @@ impl RedisClient {
             // The server may be gone, so the next call opens a new connection.
             *self.connection.lock().await = None;
         }
-        Ok(answer?)
+        Ok(answer.inspect(|_| request::note_answer())?)
     }
 
     async fn connection(&self) -> Result<MultiplexedConnection, Fault> {
@@ -153,7 +154,9 @@ impl RedisClient {
         if let Some(connection) = &*connection {
             return Ok(connection.clone());
         }
-        Ok(connection.insert(self.endpoint.connect().await?).clone())
+        let new = self.endpoint.connect().await?;
+        request::note_answer();
+        Ok(connection.insert(new).clone())
     }
 
     /// Fails if the server has this field under the other spelling of the keys. A cluster with one

@@ -15,7 +15,7 @@ use idgen_lease::PerProcess;
 use tokio::runtime::{Builder, EnterGuard, Handle};
 use tokio::sync::oneshot;
 
-use crate::Fault;
+use crate::{Fault, request};
 
 /// The async runtime of this process. A forked child starts its own runtime and thread.
 static RUNTIME: PerProcess<Running> = PerProcess::new();
@@ -48,20 +48,15 @@ pub(crate) fn enter() -> io::Result<EnterGuard<'static>> {
     handle().map(Handle::enter)
 }
 
-/// Waits for a result, but not longer than `limit`.
+/// Runs a request, and waits for its result. Gives up if the server is silent for `limit`.
 pub(crate) fn wait_for<T: Send + 'static>(
     limit: Duration,
     answer: impl Future<Output = Result<T, Fault>> + Send + 'static,
 ) -> Result<T, Fault> {
     let (send, receive) = mpsc::channel();
     handle()?.spawn(async move {
-        let answer = tokio::time::timeout(limit, answer).await;
         // Sending fails only if the process is ending.
-        let _ = send.send(answer);
+        let _ = send.send(request::limited(limit, answer).await);
     });
-    match receive.recv() {
-        Ok(Ok(answer)) => answer,
-        Ok(Err(_)) => Err(format!("no answer within {limit:?}").into()),
-        Err(_) => Err("the client library panicked".into()),
-    }
+    receive.recv().unwrap_or_else(|_| Err("the client library panicked".into()))
 }

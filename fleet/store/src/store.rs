@@ -17,8 +17,8 @@ use crate::connection::Connection;
 
 /// A store on a server that all machines of a fleet share.
 ///
-/// The store connects when the first node id is taken. Within a process, all clones share one
-/// connection. After a fork, the child opens its own.
+/// The store connects when the first node id is taken. Within a process, all stores with the same
+/// address share one connection. After a fork, the child opens its own.
 ///
 /// # Example
 /// ```no_run

@@ -23,6 +23,7 @@ use zookeeper_client::{
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
 use crate::check::consensus::Cluster;
 use crate::client::{Client, Fault, Pending, Shelf, Shelves};
+use crate::request;
 
 /// The `idgen_fork::generation()` of the process that first connected to ZooKeeper, plus 1. It is 0
 /// before the first connection. A forked child has a different generation, so this value lets it
@@ -80,6 +81,7 @@ impl ZooKeeper {
             connector = connector.with_auth("digest", format!("{user}:{password}").as_bytes());
         }
         let new = connector.with_fail_eagerly().connect(&self.hosts).await?;
+        request::note_answer();
         Ok(session.insert(new).clone())
     }
 
@@ -152,6 +154,7 @@ impl ZooKeeper {
                 }
                 stat => {
                     let stat = stat?;
+                    request::note_answer();
                     self.record_write_time(&stat);
                     return Ok(stat);
                 }
@@ -171,7 +174,7 @@ async fn children(session: &Session, path: &str) -> Result<Vec<String>, Fault> {
 
 /// Reads the data and version of a ZooKeeper node, if it exists.
 async fn entry(session: &Session, path: &str) -> Result<Option<Entry>, Fault> {
-    match session.get_data(path).await {
+    match session.get_data(path).await.inspect(|_| request::note_answer()) {
         Ok((data, stat)) => {
             Ok(Some(Entry { text: String::from_utf8(data)?, version: stat.version.to_string() }))
         }
@@ -232,6 +235,7 @@ impl Records for ZooKeeper {
         if matches!(session.get_data(&self.root).await, Err(Error::NoAuth)) {
             denied.push("read");
         }
+        request::note_answer();
         // ZooKeeper checks the rights for the first step. The second step then aborts both.
         let path = if has_root { format!("{}/check.d", self.root) } else { self.root.clone() };
         let mut writer = session.new_multi_writer();

@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use idgen::lease::Realm;
-use idgen::lease::fleet::overlaps;
 use idgen::{AnyIds, Recipe, Scheme};
 
 use crate::exit::{Failure, note};
-use crate::state::{State, failure};
+use crate::state::{State, failure, is_built_in};
 
 /// Returns the scheme and the namespace under which node ids are leased.
 ///
@@ -47,18 +46,7 @@ pub(crate) fn lease(
     window: Option<Duration>,
 ) -> Result<AnyIds, Failure> {
     let realm = realm(recipe.scheme, original, state)?;
-    let ids = state.lease(recipe, realm, window)?;
-    if state.namespace.is_none() {
-        // The lease has started, so a store that cannot list its namespaces is no reason to fail.
-        let found = overlaps(state.place()?.records(), Some(realm.namespace()), &is_built_in);
-        found.unwrap_or_default().iter().for_each(|warning| note(warning));
-    }
-    Ok(ids)
-}
-
-/// Whether a scheme of the catalog or a preset has this name.
-pub(crate) fn is_built_in(name: &str) -> bool {
-    idgen::find(name).is_some()
+    state.lease(recipe, realm, window)
 }
 
 /// The scheme with a name whose layout, epoch and tick length the flags have given.

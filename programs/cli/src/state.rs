@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
 use clap::Args;
+use idgen::lease::fleet::overlaps;
 use idgen::lease::{ErrorKind, Event, FileStore, Idle, LeaseError, Realm, StoreError};
 use idgen::{AnyIds, Name, Place, Recipe, STORE_VARIABLE, Scheme};
 
@@ -144,8 +145,18 @@ impl State {
         let ids = AnyIds::start(recipe, lease.watch(move |event: &Event| notes.print(event)));
         let ids = ids.map_err(|error| failed_start(&recipe.scheme, error))?;
         place.warnings().iter().for_each(|warning| note(warning));
+        if self.namespace.is_none() {
+            // The lease has started, so a store that cannot list its namespaces is no reason to fail.
+            let found = overlaps(place.records(), Some(realm.namespace()), &is_built_in);
+            found.unwrap_or_default().iter().for_each(|warning| note(warning));
+        }
         Ok(ids)
     }
+}
+
+/// Whether a scheme of the catalog or a preset has this name.
+pub(crate) fn is_built_in(name: &str) -> bool {
+    idgen::find(name).is_some()
 }
 
 /// Classifies the error of a generator's start for the exit code.

@@ -119,6 +119,13 @@ pub trait Records: Store + Changes {
         self.namespaces()
     }
 
+    /// Like [`likely_namespaces`](Self::likely_namespaces), but the list may lack the namespaces that
+    /// have never granted a node id.
+    #[doc(hidden)]
+    fn used_namespaces(&self) -> Result<Vec<Name>, StoreError> {
+        self.likely_namespaces()
+    }
+
     /// Reads all records of a namespace, or `None` if it has none. Writes nothing.
     ///
     /// # Errors

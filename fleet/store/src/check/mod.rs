@@ -26,7 +26,7 @@ use idgen_range::{FileSequences, SequenceStore};
 pub use finding::{Finding, Level, Restarts};
 
 /// The topics, in the order of a report.
-const TOPICS: [&str; 16] = [
+const TOPICS: [&str; 17] = [
     "server",
     "address",
     "identity",
@@ -35,6 +35,7 @@ const TOPICS: [&str; 16] = [
     "move",
     "tables",
     "rights",
+    "connections",
     "clock",
     "eviction",
     "compaction",
@@ -90,6 +91,21 @@ pub(crate) fn without_sign_of_restore(copy: &str) -> Finding {
         "a crash loses nothing; only a running process notices a restored backup of {copy}"
     );
     Finding::ok("losses", fact)
+}
+
+/// Says how many processes a server has room for. Its `setting` allows `most` connections.
+pub(crate) fn connections(setting: &str, most: Option<&str>, open: Option<&str>) -> Finding {
+    const TOPIC: &str = "connections";
+    let Some(most) = most else {
+        let remedy = "allow one connection for each process, beside those of other programs";
+        return Finding::unknown(TOPIC, "the server does not show its limit", remedy);
+    };
+    let open = open.map(|open| format!(" (open now: {open})")).unwrap_or_default();
+    let fact = format!(
+        "{setting} allows {most} processes with one connection each, less the connections of other \
+         programs{open}"
+    );
+    Finding::ok(TOPIC, fact)
 }
 
 /// Sorts the findings, and completes their commands with `flag`. Without it, a pasted command would

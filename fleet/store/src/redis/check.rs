@@ -2,9 +2,9 @@
 
 use redis::aio::MultiplexedConnection;
 
-use crate::Fault;
 use crate::check::durability::Durability;
-use crate::check::{Finding, Level, SPLIT};
+use crate::check::{Finding, Level, SPLIT, connections};
+use crate::{Fault, request};
 
 /// Returns the commands that the user may not run on the key. Needs Redis 7 or later.
 const DENIED: &str = "local denied = {}
@@ -52,8 +52,14 @@ pub(crate) async fn findings(
         Finding::ok("server", product)
     };
     let least = setting(&mut connection, "min-replicas-to-write").await;
+    // Before version 7, `INFO` lacks the limit.
+    let most = match field("maxclients") {
+        Some(most) => Some(most.into()),
+        None => setting(&mut connection, "maxclients").await,
+    };
     Ok(vec![
         server,
+        connections("maxclients", most.as_deref(), field("connected_clients")),
         rights(&mut connection, prefix).await,
         eviction(policy, limit),
         replication(replicas, least.as_deref()),
@@ -85,6 +91,9 @@ pub(crate) async fn warnings(mut connection: MultiplexedConnection) -> Result<Ve
 /// Reads a setting. Managed services often forbid or rename `CONFIG`.
 async fn setting(connection: &mut MultiplexedConnection, name: &str) -> Option<String> {
     let pairs = redis::cmd("CONFIG").arg("GET").arg(name).query_async(connection).await;
+    if !pairs.as_ref().is_err_and(redis::RedisError::is_io_error) {
+        request::note_answer();
+    }
     pairs.ok().and_then(|mut pairs: std::collections::HashMap<String, String>| pairs.remove(name))
 }
 

@@ -6,7 +6,7 @@ mod rights;
 
 use crate::Fault;
 use crate::check::durability::Durability;
-use crate::check::{Finding, SPLIT, without_sign_of_restore};
+use crate::check::{Finding, SPLIT, connections, without_sign_of_restore};
 use crate::sql::evidence::CANARY_COLUMN;
 use crate::sql::{Engine, Mishap, OtherTables, Verdict};
 
@@ -42,6 +42,7 @@ impl<DB: Engine> Database<'_, DB> {
             true => Finding::warning("tables", fact, remedy),
             false => Finding::fault("tables", fact, remedy),
         }));
+        findings.push(self.connections().await);
         let mut durability = Durability::default();
         let (noticed, unnoticed) = match DB::NAME {
             "PostgreSQL" => {
@@ -76,6 +77,12 @@ impl<DB: Engine> Database<'_, DB> {
     async fn value(&mut self, expression: &str) -> Option<String> {
         let sql = format!("SELECT {expression}");
         DB::rows(self.connection, &sql, &[]).await.ok()?.first()?.text(0).map(Into::into)
+    }
+
+    async fn connections(&mut self) -> Finding {
+        let rows = DB::rows(self.connection, DB::CONNECTION_LIMIT, &[]).await.unwrap_or_default();
+        let field = |index| rows.first()?.text(index);
+        connections(field(0).unwrap_or_default(), field(1), field(2))
     }
 
     async fn postgres(&mut self, durability: &mut Durability) -> [Finding; 2] {

@@ -2,44 +2,51 @@
 
 use core::ops::{Deref, DerefMut};
 use core::time::Duration;
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
 
-use futures_util::future::BoxFuture;
+use idgen_core::clock::{Clock, SystemClock};
 use sqlx::pool::PoolConnection;
-use sqlx::{Connection, Database, Pool};
-use tokio::sync::{Mutex, MutexGuard};
+use sqlx::{Connection, Pool};
+use tokio::sync::{Mutex, MutexGuard, OwnedSemaphorePermit, Semaphore};
+use tokio::task::JoinHandle;
+use tokio::time::{sleep, timeout};
 
-use super::Engine;
+use super::engine::Batch;
+use super::leftovers::{Leftovers, MOST_BACKENDS, UNSEEN_FOR};
+use super::opening::{Host, Open, open, patiently};
+use super::{Engine, Row};
+use crate::client::Refusal;
+use crate::request;
 
-/// Number of attempts, and the pause between them, if the server is at its connection limit.
-const TRIES: u32 = 40;
-const PAUSE: Duration = Duration::from_millis(40);
+/// How often a request looks whether an old backend is still busy, and the pause between two looks.
+const LOOKS: u32 = 20;
+const PAUSE: Duration = Duration::from_millis(25);
 
-/// Opens a connection to one host.
-pub(crate) type Host<DB> =
-    Box<dyn Fn() -> BoxFuture<'static, sqlx::Result<<DB as Database>::Connection>> + Send + Sync>;
-
-/// A host to which sqlx connects by itself.
-pub(crate) fn direct<DB: Engine>(options: <DB::Connection as Connection>::Options) -> Host<DB> {
-    Box::new(move || {
-        let options = options.clone();
-        Box::pin(async move { DB::Connection::connect_with(&options).await })
-    })
-}
+/// A connection is replaced this long before the server would close it as idle.
+const IDLE_MARGIN: Duration = Duration::from_secs(10);
 
 /// Either the store's own connection, or a pool that the application has supplied.
 pub(crate) enum Connections<DB: Engine> {
-    /// A single connection, kept between requests. Each process uses only one connection, because a
-    /// fleet has many processes and servers usually allow only 100 to 151 connections.
-    Own {
-        hosts: Vec<Host<DB>>,
-        idle: Mutex<Idle<DB>>,
-    },
-    ProgramPool(Pool<DB>),
+    Own(Own<DB>),
+    /// The permits keep requests that hang from taking the whole pool.
+    ProgramPool(Pool<DB>, Arc<Semaphore>),
 }
 
-pub(crate) struct Idle<DB: Engine> {
-    connection: Option<DB::Connection>,
-    /// The index of the host to try first, modulo their number.
+/// A single connection, kept between requests. Each process uses only one connection, because a
+/// fleet has many processes and servers usually allow only 100 to 151 connections.
+pub(crate) struct Own<DB: Engine> {
+    hosts: Arc<[Host<DB>]>,
+    slot: Mutex<Slot<DB>>,
+    leftovers: Leftovers,
+}
+
+struct Slot<DB: Engine> {
+    idle: Option<Open<DB>>,
+    /// Waits for a connection that the process may not give up yet.
+    closing: Option<JoinHandle<()>>,
+    opening: Option<JoinHandle<sqlx::Result<Open<DB>>>>,
+    /// The index of the host to try first.
     host: usize,
 }
 
@@ -47,110 +54,184 @@ impl<DB: Engine> Connections<DB> {
     /// A connection that is opened when it is first used, to the first of these hosts that accepts
     /// writes.
     pub(crate) fn new(hosts: Vec<Host<DB>>) -> Self {
-        Self::Own { hosts, idle: Mutex::new(Idle { connection: None, host: 0 }) }
+        let slot = Mutex::new(Slot { idle: None, closing: None, opening: None, host: 0 });
+        Self::Own(Own { hosts: hosts.into(), slot, leftovers: Leftovers::default() })
+    }
+
+    pub(crate) fn of_pool(pool: Pool<DB>) -> Self {
+        Self::ProgramPool(pool, Arc::new(Semaphore::new(MOST_BACKENDS)))
+    }
+
+    /// Takes over the old backends of the connections that these replace.
+    pub(super) fn inherit(&self, old: &Self) {
+        if let (Self::Own(new), Self::Own(old)) = (self, old) {
+            new.leftovers.inherit(&old.leftovers);
+        }
     }
 
     /// Whether the next request must open our own connection.
     pub(super) fn is_closed(&self) -> bool {
-        let Self::Own { idle, .. } = self else { return false };
-        idle.try_lock().is_ok_and(|idle| idle.connection.is_none())
+        let Self::Own(own) = self else { return false };
+        own.slot.try_lock().is_ok_and(|slot| slot.idle.as_ref().is_none_or(is_stale))
     }
 
-    /// Lends a connection for one request. If the request fails or is cancelled, the connection is
-    /// closed, because its server may be gone.
+    /// Lends a connection for one request. If the request fails or is cancelled, our own connection
+    /// is closed, because its server may be gone.
     pub(super) async fn lend(&self) -> sqlx::Result<Lent<'_, DB>> {
         match self {
-            Self::Own { hosts, idle } => {
-                let mut idle = idle.lock().await;
-                let connection = match idle.connection.take() {
-                    Some(connection) => connection,
-                    None => open_own::<DB>(hosts, &mut idle.host).await?,
-                };
-                Ok(Lent::Own(connection, idle))
+            Self::Own(own) => own.lend().await,
+            Self::ProgramPool(pool, permits) => {
+                let permit = request::queue(Arc::clone(permits).acquire_owned()).await;
+                let permit = permit.map_err(|_| sqlx::Error::PoolClosed)?;
+                Ok(Lent::of(Loan::ProgramPool(patiently(|| pool.acquire()).await?, permit), false))
             }
-            Self::ProgramPool(pool) => patiently(|| pool.acquire()).await.map(Lent::ProgramPool),
         }
     }
 }
 
-/// Opens and prepares a connection. Of several hosts, it skips those that accept no writes.
-async fn open_own<DB: Engine>(
-    hosts: &[Host<DB>],
-    host: &mut usize,
-) -> sqlx::Result<DB::Connection> {
-    let mut failure = sqlx::Error::Protocol("each host is read-only".into());
-    for _ in hosts {
-        // Move on first, because the caller may give up on a host that hangs.
-        let index = core::mem::replace(host, (*host + 1) % hosts.len());
-        let opened =
-            if hosts.len() == 1 { patiently(&hosts[0]).await } else { hosts[index]().await };
-        match opened {
-            Ok(mut connection) => {
-                DB::configure(&mut connection).await?;
-                if hosts.len() == 1
-                    || DB::rows(&mut connection, DB::IS_STANDBY, &[]).await?.is_empty()
-                {
-                    *host = index;
-                    return Ok(connection);
-                }
-            }
-            Err(error) => failure = error,
+impl<DB: Engine> Own<DB> {
+    async fn lend(&self) -> sqlx::Result<Lent<'_, DB>> {
+        let mut slot = request::queue(self.slot.lock()).await;
+        if let Some(stale) = slot.idle.take_if(|open| is_stale(open)) {
+            _ = stale.connection.close().await;
         }
-    }
-    Err(failure)
-}
-
-/// Opens a connection. Retries while the server restarts, until the request's time is over. Also
-/// retries if the server is at its limit, as when many processes start at once.
-async fn patiently<T, F: Future<Output = sqlx::Result<T>>>(
-    open: impl Fn() -> F,
-) -> sqlx::Result<T> {
-    let (mut tries, mut backoff) = (0..TRIES, 1..TRIES);
-    loop {
-        let pauses = match open().await {
-            Err(error) if is_restarting(&error) => backoff.next().ok_or(error)?,
-            Err(sqlx::Error::Database(error)) if is_at_limit(&*error) => {
-                tries.next().map(|_| 1).ok_or(sqlx::Error::Database(error))?
-            }
-            connection => return connection,
+        let mut open = match slot.idle.take() {
+            Some(open) => open,
+            None => slot.open(&self.hosts).await?,
         };
-        tokio::time::sleep(PAUSE * pauses).await;
+        request::set_tag(open.tag);
+        let is_new = !core::mem::replace(&mut open.has_swept, true);
+        let mut lent = Lent::of(Loan::Own(open, slot, &self.leftovers), is_new);
+        for _ in 0..LOOKS {
+            if !(is_new && self.leftovers.sweep::<DB>(&mut lent).await?) {
+                return Ok(lent);
+            }
+            sleep(PAUSE).await;
+        }
+        if let Some(Loan::Own(open, ..)) = &mut lent.loan {
+            open.has_swept = false;
+        }
+        lent.give_back();
+        let why = "an earlier request still waits on the server; check its synchronous replicas and \
+            its locks";
+        Err(sqlx::Error::Configuration(Refusal(why.into()).into()))
     }
 }
 
-fn is_restarting(error: &sqlx::Error) -> bool {
-    match error {
-        sqlx::Error::Io(error) => error.kind() == std::io::ErrorKind::ConnectionRefused,
-        sqlx::Error::Database(error) => error.is_transient_in_connect_phase(),
-        _ => false,
+impl<DB: Engine> Slot<DB> {
+    /// If the request is cancelled, the next one goes on with the same attempt.
+    async fn open(&mut self, hosts: &Arc<[Host<DB>]>) -> sqlx::Result<Open<DB>> {
+        if let Some(closing) = &mut self.closing {
+            _ = closing.await;
+            self.closing = None;
+        }
+        loop {
+            let is_outdated = self.opening.as_ref().is_some_and(JoinHandle::is_finished);
+            let attempt = || tokio::spawn(open::<DB>(Arc::clone(hosts), self.host));
+            let opened = self.opening.get_or_insert_with(attempt).await;
+            self.opening = None;
+            match opened.map_err(io::Error::from)? {
+                Ok(open) if is_stale(&open) => {}
+                Ok(open) => {
+                    self.host = open.host;
+                    request::note_answer();
+                    return Ok(open);
+                }
+                Err(sqlx::Error::Io(error)) if error.kind() == ErrorKind::TimedOut => {}
+                Err(_) if is_outdated => {}
+                Err(error) => return Err(error),
+            }
+        }
     }
 }
 
-/// Whether the error says that the server has reached its connection limit.
-fn is_at_limit(error: &dyn sqlx::error::DatabaseError) -> bool {
-    matches!(error.code().as_deref(), Some("53300" | "08004"))
-        || error.message() == "Too many connections"
+fn is_stale<DB: Engine>(open: &Open<DB>) -> bool {
+    DB::IDLE_LIMIT.is_some_and(|limit| SystemClock.monotonic() + IDLE_MARGIN > open.used + limit)
 }
 
 /// A connection for one request.
-pub(super) enum Lent<'a, DB: Engine> {
-    Own(DB::Connection, MutexGuard<'a, Idle<DB>>),
-    ProgramPool(PoolConnection<DB>),
+pub(super) struct Lent<'a, DB: Engine> {
+    /// `None` only after the request.
+    loan: Option<Loan<'a, DB>>,
+    /// Whether this is the connection's first request. It may lead to a restarted server.
+    pub(super) is_new: bool,
+    is_in_transaction: bool,
 }
 
-impl<DB: Engine> Lent<'_, DB> {
+enum Loan<'a, DB: Engine> {
+    Own(Open<DB>, MutexGuard<'a, Slot<DB>>, &'a Leftovers),
+    ProgramPool(PoolConnection<DB>, OwnedSemaphorePermit),
+}
+
+impl<'a, DB: Engine> Lent<'a, DB> {
+    const fn of(loan: Loan<'a, DB>, is_new: bool) -> Self {
+        Self { loan: Some(loan), is_new, is_in_transaction: false }
+    }
+
     /// Prepares the connection for one transaction that writes.
     pub(super) async fn before_write(&mut self) -> sqlx::Result<()> {
-        match self {
-            Self::Own(..) => Ok(()),
-            Self::ProgramPool(connection) => DB::configure_write(connection).await,
+        match &mut self.loan {
+            Some(Loan::ProgramPool(connection, _)) => DB::configure_write(connection).await,
+            _ => Ok(()),
         }
     }
 
+    /// Begins a transaction with these statements. The last results are theirs.
+    pub(super) async fn begin(&mut self, statements: &Batch<'_>) -> sqlx::Result<Vec<Vec<Row>>> {
+        self.before_write().await?;
+        self.is_in_transaction = true;
+        let all = [&[(DB::BEGIN, &[][..])], statements].concat();
+        DB::batch(self, &all).await
+    }
+
+    /// Ends the transaction with these statements.
+    pub(super) async fn commit(&mut self, statements: &Batch<'_>) -> sqlx::Result<()> {
+        let all = [statements, &[(DB::COMMIT, &[][..])]].concat();
+        DB::batch(self, &all).await?;
+        self.is_in_transaction = false;
+        Ok(())
+    }
+
+    /// Rolls the transaction back, unless it was committed.
+    pub(super) async fn roll_back(&mut self) -> sqlx::Result<()> {
+        if self.is_in_transaction {
+            DB::rows(self, DB::ROLLBACK, &[]).await?;
+            self.is_in_transaction = false;
+        }
+        Ok(())
+    }
+
     /// Keeps the connection for reuse after a successful request.
-    pub(super) fn give_back(self) {
-        if let Self::Own(connection, mut idle) = self {
-            idle.connection = Some(connection);
+    pub(super) fn give_back(mut self) {
+        if let Some(Loan::Own(open, mut slot, _)) = self.loan.take() {
+            slot.idle = Some(Open { used: SystemClock.monotonic(), ..open });
+        }
+    }
+}
+
+/// Cleans up after a request that has failed or was cancelled. Its statement may still run.
+impl<DB: Engine> Drop for Lent<'_, DB> {
+    fn drop(&mut self) {
+        match self.loan.take() {
+            Some(Loan::Own(Open { mut connection, tag, .. }, mut slot, leftovers)) => {
+                let backoff = leftovers.backoff::<DB>();
+                leftovers.add(tag);
+                if !backoff.is_zero() {
+                    let answer = async move { _ = timeout(backoff, connection.ping()).await };
+                    slot.closing = Some(tokio::spawn(answer));
+                }
+            }
+            Some(Loan::ProgramPool(mut connection, permit)) => {
+                let sql = if self.is_in_transaction { DB::ROLLBACK } else { "SELECT ''" };
+                tokio::spawn(async move {
+                    let answer = timeout(UNSEEN_FOR, DB::rows(&mut connection, sql, &[])).await;
+                    if !matches!(answer, Ok(Ok(_))) {
+                        connection.close_on_drop();
+                    }
+                    drop(permit);
+                });
+            }
+            None => {}
         }
     }
 }
@@ -159,18 +240,20 @@ impl<DB: Engine> Deref for Lent<'_, DB> {
     type Target = DB::Connection;
 
     fn deref(&self) -> &DB::Connection {
-        match self {
-            Self::Own(connection, _) => connection,
-            Self::ProgramPool(connection) => connection,
+        match &self.loan {
+            Some(Loan::Own(open, ..)) => &open.connection,
+            Some(Loan::ProgramPool(connection, _)) => connection,
+            None => unreachable!("the loan ends only with this value"),
         }
     }
 }
 
 impl<DB: Engine> DerefMut for Lent<'_, DB> {
     fn deref_mut(&mut self) -> &mut DB::Connection {
-        match self {
-            Self::Own(connection, _) => connection,
-            Self::ProgramPool(connection) => connection,
+        match &mut self.loan {
+            Some(Loan::Own(open, ..)) => &mut open.connection,
+            Some(Loan::ProgramPool(connection, _)) => connection,
+            None => unreachable!("the loan ends only with this value"),
         }
     }
 }

@@ -1,10 +1,16 @@
 //! The trait that hides the differences between PostgreSQL, MySQL and SQLite.
 
+use core::time::Duration;
+
 use futures_util::future::BoxFuture;
 use sqlx::Database;
 
 use super::evidence::Testimony;
+use super::leftovers::Backend;
 use crate::client::Pending;
+
+/// Statements with their values.
+pub(crate) type Batch<'a> = [(&'a str, &'a [Value])];
 
 /// A kind of database, with the parts of the SQL that differ.
 ///
@@ -14,8 +20,20 @@ pub(crate) trait Engine: Database + Testimony {
     /// earlier than the start of the statement.
     const NOW: &'static str;
 
-    /// Begins a transaction that writes.
-    const BEGIN: &'static str = "BEGIN";
+    /// Begins a transaction that writes. A server must end it after 10 s without a statement, so that
+    /// a vanished client holds no lock. It must fail a statement that waits 1 s for a row's lock.
+    const BEGIN: &'static str;
+
+    /// End that transaction, and with it its time limits.
+    const COMMIT: &'static str = "COMMIT";
+    const ROLLBACK: &'static str = "ROLLBACK";
+
+    /// The time after which the server closes an idle connection of our own, if it does.
+    const IDLE_LIMIT: Option<Duration> = None;
+
+    /// A query for the server's lowest limit on connections. It returns three texts: the limit's
+    /// name, its value, and how many connections are open.
+    const CONNECTION_LIMIT: &'static str = "";
 
     /// A query that returns a row if the server accepts no writes. It is used only if an address has
     /// several hosts.
@@ -66,10 +84,20 @@ pub(crate) trait Engine: Database + Testimony {
         Box::pin(async { Ok(None) })
     }
 
-    /// Changes the settings of a new connection of our own, if the server's defaults may not suit idgen.
-    fn configure(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
+    /// Changes the settings of a new connection of our own, if the server's defaults may not suit
+    /// idgen. Returns its *tag*: the number by which [`sweep`](Self::sweep) finds its backend.
+    fn configure(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<u64>> {
         let _ = connection;
-        Box::pin(async { Ok(()) })
+        Box::pin(async { crate::random().map_err(|it| sqlx::Error::Configuration(it.into())) })
+    }
+
+    /// Lists the backends with these tags, and tells them to end where that is safe. Returns `None`
+    /// if the server cannot list them.
+    fn sweep<'a>(
+        _connection: &'a mut Self::Connection,
+        _tags: &'a [u64],
+    ) -> BoxFuture<'a, sqlx::Result<Option<Vec<Backend>>>> {
+        Box::pin(async { Ok(None) })
     }
 
     /// Like [`configure`](Self::configure) for a connection from the program's pool, whose settings
@@ -88,12 +116,22 @@ pub(crate) trait Engine: Database + Testimony {
         )
     }
 
+    /// Runs statements in one round trip until one fails, and returns the rows of each.
+    fn batch<'a>(
+        connection: &'a mut Self::Connection,
+        statements: &'a Batch<'a>,
+    ) -> BoxFuture<'a, sqlx::Result<Vec<Vec<Row>>>>;
+
     /// Runs a statement, and returns its rows.
     fn rows<'a>(
         connection: &'a mut Self::Connection,
         sql: &'a str,
         values: &'a [Value],
-    ) -> BoxFuture<'a, sqlx::Result<Vec<Row>>>;
+    ) -> BoxFuture<'a, sqlx::Result<Vec<Row>>> {
+        Box::pin(async move {
+            Ok(Self::batch(connection, &[(sql, values)]).await?.pop().unwrap_or_default())
+        })
+    }
 
     /// Runs [`update`](Self::update). Returns the server's time, or `None` if the condition does
     /// not hold.
@@ -152,6 +190,16 @@ pub(crate) struct OtherTables {
 pub(super) fn is_conflict(error: &sqlx::Error) -> bool {
     let code = error.as_database_error().and_then(|error| error.code());
     matches!(code.as_deref(), Some("40001" | "40P01"))
+}
+
+/// Whether a statement has waited for a lock as long as it may.
+pub(super) fn is_lock_timeout(error: &sqlx::Error) -> bool {
+    let Some(error) = error.as_database_error() else { return false };
+    #[cfg(feature = "mysql")]
+    if let Some(error) = error.try_downcast_ref::<sqlx::mysql::MySqlDatabaseError>() {
+        return error.number() == 1205;
+    }
+    error.code().as_deref() == Some("55P03")
 }
 
 pub(crate) fn is_missing_table(error: &sqlx::Error) -> bool {
@@ -213,26 +261,24 @@ impl Row {
     }
 }
 
-/// The body of `Engine::rows`. It is a macro because sqlx has separate types for each database.
-/// `$numbers` is the name of the database's integer type.
-macro_rules! rows {
-    ($connection:ident, $sql:ident, $values:ident, $numbers:pat) => {
-        rows!(
-            $connection,
-            $values.iter().fold(sqlx::query($sql), |query, value| match value {
-                Value::Null => query.bind(None::<i64>),
-                Value::Number(number) => query.bind(*number),
-                Value::Text(text) => query.bind(text.clone()),
-            }),
-            $numbers
-        )
-    };
-    ($connection:ident, $query:expr, $numbers:pat) => {
-        Box::pin(async move {
+/// Runs a query, and returns the rows of each of its statements. It is a macro because sqlx has
+/// separate types for each database. `$numbers` is the name of the database's integer type.
+macro_rules! results {
+    ($connection:expr, $query:expr, $numbers:pat) => {
+        async {
+            use futures_util::TryStreamExt as _;
             use sqlx::{Column as _, Executor as _, Row as _, TypeInfo as _, ValueRef as _};
 
-            let rows = $connection.fetch_all($query).await?;
-            let read = |row: &<Self as sqlx::Database>::Row| {
+            let steps: sqlx::Result<Vec<_>> = $connection.fetch_many($query).try_collect().await;
+            if matches!(steps, Ok(_) | Err(sqlx::Error::Database(_))) {
+                crate::request::note_answer();
+            }
+            let (mut results, mut rows) = (Vec::new(), Vec::new());
+            for step in steps? {
+                let sqlx::Either::Right(row) = step else {
+                    results.push(core::mem::take(&mut rows));
+                    continue;
+                };
                 let fields = row.columns().iter().map(|column| {
                     let raw = row.try_get_raw(column.ordinal())?;
                     Ok(match raw.type_info().name() {
@@ -243,11 +289,11 @@ macro_rules! rows {
                         _ => Value::Text(row.try_get_unchecked(column.ordinal())?),
                     })
                 });
-                fields.collect::<sqlx::Result<Vec<_>>>().map(Row)
-            };
-            rows.iter().map(read).collect()
-        })
+                rows.push(Row(fields.collect::<sqlx::Result<_>>()?));
+            }
+            Ok::<_, sqlx::Error>(results)
+        }
     };
 }
 
-pub(super) use rows;
+pub(super) use results;

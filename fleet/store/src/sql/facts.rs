@@ -23,9 +23,8 @@ impl Facts {
         prefix: &str,
     ) -> sqlx::Result<Self> {
         let mut facts = Self { is_unchanged: "1 = 1".into(), ..Self::default() };
-        facts.product = product::<DB>(connection).await?;
+        (facts.product, facts.hides_token) = introduction::<DB>(connection, prefix).await?;
         let mut probes = DB::probes(prefix, &facts.product);
-        facts.hides_token = hides_token::<DB>(connection, prefix).await?;
         if probes.is_empty() || facts.hides_token {
             return Ok(facts);
         }
@@ -62,7 +61,10 @@ impl Facts {
             "SELECT (SELECT realm FROM {prefix}_namespaces WHERE namespace = '{NOTE}'), {}",
             columns.join(", ")
         );
-        let row = DB::rows(connection, &sql, &[]).await?.pop().unwrap_or(Row(Vec::new()));
+        let all = [&sql].into_iter().chain(shown.iter().map(|probe| &probe.sql));
+        let all: Vec<_> = all.map(|sql| (sql.as_str(), &[][..])).collect();
+        let mut results = DB::batch(connection, &all).await?.into_iter();
+        let row = results.next().and_then(|mut rows| rows.pop()).unwrap_or(Row(Vec::new()));
         self.note = row.text(0).map(Into::into);
         let mut conditions = Vec::new();
         for (i, (probe, column)) in selected.iter().zip(&columns).enumerate() {
@@ -80,8 +82,7 @@ impl Facts {
             }
         }
         self.is_unchanged = conditions.join(" AND ");
-        for probe in shown {
-            let rows = DB::rows(connection, &probe.sql, &[]).await?;
+        for (probe, rows) in shown.into_iter().zip(results) {
             rows.first().and_then(|row| row.text(1)).inspect(|it| self.live.set(probe.fact, it));
         }
         Ok(())
@@ -102,12 +103,33 @@ pub(super) async fn hides_token<DB: Engine>(
 
 /// Returns the server's description of itself, in lower case.
 pub(super) async fn product<DB: Engine>(connection: &mut DB::Connection) -> sqlx::Result<String> {
-    let mut product = String::new();
-    for sql in DB::PRODUCT {
-        let rows = DB::rows(connection, sql, &[]).await?;
-        product += rows.first().and_then(|row| row.text(0)).unwrap_or_default();
+    let all: Vec<_> = DB::PRODUCT.iter().map(|&sql| (sql, &[][..])).collect();
+    Ok(description(&DB::batch(connection, &all).await?))
+}
+
+/// Returns the results of [`product`] and [`hides_token`], if possible in one round trip.
+async fn introduction<DB: Engine>(
+    connection: &mut DB::Connection,
+    prefix: &str,
+) -> sqlx::Result<(String, bool)> {
+    if let Some(harms) = DB::harms_replica(prefix) {
+        let all = DB::PRODUCT.iter().copied().chain([harms.as_str()]);
+        let all: Vec<_> = all.map(|sql| (sql, &[][..])).collect();
+        match DB::batch(connection, &all).await {
+            Err(error) if is_unavailable(&error) => {}
+            results => {
+                let mut results = results?;
+                let hides_token = results.pop().is_some_and(|rows| !rows.is_empty());
+                return Ok((description(&results), hides_token));
+            }
+        }
     }
-    Ok(product.to_ascii_lowercase())
+    Ok((product::<DB>(connection).await?, false))
+}
+
+fn description(results: &[Vec<Row>]) -> String {
+    let parts = results.iter().filter_map(|rows| rows.first()?.text(0));
+    parts.collect::<String>().to_ascii_lowercase()
 }
 
 /// Whether the server lacks or forbids something that a statement uses. Errors that pass, such as

@@ -11,8 +11,10 @@ mod engine;
 mod evidence;
 mod facts;
 mod identity;
+mod leftovers;
 #[cfg(feature = "mysql")]
 mod mysql;
+mod opening;
 #[cfg(feature = "postgres")]
 mod postgres;
 mod prefix;
@@ -24,25 +26,28 @@ mod shelves;
 mod sqlite;
 mod standby;
 mod statements;
+mod taking;
 
+use core::any::Any;
 use core::time::Duration;
 use std::sync::Arc;
 
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
-use idgen_lease::remote::{Acquisition, Margins, Namespace, Present, Reading, Rewrite, Update};
-use sqlx::Connection;
+use idgen_lease::remote::{Acquisition, Margins, Namespace, Reading, Rewrite, Update};
 
 use crate::check::Finding;
 use crate::client::{Answer, Client, Fault, Refusal, Search, SecondSet, Shelves};
 use check::Database;
-pub(crate) use connection::{Connections, Host, direct};
-use engine::is_conflict;
+pub(crate) use connection::Connections;
+use connection::Lent;
+use engine::{Batch, is_conflict};
 pub(crate) use engine::{Engine, OtherTables, Row, Value, is_missing_table};
 pub(crate) use evidence::Mishap;
 use identity::Examined;
 use identity::Identity;
 pub(crate) use identity::Verdict;
+pub(crate) use opening::{Host, direct};
 pub(crate) use prefix::qualified_prefix;
 use prefix::split_prefix;
 use records::{micros, read_found, read_node, time};
@@ -87,50 +92,84 @@ impl<DB: Engine> SqlClient<DB> {
         self.identity.known().filter(|_| !self.connections.is_closed())
     }
 
+    async fn lend(&self) -> sqlx::Result<Lent<'_, DB>> {
+        let connection = self.connections.lend().await?;
+        if connection.is_new {
+            self.identity.forget();
+        }
+        Ok(connection)
+    }
+
     /// Runs a query. Returns `None` if a table is missing.
     async fn query(&self, sql: &str, values: &[Value]) -> sqlx::Result<Option<Vec<Row>>> {
-        let mut connection = self.connections.lend().await?;
-        let rows = DB::rows(&mut connection, sql, values).await;
-        let rows = match rows.inspect_err(|_| self.identity.forget()) {
+        Ok(self.queries(&[(sql, values)]).await?.and_then(|mut results| results.pop()))
+    }
+
+    /// Runs queries in one round trip. Returns `None` if a table is missing.
+    async fn queries(&self, queries: &Batch<'_>) -> sqlx::Result<Option<Vec<Vec<Row>>>> {
+        let mut connection = self.lend().await?;
+        let results = DB::batch(&mut connection, queries).await;
+        let results = match results.inspect_err(|_| self.identity.forget()) {
             Err(error) if is_missing_table(&error) => None,
-            rows => Some(rows?),
+            results => Some(results?),
         };
+        if results.is_some() {
+            // A caller whose write has failed would use what it finds here.
+            self.doubt.resolve(DB::rows(&mut connection, &self.statements.touch, &[])).await?;
+        }
         connection.give_back();
-        Ok(rows)
+        Ok(results)
     }
 
     /// Examines the server's identity, and writes nothing. Returns `None` if a table is missing.
-    async fn examine(&self) -> Result<Option<Arc<Examined>>, Fault> {
-        let mut connection = self.connections.lend().await?;
-        let examined = match self.identity.examine::<DB>(&mut connection).await {
-            Err(error) if is_missing_table(&error) => None,
-            examined => Some(examined?),
+    /// An examination that is newer than `outdated` will do, such as that of another thread.
+    async fn examine_after(
+        &self,
+        outdated: Option<&Arc<Examined>>,
+    ) -> Result<Option<Arc<Examined>>, Fault> {
+        let mut connection = self.lend().await?;
+        let is_newer = |known: &_| outdated.is_none_or(|outdated| !Arc::ptr_eq(outdated, known));
+        let examined = match self.identity.known().filter(is_newer) {
+            Some(known) => Some(known),
+            None => match self.identity.examine::<DB>(&mut connection).await {
+                Err(error) if is_missing_table(&error) => None,
+                examined => Some(examined?),
+            },
         };
         connection.give_back();
         Ok(examined)
     }
 
+    /// Like `examine_after`, with a result that is no older than the call.
+    async fn examine(&self) -> Result<Option<Arc<Examined>>, Fault> {
+        self.examine_after(self.identity.known().as_ref()).await
+    }
+
     /// Runs a query whose first column is the server's identity, or NULL if it has no valid one.
+    /// Then runs `more`.
     async fn query_identified(
         &self,
         sql: fn(&Statements) -> &str,
         values: &[Value],
-    ) -> Result<Option<Vec<Row>>, Fault> {
+        more: &Batch<'_>,
+    ) -> Result<Option<Vec<Vec<Row>>>, Fault> {
         let mut examined = self.known_identity();
         for _ in 0..TRIES {
-            if let Some(examined) = examined {
-                let rows = self.query(sql(&examined.statements), values).await?;
-                let Some(rows) = rows else { break };
-                if !examined.verdict.is_valid() || rows.iter().any(|row| row.text(0).is_some()) {
-                    return Ok(Some(rows));
+            if let Some(examined) = &examined {
+                let all = [&[(sql(&examined.statements), values)], more].concat();
+                let Some(results) = self.queries(&all).await? else { break };
+                let has_identity =
+                    results.iter().take(1).flatten().any(|row| row.text(0).is_some());
+                if has_identity || !examined.verdict.is_valid() {
+                    return Ok(Some(results));
                 }
             }
-            examined = self.examine().await?;
+            examined = self.examine_after(examined.as_ref()).await?;
             if examined.is_none() {
                 break;
             }
         }
-        Ok(self.query(sql(&self.statements), values).await?)
+        Ok(self.queries(&[&[(sql(&self.statements), values)], more].concat()).await?)
     }
 
     /// Returns the statements for a write. First gives the server a valid token with evidence.
@@ -138,7 +177,7 @@ impl<DB: Engine> SqlClient<DB> {
         if let Some(known) = self.known_identity().filter(|it| it.verdict == Verdict::Intact) {
             return Ok(known);
         }
-        let mut connection = self.connections.lend().await?;
+        let mut connection = self.lend().await?;
         let examined = self.identity.settle::<DB>(&mut connection).await?;
         connection.give_back();
         Ok(examined)
@@ -152,7 +191,7 @@ impl<DB: Engine> SqlClient<DB> {
         values: &[Value],
     ) -> Result<Option<i64>, Fault> {
         let examined = self.settled().await?;
-        let mut connection = self.connections.lend().await?;
+        let mut connection = self.lend().await?;
         connection.before_write().await?;
         let write = DB::updated(&mut connection, sql(&examined.statements), values);
         let changed = match self.doubt.watch(examined.has_synchronous_standby(), write).await {
@@ -169,7 +208,7 @@ impl<DB: Engine> SqlClient<DB> {
     async fn prepare_for(&self, sql: &str) -> Result<(), Fault> {
         let (mut tries, key) = (0..TRIES, [Value::Text(String::new())]);
         while self.query(sql, &key).await?.is_none() || self.examine().await?.is_none() {
-            let mut connection = self.connections.lend().await?;
+            let mut connection = self.lend().await?;
             let made = DB::make_tables(&mut connection, &self.prefix).await;
             match (made, tries.next()) {
                 (Ok(()), Some(_)) => connection.give_back(),
@@ -193,80 +232,38 @@ impl<DB: Engine> SqlClient<DB> {
         if let Some(examined) = examined {
             return Ok(examined.blind_spot.clone());
         }
-        let mut connection = self.connections.lend().await?;
+        let mut connection = self.lend().await?;
         let product = facts::product::<DB>(&mut connection).await?;
         connection.give_back();
         Ok(evidence::other_storage(&product, &self.prefix))
     }
 
+    async fn names(&self, sql: &str) -> Result<Vec<Name>, Fault> {
+        let rows = self.query(sql, &[]).await?.unwrap_or_default();
+        Ok(rows.iter().filter_map(|row| Name::try_new(row.text(0)?).ok()).collect())
+    }
+
     /// The facts and remedies that concern other sets of the same tables.
     async fn other_tables(&self) -> Result<Option<OtherTables>, Fault> {
-        let mut connection = self.connections.lend().await?;
+        let mut connection = self.lend().await?;
         let others = DB::other_tables(&mut connection, &self.prefix).await?;
         connection.give_back();
         Ok(others)
     }
-
-    async fn take(
-        &self,
-        namespace: Name,
-        acquisition: &Acquisition,
-        holder: String,
-    ) -> Result<Option<UnixTime>, Fault> {
-        let (own, name) = (acquisition.block, Value::Text(namespace.to_string()));
-        let examined = self.settled().await?;
-        let mut connection = self.connections.lend().await?;
-        connection.before_write().await?;
-        // A transaction that is dropped is rolled back.
-        let mut transaction = connection.begin_with(DB::BEGIN).await?;
-        let rows =
-            DB::rows(&mut transaction, &examined.statements.lock, std::slice::from_ref(&name))
-                .await?;
-        if rows.is_empty() {
-            return Ok(None);
-        }
-        let found = read_found(&rows)?;
-        let (Some(server), Some(Namespace { incarnation, .. })) = (&found.server, &found.namespace)
-        else {
-            return Ok(None);
-        };
-        let range = [name.clone(), own.first().into(), own.last().into()];
-        let rows = DB::rows(&mut transaction, &self.statements.lock_nodes, &range).await?;
-        let known = acquisition.overlapping.iter().map(|&(block, _)| block);
-        let nodes = rows.iter().map(|row| {
-            let node = read_node(row)?;
-            let is_same_block =
-                |block: &Block| (block.first(), block.bits()) == (node.first, node.bits);
-            Some((known.clone().find(is_same_block)?, node.record))
-        });
-        let Some(nodes) = nodes.collect::<Option<Vec<_>>>() else { return Ok(None) };
-        let present = Present { server, now: found.now, incarnation: Some(incarnation) };
-        let Ok(records) = acquisition.decide(&present, &nodes) else { return Ok(None) };
-        for (block, record) in records {
-            let key = [name.clone(), block.first().into(), i64::from(block.bits()).into()];
-            let (sql, values) = if block == own {
-                let is_known = nodes.iter().any(|&(block, _)| block == own);
-                let sql = if is_known { &self.statements.take } else { &self.statements.add };
-                let record = [
-                    record.stamp.into(),
-                    record.mark.into(),
-                    record.term.into(),
-                    micros(record.written).into(),
-                    holder.clone().into(),
-                ];
-                (sql, [&record[..], &key, &[own.last().into()]].concat())
-            } else {
-                (&self.statements.vacate, key.to_vec())
-            };
-            DB::rows(&mut transaction, sql, &values).await?;
-        }
-        self.doubt.watch(examined.has_synchronous_standby(), transaction.commit()).await?;
-        connection.give_back();
-        Ok(Some(found.now))
-    }
 }
 
 impl<DB: Engine> Client for SqlClient<DB> {
+    fn forget(&self) {
+        self.identity.forget();
+    }
+
+    fn succeed(&self, old: &dyn Any) {
+        if let Some(old) = old.downcast_ref::<Self>() {
+            self.connections.inherit(&old.connections);
+            self.doubt.inherit(&old.doubt);
+        }
+    }
+
     fn shelves(&self) -> &dyn Shelves {
         self
     }
@@ -279,7 +276,7 @@ impl<DB: Engine> Client for SqlClient<DB> {
         Box::pin(async move {
             let second_set = self.other_tables().await?.filter(|others| others.has_own);
             let second_set = second_set.map(|others| (others.fact, others.remedy));
-            let blind_spot = self.blind_spot(self.examine().await?.as_deref()).await?;
+            let blind_spot = self.blind_spot(self.examine_after(None).await?.as_deref()).await?;
             let all = second_set.into_iter().chain(blind_spot);
             Ok(all.map(|(fact, remedy)| format!("{fact}; {remedy}")).collect())
         })
@@ -296,7 +293,7 @@ impl<DB: Engine> Client for SqlClient<DB> {
             let examined = self.examine().await.ok().flatten();
             let blind_spot = self.blind_spot(examined.as_deref()).await?;
             let verdict = examined.map(|examined| examined.verdict);
-            let mut connection = self.connections.lend().await?;
+            let mut connection = self.lend().await?;
             let mut database = Database::<DB> { connection: &mut connection, prefix: &self.prefix };
             let findings = database.findings(verdict, blind_spot, others, is_durable).await?;
             connection.give_back();
@@ -315,20 +312,17 @@ impl<DB: Engine> Client for SqlClient<DB> {
             // the namespace's incarnation from after it. The outdated blocks would then look
             // current.
             let name = Value::Text(namespace.to_string());
-            let found = self.query_identified(|all| &all.find, std::slice::from_ref(&name)).await?;
             let (first, last) = block.map_or((0, i64::MAX as u64), |it| (it.first(), it.last()));
             let range = [name, first.into(), last.into()];
-            let (Some(found), Some(rows)) =
-                (found, self.query(&self.statements.nodes, &range).await?)
-            else {
+            let nodes = [(&*self.statements.nodes, &range[..])];
+            let results = self.query_identified(|all| &all.find, &range[..1], &nodes).await?;
+            let Some([found, rows]) = results.as_deref() else {
                 let rows = self.query(&format!("SELECT NULL, {}", DB::NOW), &[]).await?;
                 return read_found(&rows.unwrap_or_default());
             };
-            // A holder whose renewal has failed would use the window that it finds here.
-            self.doubt.resolve(self.query(&self.statements.touch, &[])).await?;
             let nodes = rows.iter().map(read_node).collect::<Option<_>>();
             let nodes = nodes.ok_or("the tables are not in idgen's format")?;
-            Ok(Reading { nodes, ..read_found(&found)? })
+            Ok(Reading { nodes, ..read_found(found)? })
         })
     }
 
@@ -357,10 +351,11 @@ impl<DB: Engine> Client for SqlClient<DB> {
     }
 
     fn namespaces(self: Arc<Self>, _: Search) -> Answer<Vec<Name>> {
-        Box::pin(async move {
-            let rows = self.query(&self.statements.namespaces, &[]).await?.unwrap_or_default();
-            Ok(rows.iter().filter_map(|row| Name::try_new(row.text(0)?).ok()).collect())
-        })
+        Box::pin(async move { self.names(&self.statements.namespaces).await })
+    }
+
+    fn used_namespaces(self: Arc<Self>) -> Answer<Vec<Name>> {
+        Box::pin(async move { self.names(&self.statements.used_namespaces).await })
     }
 
     fn acquire(
@@ -369,12 +364,7 @@ impl<DB: Engine> Client for SqlClient<DB> {
         acquisition: Acquisition,
         holder: String,
     ) -> Answer<Option<UnixTime>> {
-        Box::pin(async move {
-            match self.take(namespace, &acquisition, holder).await {
-                Err(error) if error.downcast_ref().is_some_and(is_conflict) => Ok(None),
-                taken => taken,
-            }
-        })
+        Box::pin(async move { self.take(namespace, &acquisition, &holder).await })
     }
 
     fn update(self: Arc<Self>, namespace: Name, update: Update) -> Answer<Option<UnixTime>> {

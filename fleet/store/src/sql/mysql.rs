@@ -1,17 +1,49 @@
 //! The SQL that is specific to MariaDB and MySQL.
 
-use futures_util::future::BoxFuture;
-use sqlx::{MySql, MySqlConnection};
+use core::time::Duration;
 
-use super::engine::{Engine, Row, Value, rows};
+use futures_util::future::BoxFuture;
+use sqlx::{Executor, MySql};
+
+use super::engine::{Batch, Engine, Row, Value, results};
 use super::evidence::CANARY_COLUMN;
+use super::leftovers::Backend;
 use crate::client::Refusal;
+
+/// Reads whether the session commits each write, and whether the server logs statements.
+const MODES: &str = "SELECT CAST(@@autocommit AS SIGNED), \
+    CAST(@@log_bin AND @@binlog_format = 'STATEMENT' AS SIGNED)";
+
+/// A client that renews a lease updates the block's record, and only reads the namespace's record.
+/// At the default isolation level, that read would take a lock too. A client that acquires a block
+/// locks the same two records in the opposite order, so the two clients could deadlock. A server that
+/// logs statements refuses writes at this level. There the default level applies, and the loser of a
+/// deadlock tries again.
+const READ_COMMITTED: &str = "TRANSACTION ISOLATION LEVEL READ COMMITTED";
+
+/// The seconds after which the server closes an idle connection of our own.
+const IDLE_SECONDS: u64 = 60;
 
 impl Engine for MySql {
     const NOW: &'static str = super::MYSQL_NOW;
     const TEXT: &'static str = "varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
     const LONG_TEXT: &'static str = "varchar(1000) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
     const REPORT_CHANGE: &'static str = "";
+    const IDLE_LIMIT: Option<Duration> = Some(Duration::from_secs(IDLE_SECONDS));
+
+    // Only a session has time limits, so the end of the transaction restores them.
+    const BEGIN: &'static str = "SET @idgen_idle = @@session.wait_timeout, \
+        @idgen_lock = @@session.innodb_lock_wait_timeout; \
+        SET SESSION wait_timeout = 10, innodb_lock_wait_timeout = 1; BEGIN";
+    const COMMIT: &'static str =
+        "COMMIT; SET SESSION wait_timeout = @idgen_idle, innodb_lock_wait_timeout = @idgen_lock";
+    const ROLLBACK: &'static str =
+        "ROLLBACK; SET SESSION wait_timeout = @idgen_idle, innodb_lock_wait_timeout = @idgen_lock";
+
+    const CONNECTION_LIMIT: &'static str = "SELECT \
+        IF(own BETWEEN 1 AND most, 'max_user_connections', 'max_connections'), \
+        CONCAT(IF(own BETWEEN 1 AND most, own, most)), NULL \
+        FROM (SELECT @@max_user_connections AS own, @@max_connections AS most) AS limits";
 
     fn server(prefix: &str) -> String {
         format!("(SELECT CONCAT(@@server_id, '-', token) FROM {prefix}_server)")
@@ -30,18 +62,62 @@ impl Engine for MySql {
         )
     }
 
-    fn configure(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
+    /// The tag is the server's id of the connection.
+    fn configure(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<u64>> {
         Box::pin(async {
             // Without `autocommit`, a write would never become durable. MySQL 8 and later would
             // show a table's time of change from a cache; other servers skip the comment.
-            let settings = "SET /*!80003 information_schema_stats_expiry = 0, */ autocommit = 1";
-            Self::rows(connection, settings, &[]).await?;
-            read_committed(connection, "SESSION").await
+            let settings = format!(
+                "SET /*!80003 information_schema_stats_expiry = 0, */ autocommit = 1, \
+                 wait_timeout = {IDLE_SECONDS}, lock_wait_timeout = 10, innodb_lock_wait_timeout = 10; \
+                 SET SESSION {READ_COMMITTED}; {MODES}, CAST(CONNECTION_ID() AS SIGNED)"
+            );
+            let row =
+                Self::rows(connection, &settings, &[]).await?.pop().unwrap_or(Row(Vec::new()));
+            if row.number(1) == Some(1) {
+                let usual = "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ";
+                Self::rows(connection, usual, &[]).await?;
+            }
+            Ok(row.unsigned(2).unwrap_or(0))
         })
     }
 
     fn configure_write(connection: &mut Self::Connection) -> BoxFuture<'_, sqlx::Result<()>> {
-        Box::pin(read_committed(connection, ""))
+        Box::pin(async {
+            let modes = Self::rows(connection, MODES, &[]).await?.pop().unwrap_or(Row(Vec::new()));
+            if modes.number(0) != Some(1) {
+                let why = "the pool's connections commit no write; run `SET autocommit = 1` in its \
+                    `after_connect`, or connect by an address";
+                return Err(sqlx::Error::Configuration(Refusal(why.into()).into()));
+            }
+            if modes.number(1) != Some(1) {
+                Self::rows(connection, &format!("SET {READ_COMMITTED}"), &[]).await?;
+            }
+            Ok(())
+        })
+    }
+
+    /// Ends no backend. An idle one shows no statement, and `KILL` would commit the write of a busy
+    /// one without its replica's confirmation. The session's time limits end the others.
+    fn sweep<'a>(
+        connection: &'a mut Self::Connection,
+        tags: &'a [u64],
+    ) -> BoxFuture<'a, sqlx::Result<Option<Vec<Backend>>>> {
+        Box::pin(async move {
+            // After a restart or a failover, another client can have an old id. Our statements are
+            // those with a hexadecimal text, and the commit.
+            let ids: Vec<_> = tags.iter().map(u64::to_string).collect();
+            let sql = format!(
+                "SELECT CAST(id AS SIGNED), CAST(info REGEXP '^COMMIT|_utf8mb4 X' AS SIGNED) \
+                 FROM information_schema.processlist \
+                 WHERE id IN ({}) AND id <> CONNECTION_ID() AND user = SUBSTRING_INDEX(USER(), '@', 1)",
+                ids.join(", ")
+            );
+            let backend = |row: &Row| {
+                Some(Backend { tag: row.unsigned(0)?, is_busy: row.number(1) == Some(1) })
+            };
+            Ok(Some(Self::rows(connection, &sql, &[]).await?.iter().filter_map(backend).collect()))
+        })
     }
 
     /// MySQL's `UPDATE` has no `RETURNING`. To return the server's time anyway, the statement
@@ -54,12 +130,17 @@ impl Engine for MySql {
         )
     }
 
-    fn rows<'a>(
+    fn batch<'a>(
         connection: &'a mut Self::Connection,
-        sql: &'a str,
-        values: &'a [Value],
-    ) -> BoxFuture<'a, sqlx::Result<Vec<Row>>> {
-        rows!(connection, sql, values, "BIGINT")
+        statements: &'a Batch<'a>,
+    ) -> BoxFuture<'a, sqlx::Result<Vec<Vec<Row>>>> {
+        // A prepared statement would take a second round trip.
+        let all: Vec<_> = statements.iter().map(|(sql, values)| with_values(sql, values)).collect();
+        Box::pin(async move {
+            let sql = all.join("; ");
+            // MariaDB gives the result of `CAST(… AS SIGNED)` the type `INT` if that is wide enough.
+            results!(connection, sql.as_str(), "BIGINT" | "INT").await
+        })
     }
 
     fn updated<'a>(
@@ -68,37 +149,23 @@ impl Engine for MySql {
         values: &'a [Value],
     ) -> BoxFuture<'a, sqlx::Result<Option<i64>>> {
         Box::pin(async move {
-            let query = values.iter().fold(sqlx::query(sql), |query, value| match value {
-                Value::Null => query.bind(None::<i64>),
-                Value::Number(number) => query.bind(*number),
-                Value::Text(text) => query.bind(text.clone()),
-            });
-            let done = query.execute(connection).await?;
+            let done = connection.execute(with_values(sql, values).as_str()).await?;
             Ok((done.rows_affected() > 0).then(|| done.last_insert_id().cast_signed()))
         })
     }
 }
 
-/// Sets `READ COMMITTED` for the `SESSION`, or without a scope for the next transaction.
-///
-/// A client that renews a lease updates the block's record, and only reads the namespace's record.
-/// At the default isolation level, that read would take a lock too. A client that acquires a block
-/// locks the same two records in the opposite order, so the two clients could deadlock. A server that
-/// logs statements refuses writes at this level. There the default level stays, and the loser of a
-/// deadlock tries again.
-async fn read_committed(connection: &mut MySqlConnection, scope: &str) -> sqlx::Result<()> {
-    let settings = "SELECT CAST(@@autocommit AS SIGNED), \
-        CAST(@@log_bin AND @@binlog_format = 'STATEMENT' AS SIGNED)";
-    let (commits, logs_statements): (i64, i64) =
-        sqlx::query_as(settings).fetch_one(&mut *connection).await?;
-    if commits == 0 {
-        let why = "the pool's connections commit no write; run `SET autocommit = 1` in its \
-            `after_connect`, or connect by an address";
-        return Err(sqlx::Error::Configuration(Refusal(why.into()).into()));
-    }
-    if logs_statements == 0 {
-        let sql = format!("SET {scope} TRANSACTION ISOLATION LEVEL READ COMMITTED");
-        sqlx::query(&sql).execute(connection).await?;
-    }
-    Ok(())
+/// Replaces each `?` by a value. Text is written in hexadecimal, so no character of it can end its
+/// literal, whatever the server's settings are.
+fn with_values(sql: &str, values: &[Value]) -> String {
+    let mut parts = sql.splitn(values.len() + 1, '?');
+    let start = parts.next().unwrap_or_default().to_owned();
+    parts.zip(values).fold(start, |sql, (rest, value)| match value {
+        Value::Null => format!("{sql}NULL{rest}"),
+        Value::Number(number) => format!("{sql}{number}{rest}"),
+        Value::Text(text) => {
+            let hex: String = text.bytes().map(|byte| format!("{byte:02x}")).collect();
+            format!("{sql}_utf8mb4 X'{hex}' COLLATE utf8mb4_bin{rest}")
+        }
+    })
 }

@@ -3,9 +3,11 @@
 use futures_util::future::BoxFuture;
 use sqlx::Postgres;
 
-use super::engine::{Engine, OtherTables, Row, Value, rows};
+use super::engine::{Batch, Engine, OtherTables, Row, Value, results};
+use super::leftovers::Backend;
 use super::schemas::{self, Schemas};
 use crate::client::Pending;
+use crate::request;
 
 impl Engine for Postgres {
     const NOW: &'static str = "CAST(extract(epoch FROM clock_timestamp()) * 1000000 AS bigint)";
@@ -16,6 +18,21 @@ impl Engine for Postgres {
         OR set_config('synchronous_commit', 'on', true) = 'on') \
         AND (current_setting('client_min_messages') <> 'error' \
         OR set_config('client_min_messages', 'warning', true) <> '')";
+
+    // A setting of the session would reach other clients through a pooler.
+    const BEGIN: &'static str = "BEGIN ISOLATION LEVEL READ COMMITTED; \
+        SET LOCAL idle_in_transaction_session_timeout = '10s'; SET LOCAL lock_timeout = '1s'";
+
+    const CONNECTION_LIMIT: &'static str = "SELECT name, CAST(most AS text), CAST(used AS text) FROM ( \
+        SELECT 'max_connections' AS name, CAST(current_setting('max_connections') AS int) \
+            - CAST(current_setting('superuser_reserved_connections') AS int) \
+            - CAST(COALESCE(current_setting('reserved_connections', true), '0') AS int) AS most, \
+            (SELECT sum(numbackends) FROM pg_stat_database) AS used \
+        UNION ALL SELECT 'the role''s connection limit', rolconnlimit, NULL FROM pg_roles \
+            WHERE rolname = session_user AND NOT rolsuper \
+        UNION ALL SELECT 'the database''s connection limit', datconnlimit, NULL FROM pg_database \
+            WHERE datname = current_database() AND current_setting('is_superuser') = 'off' \
+        ) AS limits WHERE most >= 0 ORDER BY limits.most LIMIT 1";
 
     const IS_STANDBY: &'static str =
         "SELECT CAST(1 AS bigint) WHERE current_setting('transaction_read_only') = 'on'";
@@ -45,16 +62,81 @@ impl Engine for Postgres {
         Box::pin(async move { Ok(Schemas::read(connection, prefix).await?.conflict(prefix)) })
     }
 
-    fn rows<'a>(
+    /// Ends only a backend whose statement has one of the tags. A pooler can give an idle backend to
+    /// another client at any moment, so behind a pooler only a busy one counts.
+    ///
+    /// If the backend waits for a standby, its write then shows without a confirmation: see `Doubt`.
+    fn sweep<'a>(
+        connection: &'a mut Self::Connection,
+        tags: &'a [u64],
+    ) -> BoxFuture<'a, sqlx::Result<Option<Vec<Backend>>>> {
+        Box::pin(async move {
+            let tags = tags.iter().map(|&tag| format!("({tag}, '{}')", comment(tag)));
+            // sqlx sends `DateStyle` when it logs in. A pooler logs in by itself, and then sets it.
+            let old = format!(
+                "FROM pg_stat_activity JOIN (VALUES {}) AS tags (tag, comment) \
+                 ON left(query, length(comment)) = comment WHERE pid <> pg_backend_pid() AND (state <> 'idle' \
+                 OR (SELECT source FROM pg_settings WHERE name = 'DateStyle') = 'client')",
+                tags.collect::<Vec<_>>().join(", ")
+            );
+            // The backends belong to the role that has logged in.
+            let list = format!(
+                "SET LOCAL ROLE NONE; SELECT current_setting('track_activities'); \
+                 SELECT CAST(tag AS bigint), state {old}"
+            );
+            let listed = Self::batch(connection, &[(&list, &[])]).await?;
+            let [_, tracks, rows] = &listed[..] else { return Ok(None) };
+            if tracks.first().and_then(|row| row.text(0)) != Some("on") {
+                return Ok(None);
+            }
+            let end = format!(
+                "SET LOCAL ROLE NONE; SELECT CAST(pg_terminate_backend(pid) AS text) {old}"
+            );
+            let is_ending = !rows.is_empty()
+                && match Self::rows(connection, &end, &[]).await {
+                    // The role may not end backends, so the caller waits for them.
+                    Err(sqlx::Error::Database(_)) => false,
+                    ended => ended.map(|_| true)?,
+                };
+            let backend = |row: &Row| {
+                Some(Backend {
+                    tag: row.unsigned(0)?,
+                    is_busy: is_ending || row.text(1)? != "idle",
+                })
+            };
+            Ok(Some(rows.iter().filter_map(backend).collect()))
+        })
+    }
+
+    fn batch<'a>(
+        connection: &'a mut Self::Connection,
+        statements: &'a Batch<'a>,
+    ) -> BoxFuture<'a, sqlx::Result<Vec<Vec<Row>>>> {
+        // A pooler may run each message on another connection to the server. A prepared statement
+        // takes several messages, and a plain query only one.
+        let all: Vec<_> = statements.iter().map(|(sql, values)| with_values(sql, values)).collect();
+        Box::pin(async move {
+            let sql = request::tag().map(comment).unwrap_or_default() + &all.join("; ");
+            results!(connection, sql.as_str(), "INT8").await
+        })
+    }
+
+    fn updated<'a>(
         connection: &'a mut Self::Connection,
         sql: &'a str,
         values: &'a [Value],
-    ) -> BoxFuture<'a, sqlx::Result<Vec<Row>>> {
-        // A pooler may run each message on another connection to the server. A prepared statement
-        // takes several messages, and a plain query only one.
-        let sql = with_values(sql, values);
-        rows!(connection, sql.as_str(), "INT8")
+    ) -> BoxFuture<'a, sqlx::Result<Option<i64>>> {
+        Box::pin(async move {
+            // The statements of one message are one transaction, which never waits for the client.
+            let sql = format!("SET LOCAL lock_timeout = '10s'; {sql}");
+            Ok(Self::rows(connection, &sql, values).await?.first().and_then(|row| row.number(0)))
+        })
     }
+}
+
+/// The comment with which each message on the connection with this tag begins.
+fn comment(tag: u64) -> String {
+    format!("/* idgen {tag:016x} */ ")
 }
 
 /// Replaces `$1`, `$2` and so on by the values. Text is written in hexadecimal, so no character of it

@@ -146,7 +146,8 @@ impl Own {
 /// schema that the address names. Creates a named schema only for the database's first set.
 pub(super) async fn make_tables(connection: &mut PgConnection, prefix: &str) -> Result<(), Fault> {
     // At this level, the catalog shows the tables of the client that held the lock before.
-    let mut transaction = connection.begin_with("BEGIN ISOLATION LEVEL READ COMMITTED").await?;
+    let begin = format!("{}; SET LOCAL lock_timeout = '20s'", Postgres::BEGIN);
+    let mut transaction = connection.begin_with(begin).await?;
     let may_lock = "SELECT CAST(1 AS bigint) FROM pg_proc WHERE proname = 'pg_advisory_xact_lock' \
         AND pronargs = 1 AND has_function_privilege(oid, 'EXECUTE')";
     if !Postgres::rows(&mut transaction, may_lock, &[]).await?.is_empty() {

@@ -14,8 +14,9 @@ impl<DB: Engine> Shelves for SqlClient<DB> {
                 let text = rows.iter().flatten().find_map(|row| row.text(0)).map(Into::into);
                 return Ok(Entry::new(key, text, if rows.is_some() { "table" } else { "" }));
             }
-            let rows = self.query_identified(|all| &all.sequence, &[key.to_owned().into()]).await?;
-            Ok(entry(key, rows.iter().flatten().next().unwrap_or(&Row(Vec::new()))))
+            let name = [key.to_owned().into()];
+            let results = self.query_identified(|all| &all.sequence, &name, &[]).await?;
+            Ok(entry(key, results.iter().flatten().flatten().next().unwrap_or(&Row(Vec::new()))))
         })
     }
 
@@ -42,8 +43,13 @@ impl<DB: Engine> Shelves for SqlClient<DB> {
 
     fn sequences(&self) -> Pending<'_, Vec<Entry>> {
         Box::pin(async move {
-            let rows = self.query_identified(|all| &all.sequences, &[]).await?.unwrap_or_default();
-            Ok(rows.iter().filter_map(|row| Some(entry(row.text(1)?, row))).collect())
+            let results = self.query_identified(|all| &all.sequences, &[], &[]).await?;
+            Ok(results
+                .iter()
+                .flatten()
+                .flatten()
+                .filter_map(|row| Some(entry(row.text(1)?, row)))
+                .collect())
         })
     }
 }

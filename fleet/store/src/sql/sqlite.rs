@@ -3,7 +3,7 @@
 use futures_util::future::BoxFuture;
 use sqlx::Sqlite;
 
-use super::engine::{Engine, Row, Value, rows};
+use super::engine::{Batch, Engine, Row, Value, results};
 use super::evidence::Testimony;
 
 impl Testimony for Sqlite {}
@@ -24,11 +24,21 @@ impl Engine for Sqlite {
         String::new()
     }
 
-    fn rows<'a>(
+    fn batch<'a>(
         connection: &'a mut Self::Connection,
-        sql: &'a str,
-        values: &'a [Value],
-    ) -> BoxFuture<'a, sqlx::Result<Vec<Row>>> {
-        rows!(connection, sql, values, "INTEGER")
+        statements: &'a Batch<'a>,
+    ) -> BoxFuture<'a, sqlx::Result<Vec<Vec<Row>>>> {
+        Box::pin(async move {
+            let mut all = Vec::new();
+            for (sql, values) in statements {
+                let query = values.iter().fold(sqlx::query(sql), |query, value| match value {
+                    Value::Null => query.bind(None::<i64>),
+                    Value::Number(number) => query.bind(*number),
+                    Value::Text(text) => query.bind(text.clone()),
+                });
+                all.extend(results!(&mut *connection, query, "INTEGER").await?);
+            }
+            Ok(all)
+        })
     }
 }

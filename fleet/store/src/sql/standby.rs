@@ -1,6 +1,7 @@
 //! Notices a commit that PostgreSQL's synchronous standby has not confirmed.
 //!
-//! If the wait for the standby is cancelled, the commit succeeds with a warning. sqlx passes a
+//! A commit shows once its backend has ended, as after a request that timed out. And if the wait
+//! for the standby is cancelled, the commit succeeds with a warning. sqlx passes a
 //! warning only to `tracing`, so this module listens there while such a server commits.
 
 use core::cell::Cell;
@@ -23,11 +24,15 @@ tokio::task_local! {
 static LISTENERS: PerProcess<[Dispatch; 2]> = PerProcess::new();
 
 /// Whether the primary may show a write of this process that the standby lacks. The store's one
-/// thread uses it, so relaxed ordering is enough.
+/// thread uses it, or a thread that holds the client's lock, so relaxed ordering is enough.
 #[derive(Default)]
 pub(super) struct Doubt(AtomicBool);
 
 impl Doubt {
+    pub(super) fn inherit(&self, old: &Self) {
+        self.0.fetch_or(old.0.load(Ordering::Relaxed), Ordering::Relaxed);
+    }
+
     /// Runs a write. If `is_synchronous`, fails unless the standby has confirmed it.
     pub(super) async fn watch<T>(
         &self,

@@ -20,6 +20,8 @@ pub(crate) struct Statements {
     pub(super) renew: String,
     /// Lists the names in the table of namespaces, those of notes included.
     pub(super) namespaces: String,
+    /// Lists the namespaces that have granted a node id.
+    pub(super) used_namespaces: String,
     /// Reads, inserts and replaces a note. A note is a row in the table of namespaces, with its text
     /// in the column `realm`. So a database that an earlier release has used needs no new table.
     pub(super) note: String,
@@ -102,6 +104,7 @@ impl Statements {
                  first_seen = {first_seen} WHERE namespace = ? AND incarnation = ? AND {written}"
             ),
             namespaces: format!("SELECT namespace FROM {prefix}_namespaces"),
+            used_namespaces: format!("SELECT DISTINCT namespace FROM {prefix}_nodes"),
             note: format!("SELECT realm FROM {prefix}_namespaces WHERE namespace = ?"),
             add_note: format!(
                 "INSERT INTO {prefix}_namespaces (realm, namespace, format, longest_window, \

@@ -9,6 +9,8 @@ mod addresses;
 #[cfg(unix)]
 mod check;
 #[cfg(unix)]
+mod connections;
+#[cfg(unix)]
 mod daemon;
 #[cfg(unix)]
 mod faults;
@@ -46,6 +48,7 @@ use std::sync::{Arc, Barrier};
 use std::thread;
 
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_core::environment::Environment;
 use idgen_core::generator::{Builder, Generator};
 use idgen_core::{Scheme, Window};
 use idgen_lease::{Ask, Block, Event, Hold, Lease, Realm, Store, StoreError, Wanted, conformance};
@@ -164,7 +167,13 @@ fn node(node: u64) -> Block {
 
 /// A client of a store on which no id was ever made.
 fn unused(server: &Server) -> RemoteStore {
-    declared(RemoteStore::connect(server.address()).unwrap())
+    declared(apart(server.address()))
+}
+
+/// A client with a connection of its own, as in another process.
+fn apart(address: &str) -> RemoteStore {
+    let variable = ("IDGEN_TEST_CLIENT".into(), getrandom::u64().unwrap().to_string());
+    Environment::new([variable], false).apply(|| RemoteStore::connect(address).unwrap())
 }
 
 /// Declares that no id was ever made on this store, and returns it.

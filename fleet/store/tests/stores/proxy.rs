@@ -19,6 +19,11 @@ struct Forwarder {
     /// `count` is the number of connections so far. The first `dead` of them deliver no more data.
     count: AtomicUsize,
     dead: AtomicUsize,
+    /// The number of directions that are still open; each connection has two.
+    directions: AtomicUsize,
+    /// The text after which a client vanishes, and the connections whose clients have.
+    last_words: Mutex<Option<&'static str>>,
+    vanished: Mutex<Vec<usize>>,
 }
 
 impl Proxy {
@@ -34,6 +39,9 @@ impl Proxy {
             loses: AtomicBool::new(false),
             count: AtomicUsize::new(0),
             dead: AtomicUsize::new(0),
+            directions: AtomicUsize::new(0),
+            last_words: Mutex::new(None),
+            vanished: Mutex::new(Vec::new()),
         };
         let forwarder = Arc::new(forwarder);
         let served = Arc::clone(&forwarder);
@@ -44,6 +52,7 @@ impl Proxy {
                 let copy = |stream: &TcpStream| stream.try_clone().unwrap();
                 served.open.lock().unwrap().extend([copy(&server), copy(&client)]);
                 let (to_server, to_client) = (copy(&server), copy(&client));
+                served.directions.fetch_add(2, Ordering::Relaxed);
                 let number = served.count.fetch_add(1, Ordering::Relaxed);
                 let forwarder = Arc::clone(&served);
                 thread::spawn(move || forwarder.pass(number, client, to_server, false));
@@ -70,6 +79,22 @@ impl Proxy {
         self.forwarder.dead.store(self.forwarder.count.load(Ordering::Relaxed), Ordering::Relaxed);
     }
 
+    /// Once a client has sent this text, its connection passes on nothing, not even its end. So it
+    /// is after a power cut.
+    pub(crate) fn vanish_after(&self, text: Option<&'static str>) {
+        *self.forwarder.last_words.lock().unwrap() = text;
+    }
+
+    /// How many clients have vanished.
+    pub(crate) fn vanished(&self) -> usize {
+        self.forwarder.vanished.lock().unwrap().len()
+    }
+
+    /// How many connections are open.
+    pub(crate) fn connections(&self) -> usize {
+        self.forwarder.directions.load(Ordering::Relaxed).div_ceil(2)
+    }
+
     /// Ends all connections, and forwards new connections to the server that this address names.
     pub(crate) fn redirect_to(&self, address: &str) {
         *self.forwarder.server.lock().unwrap() = host(address);
@@ -89,17 +114,25 @@ fn host(address: &str) -> String {
 impl Forwarder {
     /// Passes on what one side of a connection sends.
     fn pass(&self, number: usize, mut from: TcpStream, mut to: TcpStream, is_answer: bool) {
-        let mut bytes = [0; 4_096];
+        let mut bytes = vec![0; 65_536];
+        let has_vanished = || self.vanished.lock().unwrap().contains(&number);
         while let Ok(length @ 1..) = from.read(&mut bytes) {
-            if number < self.dead.load(Ordering::Relaxed) {
+            if number < self.dead.load(Ordering::Relaxed) || has_vanished() {
                 continue;
+            }
+            let last_words = self.last_words.lock().unwrap().filter(|_| !is_answer);
+            if last_words.is_some_and(|it| String::from_utf8_lossy(&bytes[..length]).contains(it)) {
+                self.vanished.lock().unwrap().push(number);
             }
             let is_lost = is_answer && self.loses.load(Ordering::Relaxed);
             if is_lost || to.write_all(&bytes[..length]).is_err() {
                 break;
             }
         }
+        self.directions.fetch_sub(1, Ordering::Relaxed);
         let _ = from.shutdown(Shutdown::Both);
-        let _ = to.shutdown(Shutdown::Both);
+        if !has_vanished() {
+            let _ = to.shutdown(Shutdown::Both);
+        }
     }
 }

@@ -52,7 +52,7 @@ fn pgbouncer_works_in_session_and_in_transaction_mode() {
         let address = bouncer.address.clone();
         works(&address);
         let take = || {
-            let store = Arc::new(RemoteStore::connect(&address).unwrap());
+            let store = Arc::new(crate::apart(&address));
             let hold = crate::take(&store, idgen_lease::Wanted::Any { bits: 0 });
             let name = format!("it's $1 \\ {}", hold.block().first());
             assert!(store.records().replace_note(&name[10..], None, &name).unwrap());

@@ -11,8 +11,7 @@ use idgen::store::check::{self, Finding, Level};
 use serde_json::json;
 
 use crate::exit::Failure;
-use crate::namespace::is_built_in;
-use crate::state::State;
+use crate::state::{State, is_built_in};
 use crate::width::{columns, hanging};
 
 /// The widths of the columns for the level and the topic.

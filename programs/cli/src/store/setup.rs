@@ -130,12 +130,15 @@ fn examine(store: &RemoteStore) -> Result<Restarts, Failure> {
         ("range" | "reserve", level) => {
             level == Level::Fault && !is_lost && is_named(store, it.topic)
         }
+        // Only the first setup says it, so that a deployment which repeats the setup stays quiet.
+        ("connections", _) => store.fleet_id().is_none(),
         (topic, Level::Unknown) => ["tables", "compaction", "losses"].contains(&topic),
         (topic, level) => level != Level::Ok && !RECORDS.contains(&topic),
     });
     for Finding { topic, level, fact, remedy, .. } in &findings {
         let report = if *level == Level::Fault { complain } else { note };
-        report(&format!("{topic}: {fact}; {}", remedy.as_deref().unwrap_or_default()));
+        let remedy = remedy.as_ref().map(|remedy| format!("; {remedy}")).unwrap_or_default();
+        report(&format!("{topic}: {fact}{remedy}"));
     }
     if findings.iter().any(|it| it.level == Level::Fault) {
         Err(Failure::Reported)

@@ -44,7 +44,7 @@ pub fn overlaps_with_advice(
     of: Option<Name>,
     is_built_in: &dyn Fn(&str) -> bool,
 ) -> Result<Vec<[String; 2]>, StoreError> {
-    let names = if of.is_some() { store.likely_namespaces()? } else { store.namespaces()? };
+    let names = if of.is_some() { store.used_namespaces()? } else { store.namespaces()? };
     // Read only the namespaces that can be in a pair. Each pair has a built-in scheme, or a name
     // that ends in a fingerprint.
     let stems: Vec<_> = names.iter().filter_map(|name| stem(name.as_str(), "-")).collect();

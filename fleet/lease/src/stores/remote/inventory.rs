@@ -120,6 +120,10 @@ impl Records for Client {
         self.server().likely_namespaces().map(sorted)
     }
 
+    fn used_namespaces(&self) -> Result<Vec<Name>, StoreError> {
+        self.server().used_namespaces().map(sorted)
+    }
+
     fn contents(&self, namespace: Name) -> Result<Option<Contents>, StoreError> {
         let reading = self.namespaces.read(namespace, None)?.reading;
         let last_loss = reading.last_loss();

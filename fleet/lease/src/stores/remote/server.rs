@@ -70,6 +70,12 @@ pub trait Server: Send + Sync + fmt::Debug {
         self.namespaces()
     }
 
+    /// See `Records::used_namespaces`.
+    #[doc(hidden)]
+    fn used_namespaces(&self) -> Result<Vec<Name>, StoreError> {
+        self.likely_namespaces()
+    }
+
     /// See [`Records::note`](crate::fleet::Records::note).
     fn note(&self, key: &str) -> Result<Option<String>, StoreError>;
 

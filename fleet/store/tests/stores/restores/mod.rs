@@ -14,7 +14,7 @@ use idgen_store::RemoteStore;
 
 use crate::daemon::shell;
 use crate::server::sql;
-use crate::{ask, declared, node, now, take};
+use crate::{apart, ask, declared, node, now, take};
 
 /// A server with idgen's records, and a sequence `orders`.
 struct Shop {
@@ -31,7 +31,7 @@ impl Shop {
 
     /// A client that remembers nothing, as in a process that has just started.
     fn store(&self) -> RemoteStore {
-        RemoteStore::connect(&self.address).unwrap()
+        apart(&self.address)
     }
 
     fn sequences(&self) -> Sequences {

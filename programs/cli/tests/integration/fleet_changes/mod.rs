@@ -7,6 +7,7 @@
 mod addresses;
 mod clocks;
 mod combined;
+mod distance;
 mod health;
 mod identity;
 mod load;

@@ -1,0 +1,107 @@
+//! Gives all handles of a store in one process the same client, and so the same connection.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+use idgen_core::environment::Environment;
+use idgen_lease::PerProcess;
+
+use crate::client::{Client, Fault};
+use crate::request::LastSuccess;
+use crate::runtime;
+use idgen_connect::Address;
+
+/// Creates a client for an address. The calling thread must have entered the async runtime.
+pub(crate) type Connect = dyn Fn(&Address) -> Result<Arc<dyn Client>, Fault> + Send + Sync;
+
+/// The clients that this process uses. A connection ends with the last handle of its store.
+static CLIENTS: PerProcess<Mutex<Vec<(Key, Weak<SharedClient>)>>> = PerProcess::new();
+
+/// All that decides where a connection leads, and with which login.
+#[derive(PartialEq, Eq)]
+struct Key {
+    place: String,
+    label: String,
+    /// The password's file, or else the URL with the password.
+    login: String,
+    environment: Environment,
+}
+
+impl Key {
+    /// Returns `None` for a program's pool and for SQLite. Equal addresses of those can mean
+    /// different databases, as after a change of the working directory.
+    fn of(address: &Address) -> Option<Self> {
+        let url = address.url();
+        (!url.is_empty() && !url.starts_with("sqlite:")).then(|| Self {
+            place: address.place(),
+            label: address.label(),
+            login: address.options.password_file.clone().unwrap_or_else(|| url.into()),
+            environment: address.environment.clone(),
+        })
+    }
+}
+
+/// The client of one store. It is made at the first request, and again if a secret has changed.
+#[derive(Default)]
+pub(crate) struct SharedClient {
+    connected: Mutex<Option<Connected>>,
+    pub(crate) last_success: Arc<LastSuccess>,
+}
+
+/// A client, with the secrets from which it was made.
+struct Connected {
+    client: Arc<dyn Client>,
+    address: Address,
+    secrets: Vec<Vec<u8>>,
+    /// A failed request ends its connection, and the next one may need a rotated secret.
+    has_failed: bool,
+}
+
+impl SharedClient {
+    /// The client for a new handle with this address.
+    pub(crate) fn of(address: &Address) -> Arc<Self> {
+        let Some(key) = Key::of(address) else { return Arc::default() };
+        let mut clients = CLIENTS.here().lock().unwrap_or_else(PoisonError::into_inner);
+        clients.retain(|(_, client)| client.strong_count() > 0);
+        let known = clients.iter().filter(|it| it.0 == key).find_map(|it| it.1.upgrade());
+        if let Some(known) = known {
+            known.connected().iter().for_each(|it| it.client.forget());
+            return known;
+        }
+        let new = Arc::default();
+        clients.push((key, Arc::downgrade(&new)));
+        new
+    }
+
+    pub(crate) fn get(
+        &self,
+        address: &Address,
+        connect: &Connect,
+    ) -> Result<Arc<dyn Client>, Fault> {
+        let mut connected = self.connected();
+        if let Some(old) = connected.as_ref().filter(|old| !old.has_failed) {
+            return Ok(Arc::clone(&old.client));
+        }
+        let address = connected.as_ref().map_or(address, |old| &old.address).reread();
+        let (secrets, _entered) = (address.secrets(), runtime::enter()?);
+        let client = match &*connected {
+            Some(old) if old.secrets == secrets => Arc::clone(&old.client),
+            Some(old) => connect(&address).inspect(|new| new.succeed(&*old.client))?,
+            None => connect(&address)?,
+        };
+        let new = connected.insert(Connected { client, address, secrets, has_failed: false });
+        Ok(Arc::clone(&new.client))
+    }
+
+    pub(crate) fn note_failure(&self) {
+        self.connected().iter_mut().for_each(|it| it.has_failed = true);
+    }
+
+    /// Removes the present password from an error. `address` has the first one.
+    pub(crate) fn without_password(&self, address: &Address, fault: Fault) -> Fault {
+        self.connected().as_ref().map_or(address, |it| &it.address).without_password(fault)
+    }
+
+    fn connected(&self) -> MutexGuard<'_, Option<Connected>> {
+        self.connected.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,89 @@
+//! Remembers the connections that a process has given up, because their backends can live on.
+//!
+//! A backend that waits for a standby or a lock does not notice that its client has left. Nor does
+//! an idle one behind a broken network.
+//!
+//! **Invariant:** a process sends no request while the server shows that an old backend is busy, and
+//! it gives up no connection while two old backends may live. So it occupies at most three.
+
+use core::time::Duration;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use idgen_core::clock::{Clock, SystemClock};
+
+use super::Engine;
+
+/// The most backends that a process occupies.
+pub(super) const MOST_BACKENDS: usize = 3;
+
+/// How long an old backend counts if the server neither shows it nor limits its idle time.
+pub(super) const UNSEEN_FOR: Duration = Duration::from_secs(360);
+
+/// An old backend that the server still shows.
+pub(crate) struct Backend {
+    pub(super) tag: u64,
+    pub(super) is_busy: bool,
+}
+
+#[derive(Clone, Copy)]
+struct Leftover {
+    tag: u64,
+    /// When the backend was last known to live, by the monotonic clock.
+    seen: Duration,
+}
+
+/// The connections whose backends may still live.
+#[derive(Default)]
+pub(super) struct Leftovers(Mutex<Vec<Leftover>>);
+
+impl Leftovers {
+    fn all(&self) -> MutexGuard<'_, Vec<Leftover>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn add(&self, tag: u64) {
+        let mut all = self.all();
+        let expired = all.len().saturating_sub(MOST_BACKENDS - 1);
+        all.drain(..expired);
+        all.push(Leftover { tag, seen: SystemClock.monotonic() });
+    }
+
+    pub(super) fn inherit(&self, old: &Self) {
+        let old = old.all().clone();
+        self.all().extend(old);
+    }
+
+    /// How long the process must wait for its connection before it may give up that one too.
+    pub(super) fn backoff<DB: Engine>(&self) -> Duration {
+        let Some(older) = self.all().iter().rev().nth(MOST_BACKENDS - 2).copied() else {
+            return Duration::ZERO;
+        };
+        (older.seen + DB::IDLE_LIMIT.unwrap_or(UNSEEN_FOR)).saturating_sub(SystemClock.monotonic())
+    }
+
+    /// Ends the old backends where that is safe, and forgets those that are gone. Returns whether
+    /// one is still busy.
+    pub(super) async fn sweep<DB: Engine>(
+        &self,
+        connection: &mut DB::Connection,
+    ) -> sqlx::Result<bool> {
+        let tags: Vec<_> = self.all().iter().map(|it| it.tag).collect();
+        if tags.is_empty() {
+            return Ok(false);
+        }
+        let shown = match DB::sweep(connection, &tags).await {
+            Ok(Some(shown)) => shown,
+            // The server does not show its backends, or not to this user.
+            Ok(None) | Err(sqlx::Error::Database(_)) => return Ok(false),
+            Err(error) => return Err(error),
+        };
+        self.all().retain_mut(|leftover| {
+            let backend = shown.iter().find(|it| it.tag == leftover.tag);
+            if backend.is_some_and(|it| it.is_busy) {
+                leftover.seen = SystemClock.monotonic();
+            }
+            backend.is_some()
+        });
+        Ok(shown.iter().any(|it| it.is_busy))
+    }
+}

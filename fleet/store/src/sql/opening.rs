@@ -1,0 +1,107 @@
+//! Opens a connection to the first host of an address that accepts writes.
+
+use core::time::Duration;
+use std::io;
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use idgen_core::clock::{Clock, SystemClock};
+use sqlx::{Connection, Database};
+use tokio::time::timeout;
+
+use super::Engine;
+
+/// How long the only host may take. An attempt outlives a request that times out, so that a slow
+/// server collects no half-open connections.
+const OPEN_WITHIN: Duration = Duration::from_secs(6);
+
+/// How long one of several hosts may take.
+const OPEN_ONE_WITHIN: Duration = Duration::from_secs(3);
+
+/// Number of attempts, and the pause between them, if the server is at its connection limit.
+const TRIES: u32 = 40;
+const PAUSE: Duration = Duration::from_millis(40);
+
+/// Opens a connection to one host.
+pub(crate) type Host<DB> =
+    Box<dyn Fn() -> BoxFuture<'static, sqlx::Result<<DB as Database>::Connection>> + Send + Sync>;
+
+/// A host to which sqlx connects by itself.
+pub(crate) fn direct<DB: Engine>(options: <DB::Connection as Connection>::Options) -> Host<DB> {
+    Box::new(move || {
+        let options = options.clone();
+        Box::pin(async move { DB::Connection::connect_with(&options).await })
+    })
+}
+
+/// A connection of our own.
+pub(super) struct Open<DB: Engine> {
+    pub(super) connection: DB::Connection,
+    /// See [`Engine::configure`].
+    pub(super) tag: u64,
+    /// The index of its host.
+    pub(super) host: usize,
+    /// When it was last used, by the monotonic clock.
+    pub(super) used: Duration,
+    /// Whether it has shown that no earlier backend of this process is busy.
+    pub(super) has_swept: bool,
+}
+
+/// Opens and prepares a connection. Tries each host once, beginning at the index `first`.
+pub(super) async fn open<DB: Engine>(
+    hosts: Arc<[Host<DB>]>,
+    first: usize,
+) -> sqlx::Result<Open<DB>> {
+    let is_alone = hosts.len() == 1;
+    let mut failure = sqlx::Error::Protocol("each host is read-only".into());
+    for host in (first..hosts.len()).chain(0..first) {
+        let attempt = async {
+            let mut connection =
+                if is_alone { patiently(&hosts[host]).await? } else { hosts[host]().await? };
+            let tag = DB::configure(&mut connection).await?;
+            let accepts_writes =
+                is_alone || DB::rows(&mut connection, DB::IS_STANDBY, &[]).await?.is_empty();
+            let used = SystemClock.monotonic();
+            Ok(accepts_writes.then_some(Open { connection, tag, host, used, has_swept: false }))
+        };
+        match timeout(if is_alone { OPEN_WITHIN } else { OPEN_ONE_WITHIN }, attempt).await {
+            Ok(Ok(Some(open))) => return Ok(open),
+            Ok(Ok(None)) => {}
+            Ok(Err(error)) => failure = error,
+            Err(_) => failure = io::Error::from(io::ErrorKind::TimedOut).into(),
+        }
+    }
+    Err(failure)
+}
+
+/// Opens a connection. Retries while the server restarts. Also
+/// retries if the server is at its limit, as when many processes start at once.
+pub(super) async fn patiently<T, F: Future<Output = sqlx::Result<T>>>(
+    open: impl Fn() -> F,
+) -> sqlx::Result<T> {
+    let (mut tries, mut backoff) = (0..TRIES, 1..TRIES);
+    loop {
+        let pauses = match open().await {
+            Err(error) if is_restarting(&error) => backoff.next().ok_or(error)?,
+            Err(sqlx::Error::Database(error)) if is_at_limit(&*error) => {
+                tries.next().map(|_| 1).ok_or(sqlx::Error::Database(error))?
+            }
+            connection => return connection,
+        };
+        tokio::time::sleep(PAUSE * pauses).await;
+    }
+}
+
+fn is_restarting(error: &sqlx::Error) -> bool {
+    match error {
+        sqlx::Error::Io(error) => error.kind() == io::ErrorKind::ConnectionRefused,
+        sqlx::Error::Database(error) => error.is_transient_in_connect_phase(),
+        _ => false,
+    }
+}
+
+/// Whether the error says that the server has reached its connection limit.
+fn is_at_limit(error: &dyn sqlx::error::DatabaseError) -> bool {
+    matches!(error.code().as_deref(), Some("53300" | "08004"))
+        || error.message() == "Too many connections"
+}

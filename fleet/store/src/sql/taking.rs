@@ -1,0 +1,108 @@
+//! Takes a block of node ids, in a transaction of two round trips.
+
+use idgen_core::{Name, UnixTime};
+use idgen_lease::Block;
+use idgen_lease::remote::{Acquisition, Namespace, Present, Record};
+
+use super::connection::Lent;
+use super::engine::{is_conflict, is_lock_timeout};
+use super::identity::Examined;
+use super::records::{micros, read_found, read_node};
+use super::{Engine, Row, SqlClient, Value};
+use crate::client::Fault;
+
+/// How often to wait a second for the namespace's lock. That outlasts a vanished holder.
+const WAITS: u32 = 30;
+
+/// The server's time, and the records to write.
+type Decision = (UnixTime, Vec<(Block, Record)>);
+
+impl<DB: Engine> SqlClient<DB> {
+    /// See [`Client::acquire`](crate::client::Client::acquire).
+    pub(super) async fn take(
+        &self,
+        namespace: Name,
+        acquisition: &Acquisition,
+        holder: &str,
+    ) -> Result<Option<UnixTime>, Fault> {
+        let mut waits = 1..WAITS;
+        loop {
+            // Between two waits, the connection is free for the renewals of this process.
+            let examined = self.settled().await?;
+            let mut connection = self.lend().await?;
+            let name = Value::Text(namespace.to_string());
+            let taken = self.transact(&mut connection, &examined, name, acquisition, holder).await;
+            let error = taken.as_ref().err().and_then(|error| error.downcast_ref());
+            let must_wait = error.is_some_and(is_lock_timeout) && waits.next().is_some();
+            let taken = if must_wait || error.is_some_and(is_conflict) { None } else { taken? };
+            connection.roll_back().await?;
+            connection.give_back();
+            if !must_wait {
+                return Ok(taken);
+            }
+        }
+    }
+
+    /// Leaves the transaction open unless it takes the block.
+    async fn transact(
+        &self,
+        connection: &mut Lent<'_, DB>,
+        examined: &Examined,
+        name: Value,
+        acquisition: &Acquisition,
+        holder: &str,
+    ) -> Result<Option<UnixTime>, Fault> {
+        let (own, statements) = (acquisition.block, &examined.statements);
+        let range = [name.clone(), own.first().into(), own.last().into()];
+        let locks = [(&*statements.lock, &range[..1]), (&*statements.lock_nodes, &range[..])];
+        let locked = connection.begin(&locks).await?;
+        let [.., found, nodes] = &locked[..] else { return Ok(None) };
+        let Some((now, records)) = decide(acquisition, found, nodes)? else { return Ok(None) };
+        let is_known = acquisition.overlapping.iter().any(|&(block, _)| block == own);
+        let write = |(block, record): (Block, Record)| {
+            let key = [name.clone(), block.first().into(), i64::from(block.bits()).into()];
+            if block != own {
+                return (&statements.vacate, key.to_vec());
+            }
+            let record = [
+                record.stamp.into(),
+                record.mark.into(),
+                record.term.into(),
+                micros(record.written).into(),
+                holder.to_owned().into(),
+            ];
+            let sql = if is_known { &statements.take } else { &statements.add };
+            (sql, [&record[..], &key, &[own.last().into()]].concat())
+        };
+        let writes: Vec<_> = records.into_iter().map(write).collect();
+        let writes: Vec<_> = writes.iter().map(|(sql, values)| (&***sql, &**values)).collect();
+        self.doubt.watch(examined.has_synchronous_standby(), connection.commit(&writes)).await?;
+        Ok(Some(now))
+    }
+}
+
+/// Judges an acquisition by the locked records. Returns `None` if it is refused.
+fn decide(
+    acquisition: &Acquisition,
+    found: &[Row],
+    nodes: &[Row],
+) -> Result<Option<Decision>, Fault> {
+    if found.is_empty() {
+        return Ok(None);
+    }
+    let found = read_found(found)?;
+    let (Some(server), Some(Namespace { incarnation, .. })) = (&found.server, &found.namespace)
+    else {
+        return Ok(None);
+    };
+    let known = acquisition.overlapping.iter().map(|&(block, _)| block);
+    let nodes = nodes.iter().map(|row| {
+        let node = read_node(row)?;
+        let is_same_block =
+            |block: &Block| (block.first(), block.bits()) == (node.first, node.bits);
+        Some((known.clone().find(is_same_block)?, node.record))
+    });
+    let Some(nodes) = nodes.collect::<Option<Vec<_>>>() else { return Ok(None) };
+    let present = Present { server, now: found.now, incarnation: Some(incarnation) };
+    Ok(acquisition.decide(&present, &nodes).ok().map(|records| (found.now, records)))
+}

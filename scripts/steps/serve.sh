@@ -11,6 +11,7 @@ step_serve() {
     # mean nothing.
     measure_throughput debug --rounds 1 --millis 10
     tests programs/server --ignored --test-threads 1 fork
+    export IDGEN_TEST_BUSY_SECONDS=${IDGEN_TEST_BUSY_SECONDS:-$(form 2 10)}
     IDGEN_TEST_FLEET_SECONDS=${IDGEN_TEST_FLEET_SECONDS:-$(form 0 600)} \
         tests programs/server --ignored --nocapture --test-threads 3 --skip fork
 }

@@ -211,7 +211,7 @@ fn of_reserve(generator: &GeneratorSnapshot, figure: fn(&ReserveHealth) -> f64) 
 }
 
 pub(crate) fn encode(snapshot: &Snapshot, out: &mut DescriptorEncoder<'_>) -> fmt::Result {
-    let Snapshot { clock, generators, requests, sequences, sequences_open, gossip } = snapshot;
+    let Snapshot { clock, generators, requests, sequences, sequences_open, gossip, .. } = snapshot;
     encode_clock(clock, out)?;
     encode_table(GENERATOR, generators, |generator| ("generator", &generator.namespace), out)?;
     let help = "Open sequences. At most 1,000 have series of their own.";

@@ -20,7 +20,7 @@ use crate::lock::lock;
 use crate::meter::Meter;
 use crate::metered::Metered;
 use crate::requests::Requests;
-use crate::snapshot::{Snapshot, most_urgent};
+use crate::snapshot::{MAX_SEQUENCES, Snapshot, most_urgent};
 
 /// All measurements of a process. Clones share their measurements.
 ///
@@ -130,7 +130,9 @@ impl Metrics {
             generators: sources.meters.values().map(Meter::snapshot).collect(),
             requests: sources.requests.values().map(Requests::snapshot).collect(),
             sequences_open: in_use.len(),
-            sequences: most_urgent(in_use),
+            numbers_issued: sources.sequences.as_ref().map_or(0, Sequences::issued),
+            numbers_rate: in_use.iter().fold(0.0, |sum, sequence| sum + sequence.rate),
+            sequences: most_urgent(in_use, MAX_SEQUENCES),
             gossip: sources.gossip.and_then(|source| source.0()),
         }
     }

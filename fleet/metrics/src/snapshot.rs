@@ -9,7 +9,7 @@ use crate::requests::RequestsSnapshot;
 
 /// The most sequences in a snapshot. A limit is needed because clients can create any number of
 /// sequences, and each sequence adds five time series to Prometheus.
-const MAX_SEQUENCES: usize = 1_000;
+pub(crate) const MAX_SEQUENCES: usize = 1_000;
 
 const SHORT_RUNWAY_SECONDS: u64 = 30 * 86_400;
 
@@ -24,19 +24,36 @@ pub struct Snapshot {
     /// One entry for each protocol.
     pub requests: Vec<RequestsSnapshot>,
     /// Up to 1,000 of the sequences that the process has opened. Sequences that fail or will reach
-    /// their limit within 30 days come first.
+    /// their limit within 30 days come first. Of the others, it has the busiest.
     pub sequences: Vec<Status>,
     /// The number of open sequences, including those that `sequences` leaves out.
     pub sequences_open: usize,
+    /// How many numbers all sequences together have issued.
+    pub numbers_issued: u64,
+    /// How many numbers per second all sequences together have issued recently.
+    pub numbers_rate: f64,
     /// The fleet, if the process takes part in gossip.
     pub gossip: Option<GossipSnapshot>,
 }
 
-/// Returns the status of up to `MAX_SEQUENCES` sequences. Failing sequences come first, followed by
-/// those that will soon reach their limit.
-pub(crate) fn most_urgent(mut all: Vec<Status>) -> Vec<Status> {
-    all.sort_by_key(|sequence| (sequence.state == State::Ready, !has_short_runway(sequence)));
-    all.truncate(MAX_SEQUENCES);
+impl Snapshot {
+    /// Up to `most` of the [sequences](Self::sequences), chosen and sorted in the same way.
+    #[must_use]
+    pub fn first_sequences(&self, most: usize) -> Vec<Status> {
+        most_urgent(self.sequences.clone(), most)
+    }
+}
+
+/// Keeps the sequences that fail, then those that will soon reach their limit, and then the busiest.
+/// Those of equal urgency are sorted by name, so that a list does not change with the load.
+pub(crate) fn most_urgent(mut all: Vec<Status>, most: usize) -> Vec<Status> {
+    let urgency = |sequence: &Status| (sequence.state == State::Ready, !has_short_runway(sequence));
+    all.sort_by(|one, other| {
+        let load = || other.rate.total_cmp(&one.rate).then(other.issued.cmp(&one.issued));
+        urgency(one).cmp(&urgency(other)).then_with(load)
+    });
+    all.truncate(most);
+    all.sort_by(|one, other| (urgency(one), &one.name).cmp(&(urgency(other), &other.name)));
     all
 }
 

@@ -14,6 +14,8 @@ const GENERATION: usize = 25_000;
 pub(crate) struct Memory {
     newer: HashMap<String, (Record, u64)>,
     older: HashMap<String, (Record, u64)>,
+    /// How many numbers the sequences that are no longer open have issued.
+    pub(crate) issued: u64,
 }
 
 impl Memory {

@@ -44,6 +44,14 @@ impl Texts {
         run.numbers().map(move |number| format!("{before}{number:0width$}{after}"))
     }
 
+    /// Removes the first `count` texts, and returns them. If there are fewer, returns all.
+    #[must_use]
+    pub fn split_to(&mut self, count: u64) -> Self {
+        let first = Run { count: count.min(self.run.count), ..self.run };
+        self.run = Run { first: first.end(), count: self.run.count - first.count, ..self.run };
+        Self { run: first, ..self.clone() }
+    }
+
     /// The numbers, if the texts consist of nothing else.
     #[must_use]
     pub fn as_numbers(&self) -> Option<Run> {

@@ -66,6 +66,14 @@ pub(crate) struct Caller {
     pub(crate) usage: Option<Arc<Usage>>,
 }
 
+/// What a request has cost of its caller's rate. Unless the request is served, it costs only as much
+/// as one id.
+#[must_use]
+pub(crate) struct Charge<'a> {
+    caller: &'a Caller,
+    count: u64,
+}
+
 impl Access {
     /// The caller with this token.
     ///
@@ -166,14 +174,19 @@ impl Caller {
     }
 
     /// Checks the namespace, the size and the rate of a request for numbers.
-    pub(crate) fn admit_range(&self, name: &str, count: u64) -> Result<(), Refusal> {
+    pub(crate) fn admit_range(&self, name: &str, count: u64) -> Result<Charge<'_>, Refusal> {
+        self.check_range(name, count)?;
+        self.charge(count)
+    }
+
+    pub(crate) fn check_range(&self, name: &str, count: u64) -> Result<(), Refusal> {
         self.check_namespace(name)?;
         if count > self.max_range {
             let limit = self.max_range;
             let message = format!("a range may have {limit} numbers at most (limits.max-range)");
             return Err(Reason::TooManyIds.because(message));
         }
-        self.charge(count)
+        Ok(())
     }
 
     /// The most that the rate allows in one request. A token pays for a large request by waiting.
@@ -183,8 +196,9 @@ impl Caller {
     }
 
     /// Counts ids or numbers against the caller's rate limit, and fails if the limit is exceeded.
-    pub(crate) fn charge(&self, count: u64) -> Result<(), Refusal> {
-        let Some(rate) = &self.rate else { return Ok(()) };
+    pub(crate) fn charge(&self, count: u64) -> Result<Charge<'_>, Refusal> {
+        let charge = || Charge { caller: self, count };
+        let Some(rate) = &self.rate else { return Ok(charge()) };
         let (limit, most) = (rate.per_second, self.largest_batch());
         if count > most {
             return Err(Reason::TooManyIds.because(format!(
@@ -192,18 +206,11 @@ impl Caller {
                  {most} at most"
             )));
         }
-        rate.take(count, SystemClock.monotonic()).map_err(|wait| {
+        rate.take(count, SystemClock.monotonic()).map(|()| charge()).map_err(|wait| {
             let millis = wait.as_millis() + 1;
             let message = format!("the rate is limited to {limit} a second; retry in {millis} ms");
             Reason::RateLimited(wait).because(message)
         })
-    }
-
-    /// Counts a request that got `count` ids or numbers.
-    pub(crate) fn served(&self, count: u64) {
-        if let Some(usage) = &self.usage {
-            usage.served(count);
-        }
     }
 
     /// Counts a refused request for ids or numbers, and returns the refusal to send.
@@ -226,5 +233,23 @@ impl Caller {
         }
         let why = self.doubt.map(|doubt| format!(", because {doubt}")).unwrap_or_default();
         Err(Reason::Forbidden.because(format!("this needs a token with {right} = true{why}")))
+    }
+}
+
+impl Charge<'_> {
+    /// Counts a request that has got its ids or numbers.
+    pub(crate) fn served(self) {
+        if let Some(usage) = &self.caller.usage {
+            usage.served(self.count);
+        }
+        std::mem::forget(self);
+    }
+}
+
+impl Drop for Charge<'_> {
+    fn drop(&mut self) {
+        if let Some(rate) = &self.caller.rate {
+            rate.refund(self.count.saturating_sub(1));
+        }
     }
 }

@@ -19,6 +19,9 @@ use crate::names::{first_name, renamed};
 use crate::refusal::{Reason, Refusal};
 use crate::served::Served;
 
+/// The name of the built-in scheme that has Leaf's layout and epoch.
+pub(crate) const LEAF: &str = "leaf";
+
 /// How long to wait before retrying a generator that failed to start. Meanwhile requests get the
 /// last error, so that they do not flood the store with new attempts.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -173,7 +176,9 @@ impl Generators {
 
     /// Adds a generator that has not started yet. Returns `false` and adds nothing if its namespace
     /// is already taken.
-    fn add(&mut self, name: Name, recipe: Recipe) -> bool {
+    fn add(&mut self, name: Name, mut recipe: Recipe) -> bool {
+        // Leaf begins each millisecond at a random number, and its users shard by `id % n`.
+        recipe.settings.spread |= name.as_str() == LEAF && recipe.scheme.layout.sequence_bits() > 0;
         let namespace = recipe.scheme.name;
         let is_new = self.slot(namespace.as_str()).is_err();
         if is_new {

@@ -129,5 +129,7 @@ fn minor_problems(service: &Service, sequences: &[Status], advice: &Advice) -> V
         Some(format!("{}: {problem}", status.name))
     });
     let leftovers = service.leftovers.problems(advice);
-    leases.chain(reserves).chain(sequences.take(MAX_SEQUENCES)).chain(leftovers).collect()
+    let certificate = service.config().certificate_problem().map(String::from);
+    let sequences = sequences.take(MAX_SEQUENCES);
+    leases.chain(reserves).chain(sequences).chain(leftovers).chain(certificate).collect()
 }

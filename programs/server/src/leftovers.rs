@@ -61,7 +61,7 @@ impl Leftovers {
         while self.missing.load().as_ref().is_none_or(|missing| !missing.is_empty()) {
             let began = Instant::now();
             if let Ok(stored) = numbers.list(MAX_WAIT, usize::MAX, |_| true).await {
-                self.compare(&stored, &numbers.sequences, advice);
+                self.compare(&stored, numbers.sequences(), advice);
             }
             // A long listing must not keep the store busy.
             sleep(PAUSE.max(10 * began.elapsed()).min(MAX_WAIT)).await;

@@ -31,6 +31,7 @@ mod access;
 mod advice;
 mod arguments;
 mod config;
+mod departure;
 mod error;
 mod generators;
 mod gossip;

@@ -1,12 +1,14 @@
 //! Accepts connections up to the limit, and gives each one to its protocol.
 
+use std::collections::VecDeque;
 use std::io::{self, Write as _};
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
@@ -20,9 +22,17 @@ use crate::timed::{Stream, Timed};
 /// Connections that the kernel holds until the server accepts them.
 const BACKLOG: u32 = 4_096;
 
-/// A refused connection stays open for a while, so that its client can read the error. At most this
-/// many stay open at a time. Any further ones are closed as soon as the error is written.
+/// A connection over the limit stays open for a while, so that its client can ask for a page of
+/// operators, or read the error. At most this many stay open at a time. Any further ones are closed
+/// as soon as the error is written.
 const MAX_REFUSING: usize = 128;
+
+/// If more than this many of them are open, the oldest is closed at once. A flood of clients then
+/// leaves room for an operator.
+const MAX_PATIENT: usize = 64;
+
+/// How many requests of operators are answered over the limit at a time.
+const MAX_OPERATORS: usize = 32;
 
 /// The number of file descriptors to keep free when admitting connections, so that the server can
 /// always open its store.
@@ -37,9 +47,14 @@ pub(crate) trait Protocol: Clone + Send + Sync + 'static {
     /// Counts a refused connection in the metrics, and returns the refusal as bytes to send.
     fn refuse(&self, refusal: &Refusal) -> Vec<u8>;
 
-    /// The answer for a connection over the limit, if it only asks whether the process is alive.
-    fn answer_probe(&self, _stream: &mut Timed) -> impl Future<Output = Option<Vec<u8>>> + Send {
-        async { None }
+    /// Whether a connection over the limit asks for health, metrics, the dashboard or a reload.
+    fn is_operator(&self, _stream: &mut Timed) -> impl Future<Output = bool> + Send {
+        async { false }
+    }
+
+    /// Answers one request, and closes the connection.
+    fn answer_once(&self, _stream: Timed) -> impl Future<Output = ()> + Send {
+        async {}
     }
 }
 
@@ -47,10 +62,11 @@ pub(crate) trait Protocol: Clone + Send + Sync + 'static {
 #[derive(Clone)]
 pub(crate) struct Connections {
     service: Arc<Service>,
-    /// Each connection holds a receiver of this channel, so the channel counts the connections.
-    open: watch::Sender<()>,
-    /// Counts the connections that are being refused, in the same way as `open`.
+    /// Each connection over the limit holds a receiver, so the channel counts these connections.
     refusing: watch::Sender<()>,
+    /// The latest connections over the limit. Cancelling one ends its waits.
+    patient: Arc<Mutex<VecDeque<CancellationToken>>>,
+    operators: Arc<Semaphore>,
     /// The number of connections that the limit on open files allows.
     possible: usize,
     stop: CancellationToken,
@@ -79,15 +95,22 @@ impl Connections {
         if possible < service.config().limits.max_connections {
             warn!("the limit on open files caps connections at {possible}; raise `ulimit -n`");
         }
-        let (open, refusing, stop) = Default::default();
-        Self { service, open, refusing, possible, stop }
+        let (refusing, patient, stop) = Default::default();
+        let operators = Arc::new(Semaphore::new(MAX_OPERATORS));
+        Self { service, refusing, patient, operators, possible, stop }
     }
 
     /// Accepts connections until [`drain`](Self::drain) is called.
     pub(crate) async fn accept(self, listener: TcpListener, protocol: impl Protocol) {
         while let Some(accepted) = self.stop.run_until_cancelled(listener.accept()).await {
             match accepted {
-                Ok((socket, peer)) => self.admit(socket, peer, protocol.clone()),
+                Ok((socket, peer)) => {
+                    self.admit(socket, peer, protocol.clone());
+                    if self.refusing.receiver_count() >= MAX_REFUSING {
+                        // Let the connections that have to hurry close first.
+                        sleep(Duration::from_millis(1)).await;
+                    }
+                }
                 Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
                 Err(error) => {
                     warn!("cannot accept a connection: {error}");
@@ -100,23 +123,38 @@ impl Connections {
     /// Closes the listeners, and waits until all open requests are answered.
     pub(crate) async fn drain(&self) {
         self.stop.cancel();
-        self.open.closed().await;
+        self.service.occupancy.open.closed().await;
     }
 
     fn admit(&self, socket: TcpStream, peer: SocketAddr, protocol: impl Protocol) {
         let config = Arc::clone(&self.service.config());
         let limit = config.limits.max_connections.min(self.possible);
-        if self.open.receiver_count() >= limit {
+        let occupancy = &self.service.occupancy;
+        occupancy.limit.store(limit, Relaxed);
+        if occupancy.open.receiver_count() >= limit {
+            occupancy.refused.fetch_add(1, Relaxed);
+            self.service.troubles.note_limit_of_connections(limit);
             let message = format!("too many connections: the limit is {limit}; retry later");
             return self.turn_away(socket, peer, protocol, Reason::Busy.because(message));
         }
-        let (counted, stop) = (self.open.subscribe(), self.stop.child_token());
+        let (counted, stop) = (occupancy.open.subscribe(), self.stop.child_token());
         tokio::spawn(async move {
             if let Ok(stream) = prepare(socket, peer, config).await {
                 protocol.converse(stream, stop).await;
             }
             drop(counted);
         });
+    }
+
+    /// Ends the waits of an old connection over the limit, and returns the token for a new one.
+    fn make_room(&self) -> CancellationToken {
+        let mut patient = self.patient.lock().unwrap_or_else(PoisonError::into_inner);
+        if patient.len() >= MAX_PATIENT {
+            patient.pop_front().inspect(CancellationToken::cancel);
+        }
+        let hurry = CancellationToken::new();
+        patient.push_back(hurry.clone());
+        hurry
     }
 
     fn turn_away(
@@ -129,12 +167,18 @@ impl Connections {
         let config = Arc::clone(&self.service.config());
         if self.refusing.receiver_count() < MAX_REFUSING {
             let counted = self.refusing.subscribe();
+            let hurry = self.make_room();
+            let operators = Arc::clone(&self.operators);
             tokio::spawn(async move {
-                if let Ok(mut stream) = prepare(socket, peer, config).await {
-                    let alive = protocol.answer_probe(&mut stream).await;
-                    stream.close_with(&alive.unwrap_or_else(|| protocol.refuse(&refusal))).await;
+                let _counted = counted;
+                let prepared = until(&hurry, prepare(socket, peer, config)).await;
+                let Some(Ok(mut stream)) = prepared else { return };
+                if until(&hurry, protocol.is_operator(&mut stream)).await == Some(true)
+                    && let Ok(_permit) = operators.try_acquire()
+                {
+                    return protocol.answer_once(stream).await;
                 }
-                drop(counted);
+                until(&hurry, stream.close_with(&protocol.refuse(&refusal))).await;
             });
             return;
         }
@@ -147,12 +191,22 @@ impl Connections {
     }
 }
 
+/// Awaits the future until `hurry` is cancelled. It is polled at least once.
+async fn until<T>(hurry: &CancellationToken, future: impl Future<Output = T>) -> Option<T> {
+    tokio::select! {
+        biased;
+        done = future => Some(done),
+        () = hurry.cancelled() => None,
+    }
+}
+
 /// Adds the time limits to a new connection, and TLS if it is configured.
 async fn prepare(socket: TcpStream, peer: SocketAddr, config: Arc<Config>) -> io::Result<Timed> {
     socket.set_nodelay(true)?;
     let stream: Box<dyn Stream> = match &config.tls {
         Some(tls) => {
-            let accepted = timeout(config.limits.client_timeout, tls.accept(socket)).await?;
+            let accepted =
+                timeout(config.limits.client_timeout, tls.acceptor.accept(socket)).await?;
             Box::new(accepted.inspect_err(|error| debug!("TLS with {peer} failed: {error}"))?)
         }
         None => Box::new(socket),

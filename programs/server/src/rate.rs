@@ -32,13 +32,24 @@ impl Rate {
     /// Takes `count` ids from the bucket. If the bucket is empty, returns how long to wait.
     pub(crate) fn take(&self, count: u64, now: Duration) -> Result<(), Duration> {
         let now = u64::try_from(now.as_nanos()).unwrap_or(u64::MAX);
-        let cost = count.saturating_mul(SECOND_NANOS).div_ceil(self.per_second.get());
+        let cost = self.cost(count);
         let limit = now.saturating_add(SECOND_NANOS);
         let pay = |full_at: u64| (full_at < limit).then(|| full_at.max(now).saturating_add(cost));
         match self.full_at.fetch_update(Relaxed, Relaxed, pay) {
             Ok(_) => Ok(()),
             Err(full_at) => Err(Duration::from_nanos(full_at - limit)),
         }
+    }
+
+    /// Puts ids that were taken, but not issued, back into the bucket.
+    pub(crate) fn refund(&self, count: u64) {
+        let cost = self.cost(count);
+        _ = self.full_at.fetch_update(Relaxed, Relaxed, |at| Some(at.saturating_sub(cost)));
+    }
+
+    /// In how many nanoseconds the bucket gains this many ids.
+    const fn cost(&self, count: u64) -> u64 {
+        count.saturating_mul(SECOND_NANOS).div_ceil(self.per_second.get())
     }
 }
 

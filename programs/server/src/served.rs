@@ -11,7 +11,7 @@ use idgen_metrics::{Meter, Metrics};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
-use crate::access::Caller;
+use crate::access::{Caller, Charge};
 use crate::log::log_event;
 use crate::names::renamed;
 use crate::refusal::{Reason, Refusal};
@@ -33,6 +33,7 @@ pub(crate) struct Served {
 /// A request for ids that has passed the checks of rights and limits.
 pub(crate) struct Order<'a> {
     pub(crate) caller: &'a Caller,
+    pub(crate) charge: Charge<'a>,
     pub(crate) served: &'a Served,
     pub(crate) count: usize,
     pub(crate) max_wait: Duration,
@@ -135,13 +136,13 @@ impl Served {
     }
 }
 
-impl Order<'_> {
-    pub(crate) fn scheme(&self) -> &Scheme {
+impl<'a> Order<'a> {
+    pub(crate) const fn scheme(&self) -> &'a Scheme {
         self.served.scheme()
     }
 
     /// Makes the ids, and passes them to `write` piece by piece. No piece is empty.
-    pub(crate) async fn fill(&self, mut write: impl FnMut(&[u128])) -> Result<(), Refusal> {
+    pub(crate) async fn fill(self, mut write: impl FnMut(&[u128])) -> Result<(), Refusal> {
         let Served { ids, meter, .. } = self.served;
         let (mut single, mut piece) = ([0], Vec::new());
         let words: &mut [u128] = if self.count == 1 {
@@ -169,7 +170,7 @@ impl Order<'_> {
             write(&words[..made]);
             left -= made;
         }
-        self.caller.served(self.count as u64);
+        self.charge.served();
         Ok(())
     }
 

@@ -11,9 +11,9 @@ use arc_swap::{ArcSwap, Guard};
 use idgen::gossip::Gossip;
 use idgen::{Place, STORE_VARIABLE};
 use idgen_metrics::Metrics;
-use idgen_range::{Sequence, Sequences, Status};
+use idgen_range::{Sequence, Sequences, Status, Texts};
 use tokio::time::Instant;
-use tracing::{error, info};
+use tracing::{error, info, warn};
 
 use crate::access::{Caller, Source};
 use crate::advice::Advice;
@@ -23,11 +23,12 @@ use crate::error::Error;
 use crate::generators::Generators;
 use crate::leftovers::{Leftovers, earlier_folder};
 use crate::memory::{Buffer, Memory, Reservation};
-use crate::numbers::Numbers;
+use crate::numbers::{Answer, Numbers, Subject};
 use crate::refusal::{Reason, Refusal};
 use crate::served::Order;
-use crate::taken::Taken;
+use crate::taken::{Form, Taken, open_or_explain};
 use crate::troubles::Troubles;
+use crate::usage::Occupancy;
 
 /// Room for the text before and after the ids of an answer.
 const FRAME_BYTES: usize = 64;
@@ -40,6 +41,7 @@ pub(crate) struct Service {
     pub(crate) numbers: Numbers,
     pub(crate) leftovers: Leftovers,
     pub(crate) troubles: Arc<Troubles>,
+    pub(crate) occupancy: Occupancy,
     pub(crate) arguments: Arguments,
     pub(crate) started: Instant,
     memory: Memory,
@@ -50,6 +52,7 @@ pub(crate) struct Service {
 impl Service {
     pub(crate) fn new(arguments: &Arguments) -> Result<Self, Error> {
         let config = Config::read(arguments, None)?;
+        config.certificate_problem().inspect(|problem| warn!("{problem}"));
         let (place, metrics) = (place(arguments)?, Metrics::new());
         let (store, options) = (place.sequence_store(), config.sequences.options()?);
         let sequences = match earlier_folder(&place) {
@@ -68,6 +71,7 @@ impl Service {
             started: Instant::now(),
             place,
             numbers: Numbers::new(sequences),
+            occupancy: Occupancy::default(),
             memory: Memory::default(),
             arguments: arguments.clone(),
             config: ArcSwap::from_pointee(config),
@@ -84,6 +88,7 @@ impl Service {
         let new = Config::read(&self.arguments, Some(&self.config()))
             .and_then(|new| self.config().check_change(&new).map(|()| new))
             .inspect_err(|error| error!("the configuration is unchanged: {error}"))?;
+        new.certificate_problem().inspect(|problem| warn!("{problem}"));
         self.config.store(Arc::new(new));
         info!("the configuration is reloaded");
         Ok(())
@@ -109,8 +114,8 @@ impl Service {
         let limits = self.config().limits;
         let size = batch_size(count, &limits).map_err(refused)?;
         let served = self.generators.get(namespace, limits.max_wait).await.map_err(refused)?;
-        caller.charge(count).map_err(refused)?;
-        Ok(Order { caller, served, count: size, max_wait: limits.max_wait })
+        let charge = caller.charge(count).map_err(refused)?;
+        Ok(Order { caller, charge, served, count: size, max_wait: limits.max_wait })
     }
 
     /// Takes `count` consecutive numbers from a sequence, after checking the caller's rights and
@@ -119,21 +124,41 @@ impl Service {
         &self,
         caller: &Caller,
         name: &str,
+        form: Form,
         count: u64,
     ) -> Result<T, Refusal> {
-        if let Err(refusal) = caller.admit_range(name, count) {
-            return Err(caller.refused(refusal));
-        }
-        if let Some(run) = self.sequences().cached(name).and_then(|open| open.try_take(count)) {
-            caller.served(count);
-            return Ok(T::from_buffer(run));
-        }
-        let (name, creates) = (name.to_owned(), T::MAY_CREATE && self.config().sequences.create);
-        let open = if creates { Sequences::open_or_create } else { open_or_explain };
-        let take = move |sequences: &Sequences| T::from_sequence(&open(sequences, &name)?, count);
-        let taken = self.ask(caller, take).await.map_err(|refusal| caller.refused(refusal))?;
-        caller.served(count);
+        let charge = caller.admit_range(name, count).map_err(|refusal| caller.refused(refusal))?;
+        let buffered = self.sequences().cached(name).and_then(|it| form.take_buffered(&it, count));
+        let taken = match buffered {
+            Some(run) => run.into(),
+            // The box keeps the future small for requests that need not wait.
+            None => T::from_texts(Box::pin(self.take_in_turn(caller, name, form, count)).await?),
+        };
+        charge.served();
         Ok(taken)
+    }
+
+    /// Checks a request as [`take`](Self::take) would, but takes no number and creates no sequence.
+    pub(crate) async fn check_take(
+        &self,
+        caller: &Caller,
+        name: &str,
+        form: Form,
+        count: u64,
+    ) -> Result<(), Refusal> {
+        caller.check_range(name, count)?;
+        drop(caller.charge(1)?);
+        let creates = self.creates(form);
+        let subject = Subject::Sequence(name.into());
+        let name = name.to_owned();
+        let check = move |sequences: &Sequences| match open_or_explain(sequences, &name) {
+            Err(idgen_range::Error::Unknown { .. }) if creates => Ok(()),
+            opened => opened.and_then(|sequence| {
+                form.check(&sequence)?;
+                sequence.status().error.map_or(Ok(()), Err)
+            }),
+        };
+        self.ask(caller, subject, check).await
     }
 
     /// The first `limit` sequences of the store after the name `after` that the caller may use.
@@ -156,7 +181,7 @@ impl Service {
             return Ok(sequence);
         }
         let name = name.to_owned();
-        self.ask(caller, move |sequences| sequences.open(&name)).await
+        self.ask(caller, Subject::Sequence(name.clone()), move |all| all.open(&name)).await
     }
 
     /// Creates a sequence unless it exists. Returns whether the sequence is new.
@@ -171,9 +196,11 @@ impl Service {
                 if refusal.reason == Reason::NotFound && self.config().sequences.create =>
             {
                 crate::leap::check_leap(None, first)?;
-                caller.charge(1)?;
+                drop(caller.charge(1)?);
+                let subject = Subject::Sequence(name.into());
                 let name = name.to_owned();
-                self.ask(caller, move |sequences| sequences.create_if_new(&name, first)).await
+                self.ask(caller, subject, move |sequences| sequences.create_if_new(&name, first))
+                    .await
             }
             opened => opened.map(|_| false),
         }
@@ -181,22 +208,18 @@ impl Service {
 
     /// The sequences, for calls that do not block.
     pub(crate) fn sequences(&self) -> &Sequences {
-        &self.numbers.sequences
+        self.numbers.sequences()
     }
 
-    /// Makes a blocking call on the sequences, on another thread, and waits up to `max-wait`.
+    /// Makes a blocking call on the sequences, in the queue of its subject.
     pub(crate) async fn ask<T: Send + 'static>(
         &self,
         caller: &Caller,
+        subject: Subject,
         call: impl FnOnce(&Sequences) -> Result<T, idgen_range::Error> + Send + 'static,
     ) -> Result<T, Refusal> {
         let max_wait = self.config().limits.max_wait;
-        let (advice, troubles) = (self.advice(caller), Arc::clone(&self.troubles));
-        let call = move |all: &Sequences| {
-            let answer = call(all).inspect_err(|error| troubles.note(error));
-            answer.map_err(|error| advice.refusal(&error))
-        };
-        self.numbers.ask(max_wait, call).await.map_err(|refusal| self.report(caller, refusal))
+        self.told(caller, Box::pin(self.numbers.ask(subject, max_wait, call)).await)
     }
 
     /// How the errors of sequences name the store for this caller.
@@ -212,13 +235,19 @@ impl Service {
         let config = self.config();
         let tokens = config.access.callers();
         let tokens = tokens.filter_map(|it| Some((it.name.clone(), it.usage.clone()?)));
-        crate::usage::encode(&self.metrics, tokens.collect())
+        crate::usage::encode(&self.metrics, self.occupancy.clone(), tokens.collect())
     }
 
     /// A buffer for an answer with `count` ids of at most `id_bytes` each.
     pub(crate) fn buffer(&self, count: u64, id_bytes: usize) -> Result<Buffer, Refusal> {
         let limits = &self.config().limits;
         let bytes = batch_size(count, limits)?.saturating_mul(id_bytes).saturating_add(FRAME_BYTES);
+        if bytes > limits.answer_memory() {
+            let most = (limits.answer_memory() - FRAME_BYTES) / id_bytes;
+            return Err(Reason::TooManyIds.because(format!(
+                "an answer of this kind may have {most} values at most (limits.answer-memory-mib)"
+            )));
+        }
         self.memory.buffer(bytes, limits.answer_memory())
     }
 
@@ -235,6 +264,31 @@ impl Service {
         self.is_draining.load(Relaxed)
     }
 
+    async fn take_in_turn(
+        &self,
+        caller: &Caller,
+        name: &str,
+        form: Form,
+        count: u64,
+    ) -> Result<Texts, Refusal> {
+        let max_wait = self.config().limits.max_wait;
+        let answer = self.numbers.take(name, form, self.creates(form), count, max_wait).await;
+        self.told(caller, answer).map_err(|refusal| caller.refused(refusal))
+    }
+
+    fn creates(&self, form: Form) -> bool {
+        form.may_create() && self.config().sequences.create
+    }
+
+    /// Logs the error in an answer of the store, and words it for this caller.
+    fn told<T>(&self, caller: &Caller, answer: Answer<T>) -> Result<T, Refusal> {
+        let refusal = |error| {
+            self.troubles.note(&error);
+            self.advice(caller).refusal(&error)
+        };
+        answer.and_then(|it| it.map_err(refusal)).map_err(|refusal| self.report(caller, refusal))
+    }
+
     /// Logs a failure of the sequences' store, and returns the refusal to send.
     fn report(&self, caller: &Caller, refusal: Refusal) -> Refusal {
         if refusal.reason == Reason::Unavailable {
@@ -249,15 +303,6 @@ fn batch_size(count: u64, limits: &Limits) -> Result<usize, Refusal> {
     usize::try_from(count).ok().filter(|_| count <= limit).ok_or_else(|| {
         let message = format!("a batch may have {limit} ids at most (limits.max-batch)");
         Reason::TooManyIds.because(message)
-    })
-}
-
-/// Opens a sequence. If the name is unknown because the sequence is elsewhere or may be lost, the
-/// error says that, and does not advise creating the sequence.
-fn open_or_explain(sequences: &Sequences, name: &str) -> Result<Sequence, idgen_range::Error> {
-    sequences.open(name).or_else(|error| match error {
-        idgen_range::Error::Unknown { .. } => sequences.check_new(name).and(Err(error)),
-        _ => Err(error),
     })
 }
 

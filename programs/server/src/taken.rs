@@ -1,61 +1,86 @@
 //! The forms in which a request takes numbers from a sequence.
 
-use idgen_range::{Error, Kind, Run, Sequence, Texts};
+use idgen_range::{Error, Kind, Run, Sequence, Sequences, Texts};
 
-/// What a request takes from a sequence.
-pub(crate) trait Taken: Sized + Send + 'static {
-    /// Whether the request may create a plain sequence for an unknown name.
-    const MAY_CREATE: bool = true;
-
-    /// Converts numbers from the buffer of a plain sequence.
-    fn from_buffer(run: Run) -> Self;
-
-    /// Takes from a sequence of any kind. May wait for the store.
-    fn from_sequence(sequence: &Sequence, count: u64) -> Result<Self, Error>;
+/// What a client can do with the numbers that it gets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Form {
+    /// Numbers that the client uses at once.
+    Numbers,
+    /// Like `Numbers`, for a client that learns only the last. If `INCRBY key 3` returns 9, the
+    /// client assumes that it owns 7, 8 and 9. With a step of 2, the 8 belongs to another store.
+    Neighbours,
+    /// Numbers that a client library may keep in a buffer for any time. A cycle has no such numbers:
+    /// its wait could be over before the client issues them.
+    Lasting,
+    /// The texts of any kind of sequence.
+    Texts,
 }
 
-/// Numbers that the client uses at once.
-impl Taken for Run {
-    fn from_buffer(run: Run) -> Self {
-        run
+/// The type in which a request gets its numbers.
+pub(crate) trait Taken: From<Run> {
+    fn from_texts(texts: Texts) -> Self;
+}
+
+impl Form {
+    /// Whether the request may create a plain sequence for an unknown name. A client that asks for
+    /// texts probably expects another kind, and a sequence can never change its kind.
+    pub(crate) fn may_create(self) -> bool {
+        self != Self::Texts
     }
 
-    fn from_sequence(sequence: &Sequence, count: u64) -> Result<Self, Error> {
-        sequence.take(count)
+    /// Fails if the sequence has no numbers of this form. It does not contact the store.
+    pub(crate) fn check(self, sequence: &Sequence) -> Result<(), Error> {
+        let why = match self {
+            Self::Neighbours => match sequence.status().stride.step() {
+                1 => return Ok(()),
+                step => format!("this sequence counts in steps of {step}; use INCR"),
+            },
+            Self::Lasting if matches!(sequence.kind(), Kind::Cycle { .. }) => format!(
+                "the sequence '{}' is a cycle, and clients of this route may keep numbers for too \
+                 long; use /v1/sequences/NAME/next",
+                sequence.name()
+            ),
+            _ => return Ok(()),
+        };
+        Err(Error::BadValue { why })
+    }
+
+    /// Takes numbers from the buffer of a plain sequence, if it has them.
+    pub(crate) fn take_buffered(self, sequence: &Sequence, count: u64) -> Option<Run> {
+        if self == Self::Neighbours {
+            self.check(sequence).ok()?;
+        }
+        sequence.try_take(count)
+    }
+
+    /// Takes from a sequence of any kind. May wait for the store.
+    pub(crate) fn take(self, sequence: &Sequence, count: u64) -> Result<Texts, Error> {
+        self.check(sequence)?;
+        match self {
+            Self::Texts => sequence.take_texts(count),
+            _ => sequence.take(count).map(Texts::from),
+        }
+    }
+}
+
+impl Taken for Run {
+    fn from_texts(texts: Texts) -> Self {
+        texts.as_numbers().unwrap_or_else(|| unreachable!("only the form Texts has other texts"))
     }
 }
 
 impl Taken for Texts {
-    // The caller probably expects another kind, and a sequence can never change its kind.
-    const MAY_CREATE: bool = false;
-
-    fn from_buffer(run: Run) -> Self {
-        run.into()
-    }
-
-    fn from_sequence(sequence: &Sequence, count: u64) -> Result<Self, Error> {
-        sequence.take_texts(count)
+    fn from_texts(texts: Texts) -> Self {
+        texts
     }
 }
 
-/// Numbers that a client library may keep in a buffer for any time. A cycle has no such numbers: its
-/// wait could be over before the client issues them.
-pub(crate) struct Lasting(pub(crate) Run);
-
-impl Taken for Lasting {
-    fn from_buffer(run: Run) -> Self {
-        Self(run)
-    }
-
-    fn from_sequence(sequence: &Sequence, count: u64) -> Result<Self, Error> {
-        if !matches!(sequence.kind(), Kind::Cycle { .. }) {
-            return sequence.take(count).map(Self);
-        }
-        let why = format!(
-            "the sequence '{}' is a cycle, and clients of this route may keep numbers for too \
-             long; use /v1/sequences/NAME/next",
-            sequence.name()
-        );
-        Err(Error::BadValue { why })
-    }
+/// Opens a sequence. If the name is unknown because the sequence is elsewhere or may be lost, the
+/// error says that, and does not advise creating the sequence.
+pub(crate) fn open_or_explain(sequences: &Sequences, name: &str) -> Result<Sequence, Error> {
+    sequences.open(name).or_else(|error| match error {
+        Error::Unknown { .. } => sequences.check_new(name).and(Err(error)),
+        _ => Err(error),
+    })
 }

@@ -24,6 +24,9 @@ use crate::refusal::{Reason, Refusal};
 /// How long a closing connection waits for the client to read the last answer.
 const LINGER: Duration = Duration::from_secs(1);
 
+/// While a request waits, the server reads this many bytes ahead to see whether the input ends.
+const READ_AHEAD: usize = 4 * 1_024;
+
 /// A connection, with or without TLS.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
@@ -45,6 +48,10 @@ pub(crate) struct Timed {
     stream: Box<dyn Stream>,
     /// Bytes that were put back. Reads return these first, before reading from the stream.
     unread: Vec<u8>,
+    /// How many bytes of the next answer were sent ahead. Writes skip them.
+    sent_ahead: usize,
+    /// Whether all earlier answers are sent in full.
+    is_flushed: bool,
     client_timeout: Duration,
     idle_timeout: Duration,
     expected: Expected,
@@ -62,6 +69,8 @@ impl Timed {
             peer,
             stream,
             unread: Vec::new(),
+            sent_ahead: 0,
+            is_flushed: true,
             client_timeout: limits.client_timeout,
             idle_timeout: limits.idle_timeout,
             expected: Expected::Request,
@@ -73,7 +82,35 @@ impl Timed {
 
     /// Makes the bytes of the last read available again.
     pub(crate) fn put_back(&mut self, bytes: &[u8]) {
-        self.unread = bytes.into();
+        self.unread.splice(..0, bytes.iter().copied());
+    }
+
+    /// Is ready when the client has finished sending, or the connection has failed. No time limit
+    /// applies, and later reads get any bytes that come.
+    pub(crate) fn poll_end_of_input(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        while self.unread.len() < READ_AHEAD {
+            let mut bytes = [0; 512];
+            let mut bytes = ReadBuf::new(&mut bytes);
+            ready!(Pin::new(&mut self.stream).poll_read(context, &mut bytes))?;
+            if bytes.filled().is_empty() {
+                return Poll::Ready(Ok(()));
+            }
+            self.unread.extend_from_slice(bytes.filled());
+        }
+        Poll::Pending
+    }
+
+    /// Sends the next byte of `start`, with which the coming answer must begin. Sends nothing if an
+    /// earlier answer is still on its way.
+    pub(crate) fn poll_send_ahead(
+        &mut self,
+        context: &mut Context<'_>,
+        start: &[u8],
+    ) -> Poll<io::Result<()>> {
+        if let Some(&byte) = start.get(self.sent_ahead).filter(|_| self.is_flushed) {
+            self.sent_ahead += ready!(Pin::new(&mut self.stream).poll_write(context, &[byte]))?;
+        }
+        Poll::Ready(Ok(()))
     }
 
     /// Chooses the time limit that applies after the next answer.
@@ -97,7 +134,7 @@ impl Timed {
     /// answer. So this function discards input until the client closes its side.
     pub(crate) async fn close_with(mut self, last: &[u8]) {
         let close = async {
-            self.stream.write_all(last).await?;
+            self.stream.write_all(last.get(self.sent_ahead..).unwrap_or_default()).await?;
             self.stream.shutdown().await?;
             tokio::io::copy(&mut self.stream, &mut tokio::io::sink()).await
         };
@@ -133,6 +170,7 @@ impl AsyncRead for Timed {
         if !self.unread.is_empty() {
             let len = self.unread.len().min(buffer.remaining());
             buffer.put_slice(self.unread.drain(..len).as_slice());
+            self.set_in_request(true);
             return Poll::Ready(Ok(()));
         }
         let read = Pin::new(&mut self.stream).poll_read(context, buffer);
@@ -156,6 +194,12 @@ impl AsyncWrite for Timed {
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
         self.set_in_request(false);
+        self.is_flushed = false;
+        if self.sent_ahead > 0 {
+            let skipped = self.sent_ahead.min(bytes.len());
+            self.sent_ahead -= skipped;
+            return Poll::Ready(Ok(skipped));
+        }
         let written = Pin::new(&mut self.stream).poll_write(context, bytes);
         self.limit_write(written, context)
     }
@@ -165,7 +209,13 @@ impl AsyncWrite for Timed {
         context: &mut Context<'_>,
         parts: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        if self.sent_ahead > 0
+            && let Some(first) = parts.iter().find(|part| !part.is_empty())
+        {
+            return self.poll_write(context, first);
+        }
         self.set_in_request(false);
+        self.is_flushed = false;
         let written = Pin::new(&mut self.stream).poll_write_vectored(context, parts);
         self.limit_write(written, context)
     }
@@ -178,6 +228,7 @@ impl AsyncWrite for Timed {
         let flushed = Pin::new(&mut self.stream).poll_flush(context);
         if flushed.is_ready() {
             self.writing.clear();
+            self.is_flushed = true;
         }
         self.limit_write(flushed, context)
     }

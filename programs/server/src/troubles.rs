@@ -1,4 +1,4 @@
-//! Logs why sequences issue no numbers. Requests and health reports notice the same trouble many
+//! Logs why clients get no numbers. Requests and health reports notice the same trouble many
 //! times a second, so each subject gets one line a minute at most.
 
 use std::collections::HashMap;
@@ -28,6 +28,7 @@ pub(crate) struct Troubles {
 enum Subject {
     Store,
     Expiry,
+    Connections,
     Sequence(String),
 }
 
@@ -54,6 +55,15 @@ impl Troubles {
     pub(crate) fn note_outage(&self, cause: &str) {
         if self.is_due(Subject::Store) {
             warn!("sequences cannot use the store: {cause}");
+        }
+    }
+
+    pub(crate) fn note_limit_of_connections(&self, limit: usize) {
+        if self.is_due(Subject::Connections) {
+            warn!(
+                "new clients are refused, because {limit} connections are open; raise \
+                 limits.max-connections and reload, or lower limits.idle-timeout"
+            );
         }
     }
 

@@ -1,15 +1,17 @@
-//! Counts what each token takes, for the metrics.
+//! Counts the connections, and what each token takes, for the metrics.
 
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 
 use idgen_metrics::{Metrics, Outcome};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric, text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
+use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
+use tokio::sync::watch;
 
 const OUTCOMES: [Outcome; 5] =
     [Outcome::Ok, Outcome::Invalid, Outcome::Denied, Outcome::Limited, Outcome::Failed];
@@ -21,6 +23,16 @@ pub(crate) struct Usage {
     requests: [AtomicU64; OUTCOMES.len()],
     /// Ids and numbers together.
     issued: AtomicU64,
+}
+
+/// How full the server is. Clones share the counts.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Occupancy {
+    /// Each connection within the limit holds a receiver, so the channel counts these connections.
+    pub(crate) open: watch::Sender<()>,
+    /// The limit that applied to the last connection.
+    pub(crate) limit: Arc<AtomicUsize>,
+    pub(crate) refused: Arc<AtomicU64>,
 }
 
 impl Usage {
@@ -36,10 +48,15 @@ impl Usage {
     }
 }
 
-/// The text for Prometheus: `metrics`, and the counts of each token under its name.
-pub(crate) fn encode(metrics: &Metrics, tokens: Vec<(String, Arc<Usage>)>) -> String {
+/// The text for Prometheus: `metrics`, the connections, and the counts of each token under its name.
+pub(crate) fn encode(
+    metrics: &Metrics,
+    occupancy: Occupancy,
+    tokens: Vec<(String, Arc<Usage>)>,
+) -> String {
     let mut registry = Registry::default();
     registry.register_collector(Box::new(metrics.clone()));
+    registry.register_collector(Box::new(occupancy));
     if !tokens.is_empty() {
         registry.register_collector(Box::new(Tokens(tokens)));
     }
@@ -47,6 +64,22 @@ pub(crate) fn encode(metrics: &Metrics, tokens: Vec<(String, Arc<Usage>)>) -> St
     let written = text::encode(&mut encoded, &registry);
     debug_assert!(written.is_ok(), "writing to a string cannot fail");
     encoded
+}
+
+impl Collector for Occupancy {
+    fn encode(&self, mut out: DescriptorEncoder<'_>) -> fmt::Result {
+        let gauges = [
+            ("idgen_connections_open", "Connections within the limit.", self.open.receiver_count()),
+            ("idgen_connections_limit", "The limit of connections.", self.limit.load(Relaxed)),
+        ];
+        for (name, help, value) in gauges {
+            let gauge = out.encode_descriptor(name, help, None, MetricType::Gauge)?;
+            ConstGauge::new(value as f64).encode(gauge)?;
+        }
+        let (name, help) = ("idgen_connections_refused", "Connections over the limit.");
+        let counter = out.encode_descriptor(name, help, None, MetricType::Counter)?;
+        ConstCounter::new(self.refused.load(Relaxed)).encode(counter)
+    }
 }
 
 #[derive(Debug)]

@@ -429,7 +429,9 @@ fn drop_least_used(open: &mut ByName, memory: &mut Memory) {
         open.iter().map(|(name, sequence)| (sequence.usage(), name.clone())).collect();
     ranked.sort_unstable();
     for (_, name) in &ranked[..ranked.len().div_ceil(8)] {
-        if let Some((record, floor)) = open.remove(name).map(|sequence| sequence.memory()) {
+        if let Some(sequence) = open.remove(name) {
+            let (record, floor) = sequence.memory();
+            memory.issued = memory.issued.saturating_add(sequence.known_status().issued);
             memory.note(record, floor);
         }
     }

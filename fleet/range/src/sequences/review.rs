@@ -58,6 +58,17 @@ impl Sequences {
         all
     }
 
+    /// How many numbers this process has issued from the open sequences, and from those that it has
+    /// dropped at the limit of [`Options::max_open`](crate::Options::max_open).
+    #[must_use]
+    pub fn issued(&self) -> u64 {
+        let open = self.by_name();
+        let dropped = self.memory().issued;
+        open.values()
+            .map(|sequence| sequence.known_status().issued)
+            .fold(dropped, u64::saturating_add)
+    }
+
     fn reviews(&self) -> MutexGuard<'_, Reviews> {
         self.reviews.here().lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::Deserialize;
-use tokio_rustls::TlsAcceptor;
 use toml::de::{DeTable, DeValue};
 
 use crate::access::Access;
@@ -25,7 +24,7 @@ pub(crate) use limits::{Limits, MAX_ID_BYTES};
 pub(crate) struct Config {
     pub(crate) limits: Limits,
     pub(crate) access: Access,
-    pub(crate) tls: Option<TlsAcceptor>,
+    pub(crate) tls: Option<tls::Identity>,
     pub(crate) sequences: SequenceSettings,
 }
 
@@ -50,14 +49,24 @@ impl Config {
         let old = old.map(|old| &old.access);
         let access =
             Context { limits: &limits, arguments, folder, old }.access(tokens, anonymous)?;
-        let tls = tls.map(|tls| tls.acceptor(folder)).transpose()?;
+        let tls = tls.map(|tls| tls.identity(folder)).transpose()?;
         Ok(Self { limits, access, tls, sequences })
+    }
+
+    pub(crate) fn certificate_problem(&self) -> Option<&'static str> {
+        let has_expired = self.tls.as_ref().is_some_and(tls::Identity::has_expired);
+        has_expired.then_some("the certificate has expired; replace its file, and reload")
     }
 
     /// Rejects the changes that a running server cannot make.
     pub(crate) fn check_change(&self, new: &Self) -> Result<(), Error> {
         if self.tls.is_some() != new.tls.is_some() {
             return Err(Error::data("switching TLS on or off needs a restart"));
+        }
+        if new.certificate_problem().is_some() && self.certificate_problem().is_none() {
+            return Err(Error::data(
+                "the new certificate has expired, and the present one has not",
+            ));
         }
         // An editor or a deployment may leave the file empty for a moment. A reload at that moment
         // must not open the server to all clients.

@@ -25,6 +25,11 @@ pub(super) fn with_type(content_type: HeaderValue, body: impl Into<Body>) -> Res
     response
 }
 
+/// The answer to a probe, for which nothing was taken.
+pub(super) fn empty(content_type: HeaderValue) -> Response {
+    with_type(content_type, ())
+}
+
 pub(super) fn json(value: &Value) -> Response {
     with_type(JSON, format!("{value}\n"))
 }

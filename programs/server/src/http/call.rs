@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use axum::body::{Body, HttpBody as _};
 use axum::extract::{FromRequest, FromRequestParts, Path, Request};
+use axum::http::Method;
 use axum::http::header::{ACCEPT, AUTHORIZATION, ORIGIN};
 use axum::http::request::Parts;
 use idgen::input::excerpt;
@@ -17,6 +18,7 @@ use super::source;
 use crate::access::{Caller, Source};
 use crate::refusal::{Reason, Refusal};
 use crate::service::Service;
+use crate::taken::{Form, Taken};
 
 const MAX_BODY_BYTES: usize = 4 * 1_024;
 
@@ -104,6 +106,27 @@ impl Call {
         let caller = self.caller()?;
         caller.check_admin()?;
         Ok(caller)
+    }
+
+    /// Whether the client reads no body, as a link checker does. Such a request takes no number.
+    pub(super) fn is_probe(&self) -> bool {
+        matches!(self.head.method, Method::HEAD | Method::OPTIONS)
+    }
+
+    /// Takes numbers from a sequence. Returns `None` for a [probe](Self::is_probe) that would get some.
+    pub(super) async fn take<T: Taken>(
+        &self,
+        caller: &Caller,
+        name: &str,
+        form: Form,
+        count: u64,
+    ) -> Result<Option<T>, Refusal> {
+        match self.is_probe() {
+            true => {
+                Box::pin(self.service.check_take(caller, name, form, count)).await.map(|()| None)
+            }
+            false => self.service.take(caller, name, form, count).await.map(Some),
+        }
     }
 
     /// The first value of a parameter.

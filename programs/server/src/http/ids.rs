@@ -45,6 +45,8 @@ pub(super) async fn batch(call: &Call, namespace: &str) -> Result<(HeaderValue, 
     let form = form.map(|form| form.parse::<Form>()).transpose();
     let form = form.map_err(|error| Reason::BadRequest.because(format!("form: {error}")))?;
 
+    // One id shows a probe that the generator works.
+    let count = if call.is_probe() { count.min(1) } else { count };
     let order = call.service.order(&caller, namespace, count).await?;
     let scheme = order.scheme();
     let writer = Writer { scheme, format, form: form.unwrap_or(scheme.text) };

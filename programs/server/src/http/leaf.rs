@@ -10,10 +10,9 @@ use idgen_range::Run;
 
 use super::answer::{self, Answer};
 use super::call::{Call, Name};
+use crate::generators::LEAF;
 use crate::service::Service;
-
-/// The name of the built-in scheme that has Leaf's layout and epoch.
-const NAMESPACE: &str = "leaf";
+use crate::taken::Form;
 
 pub(super) fn routes() -> Router<Arc<Service>> {
     Router::new()
@@ -22,14 +21,14 @@ pub(super) fn routes() -> Router<Arc<Service>> {
 }
 
 async fn segment(Name(key): Name, call: Call) -> Answer {
-    let run: Run = call.service.take(&*call.caller()?, &key, 1).await?;
-    Ok(answer::with_type(answer::TEXT, run.first.to_string()))
+    let run: Option<Run> = call.take(&*call.caller()?, &key, Form::Numbers, 1).await?;
+    Ok(answer::with_type(answer::TEXT, run.map(|run| run.first.to_string()).unwrap_or_default()))
 }
 
 /// All keys share one generator, as they do in Leaf.
 async fn snowflake(call: Call) -> Answer {
     let mut id = 0;
     let caller = call.caller()?;
-    call.service.order(&caller, NAMESPACE, 1).await?.fill(|words| id = words[0]).await?;
+    call.service.order(&caller, LEAF, 1).await?.fill(|words| id = words[0]).await?;
     Ok(answer::with_type(answer::TEXT, id.to_string()))
 }

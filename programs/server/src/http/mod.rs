@@ -13,7 +13,7 @@ mod shortcut;
 mod source;
 mod tinyid;
 
-use std::convert::Infallible;
+use std::io;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
@@ -37,6 +37,7 @@ use tokio_util::sync::CancellationToken;
 use tower_service::Service as _;
 use tracing::info;
 
+use crate::departure::{self, Shared};
 use crate::listener::Protocol;
 use crate::log::ACCESS;
 use crate::refusal::{Reason, Refusal};
@@ -47,7 +48,7 @@ use call::Call;
 /// The greatest size of a request's first line and headers together.
 const MAX_HEAD_BYTES: usize = 32 * 1_024;
 
-/// How long a connection over the limit has to show that it is a liveness probe.
+/// How long a connection over the limit has to show that it is an operator's.
 const PROBE_TIME: Duration = Duration::from_millis(250);
 
 #[derive(Clone)]
@@ -91,7 +92,8 @@ impl Http {
         &self,
         request: Request<Incoming>,
         peer: SocketAddr,
-    ) -> Result<Response, Infallible> {
+        stream: &Shared<'_>,
+    ) -> io::Result<Response> {
         let is_counted = asks_for_ids(request.uri().path());
         let line = self.service.arguments.access_log.then(|| request_line(&request));
         let request = call::read_body(request.map(Body::new), &self.service).await;
@@ -101,7 +103,11 @@ impl Http {
         };
         let began = Instant::now();
         let mut response = match request {
-            Ok(request) => self.router.clone().call(request).await?,
+            // An operator's change goes on even if its client leaves.
+            Ok(request) if !is_counted => self.route(request).await,
+            Ok(request) => {
+                departure::unless(pin!(self.route(request)), || stream.departure_of_http()).await?
+            }
             Err(refusal) => refusal.into_response(),
         };
         let refused = response.extensions().get::<Reason>().copied();
@@ -120,6 +126,11 @@ impl Http {
         Ok(response)
     }
 
+    async fn route(&self, request: Request<Body>) -> Response {
+        let Ok(response) = self.router.clone().call(request).await;
+        response
+    }
+
     /// Returns the request again, and the name of its token for the access log.
     fn with_token_name(
         &self,
@@ -132,8 +143,14 @@ impl Http {
         (Ok(Request::from_parts(head, body)), caller.ok().map(|caller| caller.name.clone()))
     }
 
-    async fn serve_with_hyper(&self, stream: &mut Timed, stop: &CancellationToken) {
+    async fn serve_with_hyper(
+        &self,
+        stream: &mut Timed,
+        keeps_alive: bool,
+        stop: &CancellationToken,
+    ) {
         let mut builder = http1::Builder::new();
+        builder.keep_alive(keeps_alive);
         builder.max_buf_size(MAX_HEAD_BYTES).max_header_size(MAX_HEAD_BYTES);
         // Without this option, hyper keeps reading from the socket while a handler runs. To the
         // `Timed` stream, that looks like waiting for a slow client. A slow handler would then use
@@ -143,7 +160,8 @@ impl Http {
         // the server's limit on memory for answers.
         builder.writev(true);
         let peer = stream.peer;
-        let answer = service_fn(|request| self.answer(request, peer));
+        let stream = &Shared::new(stream);
+        let answer = service_fn(|request| self.answer(request, peer, stream));
         let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), answer));
         tokio::select! {
             biased;
@@ -162,7 +180,7 @@ impl Protocol for Http {
                 .await
                 .unwrap_or(false);
         if needs_hyper {
-            self.serve_with_hyper(&mut stream, &stop).await;
+            self.serve_with_hyper(&mut stream, true, &stop).await;
         }
         let last = stream.overdue().map(|refusal| answer::raw(&refusal, "close"));
         stream.close_with(&last.unwrap_or_default()).await;
@@ -173,11 +191,24 @@ impl Protocol for Http {
         answer::raw(refusal, "close")
     }
 
-    async fn answer_probe(&self, stream: &mut Timed) -> Option<Vec<u8>> {
+    async fn is_operator(&self, stream: &mut Timed) -> bool {
         let mut start = [0; 64];
-        let len = timeout(PROBE_TIME, stream.read(&mut start)).await.ok()?.ok()?;
-        operation::live_as_bytes(&start[..len])
+        let Ok(Ok(len)) = timeout(PROBE_TIME, stream.read(&mut start)).await else { return false };
+        stream.put_back(&start[..len]);
+        let path = start[..len].split(|byte| b" ?".contains(byte)).nth(1).unwrap_or_default();
+        str::from_utf8(path).is_ok_and(is_for_operators)
     }
+
+    async fn answer_once(&self, mut stream: Timed) {
+        self.serve_with_hyper(&mut stream, false, &CancellationToken::new()).await;
+        stream.close_with(b"").await;
+    }
+}
+
+/// Whether the server answers this path even at its limit of connections.
+fn is_for_operators(path: &str) -> bool {
+    ["/", "/alerts.yml", "/metrics", "/v1/reload", "/v1/status"].contains(&path)
+        || ["/health", "/dashboard/"].iter().any(|prefix| path.starts_with(prefix))
 }
 
 /// The method and the path, for the access log. The query may contain a token, so it is left out.

@@ -11,23 +11,8 @@ use crate::config::Limits;
 use crate::health::Report;
 use crate::refusal::Reason;
 
-const LIVE: &str = "{\"status\":\"live\"}\n";
-
 pub(super) async fn live() -> Response {
-    answer::with_type(answer::JSON, LIVE)
-}
-
-/// The whole answer to a request that begins with these bytes, if it asks for `/health/live`.
-pub(super) fn live_as_bytes(request: &[u8]) -> Option<Vec<u8>> {
-    let mut words = request.split(|byte| b" ?".contains(byte));
-    let body = match (words.next()?, words.next()?) {
-        (b"GET" | b"OPTIONS", b"/health/live") => LIVE,
-        (b"HEAD", b"/health/live") => "",
-        _ => return None,
-    };
-    let head = "HTTP/1.1 200 OK\r\nconnection: close\r\ncache-control: no-store\r\n\
-                content-type: application/json";
-    Some(format!("{head}\r\ncontent-length: {}\r\n\r\n{body}", LIVE.len()).into())
+    answer::json(&json!({ "status": "live" }))
 }
 
 /// Answers 200 while the server can issue ids, even if it is degraded.

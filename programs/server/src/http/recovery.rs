@@ -7,6 +7,7 @@ use tracing::warn;
 use super::answer::{self, Answer};
 use super::call::{Call, is_true};
 use super::sequences::description;
+use crate::numbers::Subject;
 use crate::refusal::Reason;
 
 /// Lets stopped sequences continue at their stored numbers, as `idgen sequence resume` does.
@@ -23,7 +24,7 @@ pub(super) async fn resume(call: Call) -> Answer {
         ));
     }
     let resume = if is_declared { Sequences::declare_nothing_lost } else { Sequences::resume };
-    let resumed = call.service.ask(&caller, resume).await?;
+    let resumed = call.service.ask(&caller, Subject::Operator, resume).await?;
     call.service.troubles.forget();
     for status in &resumed {
         warn!(
@@ -47,7 +48,7 @@ pub(super) async fn confirm(call: Call) -> Answer {
              and then add none_missing=true",
         ));
     }
-    call.service.ask(&caller, Sequences::confirm).await?;
+    call.service.ask(&caller, Subject::Operator, Sequences::confirm).await?;
     call.service.troubles.forget();
     warn!("{} has confirmed that no sequence is missing", caller.name);
     Ok(answer::json(&json!({ "status": "confirmed" })))

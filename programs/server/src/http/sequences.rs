@@ -9,8 +9,9 @@ use super::answer::{self, Answer};
 use super::call::{self, Call, Format, Name, is_true};
 use crate::advice::Advice;
 use crate::leap::check_leap;
+use crate::numbers::Subject;
 use crate::refusal::{Reason, Refusal};
-use crate::taken::Lasting;
+use crate::taken::Form;
 
 /// A number takes at most this many bytes as text: 19 digits and a separator.
 pub(super) const MAX_NUMBER_BYTES: usize = 20;
@@ -30,21 +31,21 @@ pub(super) async fn take(Name(name): Name, call: Call) -> Answer {
     let (count, format) =
         (call::count("count", count.as_deref())?, call.format(format.as_deref())?);
     if format == Format::Json {
-        let Lasting(run) = call.service.take(&caller, &name, count).await?;
+        let Some(run) = call.take::<Run>(&caller, &name, Form::Lasting, count).await? else {
+            return Ok(answer::empty(answer::JSON));
+        };
         let (name, first, last, step) = (Value::from(name), run.first, run.last(), run.step);
         let range = format!(r#""first":"{first}","last":"{last}","count":{count},"step":{step}"#);
         return Ok(answer::with_type(answer::JSON, format!("{{\"sequence\":{name},{range}}}\n")));
     }
     // Reserve memory before taking the numbers, so that a lack of memory wastes no numbers.
     let mut buffer = call.service.buffer(count, MAX_NUMBER_BYTES)?;
-    let Lasting(run) = call.service.take(&caller, &name, count).await?;
-    let content_type = if format == Format::Text {
-        write_numbers(&run, b'\n', &mut buffer.bytes);
-        answer::TEXT
-    } else {
-        buffer.bytes.extend(run.numbers().flat_map(u64::to_be_bytes));
-        answer::BINARY
-    };
+    let content_type = if format == Format::Text { answer::TEXT } else { answer::BINARY };
+    match call.take::<Run>(&caller, &name, Form::Lasting, count).await? {
+        Some(run) if format == Format::Text => write_numbers(&run, b'\n', &mut buffer.bytes),
+        Some(run) => buffer.bytes.extend(run.numbers().flat_map(u64::to_be_bytes)),
+        None => {}
+    }
     Ok(answer::from_buffer((content_type, buffer)))
 }
 
@@ -58,7 +59,9 @@ pub(super) async fn next(Name(name): Name, call: Call) -> Answer {
         return Err(Reason::BadRequest.because("texts have no binary format; use json or text"));
     }
     let mut buffer = call.service.buffer(count, MAX_TEXT_BYTES)?;
-    let texts: Texts = call.service.take(&caller, &name, count).await?;
+    let Some(texts) = call.take::<Texts>(&caller, &name, Form::Texts, count).await? else {
+        return Ok(answer::empty(if format == Format::Text { answer::TEXT } else { answer::JSON }));
+    };
     let out = &mut buffer.bytes;
     if format == Format::Text {
         texts.iter().for_each(|text| out.extend(text.bytes().chain(*b"\n")));
@@ -87,7 +90,8 @@ pub(super) async fn list(call: Call) -> Answer {
 pub(super) async fn show(Name(name): Name, call: Call) -> Answer {
     let caller = call.caller()?;
     caller.check_namespace(&name)?;
-    let status = call.service.ask(&caller, move |sequences| sequences.status(&name)).await?;
+    let subject = Subject::Sequence(name.clone());
+    let status = call.service.ask(&caller, subject, move |all| all.status(&name)).await?;
     Ok(answer::json(&description(&status, &call.service.advice(&caller))))
 }
 
@@ -133,7 +137,10 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
     let is_confirmed = is_true("confirm_leap", confirm_leap.as_deref())?;
     if let Some(next) = next.filter(|_| !is_confirmed) {
         let name = name.clone();
-        let old = call.service.ask(&caller, move |all| Ok(all.status(&name).ok())).await?;
+        let old = call
+            .service
+            .ask(&caller, Subject::Operator, move |all| Ok(all.status(&name).ok()))
+            .await?;
         check_leap(old.as_ref(), next)?;
     }
     let set = move |sequences: &Sequences| {
@@ -152,7 +159,7 @@ pub(super) async fn set(Name(name): Name, call: Call) -> Answer {
         info!("the sequence '{name}' is set to continue at {next}");
         sequences.status(&name)
     };
-    let status = call.service.ask(&caller, set).await?;
+    let status = call.service.ask(&caller, Subject::Operator, set).await?;
     call.service.troubles.forget();
     Ok(answer::json(&description(&status, &call.service.advice(&caller))))
 }

@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::call::Call;
 use super::{answer, ids};
+use crate::departure::{self, Shared};
 use crate::memory::UNCOUNTED;
 use crate::service::Service;
 use crate::timed::Timed;
@@ -60,7 +61,10 @@ pub(super) async fn converse(
             return Ok(len > 0);
         };
         let began = Instant::now();
-        match ids::batch(&plain.call, plain.namespace).await {
+        let batch = ids::batch(&plain.call, plain.namespace);
+        let shared = Shared::new(stream);
+        let batch = departure::unless(pin!(batch), || shared.departure_of_http()).await?;
+        match batch {
             Ok((content_type, body)) => {
                 requests.record(Outcome::Ok, began.elapsed());
                 writer.send(stream, &content_type, &body.bytes).await?;

@@ -18,7 +18,7 @@ use super::call::{self, Call};
 use super::sequences::{MAX_NUMBER_BYTES, write_numbers};
 use crate::refusal::{Reason, Refusal};
 use crate::service::Service;
-use crate::taken::Lasting;
+use crate::taken::Form;
 
 /// The size of a segment: a range of numbers that a client then hands out by itself.
 const SEGMENT_NUMBERS: u64 = 100_000;
@@ -49,7 +49,7 @@ async fn numbers(call: Call, style: Style) -> Answer {
         Style::Simple => (answer::TEXT, "", ""),
     };
     let mut buffer = call.service.buffer(count, MAX_NUMBER_BYTES)?;
-    let run = take(&call, count).await?;
+    let Some(run) = take(&call, count).await? else { return Ok(answer::empty(content_type)) };
     buffer.bytes.extend_from_slice(before.as_bytes());
     write_numbers(&run, b',', &mut buffer.bytes);
     buffer.bytes.pop(); // the comma after the last number
@@ -62,7 +62,9 @@ async fn numbers(call: Call, style: Style) -> Answer {
 /// The client uses each number `n` with `current < n <= max` and `n % delta == remainder`. When it
 /// reaches the number `loading`, a fifth of the way through, it asks for the next segment.
 async fn segment(call: Call, style: Style) -> Answer {
-    let run = take(&call, SEGMENT_NUMBERS).await?;
+    let Some(run) = take(&call, SEGMENT_NUMBERS).await? else {
+        return Ok(answer::empty(answer::TEXT));
+    };
     let (current, max) = (run.first.saturating_sub(1), run.last());
     let (delta, remainder) = (run.step, run.first % run.step);
     let loading = current + (max - current) / 5;
@@ -85,12 +87,12 @@ async fn segment(call: Call, style: Style) -> Answer {
     })
 }
 
-async fn take(call: &Call, count: u64) -> Result<Run, Refusal> {
+async fn take(call: &Call, count: u64) -> Result<Option<Run>, Refusal> {
     let caller = call.caller_by_parameter()?;
     let name = call.parameter("bizType");
     let name = name.ok_or_else(|| Reason::BadRequest.because("give the parameter bizType"))?;
     let count = count.min(caller.max_range).min(caller.largest_batch());
-    call.service.take(&caller, &name, count).await.map(|Lasting(run)| run)
+    call.take(&caller, &name, Form::Lasting, count).await
 }
 
 /// Returns a successful response unchanged, and converts a refusal to tinyid's error format. The

@@ -20,7 +20,7 @@ pub(crate) fn status(service: &Service, survey: Survey, caller: &Caller) -> Valu
     let survey = &survey.told(&advice);
     let (snapshot, report) = (service.metrics.snapshot(), Report::collect(service, &advice));
     let generators = snapshot.generators.iter().map(|each| generator(each, service));
-    let sequences = snapshot.sequences.iter().take(MAX_SEQUENCES).map(sequence);
+    let sequences = snapshot.first_sequences(MAX_SEQUENCES);
     json!({
         "version": env!("CARGO_PKG_VERSION"),
         "state": report.state.name(),
@@ -32,15 +32,12 @@ pub(crate) fn status(service: &Service, survey: Survey, caller: &Caller) -> Valu
             "time_service": snapshot.clock.health.ntp.to_string(),
         },
         "ids": activity(snapshot.generators.iter().map(|each| &each.history)),
-        "numbers": {
-            "total": snapshot.sequences.iter().map(|each| each.issued).fold(0, u64::saturating_add),
-            "rate": snapshot.sequences.iter().fold(0.0, |sum, each| sum + each.rate),
-        },
+        "numbers": { "total": snapshot.numbers_issued, "rate": snapshot.numbers_rate },
         "requests": activity(snapshot.requests.iter().map(|each| &each.history)),
         "generators": generators.collect::<Vec<_>>(),
         "fleet": fleet::describe(survey, &service.place, &snapshot, &advice),
         "gossip": service.gossip.as_ref().map(|gossip| members::describe(&gossip.status())),
-        "sequences": sequences.collect::<Vec<_>>(),
+        "sequences": sequences.iter().map(sequence).collect::<Vec<_>>(),
         "sequences_omitted": snapshot.sequences_open.saturating_sub(MAX_SEQUENCES),
     })
 }

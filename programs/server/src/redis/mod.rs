@@ -18,6 +18,7 @@ use idgen_metrics::Requests;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_util::sync::CancellationToken;
 
+use crate::departure;
 use crate::listener::Protocol;
 use crate::memory::{Reservation, UNCOUNTED};
 use crate::refusal::Refusal;
@@ -116,7 +117,9 @@ impl Connection<'_> {
         while self.output.len() < enough && !self.session.is_over() {
             match wire::read(rest) {
                 Ok((words, after)) => {
-                    self.session.answer(words.as_slice(), &mut self.output).await;
+                    let answer = self.session.answer(words.as_slice(), &mut self.output);
+                    departure::unless(pin!(answer), || departure::of_redis(&mut self.stream))
+                        .await?;
                     rest = after;
                 }
                 Err(ReadError::Incomplete) => break,

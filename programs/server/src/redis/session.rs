@@ -15,6 +15,7 @@ use crate::log::ACCESS;
 use crate::memory::{Reservation, UNCOUNTED};
 use crate::refusal::{Reason, Refusal};
 use crate::service::Service;
+use crate::taken::Form;
 
 /// The version of Redis that the server reports. Clients choose their commands by the version, and
 /// 6.0.0 is the first with `HELLO`.
@@ -241,16 +242,8 @@ impl<'a> Session<'a> {
         if by == 0 {
             return Ok(self.last(key).await?.unwrap_or(0));
         }
-        // If this process has already opened the sequence, check its step before taking numbers. A
-        // refused request then wastes no numbers.
-        if by > 1
-            && let Some(sequence) = self.service.sequences().cached(key)
-        {
-            self.caller()?.check_namespace(key)?;
-            check_neighbours(by, sequence.status().stride.step())?;
-        }
-        let run: Run = self.service.take(self.caller()?, key, by).await?;
-        check_neighbours(by, run.step)?;
+        let form = if by > 1 { Form::Neighbours } else { Form::Numbers };
+        let run: Run = self.service.take(self.caller()?, key, form, by).await?;
         self.served += 1;
         Ok(run.last())
     }
@@ -341,14 +334,4 @@ impl Queue {
         }
         Ok(())
     }
-}
-
-/// Refuses an `INCRBY` of several numbers if the sequence's step is above 1. If `INCRBY key 3`
-/// returns 9, the client assumes that it owns 7, 8 and 9. But with a step of 2, this sequence
-/// issues only 7 and 9. The even numbers belong to another store.
-fn check_neighbours(count: u64, step: u64) -> Result<(), Refusal> {
-    if count == 1 || step == 1 {
-        return Ok(());
-    }
-    Err(Reason::BadRequest.because(format!("this sequence counts in steps of {step}; use INCR")))
 }

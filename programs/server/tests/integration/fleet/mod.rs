@@ -2,6 +2,7 @@
 //!
 //! `scripts/test serve` runs the ignored tests.
 
+mod busy;
 mod client;
 mod failover;
 mod faults;

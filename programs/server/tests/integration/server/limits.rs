@@ -57,17 +57,6 @@ fn a_reload_forgives_no_debt() {
 }
 
 #[test]
-fn a_server_at_its_limit_of_connections_is_live() {
-    let server = Server::start("max-connections = 1");
-    let mut first = Peer::connect(&server.redis);
-    assert_eq!(first.command("PING"), "+PONG");
-    // On a busy machine, the probe may come too late for the server's short wait.
-    eventually(|| server.get("/health/live").status == 200);
-    assert_eq!(server.get("/health/ready").status, 503);
-    assert_eq!(first.command("PING"), "+PONG");
-}
-
-#[test]
 fn a_connection_over_the_limit_gets_an_error() {
     let server = Server::start("max-connections = 1");
     let mut first = Peer::connect(&server.redis);

@@ -8,6 +8,7 @@ mod limits;
 mod logs;
 mod manual;
 mod monitor;
+mod neighbours;
 mod openapi;
 mod outages;
 mod peer;

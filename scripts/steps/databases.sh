@@ -2,11 +2,13 @@
 
 step_postgres() {
     need_debian postgresql-client psql
+    need_debian mariadb-client-core mariadb
+    need_debian sqlite3 sqlite3
     # Test the SQL functions that the library and the command write. Run one test at a time, because
     # each test uses all cores.
     IDGEN_TEST_POSTGRES_IDS=${IDGEN_TEST_POSTGRES_IDS:-$(form 240000 5000000)} \
         tests idgen --ignored --test-threads 1 postgres::
-    tests programs/cli --ignored --test-threads 1 sql::
+    tests programs/cli --ignored --test-threads 1 sql:: sql_times::
 }
 
 step_databases() {

@@ -5,10 +5,11 @@
 
 use core::time::Duration;
 
-use idgen_core::layout::{Field, Kind, Parts, RangeError};
+use idgen_core::layout::{Field, Kind, Parts};
 use idgen_core::{Name, Scheme, Timebase};
 
-use super::name::split_name;
+use super::error::SqlError;
+use super::text::{fill, identifier, literal, table_name, unquoted};
 
 /// The script. Names in double braces are replaced by values.
 const TEMPLATE: &str = include_str!("postgres.sql");
@@ -19,9 +20,6 @@ const COLUMN_TEMPLATE: &str = include_str!("column.sql");
 /// The first of the advisory lock's two keys: the bytes of `idgn`. The second key is the OID of the
 /// sequence that stores the last position.
 const LOCK_CLASS: u32 = u32::from_be_bytes(*b"idgn");
-
-/// Greatest length of an identifier in bytes. PostgreSQL cuts longer ones.
-const MAX_IDENTIFIER: usize = 63;
 
 /// Writes a script that creates a function in PostgreSQL. The function generates ids of a scheme.
 ///
@@ -294,139 +292,18 @@ impl Arithmetic {
 
 /// Finds the only field of this kind. Returns `Some(None)` if there is no such field, and `None` if
 /// there are several.
-fn only_field(fields: &[Field], kind: Kind) -> Option<Option<&Field>> {
+pub(super) fn only_field(fields: &[Field], kind: Kind) -> Option<Option<&Field>> {
     let mut found = fields.iter().filter(|field| field.kind() == kind);
     let first = found.next();
     found.next().is_none().then_some(first)
 }
 
 /// Epoch and tick length in microseconds, which is PostgreSQL's resolution.
-fn micros(scheme: Name, base: &Timebase) -> Result<(i64, u64), SqlError> {
+pub(super) fn micros(scheme: Name, base: &Timebase) -> Result<(i64, u64), SqlError> {
     let (epoch, tick) = (base.epoch().as_nanos(), base.tick_nanos());
     if epoch % 1_000 != 0 || tick % 1_000 != 0 {
         return Err(SqlError::TooFine { scheme });
     }
     let epoch = i64::try_from(epoch / 1_000).map_err(|_| SqlError::TooFine { scheme })?;
     Ok((epoch, tick / 1_000))
-}
-
-/// Removes the quotes around a single name, if it has any.
-fn unquoted(name: String) -> String {
-    match split_name(&name).as_deref() {
-        Some([part]) => part.text.clone(),
-        _ => name,
-    }
-}
-
-/// Quotes a table's name, which may begin with its schema.
-fn table_name(table: &str) -> Result<String, SqlError> {
-    let parts: Result<Vec<_>, _> = match split_name(table) {
-        Some(parts) => parts.iter().map(|part| identifier(&part.text)).collect(),
-        // The name is malformed, for example by an unclosed quote. Split it at every dot, and
-        // treat quotes as ordinary characters.
-        None => table.split('.').map(identifier).collect(),
-    };
-    Ok(parts?.join("."))
-}
-
-/// Quotes a name for SQL.
-fn identifier(name: &str) -> Result<String, SqlError> {
-    let fits = (1..=MAX_IDENTIFIER).contains(&name.len());
-    if !fits || name.contains('\0') {
-        return Err(SqlError::Identifier { name: name.into() });
-    }
-    Ok(format!("\"{}\"", name.replace('"', "\"\"")))
-}
-
-/// Quotes a text for SQL, for any setting of `standard_conforming_strings`.
-fn literal(text: &str) -> String {
-    let quoted = text.replace('\'', "''");
-    if quoted.contains('\\') {
-        format!("E'{}'", quoted.replace('\\', "\\\\"))
-    } else {
-        format!("'{quoted}'")
-    }
-}
-
-/// Replaces the template's placeholders with the values. Placeholders inside a value are not
-/// expanded.
-///
-/// If a placeholder is in an SQL comment, control characters in its value become `?`, because a
-/// line break would end the comment.
-fn fill(template: &str, values: &[(&str, String)]) -> String {
-    let mut filled = String::with_capacity(template.len() * 2);
-    let mut rest = template;
-    while let Some((before, after)) = rest.split_once("{{") {
-        filled.push_str(before);
-        let (name, after) = after.split_once("}}").unwrap_or((after, ""));
-        let value = values.iter().find(|(known, _)| *known == name);
-        debug_assert!(value.is_some(), "the template has {name}, but there is no such value");
-        let value = value.map_or("", |(_, value)| value);
-        let line = template[..template.len() - after.len()].lines().next_back();
-        match line.is_some_and(|line| line.contains("--")) {
-            true => filled.push_str(&value.replace(char::is_control, "?")),
-            false => filled.push_str(value),
-        }
-        rest = after;
-    }
-    filled.push_str(rest);
-    filled.truncate(filled.trim_end().len());
-    filled.push('\n');
-    filled
-}
-
-/// The reason why the SQL function cannot be written for a scheme.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum SqlError {
-    /// The node id is out of range.
-    #[error(transparent)]
-    Range(#[from] RangeError),
-    /// The scheme keeps no time.
-    #[error("the {scheme} scheme keeps no time; use a plain database sequence instead")]
-    NoTime {
-        /// The scheme.
-        scheme: Name,
-    },
-    /// The layout has fields other than tick, node and sequence, or more than 64 bits.
-    #[error(
-        "the {scheme} layout is not a 64-bit layout with only tick, node and sequence fields; \
-         choose one that is, such as snowflake"
-    )]
-    NotPositional {
-        /// The scheme.
-        scheme: Name,
-    },
-    /// The tick or the sequence has several fields, or there is no tick.
-    #[error(
-        "the {scheme} layout needs one tick field and at most one sequence field; merge fields \
-         of the same kind"
-    )]
-    Scattered {
-        /// The scheme.
-        scheme: Name,
-    },
-    /// The node id uses the sign bit.
-    #[error(
-        "ids of this node in the {scheme} layout are negative as BIGINT; choose a lower node id"
-    )]
-    Negative {
-        /// The scheme.
-        scheme: Name,
-    },
-    /// The epoch or the tick is finer than a microsecond, which is PostgreSQL's resolution.
-    #[error("the {scheme} scheme has an epoch or a tick finer than PostgreSQL's microseconds")]
-    TooFine {
-        /// The scheme.
-        scheme: Name,
-    },
-    /// A name that PostgreSQL would refuse or change.
-    #[error("'{}' is not a valid SQL name; use 1 to 63 bytes without NUL", name.escape_debug())]
-    Identifier {
-        /// The name given.
-        name: String,
-    },
-    /// The ids cannot be spread.
-    #[error(transparent)]
-    Spread(idgen_core::generator::BuildError),
 }

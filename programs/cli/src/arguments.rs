@@ -93,6 +93,8 @@ pub(crate) fn with_aliases(names: Vec<PossibleValue>) -> impl TypedValueParser<V
     let usable = ALIASES.iter().filter(|alias| names.iter().any(|it| it.get_name() == own(alias)));
     let hidden = usable.map(|alias| PossibleValue::new(alias).hide(true));
     let parser = PossibleValuesParser::new(names.iter().cloned().chain(hidden));
+    // An argument with `ignore_case` passes the name on as it was typed.
+    let parser = parser.map(|name| name.to_lowercase());
     parser.map(move |name| if ALIASES.contains(&&*name) { own(&name).into() } else { name })
 }
 

@@ -117,7 +117,7 @@ pub(crate) enum Command {
     /// Print the first and the last id of a time range, for index scans
     #[command(after_help = range::EXAMPLES)]
     Range(range::Arguments),
-    /// Print an SQL function that generates ids inside a database
+    /// Print SQL functions that generate ids inside a database, or read their times
     #[command(after_help = sql::EXAMPLES)]
     Sql(Box<sql::Arguments>),
     /// Change the ids of a live database, phase by phase

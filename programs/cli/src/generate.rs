@@ -1,19 +1,21 @@
 //! `idgen generate`: prints ids as fast as the pipe and the layout allow.
 
 use std::io::{self, IsTerminal, Write};
+use std::num::ParseIntError;
 use std::time::Duration;
 
 use clap::Args;
+use clap::builder::{PossibleValue, TypedValueParser};
 use idgen::generator::ErasedGenerator;
 use idgen::lease::Realm;
 use idgen::typed::Prefix;
-use idgen::{AnyIds, Recipe, Scheme};
+use idgen::{AnyIds, Recipe, Scheme, UnixTime};
 use idgen_loops::{Line, optimised};
 use indicatif::ProgressBar;
 
-use crate::arguments::{Custom, form, form_names, generates, is_preset, names};
+use crate::arguments::{Custom, form, form_names, generates, is_preset, names, with_aliases};
 use crate::exit::Failure;
-use crate::{choice, state, stdout};
+use crate::{backdated, choice, state, stdout};
 
 /// Ids generated at once.
 const BATCH: usize = 8_192;
@@ -24,6 +26,9 @@ const CHUNK: usize = 64 * 1_024;
 /// This many ids or more get a progress bar.
 const LONG_WORK: u64 = 1_000_000;
 
+/// The flags that mean nothing to ids for a given time, which come from no generator.
+const OF_A_GENERATOR: [&str; 6] = ["node", "block", "max_drift", "max_wait", "spread", "window"];
+
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   idgen generate
@@ -32,6 +37,7 @@ Examples:
   idgen generate --layout 41:5:5:12 --epoch 2024-01-01 --tick 1ms -n 3
   idgen generate --node 32 --block 5 -n 3
   idgen generate uuid-v7 --prefix order
+  idgen generate ulid --at 2024-01-01 -n 3
   idgen generate -n 5 --store postgres://app@db/shop
 
 If the scheme has node ids, each process locks one in the state folder: the one that --node names, \
@@ -49,11 +55,15 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme of the ids [default: snowflake]
-    #[arg(value_parser = crate::arguments::with_aliases(names(generates, is_preset)), conflicts_with_all = ["config", "layout"])]
+    #[arg(value_parser = scheme_names(), ignore_case = true, conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,
     /// Number of ids
-    #[arg(short = 'n', long, value_name = "N", default_value_t = 1)]
+    #[arg(short = 'n', long, value_name = "N", default_value_t = 1, value_parser = grouped)]
     pub(crate) count: u64,
+    /// Make ids with this time instead of the present one, for a backfill. Only for uuid-v7 and ulid
+    #[arg(long, value_name = "TIME", value_parser = crate::arguments::instant,
+          conflicts_with_all = OF_A_GENERATOR)]
+    pub(crate) at: Option<UnixTime>,
     /// Node id of this generator [default: a free one from the state folder]
     #[arg(long, value_name = "N")]
     pub(crate) node: Option<u64>,
@@ -100,6 +110,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let prefix = prefix.map_err(|error| Failure::Usage(format!("--prefix: {error}")))?;
     let (mut recipe, original) = recipe(arguments)?;
     let scheme = recipe.scheme;
+    let mut line = Line::new(&scheme, form(&arguments.form), arguments.json);
+    line.prefix = prefix;
+    if let Some(time) = arguments.at {
+        return backdated::write_at(&scheme, time, arguments.count, &line);
+    }
     if arguments.stateless {
         recipe.settings.node = stateless_node(&recipe)?;
     }
@@ -120,13 +135,25 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     };
     #[cfg(all(unix, feature = "stores"))]
     let _ending = arguments.state.address().map(|_| crate::signals::close_on_signal(&ids));
-    let mut line = Line::new(&scheme, form(&arguments.form), arguments.json);
-    line.prefix = prefix;
     let progress = progress(arguments.count);
     let done =
         write_ids(optimised(&ids), arguments.count, &line, &mut io::stdout().lock(), &progress);
     progress.finish_and_clear();
     done
+}
+
+/// The names of the schemes. A plain `uuid` is version 4, as for `uuidgen`.
+fn scheme_names() -> impl TypedValueParser<Value = String> {
+    let mut all = names(generates, is_preset);
+    all.push(PossibleValue::new("uuid").hide(true));
+    with_aliases(all).map(|name| if name == "uuid" { "uuid-v4".into() } else { name })
+}
+
+/// Reads a number whose digits may be in groups of three, such as 1,000 or 1_000_000.
+fn grouped(text: &str) -> Result<u64, ParseIntError> {
+    let groups: Vec<_> = text.split([',', '_', ' ', '\'']).collect();
+    let is_grouped = !groups[0].is_empty() && groups[1..].iter().all(|group| group.len() == 3);
+    if is_grouped { groups.concat().parse() } else { text.parse() }
 }
 
 /// The requested scheme and settings, as [`choice::recipe`] returns them.

@@ -2,6 +2,7 @@
 
 mod age;
 mod arguments;
+mod backdated;
 mod bench;
 mod choice;
 mod cli;

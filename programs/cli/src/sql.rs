@@ -1,4 +1,4 @@
-//! `idgen sql`: an SQL function that generates ids inside a database.
+//! `idgen sql`: SQL functions that generate ids inside a database, or read their times.
 
 use std::io::Write;
 use std::time::Duration;
@@ -8,10 +8,10 @@ use idgen::catalog::Entry;
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::BuildError;
 use idgen::lease::Realm;
-use idgen::sql::Postgres;
-use idgen::{Scheme, UnixTime};
+use idgen::sql::{Postgres, SqlError, Times, postgres_uuid_v7};
+use idgen::{Recipe, Scheme, UnixTime};
 
-use crate::arguments::{Custom, is_preset, names};
+use crate::arguments::{Custom, is_preset, names, with_aliases};
 use crate::choice;
 use crate::exit::{Failure, note};
 use crate::unleased::Leases;
@@ -21,11 +21,16 @@ Examples:
   idgen sql instagram --node 1341 | psql -1 -v ON_ERROR_STOP=1
   idgen sql snowflake --node 7 --schema app --table app.orders --column id
   idgen sql --layout 41:5:5:12 --epoch 2024-01-01 --node 7
+  idgen sql uuid-v7 --table orders --column id
+  idgen sql snowflake --times --dialect mysql
 
-The function uses the scheme's layout. It needs no extension and no special role. Its ids are \
+The function for a 64-bit scheme uses the scheme's layout. It needs no extension and no special role. Its ids are \
 unique across sessions and transactions, even if the clock is set back; comments in the script say \
 why, and under which conditions. No other database or program may use the same node id. The \
 function takes no lease, so the command warns if a store may grant its node id.
+
+With --times, the script has two other functions: idgen_SCHEME_time(id) returns the time of an id, \
+and idgen_SCHEME_first(time) the first id of a time. The script for uuid-v7 always has them.
 
 Set ON_ERROR_STOP: without it, psql continues after an error and exits with 0.
 
@@ -36,14 +41,17 @@ Exit codes:
 
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
-    /// Scheme of the ids. It must have 64 bits, and no fields other than tick, node id and sequence
-    #[arg(value_parser = names(has_function, is_preset),
+    /// Scheme of the ids. It must be uuid-v7, or have 64 bits with only tick, node id and sequence
+    #[arg(value_parser = with_aliases(names(has_function, is_preset)),
           required_unless_present_any = ["config", "layout"],
           conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,
     /// Database that will run the function
     #[arg(long, value_enum, default_value = "postgres")]
     pub(crate) dialect: Dialect,
+    /// Print only the functions from an id to its time and back. They also exist for ulid
+    #[arg(long, conflicts_with_all = ["node", "store", "table", "max_drift", "max_wait", "spread"])]
+    pub(crate) times: bool,
     /// Node id of the function. Required if the layout has a node field
     #[arg(long, value_name = "N")]
     pub(crate) node: Option<u64>,
@@ -58,7 +66,7 @@ pub(crate) struct Arguments {
     /// that contains a dot: "a.b"
     #[arg(long, value_name = "NAME", requires = "column")]
     pub(crate) table: Option<String>,
-    /// Column of that table, of type BIGINT. The script fails if its type cannot hold the ids
+    /// Column of that table, of type BIGINT or UUID. The script fails if it cannot hold the ids
     #[arg(long, value_name = "NAME", requires = "table")]
     pub(crate) column: Option<String>,
     /// How far ids may run ahead of the clock, such as 10ms
@@ -77,7 +85,12 @@ pub(crate) struct Arguments {
 /// Whether `idgen sql` supports the scheme. The layout must suit the SQL function, and the ids that
 /// the scheme makes today must fit a BIGINT.
 fn has_function(entry: &Entry) -> bool {
-    Postgres::new(entry.scheme, 0).script().is_ok() && ended_at(&entry.scheme).is_none()
+    is_uuid_v7(&entry.scheme)
+        || (Postgres::new(entry.scheme, 0).script().is_ok() && ended_at(&entry.scheme).is_none())
+}
+
+fn is_uuid_v7(scheme: &Scheme) -> bool {
+    *scheme == Scheme::of::<idgen::uuid::UuidV7>()
 }
 
 /// A database's dialect of SQL.
@@ -85,11 +98,29 @@ fn has_function(entry: &Entry) -> bool {
 pub(crate) enum Dialect {
     /// PostgreSQL 10 or later
     Postgres,
+    /// MySQL and MariaDB, only with --times
+    #[value(alias = "mariadb")]
+    Mysql,
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let (mut recipe, original) =
+        choice::recipe(arguments.scheme.as_deref().unwrap_or_default(), &arguments.custom)?;
+    if original.is_some() {
+        // The SQL function is named after the scheme. If the user changed the scheme, say with
+        // `--epoch`, its function must not get the same name as the original's. So add a
+        // fingerprint of the layout, epoch and tick to the name, as is done for namespaces.
+        recipe.scheme.name = Realm::by_layout(recipe.scheme).namespace();
+    }
     let script = match arguments.dialect {
-        Dialect::Postgres => postgres(arguments)?,
+        _ if arguments.times => times(arguments, &recipe)?,
+        Dialect::Postgres if is_uuid_v7(&recipe.scheme) => uuid_v7(arguments, &recipe)?,
+        Dialect::Postgres => postgres(arguments, &recipe)?,
+        Dialect::Mysql => {
+            let why = "there is no generator for MySQL or MariaDB; add --times for the functions \
+                       from an id to its time and back";
+            return Err(Failure::Usage(why.into()));
+        }
     };
     // Write to standard output directly. anstream strips escape sequences, so it would alter a
     // table or column name that contains one.
@@ -97,15 +128,40 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     Ok(())
 }
 
-fn postgres(arguments: &Arguments) -> Result<String, Failure> {
-    let (idgen::Recipe { mut scheme, settings, .. }, original) =
-        choice::recipe(arguments.scheme.as_deref().unwrap_or_default(), &arguments.custom)?;
-    if original.is_some() {
-        // The SQL function is named after the scheme. If the user changed the scheme, say with
-        // `--epoch`, its function must not get the same name as the original's. So add a
-        // fingerprint of the layout, epoch and tick to the name, as is done for namespaces.
-        scheme.name = Realm::by_layout(scheme).namespace();
+fn times(arguments: &Arguments, recipe: &Recipe) -> Result<String, Failure> {
+    if recipe.succession.is_some() {
+        note("the functions do not know the predecessor, so they misread its ids");
     }
+    let times = Times::of(recipe.scheme).map_err(|error| unsuitable(&error))?;
+    match arguments.dialect {
+        Dialect::Postgres => times.postgres(&arguments.schema).map_err(|error| unsuitable(&error)),
+        Dialect::Mysql if arguments.schema == "public" => Ok(times.mysql()),
+        Dialect::Mysql => Err(Failure::Usage(
+            "--schema is for PostgreSQL; run the script in the database that needs it".into(),
+        )),
+    }
+}
+
+fn uuid_v7(arguments: &Arguments, recipe: &Recipe) -> Result<String, Failure> {
+    let Arguments { node, max_drift, max_wait, spread, .. } = arguments;
+    if node.is_some() || max_drift.or(*max_wait).is_some() || *spread {
+        let why = "uuid-v7 takes none of --node, --max-drift, --max-wait and --spread";
+        return Err(Failure::Usage(why.into()));
+    }
+    let default_of = arguments.table.as_deref().zip(arguments.column.as_deref());
+    let generator =
+        postgres_uuid_v7(&arguments.schema, default_of).map_err(|it| unsuitable(&it))?;
+    Ok(format!("{generator}\n{}", times(arguments, recipe)?))
+}
+
+fn unsuitable(error: &SqlError) -> Failure {
+    Failure::Usage(error.to_string())
+}
+
+fn postgres(
+    arguments: &Arguments,
+    &Recipe { scheme, settings, .. }: &Recipe,
+) -> Result<String, Failure> {
     if let Some(first) = settings.not_before {
         if SystemClock.wall() < first {
             return Err(choice::failure(
@@ -144,7 +200,7 @@ fn postgres(arguments: &Arguments) -> Result<String, Failure> {
         function = function.max_wait(wait);
     }
     let function = function.spread(arguments.spread || settings.spread);
-    let script = function.script().map_err(|error| Failure::Usage(error.to_string()))?;
+    let script = function.script().map_err(|error| unsuitable(&error))?;
     match ended_at(&scheme) {
         None => {
             if let Some(warning) =

@@ -258,6 +258,7 @@ fn clause(
     let (scheme, form) = (&text.scheme, text.form());
     let is_narrow = scheme.layout.width() == 64;
     let usual = if is_narrow { ColumnType::Integer } else { ColumnType::Uuid };
+    let is_guessed = kind.is_none();
     let kind = kind.unwrap_or(if text.codec.is_some() { ColumnType::Text } else { usual });
     if let Some(codec) = text.codec.filter(|_| kind == ColumnType::Uuid) {
         return Err(Failure::Usage(format!(
@@ -305,6 +306,16 @@ fn clause(
         note("this needs a collation in the order 0-9, A-Z; --dialect sets one");
     } else if kind == ColumnType::Text {
         note("this compares bytes: stored ids need the letter case of these bounds");
+    }
+    // Only PostgreSQL's usual column for these ids is a UUID, and a wrong type selects no row.
+    let is_doubtful =
+        matches!(dialect, Some(Dialect::Mysql | Dialect::Sqlite)) || form != Form::Uuid;
+    if is_guessed && kind == ColumnType::Uuid && is_doubtful {
+        let own = if form == Form::Uuid { "" } else { ", or --column-type text for its own texts" };
+        note(&format!(
+            "this fits a column that has {name} ids as UUIDs with hyphens; add --column-type binary \
+             for BINARY(16) or BLOB{own}"
+        ));
     }
     let condition = |ends: &[u128; 2]| {
         let [first, last] = literals(text, *ends, kind, dialect);

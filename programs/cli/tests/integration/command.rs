@@ -288,7 +288,7 @@ fn sql_prints_a_script_or_explains_why_not() {
     for (arguments, expected) in [
         ("sql snowflake", "the snowflake layout has a node field; give --node in 0..=1023"),
         ("sql snowflake --node 1024", "node id 1024 is not in 0..=1023 for the snowflake layout"),
-        ("sql snowflake --node 1 --dialect oracle", "[possible values: postgres]"),
+        ("sql snowflake --node 1 --dialect oracle", "[possible values: postgres, mysql]"),
         ("sql snowflake --node 1 --table orders", "--column"),
         ("sql snowflake --node 1 --table a..b --column id", "is not a valid SQL name"),
     ] {

@@ -30,6 +30,7 @@ mod sequence;
 #[path = "../../src/torture/skew.rs"]
 mod skew;
 mod sql;
+mod sql_times;
 #[cfg(unix)]
 mod state_folder;
 #[cfg(feature = "stores")]

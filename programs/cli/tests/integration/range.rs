@@ -1,5 +1,7 @@
 //! `idgen range`.
 
+use std::collections::BTreeSet;
+
 use assert_cmd::Command;
 use assert_cmd::cargo::cargo_bin;
 use idgen::UnixTime;
@@ -153,6 +155,38 @@ fn wide_ids_are_compared_as_uuids_or_bytes() {
          AND id <= x'000005265bffffffffffffffffffffff'\n",
     );
     assert_eq!(run(&format!("{range} --sql id --column-type integer")).0, Some(2));
+}
+
+#[test]
+fn a_guessed_type_of_column_gets_a_note_where_it_may_select_nothing() {
+    let note = |flags: &str| run(&format!("range {flags} --at 2024-05-01 --sql id")).2;
+    for doubtful in ["uuid-v7 --dialect sqlite", "uuid-v7 --dialect mysql", "ulid"] {
+        assert!(note(doubtful).contains("--column-type binary"), "{doubtful}");
+    }
+    assert!(note("ulid").contains("--column-type text"));
+    for sure in ["uuid-v7 --dialect postgres", "uuid-v7 --dialect mysql --column-type uuid"] {
+        assert_eq!(note(sure), "");
+    }
+}
+
+#[test]
+fn generate_makes_ids_for_a_given_time_unless_they_would_repeat() {
+    for name in ["ulid", "uuid-v7"] {
+        let scheme = idgen::find(name).unwrap().scheme;
+        let ids = stdout(&format!("generate {name} --at 2024-01-01 -n 1,000"));
+        let words = BTreeSet::from_iter(ids.lines().map(|id| scheme.parse(id).unwrap()));
+        assert_eq!(words.len(), 1_000);
+        assert!(words.iter().all(|&it| scheme.time(it).unwrap().as_millis() == 1_704_067_200_000));
+    }
+    assert_eq!(run("generate snowflake --at 2024-01-01").0, Some(2));
+    assert_eq!(run("generate ulid --at 1969-01-01").0, Some(1));
+}
+
+#[test]
+fn generate_takes_usual_spellings() {
+    assert_eq!(stdout("generate ULID -n 1_000").lines().count(), 1_000);
+    assert_eq!([&stdout("generate UUIDv7")[14..15], &stdout("generate UUID")[14..15]], ["7", "4"]);
+    assert_eq!(run("generate ulid -n 1,5").0, Some(2));
 }
 
 #[test]

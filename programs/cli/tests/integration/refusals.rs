@@ -90,7 +90,7 @@ fn help_lists_only_usable_schemes() {
         ("generate", "snowflake ulid lamport", "uuid-v3 uuid-v5 uuid-v8 baidu"),
         ("convert", "uuid uuid-v7 ulid baidu lamport hex objectid", "nanoid"),
         ("range", "snowflake baidu uuid-v6 ulid", "uuid-v1 uuid-v4 lamport"),
-        ("sql", "mastodon js53 sonyflake-v2 instagram", "baidu nano128 lamport uuid-v7"),
+        ("sql", "mastodon js53 sonyflake-v2 instagram uuid-v7", "baidu nano128 lamport ulid"),
     ] {
         let output = in_folder(Path::new("nowhere"), &format!("{command} --help"));
         let help = String::from_utf8(output.stdout).unwrap();
@@ -102,7 +102,7 @@ fn help_lists_only_usable_schemes() {
             assert!(!is_listed(name), "{command} --help lists {name}");
         }
     }
-    assert!(failure("sql uuid-v7").1.contains("is not a 64-bit layout with only tick, node"));
+    assert!(failure("sql ulid").1.contains("is not a 64-bit layout with only tick, node"));
     assert!(failure("generate uuid-v5").1.contains("are made from names"));
 }
 
@@ -110,10 +110,10 @@ fn help_lists_only_usable_schemes() {
 #[test]
 fn no_error_shows_a_password() {
     let addresses = [
-        "host=db password=hunter2",
-        "host=db password='a hunter2' user=me",
+        "host=127.0.0.1 port=99999 password=hunter2",
+        "host=127.0.0.1 port=99999 password='a hunter2' user=me",
         "Server=db;User Id=me;Pwd={hunter2}",
-        "jdbc:postgresql://db/shop?user=me&password=hunter2",
+        "jdbc:postgresql://127.0.0.1:99999/shop?user=me&password=hunter2",
         "me:hunter2@tcp(db:3306)/shop",
         "postgress:/me:hunter2@db/shop",
         "oracle://me:hunter2@db/shop?token=hunter2",

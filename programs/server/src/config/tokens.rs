@@ -62,10 +62,13 @@ impl Context<'_> {
             named.insert(format!("${TOKEN_VARIABLE}_FILE"), with_all(secret));
         }
         if named.is_empty() && std::env::var_os(TOKEN_VARIABLE).is_some() {
-            return Err(Error::data(format!(
-                "{TOKEN_VARIABLE} is empty, as if its secret were missing; set it, or remove it to \
-                 serve without a token"
-            )));
+            if !self.arguments.allow_anonymous {
+                return Err(Error::data(format!(
+                    "{TOKEN_VARIABLE} is empty, as if its secret were missing; set it, or remove it \
+                     to serve without a token"
+                )));
+            }
+            tracing::warn!("{TOKEN_VARIABLE} is empty, so clients need no token");
         }
         let mut tokens: Vec<(String, _)> = Vec::new();
         for (name, rights) in named {

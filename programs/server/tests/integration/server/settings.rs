@@ -88,3 +88,13 @@ fn a_value_of_the_wrong_type_is_named_by_its_key() {
         server.request("POST /v1/reload", "", "").assert_refused(409, words);
     }
 }
+
+#[test]
+fn an_empty_token_is_only_a_warning_if_anonymous_clients_are_allowed() {
+    let folder = TempDir::new().unwrap();
+    let mut command = command(folder.path());
+    command.env("IDGEN_TOKEN", "").args(["--listen", "0", "--redis", "0", "--allow-anonymous"]);
+    let server = Server::run(folder, command);
+    assert_eq!(server.get("/v1/ids/ulid").status, 200);
+    assert!(server.log().contains("IDGEN_TOKEN is empty"));
+}

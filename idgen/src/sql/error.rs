@@ -1,0 +1,69 @@
+//! Why a script cannot be written.
+
+use idgen_core::Name;
+use idgen_core::layout::RangeError;
+
+/// The reason why the SQL function cannot be written for a scheme.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum SqlError {
+    /// The node id is out of range.
+    #[error(transparent)]
+    Range(#[from] RangeError),
+    /// The scheme keeps no time.
+    #[error("the {scheme} scheme keeps no time; use a plain database sequence instead")]
+    NoTime {
+        /// The scheme.
+        scheme: Name,
+    },
+    /// The layout has fields other than tick, node and sequence, or more than 64 bits.
+    #[error(
+        "the {scheme} layout is not a 64-bit layout with only tick, node and sequence fields; \
+         choose one that is, such as snowflake"
+    )]
+    NotPositional {
+        /// The scheme.
+        scheme: Name,
+    },
+    /// The tick or the sequence has several fields, or there is no tick.
+    #[error(
+        "the {scheme} layout needs one tick field and at most one sequence field; merge fields \
+         of the same kind"
+    )]
+    Scattered {
+        /// The scheme.
+        scheme: Name,
+    },
+    /// The node id uses the sign bit.
+    #[error(
+        "ids of this node in the {scheme} layout are negative as BIGINT; choose a lower node id"
+    )]
+    Negative {
+        /// The scheme.
+        scheme: Name,
+    },
+    /// The epoch or the tick is finer than a microsecond, which is PostgreSQL's resolution.
+    #[error("the {scheme} scheme has an epoch or a tick finer than PostgreSQL's microseconds")]
+    TooFine {
+        /// The scheme.
+        scheme: Name,
+    },
+    /// A name that PostgreSQL would refuse or change.
+    #[error("'{}' is not a valid SQL name; use 1 to 63 bytes without NUL", name.escape_debug())]
+    Identifier {
+        /// The name given.
+        name: String,
+    },
+    /// The ids cannot be spread.
+    #[error(transparent)]
+    Spread(idgen_core::generator::BuildError),
+    /// The functions for times cannot read the layout.
+    #[error(
+        "{scheme} ids do not begin with a time that SQL can read; choose a scheme such as \
+         snowflake, uuid-v7 or ulid"
+    )]
+    Unsorted {
+        /// The scheme.
+        scheme: Name,
+    },
+}

@@ -15,7 +15,7 @@ use crate::escapes::encoded_value;
 use crate::{Fault, authority};
 
 /// How long one of several hosts may take to accept a connection.
-const NEXT_HOST_AFTER: Duration = Duration::from_secs(5);
+const NEXT_HOST_AFTER: Duration = Duration::from_secs(3);
 
 #[cfg(feature = "tls")]
 type Host = crate::tunnel::Tunnel;

@@ -49,20 +49,13 @@ impl RemoteStore {
         };
         match feature {
             #[cfg(feature = "postgres")]
-            "postgres" => Self::of_database::<sqlx::Postgres>(address, |address| {
-                let connector =
-                    std::sync::Arc::new(idgen_connect::postgres::Connector::new(address)?);
-                Ok(vec![Box::new(move || {
-                    let connector = std::sync::Arc::clone(&connector);
-                    Box::pin(async move { connector.connect().await })
-                })])
-            }),
+            "postgres" => Self::of_database::<sqlx::Postgres>(address, postgres_host),
             #[cfg(feature = "mysql")]
             "mysql" => Self::of_database::<sqlx::MySql>(address, |address| {
                 let options = idgen_connect::mysql::options(address)?;
                 // Vitess rejects both modes, and no statement of the store needs them.
                 let options = options.pipes_as_concat(false).no_engine_substitution(false);
-                Ok(vec![crate::sql::direct::<sqlx::MySql>(options)])
+                Ok(crate::sql::direct::<sqlx::MySql>(options))
             }),
             #[cfg(feature = "sqlite")]
             "sqlite" => Self::of_database::<sqlx::Sqlite>(address, |address| {
@@ -76,7 +69,7 @@ impl RemoteStore {
                     // How long SQLite waits for another process's lock. A long wait does no harm,
                     // because each request also has its own timeout.
                     .busy_timeout(core::time::Duration::from_secs(60));
-                Ok(vec![crate::sql::direct::<sqlx::Sqlite>(options)])
+                Ok(crate::sql::direct::<sqlx::Sqlite>(options))
             }),
             #[cfg(feature = "redis")]
             "redis" => Ok(Self::new(address, crate::redis::RedisClient::connect)),
@@ -103,6 +96,17 @@ impl RemoteStore {
             }
         }
     }
+}
+
+#[cfg(feature = "postgres")]
+fn postgres_host(address: &Address) -> Result<crate::sql::Host<sqlx::Postgres>, Fault> {
+    use std::sync::Arc;
+
+    let connector = Arc::new(idgen_connect::postgres::Connector::new(address)?);
+    Ok(Arc::new(move || {
+        let connector = Arc::clone(&connector);
+        Box::pin(async move { connector.connect().await })
+    }))
 }
 
 /// Returns `https` if `scheme` equals `encrypted`, and `http` otherwise.
@@ -175,7 +179,7 @@ mod databases {
             Self::new(address, move |address| {
                 let connections = match pool.try_here(|| Ok::<_, crate::Fault>(None))? {
                     Some(pool) => Connections::of_pool(pool.clone()),
-                    None => Connections::new(vec![direct::<DB>((*options).clone())]), // a child of fork
+                    None => Connections::new(direct::<DB>((*options).clone())), // a child of fork
                 };
                 match qualified_prefix(address) {
                     Some(_) if DB::NAME != "PostgreSQL" => {
@@ -189,16 +193,16 @@ mod databases {
 
         pub(super) fn of_database<DB: Engine>(
             address: Address,
-            hosts: impl Fn(&Address) -> Result<Vec<Host<DB>>, crate::Fault> + Send + Sync + 'static,
+            host: impl Fn(&Address) -> Result<Host<DB>, crate::Fault> + Send + Sync + 'static,
         ) -> Result<Self, crate::Fault> {
-            hosts(&address)?;
+            host(&address)?;
             Ok(Self::new(address, move |address| {
                 // PgBouncer refuses a connection that sets the search path.
-                let (hosts, prefix) = match qualified_prefix(address) {
-                    Some(prefix) => (hosts(&address.without_schema())?, prefix),
-                    None => (hosts(address)?, address.prefix().into()),
+                let (host, prefix) = match qualified_prefix(address) {
+                    Some(prefix) => (host(&address.without_schema())?, prefix),
+                    None => (host(address)?, address.prefix().into()),
                 };
-                Ok(SqlClient::<DB>::on(Connections::new(hosts), &prefix))
+                Ok(SqlClient::<DB>::on(Connections::new(host), &prefix))
             }))
         }
     }

@@ -36,7 +36,7 @@ pub(crate) enum Connections<DB: Engine> {
 /// A single connection, kept between requests. Each process uses only one connection, because a
 /// fleet has many processes and servers usually allow only 100 to 151 connections.
 pub(crate) struct Own<DB: Engine> {
-    hosts: Arc<[Host<DB>]>,
+    host: Host<DB>,
     slot: Mutex<Slot<DB>>,
     leftovers: Leftovers,
 }
@@ -46,16 +46,13 @@ struct Slot<DB: Engine> {
     /// Waits for a connection that the process may not give up yet.
     closing: Option<JoinHandle<()>>,
     opening: Option<JoinHandle<sqlx::Result<Open<DB>>>>,
-    /// The index of the host to try first.
-    host: usize,
 }
 
 impl<DB: Engine> Connections<DB> {
-    /// A connection that is opened when it is first used, to the first of these hosts that accepts
-    /// writes.
-    pub(crate) fn new(hosts: Vec<Host<DB>>) -> Self {
-        let slot = Mutex::new(Slot { idle: None, closing: None, opening: None, host: 0 });
-        Self::Own(Own { hosts: hosts.into(), slot, leftovers: Leftovers::default() })
+    /// A connection that is opened when it is first used.
+    pub(crate) fn new(host: Host<DB>) -> Self {
+        let slot = Mutex::new(Slot { idle: None, closing: None, opening: None });
+        Self::Own(Own { host, slot, leftovers: Leftovers::default() })
     }
 
     pub(crate) fn of_pool(pool: Pool<DB>) -> Self {
@@ -97,7 +94,7 @@ impl<DB: Engine> Own<DB> {
         }
         let mut open = match slot.idle.take() {
             Some(open) => open,
-            None => slot.open(&self.hosts).await?,
+            None => slot.open(&self.host).await?,
         };
         request::set_tag(open.tag);
         let is_new = !core::mem::replace(&mut open.has_swept, true);
@@ -120,20 +117,19 @@ impl<DB: Engine> Own<DB> {
 
 impl<DB: Engine> Slot<DB> {
     /// If the request is cancelled, the next one goes on with the same attempt.
-    async fn open(&mut self, hosts: &Arc<[Host<DB>]>) -> sqlx::Result<Open<DB>> {
+    async fn open(&mut self, host: &Host<DB>) -> sqlx::Result<Open<DB>> {
         if let Some(closing) = &mut self.closing {
             _ = closing.await;
             self.closing = None;
         }
         loop {
             let is_outdated = self.opening.as_ref().is_some_and(JoinHandle::is_finished);
-            let attempt = || tokio::spawn(open::<DB>(Arc::clone(hosts), self.host));
+            let attempt = || tokio::spawn(open::<DB>(Arc::clone(host)));
             let opened = self.opening.get_or_insert_with(attempt).await;
             self.opening = None;
             match opened.map_err(io::Error::from)? {
                 Ok(open) if is_stale(&open) => {}
                 Ok(open) => {
-                    self.host = open.host;
                     request::note_answer();
                     return Ok(open);
                 }

@@ -35,10 +35,6 @@ pub(crate) trait Engine: Database + Testimony {
     /// name, its value, and how many connections are open.
     const CONNECTION_LIMIT: &'static str = "";
 
-    /// A query that returns a row if the server accepts no writes. It is used only if an address has
-    /// several hosts.
-    const IS_STANDBY: &'static str = "SELECT 1 WHERE 1 = 0";
-
     /// The suffix of a query that locks its rows until the transaction ends.
     const LOCK: &'static str = " FOR UPDATE";
 

@@ -1,4 +1,4 @@
-//! Opens a connection to the first host of an address that accepts writes.
+//! Opens a connection, and retries while the server cannot take one yet.
 
 use core::time::Duration;
 use std::io;
@@ -11,24 +11,21 @@ use tokio::time::timeout;
 
 use super::Engine;
 
-/// How long the only host may take. An attempt outlives a request that times out, so that a slow
+/// How long an attempt may take. It outlives a request that times out, so that a slow
 /// server collects no half-open connections.
 const OPEN_WITHIN: Duration = Duration::from_secs(6);
-
-/// How long one of several hosts may take.
-const OPEN_ONE_WITHIN: Duration = Duration::from_secs(3);
 
 /// Number of attempts, and the pause between them, if the server is at its connection limit.
 const TRIES: u32 = 40;
 const PAUSE: Duration = Duration::from_millis(40);
 
-/// Opens a connection to one host.
+/// Opens a connection to the server of an address.
 pub(crate) type Host<DB> =
-    Box<dyn Fn() -> BoxFuture<'static, sqlx::Result<<DB as Database>::Connection>> + Send + Sync>;
+    Arc<dyn Fn() -> BoxFuture<'static, sqlx::Result<<DB as Database>::Connection>> + Send + Sync>;
 
 /// A host to which sqlx connects by itself.
 pub(crate) fn direct<DB: Engine>(options: <DB::Connection as Connection>::Options) -> Host<DB> {
-    Box::new(move || {
+    Arc::new(move || {
         let options = options.clone();
         Box::pin(async move { DB::Connection::connect_with(&options).await })
     })
@@ -39,43 +36,24 @@ pub(super) struct Open<DB: Engine> {
     pub(super) connection: DB::Connection,
     /// See [`Engine::configure`].
     pub(super) tag: u64,
-    /// The index of its host.
-    pub(super) host: usize,
     /// When it was last used, by the monotonic clock.
     pub(super) used: Duration,
     /// Whether it has shown that no earlier backend of this process is busy.
     pub(super) has_swept: bool,
 }
 
-/// Opens and prepares a connection. Tries each host once, beginning at the index `first`.
-pub(super) async fn open<DB: Engine>(
-    hosts: Arc<[Host<DB>]>,
-    first: usize,
-) -> sqlx::Result<Open<DB>> {
-    let is_alone = hosts.len() == 1;
-    let mut failure = sqlx::Error::Protocol("each host is read-only".into());
-    for host in (first..hosts.len()).chain(0..first) {
-        let attempt = async {
-            let mut connection =
-                if is_alone { patiently(&hosts[host]).await? } else { hosts[host]().await? };
-            let tag = DB::configure(&mut connection).await?;
-            let accepts_writes =
-                is_alone || DB::rows(&mut connection, DB::IS_STANDBY, &[]).await?.is_empty();
-            let used = SystemClock.monotonic();
-            Ok(accepts_writes.then_some(Open { connection, tag, host, used, has_swept: false }))
-        };
-        match timeout(if is_alone { OPEN_WITHIN } else { OPEN_ONE_WITHIN }, attempt).await {
-            Ok(Ok(Some(open))) => return Ok(open),
-            Ok(Ok(None)) => {}
-            Ok(Err(error)) => failure = error,
-            Err(_) => failure = io::Error::from(io::ErrorKind::TimedOut).into(),
-        }
-    }
-    Err(failure)
+/// Opens and prepares a connection.
+pub(super) async fn open<DB: Engine>(host: Host<DB>) -> sqlx::Result<Open<DB>> {
+    let attempt = async {
+        let mut connection = patiently(&*host).await?;
+        let tag = DB::configure(&mut connection).await?;
+        Ok(Open { connection, tag, used: SystemClock.monotonic(), has_swept: false })
+    };
+    timeout(OPEN_WITHIN, attempt).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
 }
 
-/// Opens a connection. Retries while the server restarts. Also
-/// retries if the server is at its limit, as when many processes start at once.
+/// Opens a connection. Retries while the server restarts. Also retries if the server is at its limit,
+/// as when many processes start at once.
 pub(super) async fn patiently<T, F: Future<Output = sqlx::Result<T>>>(
     open: impl Fn() -> F,
 ) -> sqlx::Result<T> {

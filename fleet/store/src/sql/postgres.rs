@@ -34,9 +34,6 @@ impl Engine for Postgres {
             WHERE datname = current_database() AND current_setting('is_superuser') = 'off' \
         ) AS limits WHERE most >= 0 ORDER BY limits.most LIMIT 1";
 
-    const IS_STANDBY: &'static str =
-        "SELECT CAST(1 AS bigint) WHERE current_setting('transaction_read_only') = 'on'";
-
     fn server(prefix: &str) -> String {
         format!("(SELECT CAST(token AS text) FROM {prefix}_server)")
     }

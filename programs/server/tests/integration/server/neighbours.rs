@@ -32,7 +32,11 @@ fn an_operator_gets_into_a_full_server_and_sees_why_it_is_full() {
     for path in ["/health/live", "/health/ready", "/", "/dashboard/main.js", "/v1/status"] {
         eventually(|| server.get(path).status == 200);
     }
-    let lines = ["idgen_connections_open 1", "idgen_connections_limit 1", "refused_total 2"];
+    let lines = [
+        "idgen_connections_open 1",
+        "idgen_connections_limit 1",
+        "idgen_connections_refused_total 2",
+    ];
     eventually(|| {
         let metrics = server.get("/metrics");
         lines.iter().all(|line| metrics.text().contains(line))

@@ -41,6 +41,10 @@ const MAX_TRIES: usize = 1_024;
 /// The time that a keeper thread may be late for its next call.
 const SLACK: Duration = Duration::from_secs(2);
 
+/// The longest pause between two calls of a busy lease. It learns only in a call that its claim has
+/// given way, and may repeat the other member's ids until then.
+const KEEP_PERIOD: Duration = Duration::from_millis(100);
+
 /// Keeps a process in its fleet.
 pub(crate) trait Membership: Send + Sync {
     /// The member of the calling process.
@@ -225,6 +229,7 @@ impl Witnessed {
     }
 }
 
+#[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
 impl Store for Witnessed {
     fn acquire(
         &self,
@@ -316,6 +321,7 @@ impl WitnessedHold {
     }
 }
 
+#[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
 impl Hold for WitnessedHold {
     fn block(&self) -> Block {
         self.hold.block()
@@ -323,6 +329,10 @@ impl Hold for WitnessedHold {
 
     fn term(&self) -> u64 {
         self.hold.term()
+    }
+
+    fn was_taken_over(&self) -> bool {
+        self.hold.was_taken_over()
     }
 
     fn begins(&self) -> u64 {
@@ -339,6 +349,10 @@ impl Hold for WitnessedHold {
 
     fn keep(&mut self) -> Result<(), StoreError> {
         self.call(|hold| hold.keep(), |()| None)
+    }
+
+    fn keep_period(&self) -> Duration {
+        self.hold.keep_period().min(KEEP_PERIOD)
     }
 
     fn rest_period(&self) -> Option<Duration> {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_core::UnixTime;
+use idgen_core::clock::OnJump;
 use idgen_core::environment::Environment;
 use idgen_lease::fleet::{self, Fleet, Records};
 use idgen_lease::remote::Margins;
@@ -214,6 +215,7 @@ impl Following {
     }
 }
 
+#[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
 impl Store for Following {
     fn acquire(
         &self,
@@ -234,6 +236,10 @@ impl Store for Following {
 
     fn longest_start(&self) -> Duration {
         self.node_ids.longest_start()
+    }
+
+    fn on_jump(&self) -> OnJump {
+        self.node_ids.on_jump()
     }
 
     fn reserve(&self, realm: &Realm) -> Option<idgen_lease::ReserveStore> {

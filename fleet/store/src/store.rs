@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use idgen_connect::Address;
 use idgen_core::UnixTime;
+use idgen_core::clock::OnJump;
 use idgen_lease::fleet::{FleetId, FleetTerms, Nodes, Records, Reserve};
 use idgen_lease::remote::{self, Initialised, Margins, Server, Terms};
 use idgen_lease::shell::with_options;
@@ -330,6 +331,7 @@ impl RemoteStore {
     }
 }
 
+#[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
 impl Store for RemoteStore {
     fn acquire(
         &self,
@@ -350,6 +352,10 @@ impl Store for RemoteStore {
 
     fn longest_start(&self) -> Duration {
         self.client.longest_start()
+    }
+
+    fn on_jump(&self) -> OnJump {
+        self.client.on_jump()
     }
 
     fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {

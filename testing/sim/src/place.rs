@@ -3,6 +3,7 @@
 use core::time::Duration;
 use std::sync::Arc;
 
+use idgen_core::clock::OnJump;
 use idgen_lease::change::Changes;
 use idgen_lease::{Event, Hold, NodeState, Realm, ReserveStore, Store, StoreError, Wanted};
 
@@ -21,6 +22,7 @@ pub enum Place {
 #[derive(Debug)]
 pub(crate) struct PlacedStore(pub(crate) Arc<dyn Store>);
 
+#[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
 impl Store for PlacedStore {
     fn acquire(
         &self,
@@ -41,6 +43,10 @@ impl Store for PlacedStore {
 
     fn longest_start(&self) -> Duration {
         self.0.longest_start()
+    }
+
+    fn on_jump(&self) -> OnJump {
+        self.0.on_jump()
     }
 
     fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {

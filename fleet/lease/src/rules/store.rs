@@ -44,6 +44,9 @@ pub struct Ask {
 /// - A window is durable when [`Hold::grant`] returns it.
 /// - If the outcome of a request is unknown, the holder may ask again. This can waste a window, but
 ///   no window is granted twice.
+///
+/// A wrapper of a store or of a [`Hold`] must also pass on the methods that have a default. Put
+/// `#[deny(clippy::missing_trait_methods)]` on its `impl`.
 pub trait Store: Send + Sync + fmt::Debug {
     /// Takes a block of node ids, until the returned `Hold` is dropped or its process ends.
     ///
@@ -244,6 +247,7 @@ impl NodeState {
     }
 }
 
+#[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
 impl<S: Store + ?Sized> Store for Arc<S> {
     fn acquire(
         &self,

@@ -4,6 +4,7 @@ use core::time::Duration;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use idgen_core::clock::OnJump;
 use idgen_core::{UnixTime, Window};
 
 use super::remote::{Client, LOOK_EVERY, LOOKS_AT_START};
@@ -134,6 +135,7 @@ impl Following {
     }
 }
 
+#[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
 impl Store for Following {
     fn acquire(
         &self,
@@ -180,6 +182,10 @@ impl Store for Following {
 
     fn longest_start(&self) -> Duration {
         self.present().longest_start().max(self.0.from.longest_start())
+    }
+
+    fn on_jump(&self) -> OnJump {
+        self.present().on_jump()
     }
 
     fn reserve(&self, realm: &Realm) -> Option<ReserveStore> {
@@ -272,6 +278,7 @@ impl FollowingHold {
     }
 }
 
+#[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
 impl Hold for FollowingHold {
     fn block(&self) -> Block {
         self.hold.block()
@@ -299,6 +306,11 @@ impl Hold for FollowingHold {
 
     fn keep(&mut self) -> Result<(), StoreError> {
         self.request(|this| this.hold.keep())
+    }
+
+    /// A lease asks only once, so the answer must suit the next store too.
+    fn keep_period(&self) -> Duration {
+        self.hold.keep_period().min(self.stores.0.to.terms.keep_period())
     }
 
     fn rest_period(&self) -> Option<Duration> {

@@ -214,6 +214,7 @@ impl Guard {
     }
 }
 
+#[deny(clippy::missing_trait_methods, reason = "a wrapper must pass on every method")]
 impl Hold for Guard {
     fn block(&self) -> Block {
         self.hold.block()

@@ -8,7 +8,7 @@ use idgen_lease::change::{Proposal, Stage, Vote, status};
 use idgen_lease::fleet::{Door, Nodes, Records};
 use idgen_lease::moving::{self, Following};
 use idgen_lease::remote::Client;
-use idgen_lease::{Ask, Store, StoreError, Wanted};
+use idgen_lease::{Ask, FileStore, Store, StoreError, Wanted};
 use idgen_testkit::SplitMix64;
 
 use super::World;
@@ -150,6 +150,19 @@ fn a_process_with_the_address_of_the_target_waits_for_the_end_of_the_move() {
     let finish = move || run_move(&inner, &inner.disk()).unwrap();
     disk.faults().interlude = Some((10, Box::new(finish)));
     acquire().unwrap();
+}
+
+#[test]
+fn a_folder_with_a_next_store_keeps_its_answers_to_a_lease() {
+    let env = servers();
+    let (realm, [_, target]) = (env.realm(), clients(&env, &env.disk()));
+    let time = Arc::new(HostClock::new(Arc::clone(&env.true_time)));
+    let folder = FileStore::on("/state", env.disk(), time);
+    let heartbeat = target.terms.time_to_live / 4;
+    let following = Following::new(Arc::new(folder.clone()), target.clone());
+    assert!(following.on_jump() == folder.on_jump() && folder.on_jump() != target.on_jump());
+    let hold = following.acquire(&realm, Wanted::Any { bits: 0 }, &|_| ()).unwrap();
+    assert!(!hold.keep_period().is_zero() && hold.keep_period() < heartbeat);
 }
 
 /// Interrupts a move from site 0 after it has closed this target.

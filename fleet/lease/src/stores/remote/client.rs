@@ -48,6 +48,13 @@ pub struct Terms {
     pub place: Option<u32>,
 }
 
+impl Terms {
+    /// See [`Hold::keep_period`](crate::Hold::keep_period).
+    pub(crate) fn keep_period(&self) -> Duration {
+        self.time_to_live / 60
+    }
+}
+
 impl Default for Terms {
     fn default() -> Self {
         Self {

@@ -355,7 +355,7 @@ impl Hold for RemoteHold {
     }
 
     fn keep_period(&self) -> Duration {
-        self.client.terms.time_to_live / 60
+        self.client.terms.keep_period()
     }
 
     fn rest_period(&self) -> Option<Duration> {

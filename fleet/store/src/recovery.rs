@@ -13,7 +13,7 @@
 
 use std::sync::Arc;
 
-use idgen_lease::fleet::{Difference, Fleet, Nodes, Records, Term, set_range};
+use idgen_lease::fleet::{Difference, Fleet, Nodes, Records, Term};
 use idgen_lease::shell::flag_for;
 use idgen_lease::{Remedy, StoreError};
 pub use idgen_range::recovery::{Answers, Issued};
@@ -91,15 +91,7 @@ impl Recovery {
         if !server.client.restore_identity()? && !answers.nothing_was_lost {
             server.client.assume_loss()?;
         }
-        let (named, fleet) = (server.client.named_terms(), server.client.fleet()?);
-        // A command for one term would refuse an address whose other term is still missing.
-        let mut client = server.client.clone();
-        client.terms.reserve = None;
-        if let Some(nodes) = named.nodes.filter(|&nodes| fleet.nodes != Some(nodes)) {
-            set_range(&client, nodes)?;
-        }
-        let is_settled = fleet.open_reserve().is_some() || fleet.end_of_reserve().is_some();
-        named.reserve.filter(|_| !is_settled).map_or(Ok(()), |it| client.open_reserve(it).map(drop))
+        server.client.restore_terms()
     }
 }
 

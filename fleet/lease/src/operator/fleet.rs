@@ -20,9 +20,14 @@
 
 mod overlap;
 mod range;
+mod shares;
 
 pub use overlap::{overlaps, overlaps_with_advice};
 pub use range::{Effect, effects, effects_of_reserve, set_range};
+pub use shares::{Shortfall, shortfalls};
+
+pub(super) use range::record_range;
+pub(super) use shares::check_shares;
 
 use crate::StoreError;
 pub use crate::rules::fleet_record::{Door, Fleet, FleetId};

@@ -19,6 +19,7 @@
 
 mod copy;
 mod steps;
+mod votes;
 
 pub use copy::Copied;
 pub use steps::{Moved, run};

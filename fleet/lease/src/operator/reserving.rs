@@ -4,6 +4,7 @@ use core::time::Duration;
 
 use idgen_core::{Name, UnixTime};
 
+use super::fleet::{check_shares, record_range};
 use crate::rules::fleet_record::{FENCED, Fleet};
 use crate::rules::margins::{after, before};
 use crate::rules::nodes::Nodes;
@@ -33,8 +34,34 @@ impl Client {
     ///
     /// # Errors
     /// If the server cannot be reached, belongs to another fleet, takes part in a move, or has
-    /// another reserve.
+    /// another reserve. Also if a vote has given a namespace only node ids of this reserve.
     pub fn open_reserve(&self, reserve: Reserve) -> Result<UnixTime, StoreError> {
+        let fleet = check_open(self)?;
+        if fleet.reserve().is_none() {
+            check_shares(self, fleet.nodes.or(self.terms.nodes), Some(reserve))?;
+        }
+        self.set_aside(reserve)
+    }
+
+    /// Gives the server the range and the reserve that its address names, after a loss. Ids could
+    /// repeat without them, so they come back even if a namespace then has no node id.
+    ///
+    /// # Errors
+    /// If the server cannot be reached, belongs to another fleet, or takes part in a move.
+    #[doc(hidden)]
+    pub fn restore_terms(&self) -> Result<(), StoreError> {
+        let fleet = self.fleet()?;
+        // The range would be refused while the reserve of the address is still missing.
+        let mut client = self.clone();
+        let reserve = client.terms.reserve.take();
+        if let Some(nodes) = self.terms.nodes.filter(|&nodes| fleet.nodes != Some(nodes)) {
+            record_range(&client, nodes)?;
+        }
+        let is_settled = fleet.open_reserve().is_some() || fleet.end_of_reserve().is_some();
+        reserve.filter(|_| !is_settled).map_or(Ok(()), |it| client.set_aside(it).map(drop))
+    }
+
+    fn set_aside(&self, reserve: Reserve) -> Result<UnixTime, StoreError> {
         let fleet = check_open(self)?;
         if fleet.reserve().is_some_and(|other| other != reserve) {
             return Err(advising(

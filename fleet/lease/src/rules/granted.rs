@@ -51,8 +51,8 @@ impl Granted {
         let nodes = configuration.share(&self.nodes);
         if nodes.is_empty() {
             let why = format!(
-                "grants only the node ids {:?} here, and {} has none of them; change one of the two \
-                 ranges, with `idgen store range` or `idgen fleet propose --nodes`",
+                "grants only the node ids {:?} here, and {} has none of them; widen its range \
+                 with `idgen fleet propose --nodes all`",
                 self.nodes, configuration.namespace
             );
             return Err(Remedy::Redeploy.error(&self.place, why));

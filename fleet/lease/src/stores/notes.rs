@@ -5,6 +5,7 @@
 //! | `next-HASH` | the [`State`] of the change that ends the namespace with this hash |
 //! | `configuration-HASH` | the configuration that has this namespace; written before its state |
 //! | `recalled-HASH` | what a successor's file tells of the change that ends this namespace |
+//! | `retired-HASH` | the namespaces whose recalled changes lead to this one, so that a move finds them |
 //! | `vote-HASH-NODE` | the latest ballot of a holder of this node id |
 //!
 //! A failover between the two writes of a change can leave its state without its configuration. Such
@@ -27,7 +28,7 @@ use crate::{Block, Realm, Remedy, StoreError};
 const LONGEST_REASON: usize = 200;
 
 /// The serial number of a change that was rebuilt from a file. The real one outranks it.
-const RECALLED: u64 = 0;
+pub(crate) const RECALLED: u64 = 0;
 
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
@@ -52,9 +53,36 @@ fn state_text(change: &Change) -> String {
 fn put_configuration(store: &dyn Records, change: &Change) -> Result<(), StoreError> {
     let new = &change.configuration;
     match change.serial {
-        RECALLED => put_note(store, &key("recalled", new.replaces), &new.text()),
+        RECALLED => {
+            let mut names = retired(store, new.namespace)?;
+            names.retain(|&name| name != new.replaces);
+            let names: Vec<_> = names.iter().chain([&new.replaces]).map(Name::as_str).collect();
+            put_note(store, &key("retired", new.namespace), &names.join(" "))?;
+            put_note(store, &key("recalled", new.replaces), &new.text())
+        }
         _ => put_note(store, &key("configuration", new.namespace), &new.text()),
     }
+}
+
+fn retired(store: &dyn Records, namespace: Name) -> Result<Vec<Name>, StoreError> {
+    let text = store.note(&key("retired", namespace))?.unwrap_or_default();
+    Ok(text.split_whitespace().filter_map(|name| Name::try_new(name).ok()).collect())
+}
+
+/// This namespace, and all that have led to it. After a loss, those may have no records.
+pub(crate) fn lineage(store: &dyn Records, namespace: Name) -> Result<Vec<Name>, StoreError> {
+    let (mut names, mut unread) = (Vec::new(), vec![namespace]);
+    while let Some(name) = unread.pop() {
+        if names.contains(&name) {
+            continue;
+        }
+        names.push(name);
+        if Configuration::is_namespace(name) {
+            unread.extend(configuration(store, name)?.map(|origin| origin.replaces));
+            unread.extend(retired(store, name)?);
+        }
+    }
+    Ok(names)
 }
 
 fn unreadable(store: &dyn Records, namespace: Name) -> StoreError {
@@ -244,13 +272,18 @@ pub(crate) fn check_explains(
     Err(Remedy::Range(None).error(&store.place(), why))
 }
 
-/// Copies the changes that begin and end a namespace, and those before them.
+/// Copies the changes that begin and end a namespace, and those before them. A later state of the
+/// target stays.
 pub(crate) fn copy(from: &dyn Records, to: &dyn Records, name: Name) -> Result<(), StoreError> {
-    if let Some(change) = stored(from, name)? {
-        put_configuration(to, &change)?;
-        put_note(to, &key("next", name), &state_text(&change))?;
+    for name in lineage(from, name)? {
+        if let Some(change) = stored(from, name)?
+            && stored(to, name)?.is_none_or(|present| present.rank() <= change.rank())
+        {
+            put_configuration(to, &change)?;
+            put_note(to, &key("next", name), &state_text(&change))?;
+        }
     }
-    configuration(from, name)?.map_or(Ok(()), |origin| copy(from, to, origin.replaces))
+    Ok(())
 }
 
 /// See [`Changes::usual_nodes`](crate::change::Changes::usual_nodes).

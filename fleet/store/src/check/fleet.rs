@@ -6,7 +6,7 @@ use std::sync::Arc;
 use idgen_core::{Name, UnixTime};
 use idgen_lease::StoreError;
 use idgen_lease::fleet::{
-    self, Difference, Door, Fleet, FleetTerms, Nodes, Records, Reserve, Term,
+    self, Difference, Door, Fleet, FleetTerms, Nodes, Records, Reserve, Shortfall, Term,
 };
 use idgen_lease::remote::{CLOCKS_AGREE_WITHIN, Margins, Terms};
 use idgen_range::moving::survey;
@@ -189,6 +189,14 @@ fn namespaces(
                 "give every program that uses this namespace the same margins",
             ));
         }
+    }
+    for Shortfall { stops_ids, fact, .. } in fleet::shortfalls(store)? {
+        let remedy = "widen the voted range with";
+        let finding = match stops_ids {
+            true => Finding::fault(TOPIC, format!("{fact}, so its ids stop"), remedy),
+            false => Finding::warning(TOPIC, format!("{fact}, so an outage stops its ids"), remedy),
+        };
+        findings.push(finding.running("fleet propose --nodes all"));
     }
     listed.extend((spares > 0).then(|| format!("{spares} prepared and unused")));
     let listed = if listed.is_empty() { "none yet".into() } else { listed.join(", ") };

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use idgen::config::parse_duration;
-use idgen::lease::fleet::{Reserve, effects_of_reserve};
+use idgen::lease::fleet::{Reserve, effects_of_reserve, shortfalls};
 use idgen::store::RemoteStore;
 
 use super::node_range::consequences;
@@ -82,6 +82,9 @@ fn open(store: &RemoteStore, reserve: Reserve, is_confirmed: bool) -> Result<(),
     }
     lines.iter().for_each(|line| note(line));
     let from = store.open_reserve(reserve).map_err(failed)?;
+    for shortfall in shortfalls(records).map_err(failed)? {
+        note(&format!("{}; widen it with `idgen fleet propose --nodes all`", shortfall.fact));
+    }
     if from > records.wall() {
         note(&format!("processes can use the reserve from {from} on"));
     }

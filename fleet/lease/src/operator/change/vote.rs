@@ -123,6 +123,10 @@ impl Vote {
         let contents = store.contents(namespace)?;
         self.voters = holders(store, namespace, contents.as_ref(), Some(&self.change))?;
         let now = now(store, contents.as_ref());
+        // A loss counts as happening now until it is recorded, and no process may run to do that.
+        if contents.as_ref().is_some_and(|it| it.last_loss >= Some(it.now)) {
+            let _ = store.prepare(&self.realm);
+        }
         // After a loss, the holders need the store's wait to appear again.
         let is_whole = contents.is_some_and(|it| {
             it.last_loss.is_none_or(|loss| now >= after(loss, it.reach + Duration::from_secs(1)))
@@ -150,8 +154,13 @@ impl Vote {
             let now = now(store, store.contents(namespace)?.as_ref());
             Ok::<_, StoreError>(after(now, self.lead) > self.configuration().at)
         };
-        let stage = if passes && !is_late()? { Stage::Committed } else { Stage::Aborted };
         check_open(store)?;
+        if passes && !self.is_late(store) {
+            // A new namespace waits as after a loss. Begun now, that wait is over by the fence, even
+            // if no process runs until then. If this fails, the first process begins it.
+            let _ = store.prepare(&self.configuration().realm(&self.realm));
+        }
+        let stage = if passes && !is_late()? { Stage::Committed } else { Stage::Aborted };
         advance(store, namespace, |found| self.check_is_open(store, found).map(|()| stage))?;
         if !passes {
             return Ok(stage);
@@ -189,8 +198,10 @@ impl Vote {
 /// If the store cannot be reached, if there is no change, or if a process has begun to follow it.
 pub fn abort(store: &dyn Records, realm: &Realm) -> Result<Change, StoreError> {
     let (fleet, mut namespace) = (check_open(store)?, realm.namespace());
-    while let Some(done) = stored(store, namespace)?.filter(|it| it.stage == Stage::Final) {
-        if stored(store, done.configuration.namespace)?.is_none() {
+    while let Some(done) = stored(store, namespace)?.filter(Change::is_binding) {
+        // If no process has run since a change, it is only committed, and can have a successor.
+        let later = stored(store, done.configuration.namespace)?;
+        if later.is_none_or(|it| it.stage == Stage::Aborted && done.stage != Stage::Final) {
             break;
         }
         namespace = done.configuration.namespace;

@@ -4,6 +4,7 @@ use core::time::Duration;
 
 use idgen_core::{Name, UnixTime};
 
+use super::shares::check_shares;
 use crate::rules::fleet_record::Fleet;
 use crate::rules::node::Node;
 use crate::rules::nodes::Nodes;
@@ -86,7 +87,14 @@ fn effects_of(
 ///
 /// # Errors
 /// If the store cannot be reached, belongs to another fleet, has a reserve, or takes part in a move.
+/// Also if a vote has given a namespace only other node ids.
 pub fn set_range(store: &dyn Records, nodes: Nodes) -> Result<(), StoreError> {
+    check_shares(store, Some(nodes), None)?;
+    record_range(store, nodes)
+}
+
+/// [`set_range`], whatever votes have decided.
+pub(crate) fn record_range(store: &dyn Records, nodes: Nodes) -> Result<(), StoreError> {
     let place = store.place();
     let check = |fleet: &Fleet| {
         check_id(store, fleet)?;

@@ -1,6 +1,7 @@
 //! The steps of a move, in their order.
 
 use super::copy::{Arrival, Copied, begin_other};
+use super::votes::check_votes;
 use crate::rules::fleet_record::{Door, Fleet};
 use crate::rules::nodes::Nodes;
 use crate::rules::records::{Records, advising, amend, check_id, put_note};
@@ -37,7 +38,8 @@ pub struct Moved {
 ///
 /// # Errors
 /// If a store cannot be reached, takes part in another move, or belongs to another fleet than its
-/// address says. Also if a namespace has different schemes in the two stores.
+/// address says. Also if a namespace has different schemes or votes in the two stores, or
+/// would have no node id in the target.
 pub fn run<E: From<StoreError>>(
     from: &dyn Records,
     to: &Client,
@@ -51,8 +53,11 @@ pub fn run<E: From<StoreError>>(
     let Some(seal) = seal_to_use(from, &source, to, &target)? else {
         return Ok(Moved { source, fleet: target, was_complete: true, namespaces: Vec::new() });
     };
-    merged(from, &source, to, &target)?;
+    let terms = merged(from, &source, to, &target)?;
     check(from, to)?;
+    if source.door == Door::Open {
+        check_votes(from, to, &terms)?;
+    }
     let servers = || Ok::<_, StoreError>((from.identity()?, to.identity()?));
     let before = servers()?;
 

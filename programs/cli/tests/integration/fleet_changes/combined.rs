@@ -12,17 +12,17 @@ use super::machine::{Machine, Replica, millis_of, node_of, now, parsed, wait_unt
 use super::servers::Redis;
 
 /// The address that a command tells the operator to deploy.
-fn deployed(output: &str) -> String {
+pub(super) fn deployed(output: &str) -> String {
     let (_, rest) = output.split_once("IDGEN_STORE=").unwrap();
     rest.lines().next().unwrap().trim_matches('\'').into()
 }
 
-fn status(machine: &Machine, flags: &str) -> Value {
+pub(super) fn status(machine: &Machine, flags: &str) -> Value {
     machine.ok(&format!("fleet status --json {flags}")).parse().unwrap()
 }
 
 /// Holds a vote, and waits until its configuration is in force.
-fn vote(machine: &Machine, proposal: &str, flags: &str) {
+pub(super) fn vote(machine: &Machine, proposal: &str, flags: &str) {
     machine.ok(&format!("fleet propose {proposal} --wait 1s {flags}"));
     wait_until("the change has come", || status(machine, flags)["next"].is_null());
 }

@@ -25,4 +25,5 @@ mod scripts;
 mod servers;
 mod setup;
 mod stalls;
+mod voted;
 mod votes;

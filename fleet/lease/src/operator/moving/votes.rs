@@ -1,0 +1,99 @@
+//! Checks that the votes of two stores can be joined by a move.
+
+use idgen_core::{Name, UnixTime};
+
+use crate::operator::fleet::check_shares;
+use crate::rules::configuration::{Change, Stage};
+use crate::rules::fleet_record::Fleet;
+use crate::rules::margins::after;
+use crate::rules::records::Records;
+use crate::stores::following::key_of_source;
+use crate::stores::notes::{RECALLED, lineage, stored};
+use crate::{Remedy, StoreError};
+
+/// Fails if the move would undo a vote, or if a vote would stop ids after it. `terms` is the target's
+/// record after the move. Writes nothing.
+pub(super) fn check_votes(
+    from: &dyn Records,
+    to: &dyn Records,
+    terms: &Fleet,
+) -> Result<(), StoreError> {
+    let id = from.fleet()?.id;
+    // The target then has an earlier state of the source.
+    let is_one_fleet =
+        id.is_some() && id == to.fleet()?.id || from.note(&key_of_source(&to.label()))?.is_some();
+    for namespace in from.namespaces()? {
+        for name in lineage(from, namespace)? {
+            if let Some(why) = conflict(from, to, name, is_one_fleet)? {
+                let why = format!(
+                    "and {} have held different votes on {name}, and {why}, so nothing has changed; \
+                     compare them with `idgen fleet status`; to join that store, stop the processes \
+                     of this one, and start them with its address and settings",
+                    to.place()
+                );
+                return Err(Remedy::Redeploy.error(&from.place(), why));
+            }
+        }
+    }
+    check_shares(from, terms.nodes, terms.reserve())?;
+    if is_one_fleet { Ok(()) } else { check_shares(to, terms.nodes, terms.reserve()) }
+}
+
+/// The harm that comes from joining the changes that end a namespace in the two stores, if any.
+fn conflict(
+    from: &dyn Records,
+    to: &dyn Records,
+    name: Name,
+    is_one_fleet: bool,
+) -> Result<Option<String>, StoreError> {
+    let (ours, theirs) = (stored(from, name)?, stored(to, name)?);
+    if let (Some(ours), Some(theirs)) = (&ours, &theirs)
+        && (ours.configuration.namespace == theirs.configuration.namespace
+            || is_recalled_from(to, ours, theirs)?
+            || is_recalled_from(from, theirs, ours)?)
+    {
+        return Ok(None);
+    }
+    let (kept, undone, other) =
+        match ours.as_ref().map(Change::rank) < theirs.as_ref().map(Change::rank) {
+            true => (theirs, ours, from),
+            false => (ours, theirs, to),
+        };
+    if undone.is_some_and(|it| it.stage == Stage::Final || it.is_binding() && !is_one_fleet) {
+        return Ok(Some("a move would undo one of them".into()));
+    }
+    // With an unchanged layout, the new windows begin after all old ones, also those of a reserve.
+    let Some(kept) = kept.filter(|it| it.is_binding() && it.configuration.ids.is_none()) else {
+        return Ok(None);
+    };
+    let until =
+        end_of_reserve(other, name)?.filter(|&end| end > kept.configuration.at.max(to.wall()));
+    Ok(until.map(|end| format!("ids would wait for the windows of a reserve, until {end}")))
+}
+
+/// Whether `change` was rebuilt from a file, and may stand for `other` and the changes that follow
+/// that one in its store.
+fn is_recalled_from(
+    store: &dyn Records,
+    change: &Change,
+    other: &Change,
+) -> Result<bool, StoreError> {
+    let mut link = Some(other.clone()).filter(|_| change.serial == RECALLED);
+    while let Some(Change { configuration, serial, .. }) = link.filter(Change::is_binding) {
+        if serial == RECALLED || configuration.namespace == change.configuration.namespace {
+            return Ok(true);
+        }
+        link = stored(store, configuration.namespace)?;
+    }
+    Ok(false)
+}
+
+/// When the windows of a namespace's reserve end, if they reach past all of its usual ones.
+fn end_of_reserve(store: &dyn Records, name: Name) -> Result<Option<UnixTime>, StoreError> {
+    let Some(reserve) = store.fleet()?.reserve() else { return Ok(None) };
+    let usual = store.contents(name)?.into_iter().flat_map(|it| it.nodes);
+    let usual_end = usual.map(|node| node.record.mark).max();
+    let reserved = store.contents(reserve.namespace(name))?.into_iter().flat_map(|it| it.nodes);
+    let longer = reserved.filter(|node| Some(node.record.mark) > usual_end);
+    Ok(longer.map(|node| after(node.record.written, reserve.outage())).max())
+}

@@ -165,5 +165,9 @@ fn a_mutation_has_a_name_that_is_read_back() {
 
 #[test]
 fn the_operators_drills_pass() {
-    (0..20).try_for_each(idgen_sim::Drill::run).unwrap_or_else(|failure| panic!("{failure}"));
+    // Only the later drills have found the bugs of changes that a store has learned back from a file.
+    (0..18)
+        .chain([86, 343])
+        .try_for_each(idgen_sim::Drill::run)
+        .unwrap_or_else(|failure| panic!("{failure}"));
 }

@@ -24,6 +24,8 @@ pub(super) struct App {
     pub(super) served: Duration,
     /// Whether it replaces a process that was refused, and has made no id yet.
     pub(super) is_replacement: bool,
+    /// The machine whose own folder it has begun in. Until it has left that, its ids may equal others.
+    pub(super) machine: Option<usize>,
     pub(super) network: SimDisk,
     pub(super) keeper: Errand<()>,
     started: Arc<Mutex<Option<Result<Ids, LeaseError>>>>,
@@ -52,7 +54,7 @@ impl App {
                 time.wait(STEP);
             }
         });
-        Self { space, served, is_replacement: false, network, keeper, started }
+        Self { space, served, is_replacement: false, machine: None, network, keeper, started }
     }
 
     pub(super) fn ids(&self) -> Option<Ids> {

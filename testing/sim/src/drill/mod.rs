@@ -4,16 +4,19 @@
 //! follows the [`Remedy`] of each error.
 
 mod app;
+mod folders;
 mod numbers;
 mod steps;
 #[cfg(test)]
 mod tests;
+mod votes;
 
 use core::time::Duration;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use idgen_core::generator::ErasedGenerator;
+use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::succession::Succession;
 use idgen_core::{Name, Scheme};
 use idgen_lease::fleet::{Nodes, set_range};
@@ -33,6 +36,9 @@ use crate::time::{HostClock, Time, TrueTime};
 /// Each process makes an id, and keeps its lease, this often.
 const STEP: Duration = Duration::from_secs(1);
 
+/// The longest time without ids, if nothing was lost or moved.
+const BRIEF: Duration = Duration::from_secs(3);
+
 /// How many steps the operator takes in a drill.
 const STEPS: u32 = 8;
 
@@ -43,8 +49,8 @@ type Outcome<T = ()> = Result<T, Box<dyn std::error::Error>>;
 
 /// One fleet with two namespaces and three sequences, through random steps of its operator.
 ///
-/// No id or number may come twice, no node id may leave the fleet's range, and no process may be
-/// without ids for longer than the wait after a loss.
+/// No id or number may come twice, and no node id may leave the fleet's range. A process may be
+/// without ids only after a loss or a move, and no longer than the manual says.
 #[expect(missing_debug_implementations, reason = "no value of it leaves `run`")]
 pub struct Drill {
     random: SplitMix64,
@@ -61,10 +67,21 @@ pub struct Drill {
     window: Duration,
     /// The file of each namespace's latest layout.
     files: [Option<Succession>; 2],
+    /// Whether a vote has given a namespace its own range, which may rule out other terms.
+    has_voted_range: bool,
+    /// Until when processes may be without ids.
+    excused_until: Duration,
+    /// Whether the store may have lost writes while no process ran. The next process then waits.
+    owes_wait: bool,
+    /// Whether the store may ever have lost writes.
+    has_lost: bool,
+    /// Empty while the fleet is scaled down to no process.
     apps: Vec<App>,
     /// Processes that are cut off, and use up their windows.
     strays: Vec<App>,
-    ids: BTreeSet<(usize, u128)>,
+    /// Each id, with its namespace and the machine whose folder has granted it.
+    ids: BTreeSet<(usize, Option<usize>, u128)>,
+    machines: usize,
     numbers: numbers::Numbers,
     trace: Vec<String>,
 }
@@ -76,12 +93,15 @@ impl Drill {
     /// The steps, and the promise that they have broken.
     pub fn run(seed: u64) -> Result<(), String> {
         let mut drill = Self::new(seed);
-        at_once(|| drill.found().and_then(|()| (0..STEPS).try_for_each(|_| drill.step()))).map_err(
-            |why| {
-                let again = format!("cargo run -p idgen-sim -- --from {seed} --drills 1");
-                format!("{}\nviolated: {why}\nto reproduce it: {again}", drill.trace.join("\n"))
-            },
-        )
+        let all_steps = || {
+            drill.found()?;
+            (0..STEPS).try_for_each(|_| drill.step())?;
+            drill.finish()
+        };
+        at_once(all_steps).map_err(|why| {
+            let again = format!("cargo run -p idgen-sim -- --from {seed} --drills 1");
+            format!("{}\nviolated: {why}\nto reproduce it: {again}", drill.trace.join("\n"))
+        })
     }
 
     fn new(seed: u64) -> Self {
@@ -95,9 +115,14 @@ impl Drill {
             range: Nodes::All,
             window: Margins::default().longest_window,
             files: [None; 2],
+            has_voted_range: false,
+            excused_until: Duration::ZERO,
+            owes_wait: false,
+            has_lost: false,
             apps: Vec::new(),
             strays: Vec::new(),
             ids: BTreeSet::new(),
+            machines: 0,
             numbers: numbers::Numbers::default(),
             trace: Vec::new(),
         }
@@ -135,7 +160,7 @@ impl Drill {
         SimDisk::new(Arc::default(), Arc::clone(&self.true_time), None)
     }
 
-    fn connect_over(&self, network: &SimDisk, address: &str) -> Outcome<RemoteStore> {
+    fn connection(&self, network: &SimDisk, address: &str) -> Arc<Connection> {
         let connection = |sequences| Connection {
             cluster: Arc::clone(self.cluster(address)),
             place: host(address).into(),
@@ -144,7 +169,11 @@ impl Drill {
             sequences,
             mutation: None,
         };
-        Ok(RemoteStore::simulated(address, Arc::new(connection(Some(Box::new(connection(None))))))?)
+        Arc::new(connection(Some(Box::new(connection(None)))))
+    }
+
+    fn connect_over(&self, network: &SimDisk, address: &str) -> Outcome<RemoteStore> {
+        Ok(RemoteStore::simulated(address, self.connection(network, address))?)
     }
 
     fn connect(&self, address: &str) -> Outcome<RemoteStore> {
@@ -169,8 +198,16 @@ impl Drill {
         Ok(App::start(settings, store, network, self.clock()))
     }
 
-    /// Replaces all processes. Each namespace has a pod with the latest file, and a job without.
+    /// Replaces all processes, if the fleet has any.
     fn deploy(&mut self) -> Outcome {
+        if self.apps.is_empty() { Ok(()) } else { self.scale_up() }
+    }
+
+    /// Gives each namespace a new pod with the latest file, and a new job without.
+    fn scale_up(&mut self) -> Outcome {
+        if core::mem::take(&mut self.owes_wait) {
+            self.excuse_a_wait();
+        }
         self.log(format!("deploys {}", self.address));
         self.apps.clear();
         let apps = (0..4).map(|number| self.start(number % 2, &self.address, number < 2));
@@ -185,6 +222,18 @@ impl Drill {
     /// The longest time without ids that the manual allows: the wait after a loss, and a renewal.
     fn patience(&self) -> Duration {
         self.window + Duration::from_secs(2) + self.window / 2 + STEP
+    }
+
+    /// Allows the wait that follows a loss or a move.
+    fn excuse_a_wait(&mut self) {
+        self.excused_until = self.true_time.now() + self.patience();
+    }
+
+    /// The store may have lost writes. Its wait begins when a process notices that.
+    fn expect_a_loss(&mut self) {
+        self.has_lost = true;
+        self.owes_wait = self.apps.is_empty();
+        self.excuse_a_wait();
     }
 
     fn pass(&mut self, time: Duration) -> Outcome {
@@ -202,8 +251,9 @@ impl Drill {
             let Ok(word) = ids.try_generate_word() else { continue };
             let (layout, name) = (ids.scheme().layout, NAMESPACES[app.space]);
             let node = layout.unpack(word).node;
-            ensure(self.ids.insert((app.space, word)), || format!("{word} of {name} came twice"))?;
-            ensure(self.range.of(&layout)?.contains(&node), || {
+            let is_new = self.ids.insert((app.space, app.machine, word));
+            ensure(is_new, || format!("{word} of {name} came twice"))?;
+            ensure(app.machine.is_some() || self.range.of(&layout)?.contains(&node), || {
                 format!("{name} has the node id {node} of the other region")
             })?;
             (app.served, app.is_replacement) = (now, false);
@@ -221,13 +271,20 @@ impl Drill {
         ensure(pause <= limit, || {
             format!("process {number} has had no id for {pause:?}: {error}")
         })?;
+        ensure(now <= served.max(self.excused_until) + BRIEF, || {
+            format!("process {number} has had no id for {pause:?}, without a loss: {error}")
+        })?;
         let Some(remedy) = remedy
             .filter(|it| !pause.is_zero() && !matches!(it, Remedy::Wait | Remedy::FinishMove))
         else {
             return Ok(());
         };
         self.log(format!("process {number}: {error}"));
+        ensure(self.apps[number].machine.is_none(), || "a machine's process has stopped".into())?;
         let store = self.store()?;
+        if remedy == Remedy::Recover {
+            self.excuse_a_wait();
+        }
         match remedy {
             Remedy::Recover if self.chance(2) => drop(store.set_up(&[realm(space)], &[], None)?),
             Remedy::Recover => self.recover(numbers::Mishap::Loss)?,
@@ -242,8 +299,19 @@ impl Drill {
     }
 }
 
+/// The first configuration of a namespace. It has 32 node ids.
 fn realm(space: usize) -> Realm {
-    Realm::of(Scheme { name: Name::new(NAMESPACES[space]), ..Scheme::of::<Flake<10>>() })
+    const LAYOUT: Layout = Layout::new(
+        64,
+        &[
+            Field::new(Kind::Unused, 14),
+            Field::new(Kind::Tick, 41),
+            Field::new(Kind::Node, 5),
+            Field::new(Kind::Sequence, 4),
+        ],
+    );
+    let name = Name::new(NAMESPACES[space]);
+    Realm::of(Scheme { name, layout: LAYOUT, ..Scheme::of::<Flake<10>>() })
 }
 
 /// An address without its options.

@@ -121,6 +121,7 @@ impl Drill {
             (answers.issued, answers.nothing_was_lost) = (Vec::new(), true);
         } else {
             ensure(mishap != Mishap::Restart, || "a restart counts as a loss".into())?;
+            self.excuse_a_wait();
             self.numbers.cycle_waits = self.true_time.now() + REUSE_AFTER + MARGIN;
         }
         let network = self.network();

@@ -3,7 +3,7 @@
 use core::time::Duration;
 
 use idgen_core::generator::ErasedGenerator;
-use idgen_lease::change::{self, Proposal, Stage, Vote};
+use idgen_lease::change;
 use idgen_lease::fleet::{Door, Nodes, Reserve, set_range};
 use idgen_lease::{Remedy, Store, Wanted};
 use idgen_store::Source;
@@ -11,25 +11,34 @@ use idgen_store::check::Level;
 use idgen_store::recovery::{Recovery, Role};
 
 use super::numbers::Mishap;
-use super::{Drill, Outcome, STEP, ensure, host, realm};
+use super::{Drill, Outcome, ensure, host, realm};
 use crate::fault::pick;
 use crate::lock::lock;
 
-const OUTAGE: Duration = Duration::from_secs(120);
+pub(super) const OUTAGE: Duration = Duration::from_secs(120);
 
-/// The longer of the two windows that a fleet can have.
+/// The window of some fleets from their start.
 const LONG: Duration = Duration::from_secs(30);
+
+/// The ranges that a store can get. With or without a reserve, they have their borders at multiples
+/// of four, as voted ranges do. So a namespace has room for all its processes, or for none.
+const RANGES: [Nodes; 3] = [Nodes::Range(0, 23), Nodes::Range(8, 31), Nodes::Range(16, 31)];
 
 type Step = fn(&mut Drill) -> Outcome<Mishap>;
 
-const STEPS: [(&str, Step); 12] = [
+const STEPS: [(&str, Step); 17] = [
     ("edits the address by hand", Drill::edit),
     ("rolls a process back", Drill::roll_back),
     ("mistypes the host", Drill::mistype),
     ("copies the store for staging", Drill::stage),
     ("changes the range or the reserve", Drill::change_terms),
+    ("changes the range or the reserve", Drill::change_terms),
+    ("scales the fleet down to no process, or up again", Drill::scale),
+    ("scales the fleet down to no process, or up again", Drill::scale),
+    ("moves the folders of two machines into the store", Drill::gather),
     ("moves the fleet", Drill::relocate),
     ("moves the fleet", Drill::relocate),
+    ("holds a vote", Drill::vote),
     ("holds a vote", Drill::vote),
     ("holds a vote", Drill::vote),
     ("restarts the store, or fails over", Drill::restart),
@@ -41,7 +50,7 @@ impl Drill {
     pub(super) fn found(&mut self) -> Outcome {
         let mut address = self.new_store() + "?";
         if self.chance(2) {
-            self.range = Nodes::Range(0, 11);
+            self.range = RANGES[0];
             address += &self.range.option();
         }
         let reserve = Some(Reserve::new(OUTAGE)?).filter(|_| self.chance(3));
@@ -53,12 +62,23 @@ impl Drill {
         self.address = store.address_to_deploy()?;
         self.older.clone_from(&self.address);
         self.create_sequences()?;
-        self.deploy()?;
+        if !self.chance(5) {
+            self.scale_up()?;
+        }
         self.settle()
     }
 
     pub(super) fn step(&mut self) -> Outcome {
         let (name, step) = STEPS[pick(&mut self.random, STEPS.len())];
+        self.take_step(name, step)
+    }
+
+    /// Ends a drill with processes, which show what the last steps have left.
+    pub(super) fn finish(&mut self) -> Outcome {
+        if self.apps.is_empty() { self.take_step("scales up", Self::scale) } else { Ok(()) }
+    }
+
+    fn take_step(&mut self, name: &str, step: Step) -> Outcome {
         self.log(name);
         let mishap = step(self)?;
         self.settle()?;
@@ -66,20 +86,33 @@ impl Drill {
         if mishap != Mishap::None {
             self.settle()?;
         }
-        let layout = |number: usize| self.apps[number].ids().map(|ids| ids.scheme().layout);
+        let findings = self.store()?.check_records();
+        let alarm = findings.iter().find(|it| it.level == Level::Fault);
+        ensure(alarm.is_none(), || format!("the check of a sound fleet finds {alarm:?}"))?;
+        let layout = |number: usize| Some(self.apps.get(number)?.ids()?.scheme().layout);
         ensure((layout(0), layout(1)) == (layout(2), layout(3)), || {
             "a retired layout is in use".into()
         })
     }
 
     /// Lets time pass until every process has renewed its window, and is well.
-    fn settle(&mut self) -> Outcome {
+    pub(super) fn settle(&mut self) -> Outcome {
         self.pass(self.window)?;
         while self.apps.iter().any(|it| it.served < self.true_time.now() || it.trouble().is_some())
         {
             self.tick()?;
         }
         Ok(())
+    }
+
+    fn scale(&mut self) -> Outcome<Mishap> {
+        if self.apps.is_empty() {
+            self.scale_up()?;
+        } else {
+            self.apps.clear();
+            self.owes_wait = self.true_time.now() < self.excused_until;
+        }
+        Ok(Mishap::None)
     }
 
     /// Leaves out a term, and deploys the address if `store check --strict` accepts it.
@@ -102,7 +135,9 @@ impl Drill {
 
     fn roll_back(&mut self) -> Outcome<Mishap> {
         let number = 2 + pick(&mut self.random, 2);
-        self.apps[number] = self.start(number % 2, &self.older, false)?;
+        if !self.apps.is_empty() {
+            self.apps[number] = self.start(number % 2, &self.older, false)?;
+        }
         Ok(Mishap::None)
     }
 
@@ -138,24 +173,42 @@ impl Drill {
         Ok(Mishap::None)
     }
 
-    fn change_terms(&mut self) -> Outcome<Mishap> {
+    pub(super) fn change_terms(&mut self) -> Outcome<Mishap> {
         let store = self.store()?;
-        if store.records().fleet()?.reserve().is_some() {
+        let before = store.records().fleet()?;
+        let changed = if before.reserve().is_some() {
             while store.end_reserve()?.is_some() {
                 self.pass(self.window)?;
             }
+            Ok(())
         } else if self.chance(2) {
-            store.open_reserve(Reserve::new(OUTAGE)?)?;
+            self.log("opens a reserve");
+            store.open_reserve(Reserve::new(OUTAGE)?).map(drop)
         } else {
-            set_range(store.records(), Nodes::Range(0, 11))?;
-            self.pass(self.patience())?;
-            self.range = Nodes::Range(0, 11);
+            let range = RANGES[pick(&mut self.random, RANGES.len())];
+            self.log(format!("sets the range {range}"));
+            let changed = set_range(store.records(), range);
+            if changed.is_ok() {
+                // If a store has once forgotten a vote, a new node id waits for the earlier windows.
+                if self.has_lost {
+                    self.excuse_a_wait();
+                }
+                self.range = Nodes::All;
+                self.pass(self.patience())?;
+                self.range = range;
+            }
+            changed
+        };
+        if let Err(error) = changed {
+            let is_harmless = self.has_voted_range && store.records().fleet()? == before;
+            ensure(is_harmless, || error.to_string())?;
+            self.log(error);
         }
         self.change_address(store.address_to_deploy()?);
         self.deploy().map(|()| Mishap::None)
     }
 
-    fn relocate(&mut self) -> Outcome<Mishap> {
+    pub(super) fn relocate(&mut self) -> Outcome<Mishap> {
         let target = if self.chance(3) { self.copy() } else { self.new_store() };
         if target == host(&target) && self.chance(2) {
             let store = self.connect(&target)?;
@@ -187,7 +240,10 @@ impl Drill {
         let source = Source::Server(self.connect_over(&network, &self.address)?);
         let _ = self.connect_over(&network, target)?.move_from(&source);
         match self.connect(target)?.move_from(&Source::Server(self.store()?)) {
-            Ok(moved) => self.change_address(moved.address),
+            Ok(moved) => {
+                self.change_address(moved.address);
+                self.excuse_a_wait();
+            }
             Err(error) if self.store()?.records().fleet()?.door == Door::Open => {
                 self.log(error);
                 return Ok(false);
@@ -197,70 +253,17 @@ impl Drill {
         Ok(true)
     }
 
-    fn vote(&mut self) -> Outcome<Mishap> {
-        let (space, store, mut proposal) =
-            (pick(&mut self.random, 2), self.store()?, Proposal::default());
-        let named =
-            self.files[space].map_or(realm(space), |it| idgen_lease::Realm::of(*it.successor()));
-        let (records, layout) = (store.records(), named.scheme().layout);
-        match self.chance(2) {
-            true => proposal.window = Some(LONG),
-            false => {
-                proposal.layout = Some(format!("41:4:{}", layout.sequence_bits() + 1).parse()?)
-            }
-        }
-        let lead = self.clock().wall().as_nanos() + (OUTAGE + 3 * LONG).as_nanos().cast_signed();
-        proposal.at = (self.range != Nodes::All).then_some(idgen_core::UnixTime::from_nanos(lead));
-        let Ok(mut vote) = Vote::open(records, &named, &proposal).inspect_err(|it| self.log(it))
-        else {
-            return Ok(Mishap::None);
-        };
-        while !vote.count(records)? {
-            self.tick()?;
-        }
-        if vote.decide(records, false)? != Stage::Committed {
-            return Ok(Mishap::None);
-        }
-        let new = vote.configuration();
-        self.log(format!("commits {} with windows of {:?}", new.namespace, new.window));
-        self.window = self.window.max(new.window);
-        self.change_address(store.address_to_deploy()?);
-        let left = u64::try_from(new.at.as_millis() - self.clock().wall().as_millis())?;
-        self.pass(Duration::from_millis(left) - 9 * STEP)?;
-        let mishap = self.cross_the_fence(space)?;
-        self.settle()?;
-        if let Some(both) = change::status(records, &named)?.succession {
-            self.files[space] = Some(change::for_file(both, named.scheme(), self.files[space]));
-        }
-        self.deploy().map(|()| mishap)
-    }
-
-    /// A process with a reserve makes ids without a pause, even if the store restarts now.
-    fn cross_the_fence(&mut self, space: usize) -> Outcome<Mishap> {
-        let reserve = self.apps[space].ids().and_then(|ids| ids.reserve()?.block);
-        let is_restarted = reserve.is_some() && self.chance(2);
-        if is_restarted {
-            self.log("the store restarts before the fence");
-            self.home().replace(0);
-        }
-        for _ in 0..20 {
-            self.tick()?;
-            ensure(self.apps[space].served + STEP >= self.true_time.now(), || {
-                "ids pause at the fence".into()
-            })?;
-        }
-        Ok(if is_restarted { Mishap::Restart } else { Mishap::None })
-    }
-
     fn restart(&mut self) -> Outcome<Mishap> {
         self.take_numbers(Mishap::None)?;
         let lost = pick(&mut self.random, 2) * 2;
         self.home().replace(lost);
+        self.expect_a_loss();
         Ok(if lost == 0 { Mishap::Restart } else { Mishap::PlannedFailover })
     }
 
     fn flush(&mut self) -> Outcome<Mishap> {
         self.home().flush();
+        self.expect_a_loss();
         Ok(Mishap::Loss)
     }
 
@@ -268,6 +271,7 @@ impl Drill {
         self.strays = core::mem::take(&mut self.apps);
         self.strays.iter().for_each(|app| app.network.kill());
         self.home().flush();
-        self.deploy().map(|()| Mishap::Loss)
+        self.expect_a_loss();
+        self.scale_up().map(|()| Mishap::Loss)
     }
 }

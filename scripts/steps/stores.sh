@@ -27,7 +27,11 @@ step_stores() {
     need_debian mariadb-server /usr/lib/mysql/plugin/auth_pam_v1.so
     need_debian libpam-wrapper '/usr/lib/*/libpam_wrapper.so'
     ((!thorough)) || export IDGEN_TEST_EVERY_REQUEST=1
-    tests programs/cli --ignored --test-threads 6 fleet_changes:: --skip released:: --skip scripts:: "${debian[@]}"
+    # The step `released` runs the same events, in a mixed fleet.
+    local slow=(--skip durable_sequences_outlast)
+    ((!thorough)) || slow=()
+    tests programs/cli --ignored --test-threads 6 fleet_changes:: --skip released:: --skip scripts:: \
+        "${slow[@]}" "${debian[@]}"
     three_replicas
     torture_over_servers
 }
@@ -47,7 +51,7 @@ step_released() {
     done
     # The earlier releases have no `store setup`.
     IDGEN_TEST_RELEASED=$programs/5182362f/idgen
-    tests programs/cli --ignored fleet_changes::schemas::released::
+    tests programs/cli --ignored fleet_changes::schemas::released:: verdicts::restarts::released::
     # The other tests are about formats that the oldest of them cannot read.
     IDGEN_TEST_RELEASED=$programs/${releases[0]}/idgen
     tests programs/cli --ignored last_release::

@@ -85,7 +85,7 @@ pub use rules::process::PerProcess;
 pub use rules::realm::{Block, Realm};
 pub use rules::remedy::{ErrorKind, Remedy};
 pub use rules::store::{Ask, Hold, NodeState, ReserveStore, Store, Wanted};
-pub use rules::{choice, grant, password, shell};
+pub use rules::{choice, grant, password, shell, verdict};
 #[cfg(feature = "conformance")]
 pub use stores::conformance;
 pub use stores::folder::{Disk, FileStore, Folder, Lock, SystemDisk};

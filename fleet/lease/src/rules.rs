@@ -21,3 +21,4 @@ pub(crate) mod reserve;
 pub mod shell;
 pub(crate) mod store;
 pub(crate) mod terms;
+pub mod verdict;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use idgen_core::UnixTime;
 use idgen_lease::Remedy;
+use idgen_lease::verdict::Verdict;
 
 use crate::stride::Stride;
 
@@ -188,6 +189,11 @@ impl Error {
         }
     }
 
+    /// Why the sequence is stopped, if that is the error.
+    pub(crate) const fn loss(&self) -> Option<Loss> {
+        if let Self::Stopped { loss, .. } = self { Some(*loss) } else { None }
+    }
+
     pub(crate) fn stopped(name: &str, loss: Loss) -> Self {
         Self::Stopped { name: name.into(), loss }
     }
@@ -210,12 +216,26 @@ pub enum Loss {
     /// The store has evidence that it was restored from a backup, or copied, since the record was
     /// written.
     Restored,
+    /// The store was declared durable, and its server has come back with settings that can lose
+    /// writes.
+    UnsafeSettings,
 }
 
 impl Loss {
+    /// Why a sequence with this verdict stops, if it does.
+    pub(crate) const fn of(verdict: Verdict) -> Option<Self> {
+        match verdict {
+            Verdict::Kept | Verdict::Trusted => None,
+            Verdict::Unknown => Some(Self::NewIncarnation),
+            Verdict::Unsafe => Some(Self::UnsafeSettings),
+            Verdict::Restored => Some(Self::Restored),
+            _ => Some(Self::Forgotten),
+        }
+    }
+
     /// Whether the store may still have all writes, so that an operator may declare that it has.
     pub(crate) const fn is_unproven(self) -> bool {
-        self.is_suspected() || matches!(self, Self::Restored)
+        self.is_suspected() || matches!(self, Self::Restored | Self::UnsafeSettings)
     }
 
     /// Whether nothing but a change of the server speaks for the loss.
@@ -232,6 +252,7 @@ impl fmt::Display for Loss {
             Self::Damaged => "its record is damaged",
             Self::PossiblyForgotten => "the store has no record of it and may have lost records",
             Self::Restored => "the store was restored or copied and may lack the latest numbers",
+            Self::UnsafeSettings => "the store has come back with settings that can lose writes",
         })
     }
 }

@@ -102,6 +102,14 @@ impl Kind {
         matches!(self, Self::Dated { zone, .. } if zone.eq_ignore_ascii_case("localtime"))
     }
 
+    /// Whether the format pads its count with zeros, and this count has more digits than that.
+    #[must_use]
+    pub fn is_widened_by(&self, count: u64) -> bool {
+        let Self::Dated { format, period, .. } = self else { return false };
+        let digits = count.to_string().len();
+        Format::new(format, *period).is_ok_and(|format| (2..digits).contains(&format.width()))
+    }
+
     pub(crate) const fn is_plain(&self) -> bool {
         matches!(self, Self::Plain)
     }

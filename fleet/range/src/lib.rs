@@ -27,7 +27,8 @@
 //!
 //! Architecture invariant: a range is durable in the store before its first number is issued. A
 //! store only provides compare-and-swap on a text that it does not interpret. All decisions are
-//! made in the modules `ledger` and [`moving`].
+//! made in the modules `ledger`, `stopping` and [`moving`], from the verdict of
+//! [`idgen_lease::verdict`].
 
 /// The crate's README, whose example is a test.
 #[cfg(doctest)]
@@ -56,6 +57,7 @@ mod run;
 mod sequence;
 mod sequences;
 mod status;
+mod stopping;
 mod store;
 mod stride;
 mod texts;

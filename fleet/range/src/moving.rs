@@ -26,17 +26,13 @@
 //! **Invariant:** a sealed record grants no range, and only sealed records are copied. So the
 //! target continues above every range of the source, and buffered numbers stay valid.
 
-use core::time::Duration;
-
 use crate::error::{Error, Loss};
-use crate::name::key;
 use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode, encode};
 use crate::status::Status;
+use crate::stopping::{TIMEOUT, change_history, has_existed, intact};
+pub use crate::stopping::{is_outdated, stop_all, stop_outdated, stop_unsafe, stop_with_leases};
 use crate::store::{Entry, SequenceStore};
 use crate::update::update;
-
-/// How long the write of one record is retried while other processes keep changing the record.
-const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The result of [`copy`].
 #[derive(Clone, Debug)]
@@ -180,54 +176,6 @@ pub fn copy(from: &dyn SequenceStore, to: &dyn SequenceStore) -> Result<Copied, 
     })
 }
 
-/// Records that `store` has lost writes. Every sequence stops until it is set, and no sequence is
-/// created on first use until the store is confirmed. Sealed records stay as they are.
-///
-/// # Errors
-/// If the store is unavailable, or a record has a newer format.
-pub fn stop_all(store: &dyn SequenceStore) -> Result<(), Error> {
-    let stop = |old: Option<&History>, entry: &Entry| match old {
-        Some(old) if old.stopped || old.is_sealed() => Ok(None),
-        Some(old) => Ok(Some(History { seal: old.seal, ..old.stopping(entry)? })),
-        // A damaged or removed record counts as stopped already.
-        None if has_existed(entry) => Ok(None),
-        None => History::begun_by_first_use(entry)?.stopping(entry).map(Some),
-    };
-    change_history(store, STORE_KEY, stop)?;
-    store.entries()?.iter().try_for_each(|entry| change_history(store, &entry.key, stop))
-}
-
-/// Records that `store` did lose writes before its present incarnation began. The sequences that
-/// are stopped for that incarnation can then only be set, not resumed. All others stay as they are.
-///
-/// # Errors
-/// As for [`stop_all`].
-pub fn stop_outdated(store: &dyn SequenceStore) -> Result<(), Error> {
-    // The store's own record is written last, so it tells later witnesses that the work is done.
-    let own = store.read(STORE_KEY)?;
-    if History::of(&own)?.is_some_and(|it| it.stopped && it.incarnation == own.incarnation) {
-        return Ok(());
-    }
-    let stop = |old: Option<&History>, entry: &Entry| {
-        let is_outdated = |old: &&History| {
-            !old.is_sealed()
-                && old.incarnation != entry.incarnation
-                && old.loss(store, entry).is_some()
-        };
-        let old = old.filter(is_outdated);
-        old.map(|old| Ok(History { seal: old.seal, ..old.stopping(entry)? })).transpose()
-    };
-    for entry in store.entries()?.iter().filter(|entry| entry.key != STORE_KEY) {
-        if stop(History::of(entry)?.as_ref(), entry)?.is_some() {
-            change_history(store, &entry.key, stop)?;
-        }
-    }
-    change_history(store, STORE_KEY, |old, entry| match has_existed(entry) {
-        true => stop(old, entry),
-        false => History::begun_by_first_use(entry)?.stopping(entry).map(Some),
-    })
-}
-
 /// Reads the state of the store as a whole. Writes nothing.
 ///
 /// # Errors
@@ -364,33 +312,6 @@ fn status(record: Option<&Record>, store: &dyn SequenceStore, entry: &Entry) -> 
     Status::new(record, 0, loss.map(|loss| Error::stopped(&record.name, loss)))
 }
 
-/// Replaces the history of a record with the result of `change`, unless that is `None`.
-///
-/// `change` gets `None` if the record is missing or damaged. The new record then consists of the
-/// history alone, and under a sequence's key it still counts as damaged.
-fn change_history(
-    store: &dyn SequenceStore,
-    key: &str,
-    change: impl Fn(Option<&History>, &Entry) -> Result<Option<History>, Error>,
-) -> Result<(), Error> {
-    update(store, key, TIMEOUT, |entry| {
-        let text = match (change(History::of(entry)?.as_ref(), entry)?, intact(entry)?) {
-            (Some(history), Some(record)) => Some(encode(&Record { history, ..record })?),
-            (Some(history), None) => Some(encode(&history)?),
-            (None, _) => None,
-        };
-        Ok((text, ()))
-    })
-}
-
-/// The record in `entry`, if it is the intact record of the sequence that belongs there.
-fn intact(entry: &Entry) -> Result<Option<Record>, Error> {
-    Ok(match decode::<Record>(entry)? {
-        Decoded::Intact(record) if key(&record.name) == entry.key => Some(record),
-        _ => None,
-    })
-}
-
 /// Whether the target's record has come from a backup of the source, and was not written since.
 fn is_backup(target: &History, source: &History, to: &dyn SequenceStore, entry: &Entry) -> bool {
     (target.term, target.origin) == (source.term, source.origin)
@@ -399,8 +320,4 @@ fn is_backup(target: &History, source: &History, to: &dyn SequenceStore, entry: 
 
 fn is_copy(target: &History, source: &History) -> bool {
     target.origin == Some(source.stamp)
-}
-
-const fn has_existed(entry: &Entry) -> bool {
-    entry.text.is_some() || entry.was_removed
 }

@@ -10,7 +10,7 @@
 //!
 //! let mut answers = Answers::default();
 //! answers.issued.push(Issued::new("orders", 500));
-//! answers.skip = Some(0); // all processes are stopped
+//! answers.all_stopped = true;
 //! assert_eq!(Recovery::examine(store, false)?.run(&answers)?[0].next, 501);
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
@@ -21,10 +21,12 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
+use idgen_core::UnixTime;
+
 use crate::error::{Error, Loss};
 use crate::kind::Kind;
 use crate::ledger::Ledger;
-use crate::moving::{stop_all, survey};
+use crate::moving::survey;
 use crate::name::{check_name, key};
 use crate::options::Options;
 use crate::pace::GROWTH;
@@ -32,6 +34,7 @@ use crate::record::STORE_KEY;
 use crate::rehearsal::Rehearsal;
 use crate::sequences::Sequences;
 use crate::status::Status;
+use crate::stopping::{noticed, set_noticed, stop_all};
 use crate::store::SequenceStore;
 use crate::stride::Stride;
 
@@ -52,6 +55,9 @@ pub struct Recovery {
     pub loss: Option<Loss>,
     /// Whether the server took over as a replica of Redis. Even a planned failover loses writes.
     pub was_replica: bool,
+    /// If leases notice this loss too, a time by the store's clock. A namespace of ids has waited for
+    /// the loss if it has recorded one since then.
+    pub noticed: Option<UnixTime>,
     store: Arc<dyn SequenceStore>,
     is_emptied: bool,
 }
@@ -65,6 +71,9 @@ pub struct Answers {
     /// How many numbers running processes may hold above the issued ones. The default covers 1,000
     /// processes with the default [sizes](Options::sizes) of ranges.
     pub skip: Option<u64>,
+    /// No process runs that could hold numbers, so that `skip` is 0 by default. The recovery of
+    /// `idgen_store` refuses this while a process holds a node id.
+    pub all_stopped: bool,
     /// The store has every write, so that sequences continue at their stored numbers.
     pub nothing_was_lost: bool,
     /// No other sequence is missing. Until that is declared, no sequence is created on first use.
@@ -109,10 +118,13 @@ impl Recovery {
             return Err(Error::Moved);
         }
         let blank = (own.is_blank && store.may_come_back_empty()).then_some(Loss::Forgotten);
-        let losses = sequences.iter().filter_map(loss_of).chain(own.loss).chain(blank);
+        let losses = sequences.iter().filter_map(|it| it.error.as_ref()?.loss());
+        let losses = losses.chain(own.loss).chain(blank);
         let loss = losses.min_by_key(|loss| (loss.is_unproven(), loss.is_suspected()));
         let was_replica = loss.is_some() && view.read(STORE_KEY)?.was_replica;
-        Ok(Self { sequences, loss, was_replica, store, is_emptied })
+        // If a sequence is in use again, this recovery may be about another loss.
+        let noticed = noticed(&*view)?.filter(|_| sequences.iter().all(Status::is_stale));
+        Ok(Self { sequences, loss, was_replica, noticed, store, is_emptied })
     }
 
     /// Whether an operator may declare that [nothing was lost](Answers::nothing_was_lost).
@@ -167,15 +179,17 @@ impl Recovery {
         let cycles =
             self.in_doubt(answers).map(|it| Issued::new(&it.name, it.next.saturating_sub(1)));
         let issued: Vec<_> = answers.issued.iter().cloned().chain(cycles).collect();
+        let skip = answers.skip.or(answers.all_stopped.then_some(0));
         let mut rounds = 1..ROUNDS;
         loop {
-            issued.iter().try_for_each(|issued| continue_above(store, issued, answers.skip))?;
+            issued.iter().try_for_each(|issued| continue_above(store, issued, skip))?;
             if answers.nothing_was_lost {
                 Sequences::new(Arc::clone(store), Options::new()).declare_nothing_lost()?;
             } else if answers.none_missing {
                 ledger.confirm()?;
             } else {
                 ledger.record_incomplete()?;
+                set_noticed(&**store, None)?;
             }
             let all = list(store)?;
             let Some(error) = all.iter().find_map(|it| it.error.clone()) else { return Ok(all) };
@@ -245,8 +259,4 @@ fn view(store: &Arc<dyn SequenceStore>, is_emptied: bool) -> Result<Arc<dyn Sequ
 
 fn list(store: &Arc<dyn SequenceStore>) -> Result<Vec<Status>, Error> {
     Sequences::new(Arc::clone(store), Options::new()).list()
-}
-
-fn loss_of(status: &Status) -> Option<Loss> {
-    if let Some(Error::Stopped { loss, .. }) = status.error { Some(loss) } else { None }
 }

@@ -49,7 +49,8 @@ pub trait SequenceStore: Send + Sync + fmt::Debug {
     }
 
     /// Whether the store keeps every acknowledged write, even when its incarnation changes. A
-    /// [restore](Entry::restore) stops its sequences all the same.
+    /// [restore](Entry::restore) stops its sequences all the same, and so do
+    /// [unsafe settings](Entry::is_unsafe).
     fn is_durable(&self) -> bool {
         false
     }
@@ -83,6 +84,10 @@ pub struct Entry {
     pub restore: Option<u64>,
     /// Whether the server may have been promoted from a replica that lacked the latest writes.
     pub was_replica: bool,
+    /// Whether the server's settings can lose writes, although those of an earlier run were safe.
+    /// It matters only if the store [is durable](SequenceStore::is_durable), and the record
+    /// [is outdated](crate::moving::is_outdated).
+    pub is_unsafe: bool,
 }
 
 impl Entry {

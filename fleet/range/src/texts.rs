@@ -111,6 +111,11 @@ impl<'a> Format<'a> {
         Ok(Self { before, width, after, period })
     }
 
+    /// The least number of digits of the count.
+    pub(crate) const fn width(&self) -> usize {
+        self.width
+    }
+
     pub(crate) fn texts(&self, date: u64, run: Run) -> Texts {
         let parts = self.period.parts(date);
         let filled = |text: &str| {

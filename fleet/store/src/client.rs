@@ -70,7 +70,13 @@ pub(crate) trait Client: Any + Send + Sync {
         false
     }
 
-    /// Whether earlier answers have shown that the [last visit](crate::copies) was to this run of
+    /// Whether the server's settings keep every confirmed write through a crash. It is `None` if the
+    /// server hides one of them, and the others are safe. Replicas do not count.
+    fn has_safe_settings(self: Arc<Self>) -> Answer<Option<bool>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    /// Whether earlier answers have shown that the [last visit](crate::visit) was to this run of
     /// the server. Sends nothing, so that a usual start needs no request for it. The default suits a
     /// server that keeps no visits.
     fn is_visited(&self) -> bool {

@@ -1,5 +1,8 @@
 //! One process's connection to a server: runs the asynchronous client of its kind, and waits.
 
+pub(crate) mod copies;
+pub(crate) mod settings;
+
 use core::convert::Infallible;
 use core::fmt;
 use core::ops::Deref;
@@ -18,7 +21,7 @@ use crate::advice::Advised;
 use crate::client::{Answer, Client, Fault, Refusal, Search, SecondSet, Shelf};
 use crate::request::BUSY_WITHIN;
 use crate::sharing::{Connect, SharedClient};
-use crate::{advice, copies, runtime};
+use crate::{advice, runtime};
 
 /// How long to wait for the server to answer a request. A lease begins each renewal early, so that
 /// more than one request can time out before its reserved ticks run out.
@@ -112,12 +115,7 @@ impl Connection {
         StoreError::Server { doing, place: self.place.clone(), source }
     }
 
-    pub(crate) fn entry(
-        &self,
-        doing: &'static str,
-        shelf: Shelf,
-        key: &str,
-    ) -> Result<Entry, StoreError> {
+    fn entry(&self, doing: &'static str, shelf: Shelf, key: &str) -> Result<Entry, StoreError> {
         self.query(doing, |client| {
             let key = key.to_owned();
             Box::pin(async move { client.shelves().entry(shelf, &key).await })
@@ -221,7 +219,7 @@ impl Server for Connection {
         copies::is_copy(self)
     }
 
-    fn record_visit(&self, identity: &str) -> Result<(), StoreError> {
+    fn record_visit(&self, identity: &str) -> Result<bool, StoreError> {
         copies::record_visit(self, identity)
     }
 
@@ -229,8 +227,17 @@ impl Server for Connection {
         copies::presume_visit(self, identity)
     }
 
+    fn review_settings(&self, identity: &str) -> Result<(), StoreError> {
+        if !settings::review(self, identity)? {
+            return Ok(());
+        }
+        let stopped = moving::stop_unsafe(&StoredSequences { connection: self, is_durable: true });
+        stopped.map_err(|error| self.failed("record a loss", error.into()))
+    }
+
     fn record_loss(&self) -> Result<(), StoreError> {
-        let stopped = moving::stop_all(&StoredSequences { connection: self, is_durable: false });
+        let stopped =
+            moving::stop_with_leases(&StoredSequences { connection: self, is_durable: false });
         stopped.map_err(|error| self.failed("record a loss", error.into()))
     }
 
@@ -254,11 +261,22 @@ pub(crate) struct StoredSequences<C> {
     pub(crate) is_durable: bool,
 }
 
+impl<C: Deref<Target = Connection>> StoredSequences<C> {
+    fn judge(&self, entries: &mut [Entry]) -> Result<(), Error> {
+        match self.is_durable {
+            true => settings::judge(&self.connection, entries).map_err(Error::unavailable),
+            false => Ok(()),
+        }
+    }
+}
+
 impl<C: Deref<Target = Connection> + fmt::Debug + Send + Sync> SequenceStore
     for StoredSequences<C>
 {
     fn read(&self, key: &str) -> Result<Entry, Error> {
-        self.connection.entry("read sequences", Shelf::Sequences, key).map_err(Error::unavailable)
+        let entry = self.connection.entry("read sequences", Shelf::Sequences, key);
+        let mut entry = entry.map_err(Error::unavailable)?;
+        self.judge(core::slice::from_mut(&mut entry)).map(|()| entry)
     }
 
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
@@ -270,7 +288,8 @@ impl<C: Deref<Target = Connection> + fmt::Debug + Send + Sync> SequenceStore
         let entries = self.connection.query("read sequences", |client| {
             Box::pin(async move { client.shelves().sequences().await })
         });
-        entries.map_err(Error::unavailable)
+        let mut entries = entries.map_err(Error::unavailable)?;
+        self.judge(&mut entries).map(|()| entries)
     }
 
     fn now(&self) -> Result<UnixTime, Error> {

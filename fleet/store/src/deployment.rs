@@ -111,6 +111,7 @@ impl RemoteStore {
         if self.fleet_id().is_some() {
             let is_restored = self.client.restore_identity()?;
             realms.iter().try_for_each(|realm| self.client.prepare(realm))?;
+            self.client.review_settings()?;
             return Ok(if is_restored { Setup::Restored } else { Setup::Confirmed });
         }
         let failed = |error: idgen_range::Error| self.failed("prepare sequences", error.into());

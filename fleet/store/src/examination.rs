@@ -8,8 +8,9 @@ use idgen_lease::StoreError;
 use idgen_lease::remote::Server;
 use idgen_lease::shell::flag_for;
 
+use crate::RemoteStore;
 use crate::check::{Finding, Level, fleet, report};
-use crate::{RemoteStore, copies};
+use crate::connection::copies;
 
 impl RemoteStore {
     /// Examines the server, its records and the address. If the server cannot be reached, that is

@@ -76,7 +76,6 @@ pub mod check;
 mod client;
 mod connect;
 mod connection;
-mod copies;
 mod deployment;
 #[cfg(feature = "etcd")]
 mod etcd;
@@ -100,6 +99,7 @@ mod store;
 pub mod takeover;
 #[cfg(any(feature = "http", feature = "redis"))]
 mod tls;
+mod visit;
 #[cfg(feature = "zookeeper")]
 mod zookeeper;
 

@@ -36,7 +36,7 @@ impl Source {
         self.records().place()
     }
 
-    fn records(&self) -> Arc<dyn Records> {
+    pub(crate) fn records(&self) -> Arc<dyn Records> {
         match self {
             Self::Folder(store) => Arc::new(store.clone()),
             Self::Server(store) => Arc::new(store.client.clone()),

@@ -11,6 +11,8 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod holders;
+
 use std::sync::Arc;
 
 use idgen_lease::fleet::{Difference, Fleet, Nodes, Records, Term};
@@ -41,6 +43,7 @@ pub struct Recovery {
     /// The sequences, and the signs of a loss.
     pub found: recovery::Recovery,
     server: Option<RemoteStore>,
+    store: Source,
     role: Role,
 }
 
@@ -65,17 +68,32 @@ impl Recovery {
         let mut found = recovery::Recovery::examine(sequences, is_emptied)?;
         // A new fleet does not care what the old one has issued since.
         found.was_replica &= role != Role::NewFleet;
-        Ok(Self { lost_terms, found, server, role })
+        Ok(Self { lost_terms, found, server, store: store.clone(), role })
+    }
+
+    /// The processes that hold a node id, and so may hold numbers. On a server, a killed process is
+    /// among them for a minute.
+    ///
+    /// # Errors
+    /// If the store cannot be reached.
+    pub fn holders(&self) -> Result<Vec<String>, Error> {
+        holders::names(&self.store).map_err(Error::unavailable)
     }
 
     /// Restores the terms, makes ids wait for lost windows, and lets the sequences go on. Returns the
     /// sequences. After a failure or a kill, examine the store and run again.
     ///
+    /// With [`all_stopped`](Answers::all_stopped), the call first watches the
+    /// [holders](Self::holders) for up to 25 s, and fails if one of them runs.
+    ///
     /// # Errors
     /// If an answer is missing or cannot be true; nothing has changed then. Also if the store fails.
     pub fn run(&self, answers: &Answers) -> Result<Vec<Status>, Error> {
-        let Some(server) = &self.server else { return self.found.run(answers) };
         self.found.rehearse(answers)?;
+        if answers.all_stopped && !answers.issued.is_empty() {
+            holders::check_stopped(&self.store)?;
+        }
+        let Some(server) = &self.server else { return self.found.run(answers) };
         self.restore_ids(server, answers).map_err(Error::unavailable)?;
         let sequences = self.found.run(answers)?;
         if self.role == Role::NewFleet {
@@ -89,7 +107,10 @@ impl Recovery {
 
     fn restore_ids(&self, server: &RemoteStore, answers: &Answers) -> Result<(), StoreError> {
         if !server.client.restore_identity()? && !answers.nothing_was_lost {
-            server.client.assume_loss()?;
+            match self.found.noticed {
+                Some(since) => server.client.complete_loss(since)?,
+                None => server.client.assume_loss()?,
+            }
         }
         server.client.restore_terms()
     }

@@ -26,8 +26,8 @@ use tokio::sync::Mutex;
 use self::endpoint::Endpoint;
 use crate::check::Finding;
 use crate::client::{Answer, Client, Fault, Pending, Refusal, Search, Shelf, Shelves};
-use crate::copies::{VISIT, Visit, run_of};
 use crate::request;
+use crate::visit::{VISIT, Visit, run_of};
 
 /// How many keys Redis looks at in one `SCAN`, and how many of these a quick search sends.
 const KEYS_PER_SCAN: u64 = 2_000;
@@ -202,6 +202,13 @@ impl Client for RedisClient {
 
     fn warnings(self: Arc<Self>) -> Answer<Vec<String>> {
         Box::pin(async move { check::warnings(self.connection().await?).await })
+    }
+
+    fn has_safe_settings(self: Arc<Self>) -> Answer<Option<bool>> {
+        Box::pin(async move {
+            let settings = check::persistence(&mut self.connection().await?).await;
+            Ok(self.checked(settings).await?.is_safe())
+        })
     }
 
     fn is_visited(&self) -> bool {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use idgen_core::UnixTime;
-use idgen_range::{Entry, Error, SequenceStore};
+use idgen_range::{Entry, Error, SequenceStore, moving};
 
 use crate::connection::StoredSequences;
 use crate::store::RemoteStore;
@@ -16,7 +16,8 @@ impl RemoteStore {
     /// A leased counter without time, such as Lamport's, may then also get ahead of the
     /// microseconds since 1970.
     ///
-    /// A restore that the server's evidence shows still stops sequences.
+    /// A restore that the server's evidence shows still stops sequences. So does a restart with
+    /// settings that can lose writes, if the server had safe ones before.
     ///
     /// If the declaration is wrong, numbers of sequences and such counters can repeat.
     #[must_use]
@@ -59,7 +60,7 @@ impl SequenceStore for RemoteStore {
     fn replace(&self, read: &Entry, text: &str) -> Result<bool, Error> {
         let is_written = self.stored_sequences().replace(read, text)?;
         if is_written {
-            self.client.visit(&read.incarnation);
+            self.client.visit(&read.incarnation, moving::is_outdated(read));
         }
         Ok(is_written)
     }

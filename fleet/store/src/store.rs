@@ -14,7 +14,7 @@ use idgen_lease::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, Sto
 use idgen_range::{Options, SequenceStore, Sequences, moving};
 
 use crate::client::{Client, Fault};
-use crate::connection::Connection;
+use crate::connection::{Connection, settings};
 
 /// A store on a server that all machines of a fleet share.
 ///
@@ -323,7 +323,9 @@ impl RemoteStore {
         let found = self.connection.query("inspect the server", Client::warnings);
         let clock = found.is_ok().then(|| self.clock_warning()).flatten();
         let copy = found.is_ok().then(|| self.copy_warning()).flatten();
-        ignored.chain(found.unwrap_or_default()).chain(clock).chain(copy).collect()
+        let is_durable = found.is_ok() && self.client.terms.is_durable;
+        let settings = is_durable.then(|| settings::warning(&self.connection)).flatten();
+        ignored.chain(found.unwrap_or_default()).chain(clock).chain(copy).chain(settings).collect()
     }
 
     pub(crate) fn failed(&self, doing: &'static str, fault: Fault) -> StoreError {

@@ -42,6 +42,7 @@ mod stdout;
 #[cfg(feature = "stores")]
 mod store;
 mod table;
+mod terminal;
 #[cfg(unix)]
 mod torture;
 mod unleased;

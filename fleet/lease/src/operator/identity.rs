@@ -1,13 +1,19 @@
 //! Gives a server the identity of its fleet.
 
+use core::time::Duration;
+
 use idgen_core::UnixTime;
 
 use crate::rules::charter::is_short_counter;
 use crate::rules::fleet_record::{Fleet, FleetId};
 use crate::rules::margins::before;
 use crate::rules::records::{Records, amend, check_open};
-use crate::stores::remote::{Client, Incarnation, Initialised, Namespace, Rewrite, TRIES};
+use crate::stores::remote::{Client, Incarnation, Initialised, Namespace, Reading, Rewrite, TRIES};
 use crate::{Block, Realm, StoreError};
+
+/// How long after a recorded loss a recovery counts as the answer to it. A later one may follow a
+/// restore without a trace, of a backup that still shows the old loss.
+const SAME_LOSS_WITHIN: Duration = Duration::from_secs(86_400);
 
 impl Client {
     /// Gives the server an identity if it has none, and creates the namespace of `realm`.
@@ -51,9 +57,7 @@ impl Client {
     pub fn identify(&self) -> Result<(Fleet, bool), StoreError> {
         let id = Some(FleetId(self.server().random()?));
         let fleet = amend(self, |fleet| Ok(Fleet { id: fleet.id.or(id), ..fleet.clone() }))?;
-        if fleet.id == id {
-            self.adopt_server()?;
-        }
+        if fleet.id == id { self.adopt_server() } else { self.review_settings() }?;
         Ok((fleet.clone(), fleet.id == id))
     }
 
@@ -70,10 +74,28 @@ impl Client {
     /// # Errors
     /// If the server cannot be reached.
     pub fn assume_loss(&self) -> Result<(), StoreError> {
+        self.record_loss_unless(|_| false)
+    }
+
+    /// Like [`assume_loss`](Self::assume_loss), for a loss that processes record by themselves. A
+    /// namespace that has recorded one since this time needs no second wait, unless that was long ago.
+    ///
+    /// # Errors
+    /// If the server cannot be reached.
+    pub fn complete_loss(&self, since: UnixTime) -> Result<(), StoreError> {
+        self.record_loss_unless(|reading| {
+            let recorded = reading.current().and_then(|known| known.incarnation.first_seen);
+            recorded >= Some(since.max(before(reading.now, SAME_LOSS_WITHIN)))
+        })
+    }
+
+    fn record_loss_unless(&self, has_waited: impl Fn(&Reading) -> bool) -> Result<(), StoreError> {
         self.identity()?;
         for name in self.namespaces().or_else(|_| self.likely_namespaces())? {
-            self.namespaces
-                .record_loss_of(name, &self.namespaces.read(name, Some(Block::FIRST))?)?;
+            let read = self.namespaces.read(name, Some(Block::FIRST))?;
+            if !has_waited(&read.reading) {
+                self.namespaces.record_loss_of(name, &read)?;
+            }
         }
         Ok(())
     }

@@ -9,6 +9,7 @@
 mod folder;
 mod kinds;
 mod own;
+mod reserving;
 mod setting;
 
 use core::num::NonZeroU64;
@@ -17,16 +18,13 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_core::restore;
 
 use crate::calendar::Zones;
 use crate::error::{Error, Loss};
-use crate::grant::Grant;
 use crate::kind::Kind;
-use crate::moving::{stop_all, stop_outdated};
 use crate::name::key;
 use crate::options::Options;
-use crate::record::{Decoded, History, Record, STORE_KEY, Seal, Undo, decode, encode};
+use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode, encode};
 use crate::run::{MAX_NUMBER, Run};
 use crate::store::{Entry, SequenceStore};
 use crate::stride::Stride;
@@ -163,88 +161,6 @@ impl Ledger {
             )?)
         })?;
         self.check_unsealed().map(|()| record)
-    }
-
-    /// Reserves a range. Returns the latest record, together with the range or the reason for
-    /// refusing it.
-    ///
-    /// If the record lacks writes that this process remembers, the store has lost data. The
-    /// function then marks the sequence as stopped, so that all other processes stop too.
-    pub(crate) fn reserve(
-        &self,
-        request: &Request,
-    ) -> Result<(Record, Result<Grant, Error>), Error> {
-        let Request { known, floor, .. } = request;
-        let run = Run { first: known.next, count: 0, step: known.step.get() };
-        let blank = Grant { run, date: 0, era: restore::era(), expires: self.clock.monotonic() };
-        let (record, range, is_rollback) = self.update(&key(&known.name), |entry| {
-            let (mut record, refusal) = match entry.text {
-                Some(_) => self.examine(&known.name, entry)?,
-                None => (known.clone(), None),
-            };
-            let has_forgotten = entry.text.is_none() || record.has_forgotten(known, *floor);
-            if let Some(Error::Moved) = refusal {
-                // The caller keeps its buffer, unless the store has lost writes. It also keeps
-                // `known`, with which it can record the loss in the target of the move.
-                return Err(match has_forgotten || record.history.stopped {
-                    true => Error::stopped(&known.name, Loss::Forgotten),
-                    false => Error::Moved,
-                });
-            }
-            if has_forgotten {
-                let is_rollback = self.weigh_loss(known, &record, entry)?;
-                record.restore(known, *floor);
-                record.history = record.history.stopping(entry)?;
-                let stopped = Error::stopped(&known.name, Loss::Forgotten);
-                return Ok((Some(encode(&record)?), (record, Err(stopped), is_rollback)));
-            }
-            if let Some(stopped @ Error::Stopped { loss, .. }) = &refusal
-                && loss.is_unproven()
-                && entry.incarnation.is_empty()
-            {
-                // The store has noticed a loss that no read may record. A write makes it begin a
-                // new incarnation, which also stops programs that cannot notice that loss.
-                return Ok((entry.text.clone(), (record, Err(stopped.clone()), false)));
-            }
-            let is_first = record.next == record.first;
-            let range = refusal.map_or_else(|| self.grant(&mut record, request, blank), Err);
-            let Ok(range @ Grant { run: Run { count: 1.., .. }, .. }) = range else {
-                // A process that was granted more than the old record shows has proven the loss.
-                let is_disproven = |undo: &mut Undo| matches!(undo, Undo::Wait(was, ..) if (*was + 1..record.first).contains(&known.next));
-                let text = record.undo.take_if(is_disproven).map(|_| encode(&record)).transpose()?;
-                return Ok((text, (record, range, false)));
-            };
-            if is_first {
-                self.check_unsealed()?;
-            }
-            (record.history, record.undo) = (record.history.continued(entry)?, None);
-            Ok((Some(encode(&record)?), (record, Ok(range), false)))
-        })?;
-        if is_rollback {
-            // Ignore a failure, because the caller must learn that its own sequence is stopped.
-            drop(stop_all(&*self.store));
-        }
-        Ok((record, range))
-    }
-
-    /// Decides what the lost writes of one sequence mean for the others. Returns whether the store
-    /// went back to an earlier state that nothing else reveals, so that all sequences must stop.
-    fn weigh_loss(&self, known: &Record, record: &Record, entry: &Entry) -> Result<bool, Error> {
-        // `is_complete` detects an emptied store, and records that loss. Otherwise the other
-        // sequences would look new and begin at 1 again.
-        self.is_complete()?;
-        if entry.was_removed {
-            return Ok(false);
-        }
-        // If the store has only suspected a loss, it is now proven, and no sequence may be resumed.
-        stop_outdated(&*self.store)?;
-        if entry.text.is_none() {
-            // Other sequences that were created after a backup may be missing too.
-            return self.record_incomplete().map(|()| false);
-        }
-        // After a known loss, an operator may have set only this sequence too low.
-        let was_set = record.history.term != known.history.term && record.first >= known.first;
-        Ok(!was_set && record.history.loss(&*self.store, entry).is_none())
     }
 
     /// Gives an unused range back, if it is the last reserved range and the store's record still

@@ -37,6 +37,12 @@ impl Durability {
         self.lag = Some(change);
     }
 
+    /// Whether all settings are safe; `None` if only hidden ones could be unsafe.
+    pub(crate) fn is_safe(&self) -> Option<bool> {
+        let is_safe = self.unsafe_settings.is_empty();
+        (!is_safe || self.hidden.is_empty()).then_some(is_safe)
+    }
+
     /// `is_declared` tells whether the address has `durable=true`.
     pub(crate) fn finding(self, is_declared: bool) -> Finding {
         let changes = self.unsafe_settings.iter().map(|(_, change)| change.clone());

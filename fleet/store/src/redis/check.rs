@@ -25,12 +25,7 @@ pub(crate) async fn findings(
 ) -> Result<Vec<Finding>, Fault> {
     let info: String = redis::cmd("INFO").query_async(&mut connection).await?;
     let field = |name: &str| info.lines().find_map(|it| it.strip_prefix(name)?.strip_prefix(':'));
-    let mut durability = Durability::default();
-    let is_appending = field("aof_enabled").map(|it| if it == "1" { "yes" } else { "no" });
-    durability.needs("appendonly", is_appending, &["yes"]);
-    for (name, wanted) in [("appendfsync", "always"), ("no-appendfsync-on-rewrite", "no")] {
-        durability.needs(name, setting(&mut connection, name).await.as_deref(), &[wanted]);
-    }
+    let mut durability = persistence(&mut connection).await?;
     let (policy, limit) = (field("maxmemory_policy"), field("maxmemory"));
     if policy.is_some_and(|it| it.starts_with("allkeys")) && limit != Some("0") {
         durability.loses("the server evicts any key", "stop the eviction");
@@ -76,6 +71,26 @@ pub(crate) async fn findings(
             .running("store recover"),
         },
     ])
+}
+
+/// The settings that decide whether a crash loses writes.
+pub(crate) async fn persistence(
+    connection: &mut MultiplexedConnection,
+) -> redis::RedisResult<Durability> {
+    let flush = setting(connection, "appendfsync").await;
+    let pause = setting(connection, "no-appendfsync-on-rewrite").await;
+    // This comes last, so that a broken connection does not look like hidden settings.
+    let info: String = redis::cmd("INFO").arg("persistence").query_async(connection).await?;
+    let is_appending = info.lines().find_map(|line| line.strip_prefix("aof_enabled:"));
+    let mut durability = Durability::default();
+    durability.needs(
+        "appendonly",
+        is_appending.map(|it| if it == "1" { "yes" } else { "no" }),
+        &["yes"],
+    );
+    durability.needs("appendfsync", flush.as_deref(), &["always"]);
+    durability.needs("no-appendfsync-on-rewrite", pause.as_deref(), &["no"]);
+    Ok(durability)
 }
 
 /// Warns if the server can evict idgen's records.

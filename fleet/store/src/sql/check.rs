@@ -8,7 +8,7 @@ use crate::Fault;
 use crate::check::durability::Durability;
 use crate::check::{Finding, SPLIT, connections, without_sign_of_restore};
 use crate::sql::evidence::CANARY_COLUMN;
-use crate::sql::{Engine, Mishap, OtherTables, Verdict};
+use crate::sql::{Engine, OtherTables, Verdict};
 
 /// No primary is left waiting for its replica for a week.
 const ENDLESS_MILLIS: u64 = 7 * 86_400_000;
@@ -65,8 +65,8 @@ impl<DB: Engine> Database<'_, DB> {
             Some((fact, remedy)) => Finding::warning("losses", fact, remedy),
             None => Finding::ok("losses", format!("idgen notices {noticed}; not {unnoticed}")),
         });
-        if let Some(Verdict::Lost(Mishap::Restart(event) | Mishap::Restore(event))) = verdict {
-            let fact = format!("{event}; the next write records a possible loss");
+        if let Some(Verdict::Lost(mishap)) = verdict {
+            let fact = format!("{}; the next write records a possible loss", mishap.event());
             let remedy = "ids resume 12 s later; for stopped sequences, run";
             findings.push(Finding::warning("losses", fact, remedy).running("store recover"));
         }

@@ -120,11 +120,10 @@ impl Identity {
             }
         };
         let restored = match verdict {
-            Verdict::Lost(Mishap::Restore(_)) => live.number(TOKEN),
+            Verdict::Lost(mishap) => mishap.restore(live.number(TOKEN)),
             // A dump can lack the token, and still have the token's evidence.
             Verdict::NoToken => (note.as_deref().map(Evidence::parse))
-                .filter(|old| matches!(DB::loss(old, live), Some(Mishap::Restore(_))))
-                .and_then(|old| old.number(TOKEN)),
+                .and_then(|old| DB::loss(&old, live)?.restore(old.number(TOKEN))),
             _ => None,
         };
         let server = match verdict.is_valid() {
@@ -200,6 +199,10 @@ impl Identity {
 }
 
 impl Examined {
+    pub(super) fn has_safe_settings(&self) -> Option<bool> {
+        self.live.has_safe_settings()
+    }
+
     pub(super) fn is_visited(&self) -> bool {
         self.live.is_visited()
     }

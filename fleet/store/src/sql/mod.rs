@@ -43,7 +43,6 @@ pub(crate) use connection::Connections;
 use connection::Lent;
 use engine::{Batch, is_conflict};
 pub(crate) use engine::{Engine, OtherTables, Row, Value, is_missing_table};
-pub(crate) use evidence::Mishap;
 use identity::Examined;
 use identity::Identity;
 pub(crate) use identity::Verdict;
@@ -299,6 +298,10 @@ impl<DB: Engine> Client for SqlClient<DB> {
             connection.give_back();
             Ok(findings)
         })
+    }
+
+    fn has_safe_settings(self: Arc<Self>) -> Answer<Option<bool>> {
+        Box::pin(async move { Ok(self.examine().await?.and_then(|it| it.has_safe_settings())) })
     }
 
     fn is_visited(&self) -> bool {

@@ -43,11 +43,11 @@ impl MySql {
     }
 
     /// Starts a MariaDB on a copy of this one's files, as a snapshot of the disk would have them.
-    pub(crate) fn copy(&self) -> Self {
+    pub(crate) fn copy(&self, settings: &[&str]) -> Self {
         // The command that installs the copy gets its folder as `--datadir=FOLDER`.
         let script = format!("cp -a {}/data \"${{0#*=}}\"", self.folder.path().display());
         let mut copy = None;
-        self.daemon.frozen(|| copy = Some(Self::start(MARIADB, &["sh", "-c", &script], &[])));
+        self.daemon.frozen(|| copy = Some(Self::start(MARIADB, &["sh", "-c", &script], settings)));
         copy.unwrap()
     }
 
@@ -111,10 +111,16 @@ impl MySql {
         self.address(name)
     }
 
+    /// Dumps a database. Returns the command that loads the dump.
+    pub(crate) fn dump(&self, name: &str) -> String {
+        let file = self.folder.path().join(format!("{name}.sql")).display().to_string();
+        shell(&format!("{} {name} >{file}", self.dump));
+        format!("{} {name} <{file}", self.client)
+    }
+
     /// Dumps a database, and loads the dump.
     pub(crate) fn restore(&self, name: &str) {
-        let Self { dump, client, .. } = self;
-        shell(&format!("d=$({dump} {name}); {client} {name} <<<\"$d\""));
+        shell(&self.dump(name));
     }
 
     /// Kills the server, and starts it with further settings.

@@ -13,6 +13,7 @@ use idgen::sequence::recovery::Recovery;
 use idgen::sequence::{Error, Kind, Loss, Options, Sequences, State, Status, moving};
 
 use crate::exit::{Failure, note};
+use crate::terminal::{agrees, has_terminal};
 use flags::{KindFlags, Location, Shape};
 use show::print;
 use site::Site;
@@ -118,7 +119,7 @@ enum Action {
     Resume {
         /// Declare that the store has every write, as after a clean restart, or after restoring a
         /// backup that was made with all writers stopped. If it has not, numbers repeat. Required
-        /// after a restore that idgen has recognised
+        /// after a restore that idgen has recognised; otherwise a terminal is asked
         #[arg(long)]
         nothing_was_lost: bool,
     },
@@ -293,6 +294,11 @@ fn set(
         ));
     }
     note_wait(&status);
+    if status.kind.is_widened_by(next) {
+        note(&format!(
+            "{next} has more digits than the format of '{name}', so its texts get wider"
+        ));
+    }
     if status.free_at.is_some() && may_be_intact {
         note(&format!("after a clean restart, {} ends this wait", site.command(&Remedy::Resume)));
     }
@@ -334,7 +340,7 @@ fn confirm(site: &Site, sequences: &Sequences, none_missing: bool) -> Result<(),
     let survey = site.checked(moving::survey(&*site.store))?;
     let is_volatile = site.store.may_come_back_empty();
     let is_likely_loss = match survey.loss {
-        Some(Loss::Restored) => true,
+        Some(Loss::Restored | Loss::UnsafeSettings) => true,
         // A volatile store shows this also while it is new.
         Some(Loss::Forgotten) => !is_volatile || survey.was_confirmed,
         _ => false,
@@ -353,6 +359,20 @@ fn confirm(site: &Site, sequences: &Sequences, none_missing: bool) -> Result<(),
 }
 
 fn resume(site: &Site, sequences: &Sequences, nothing_was_lost: bool) -> Result<(), Failure> {
+    let is_resumable =
+        |it: &Status| matches!(it.error, Some(Error::Stopped { loss: Loss::NewIncarnation, .. }));
+    if !nothing_was_lost
+        && has_terminal()
+        && site.checked(sequences.list())?.iter().any(is_resumable)
+    {
+        note(&format!(
+            "a crash that lost writes looks like a restart, and numbers then repeat; {} is the safe way",
+            site.command(&Remedy::Recover)
+        ));
+        if !agrees("Is it certain that the store has every write?")? {
+            return Err(Failure::Data("nothing has changed".into()));
+        }
+    }
     let resumed =
         if nothing_was_lost { sequences.declare_nothing_lost() } else { sequences.resume() };
     if let Err(error @ Error::Stopped { loss: Loss::Restored, .. }) = &resumed {

@@ -1,9 +1,6 @@
-//! Reads an operator's answers: from a terminal, or from the value of a flag.
-
-use std::io::{self, IsTerminal, Write};
+//! Reads an operator's answers, as typed on a terminal or given as the value of a flag.
 
 use clap::{Args, Command};
-use idgen::input::escaped;
 use idgen::sequence::recovery::Issued;
 use idgen::sequence::{Kind, Stride};
 
@@ -52,22 +49,4 @@ pub(super) fn flags<T: Args>(text: &str) -> Result<T, Failure> {
         let message = error.to_string();
         refuse(message.trim_start_matches("error: ").split("\n\n").next().unwrap_or_default())
     })
-}
-
-pub(super) fn has_terminal() -> bool {
-    io::stdin().is_terminal() && io::stderr().is_terminal()
-}
-
-/// Asks on the terminal. The end of the input ends the command.
-pub(super) fn ask(question: &str) -> Result<String, Failure> {
-    write!(anstream::stderr(), "{} ", escaped(question))?;
-    let mut answer = String::new();
-    match io::stdin().read_line(&mut answer)? {
-        0 => Err(Failure::Data("nothing has changed".into())),
-        _ => Ok(answer.trim().into()),
-    }
-}
-
-pub(super) fn agrees(question: &str) -> Result<bool, Failure> {
-    Ok(["y", "yes"].contains(&&*ask(&format!("{question} [y/N]"))?.to_lowercase()))
 }

@@ -4,6 +4,7 @@ mod answers;
 mod check;
 mod moving;
 mod node_range;
+mod plan;
 mod recover;
 mod reserve;
 mod setup;

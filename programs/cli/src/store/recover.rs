@@ -1,16 +1,17 @@
 //! `idgen store recover`: says what a store has lost, asks for the rest, and goes on safely.
 
 use clap::Args;
-use idgen::input::escaped;
-use idgen::sequence::{Error, Kind, Loss, MAX_NUMBER, Status, Stride};
+use idgen::sequence::{Error, Status};
 use idgen::store::recovery::{Answers, Issued, Recovery, Role};
 
-use super::answers::{agrees, ask, has_terminal, issued, issued_of};
+use super::answers::{issued, issued_of};
+use super::plan::{findings, note_holders, outcome, savings, warn};
 use super::{deployed, deployment, print};
 use crate::exit::{Failure, note};
 use crate::sequence::flags::Location;
 use crate::sequence::show::has_record;
 use crate::sequence::site::Site;
+use crate::terminal::{agrees, ask, has_terminal};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -19,8 +20,6 @@ Examples:
   idgen store recover --issued 'orders=48213 --plain --stride odd' --all-stopped
   idgen store recover --issued 'bills=17 --format B-{date}-{n:04} --zone UTC'
   idgen store recover --nothing-was-lost --yes";
-
-const LAST_INT: u64 = (1 << 31) - 1;
 
 const KIND: &str = "--plain or the flags of its kind, and any --stride and --limit";
 
@@ -34,7 +33,8 @@ pub(super) struct Arguments {
     /// Declare that no other sequence is missing, so that programs can create new ones
     #[arg(long)]
     none_missing: bool,
-    /// Declare that no process or client runs that could hold numbers, so that none are skipped
+    /// Declare that no process or client runs that could hold numbers, so that none are skipped. It
+    /// is refused while a process renews a node id
     #[arg(long)]
     all_stopped: bool,
     /// How many numbers running processes may hold [default: 8 times the issued ones, and 2000000]
@@ -76,16 +76,13 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         interview(&recovery, &mut answers)?;
     }
     let planned = rehearse(&site, &recovery, &answers)?;
-    for Issued { name, greatest, .. } in &answers.issued {
-        let is_past = |it: &Status| it.name == *name && (*greatest..it.next).contains(&LAST_INT);
-        if planned.iter().any(is_past) {
-            note(&format!(
-                "'{name}' leaps past {LAST_INT}, the end of a 32-bit column; see --skip"
-            ));
-        }
+    answers.issued.iter().for_each(|issued| warn(issued, &recovery.found.sequences, &planned));
+    if answers.all_stopped && !answers.issued.is_empty() {
+        note_holders(&site.checked(recovery.holders())?);
     }
     if !arguments.yes {
-        print(&format!("after the recovery:\n{}", outcome(&planned, &answers, server.is_some())))?;
+        let plan = outcome(&recovery, &planned, &answers, server.is_some());
+        print(&format!("after the recovery:\n{plan}{}", savings(&recovery, &planned, &answers)))?;
         if !may_ask {
             return Err(Failure::Usage("nothing has changed; to go ahead, add --yes".into()));
         } else if !agrees("Go ahead?")? {
@@ -93,7 +90,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
     }
     let done = site.checked(recovery.run(&answers))?;
-    print(&format!("recovered:\n{}", outcome(&done, &answers, server.is_some())))?;
+    print(&format!("recovered:\n{}", outcome(&recovery, &done, &answers, server.is_some())))?;
     match server.filter(|_| role != Role::Same) {
         Some(server) => print(&deployment(server, &deployed(server)?)),
         None => Ok(()),
@@ -104,33 +101,11 @@ impl Arguments {
     fn answers(&self) -> Result<Answers, Failure> {
         let mut answers = Answers::default();
         answers.issued = self.issued.iter().map(|text| issued(text)).collect::<Result<_, _>>()?;
-        answers.skip = self.skip.or(self.all_stopped.then_some(0));
+        (answers.skip, answers.all_stopped) = (self.skip, self.all_stopped);
         (answers.nothing_was_lost, answers.none_missing) =
             (self.nothing_was_lost, self.none_missing);
         Ok(answers)
     }
-}
-
-fn findings(Recovery { lost_terms, found, .. }: &Recovery) -> String {
-    let terms =
-        lost_terms.iter().map(|it| format!("  the store {}; the address restores that\n", it.fact));
-    let loss = match found.loss {
-        _ if found.was_replica => {
-            "a replica may have taken over, and even a planned failover loses writes"
-        }
-        None => "nothing shows a loss, but some restores leave no trace",
-        Some(Loss::NewIncarnation) => {
-            "the server was restarted or replaced, and may have lost writes"
-        }
-        Some(Loss::Restored) => "the store was restored or copied, and may lack its latest writes",
-        Some(Loss::Damaged) => "a record is damaged",
-        Some(_) => "the store has lost writes, and whole sequences may be missing",
-    };
-    let sequences = found.sequences.iter().map(|it| match has_record(it) {
-        true => format!("  {} is {} ({})\n", escaped(&it.name), it.state, shape(it)),
-        false => format!("  the record {} cannot be read, so its sequence is missing\n", it.name),
-    });
-    terms.chain([format!("  {loss}\n")]).chain(sequences).collect()
 }
 
 /// Asks for the answers that no flag has given.
@@ -159,8 +134,8 @@ fn interview(recovery: &Recovery, answers: &mut Answers) -> Result<(), Failure> 
                 .push(insist(|| with_kind(recovery, issued_of(&name, &ask(&question)?)?))?);
         }
     }
-    if answers.skip.is_none() && !answers.issued.is_empty() {
-        answers.skip = agrees("Are all processes stopped that use these sequences?")?.then_some(0);
+    if answers.skip.is_none() && !answers.all_stopped && !answers.issued.is_empty() {
+        answers.all_stopped = agrees("Are all processes of the fleet stopped?")?;
     }
     Ok(())
 }
@@ -205,27 +180,4 @@ fn rehearse(site: &Site, recovery: &Recovery, answers: &Answers) -> Result<Vec<S
         ))),
         planned => site.checked(planned),
     }
-}
-
-fn outcome(sequences: &[Status], answers: &Answers, is_server: bool) -> String {
-    let lines = sequences.iter().map(|it| {
-        let wait = it
-            .free_at
-            .map(|time| format!(", but issues nothing before {time}"))
-            .unwrap_or_default();
-        format!("  {} continues at {}{wait} ({})\n", escaped(&it.name), it.next, shape(it))
-    });
-    let more = [
-        (is_server, "  new windows of ids begin after all that the store may have forgotten\n"),
-        (!answers.none_missing, "  new names stay refused, without --none-missing\n"),
-    ];
-    let more = more.into_iter().filter(|it| it.0 && !answers.nothing_was_lost);
-    lines.chain(more.map(|it| it.1.into())).collect()
-}
-
-fn shape(Status { kind, stride, limit, .. }: &Status) -> String {
-    let stride = (*stride != Stride::ALL).then(|| format!(", stride {stride}"));
-    let has_limit = matches!(kind, Kind::Plain | Kind::Ordered) && *limit < MAX_NUMBER;
-    let limit = has_limit.then(|| format!(", limit {limit}"));
-    format!("{}{}", escaped(&kind.to_string()), String::from_iter(stride.into_iter().chain(limit)))
 }

@@ -10,11 +10,12 @@ use idgen::store::check::{Finding, Level, Restarts};
 use idgen::store::{RemoteStore, Setup};
 use idgen::{Recipe, STORE_VARIABLE};
 
-use super::answers::{agrees, flags, has_terminal};
+use super::answers::flags;
 use super::{deployed, in_schema, note_folder, note_loss, note_no_reserve, print};
 use crate::exit::{Failure, complain, note};
 use crate::nodes::NodeIds;
 use crate::state::{default_server, failure};
+use crate::terminal::{agrees, has_terminal};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:

@@ -167,7 +167,7 @@ impl Server for Connection {
     }
 
     fn record_loss(&self) -> Result<(), StoreError> {
-        let stopped = self.sequences.as_deref().map_or(Ok(()), moving::stop_all);
+        let stopped = self.sequences.as_deref().map_or(Ok(()), moving::stop_with_leases);
         stopped.map_err(|error| self.failed(io::Error::other(error)))
     }
 

@@ -6,6 +6,7 @@ use idgen_core::clock::Clock;
 use idgen_core::{Name, UnixTime};
 
 use super::{Acquisition, Incarnation, Margins, Node, Update};
+use crate::rules::verdict::{Sign, Verdict};
 use crate::{Block, StoreError};
 
 /// One process's connection to a server. [`Client`](super::Client) makes all decisions.
@@ -89,9 +90,10 @@ pub trait Server: Send + Sync + fmt::Debug {
     }
 
     /// Records that the server with this identity is the fleet's own store, and no copy of it.
-    fn record_visit(&self, identity: &str) -> Result<(), StoreError> {
+    /// Returns whether that is new.
+    fn record_visit(&self, identity: &str) -> Result<bool, StoreError> {
         let _ = identity;
-        Ok(())
+        Ok(false)
     }
 
     /// Like [`record_visit`](Self::record_visit), but only if no visit was ever recorded.
@@ -100,7 +102,15 @@ pub trait Server: Send + Sync + fmt::Debug {
         Ok(())
     }
 
-    /// Records a loss in everything that the server keeps beside node ids, such as sequences.
+    /// For a fleet with `durable=true`: records that the server with this identity has safe
+    /// settings. If only an earlier run had them, stops the sequences instead.
+    fn review_settings(&self, identity: &str) -> Result<(), StoreError> {
+        let _ = identity;
+        Ok(())
+    }
+
+    /// Records a loss in everything that the server keeps beside node ids, such as sequences. The
+    /// caller then records it in the namespaces.
     fn record_loss(&self) -> Result<(), StoreError> {
         Ok(())
     }
@@ -129,7 +139,11 @@ impl Reading {
     /// The namespace's record, unless the server may have lost writes since it was written.
     #[must_use]
     pub fn current(&self) -> Option<&Namespace> {
-        self.namespace.as_ref().filter(|it| Some(&it.incarnation.server) == self.server.as_ref())
+        let known = self.namespace.as_ref()?;
+        let is_same = Some(&known.incarnation.server) == self.server.as_ref();
+        let sign = if is_same { Sign::None } else { Sign::Change };
+        // A holder proves a loss with its own record: see `Holding::forgotten`.
+        (!Verdict::of(sign, false, false).delays_windows()).then_some(known)
     }
 
     /// The last time at which the server may have lost writes of the namespace, if it ever has.

@@ -1,6 +1,7 @@
-//! Decides when a process can tell a server that it is the fleet's own store, and no copy of it.
+//! Decides when a process records what it knows of a run of the server.
 //!
-//! Only a process whose address was printed for this very place knows that, or an operator.
+//! Only a process whose address was printed for this very place knows that the server is the fleet's
+//! own store and no copy, or an operator does. Any process with `durable=true` can judge its settings.
 
 use super::client::Client;
 use super::server::Reading;
@@ -13,19 +14,39 @@ impl Client {
     /// # Errors
     /// If the server cannot be reached.
     pub fn adopt_server(&self) -> Result<(), StoreError> {
-        self.server().record_visit(&self.identity()?)
+        self.server().record_visit(&self.identity()?)?;
+        self.review_settings()
+    }
+
+    /// With `durable=true`, records that the server's settings are safe, if they are.
+    ///
+    /// # Errors
+    /// If the server cannot be reached.
+    pub fn review_settings(&self) -> Result<(), StoreError> {
+        if self.terms.is_durable {
+            self.server().review_settings(&self.identity()?)
+        } else {
+            Ok(())
+        }
     }
 
     /// Records a visit to the server with this identity, if the address was printed for its place.
-    /// No grant depends on that, so a failure is left for the next call to repair.
+    /// `has_changed` tells that a record was last written under another identity.
+    ///
+    /// No grant depends on the call, so a failure is left for a later call to repair.
     #[doc(hidden)]
-    pub fn visit(&self, identity: &str) {
-        let is_new = self.memory().visited.as_deref() != Some(identity);
-        if is_new
+    pub fn visit(&self, identity: &str, has_changed: bool) {
+        let is_known = self.memory().visited.as_deref() == Some(identity);
+        let mut is_new_run = has_changed;
+        if !is_known
             && self.is_at_printed_place() == Some(true)
-            && self.server().record_visit(identity).is_ok()
+            && let Ok(is_first) = self.server().record_visit(identity)
         {
             self.memory().visited = Some(identity.into());
+            is_new_run |= is_first;
+        }
+        if is_new_run && self.terms.is_durable {
+            let _ = self.server().review_settings(identity);
         }
     }
 
@@ -35,8 +56,9 @@ impl Client {
         let Some(known) = &reading.namespace else { return };
         if self.is_at_printed_place() == Some(false) {
             let _ = self.server().presume_visit(&known.incarnation.server);
-        } else if reading.current().is_some() {
-            self.visit(&known.incarnation.server);
+        }
+        if let Some(identity) = &reading.server {
+            self.visit(identity, reading.current().is_none());
         }
     }
 }

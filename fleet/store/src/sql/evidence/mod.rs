@@ -18,7 +18,7 @@ use core::time::Duration;
 use std::collections::BTreeMap;
 
 use crate::client::Shelf;
-use crate::copies::{VISIT, Visit};
+use crate::visit::{VISIT, Visit};
 
 /// The name of the row of the table of namespaces that holds the evidence.
 pub(super) const NOTE: &str = "server.evidence";
@@ -37,6 +37,9 @@ pub(super) const CANARY: i64 = 16_777_215;
 /// The fact that is `t` if commits wait for a standby.
 pub(super) const SYNCHRONOUS: &str = "synchronous";
 
+/// The fact that is true if the server's settings keep every commit through a crash.
+const SAFE: &str = "safe";
+
 /// An event that may have lost writes, with its description.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mishap {
@@ -44,6 +47,25 @@ pub(crate) enum Mishap {
     Restart(&'static str),
     /// The records come from a backup or a copy.
     Restore(&'static str),
+    /// The server was recovered from an archive of its log, as to a point in time.
+    Recovery(&'static str),
+}
+
+impl Mishap {
+    /// The number by which sequences know this event, if it overrules `durable=true`. `token` is the
+    /// one that the backup had. The number is negative if the server need not be a copy.
+    pub(super) fn restore(self, token: Option<i64>) -> Option<i64> {
+        match self {
+            Self::Restart(_) => None,
+            Self::Restore(_) => token,
+            Self::Recovery(_) => token.map(i64::wrapping_neg),
+        }
+    }
+
+    pub(super) const fn event(self) -> &'static str {
+        let (Self::Restart(event) | Self::Restore(event) | Self::Recovery(event)) = self;
+        event
+    }
 }
 
 /// How one kind of database gives evidence. The defaults suit a database without a token.
@@ -160,6 +182,11 @@ impl Evidence {
     pub(super) fn is_visited(&self) -> bool {
         let visit = self.get(VISIT).and_then(Visit::parse);
         visit.and_then(|visit| visit.run.rsplit('-').next()) == self.get(TOKEN)
+    }
+
+    /// See [`Client::has_safe_settings`](crate::client::Client::has_safe_settings).
+    pub(super) fn has_safe_settings(&self) -> Option<bool> {
+        self.get(SAFE).map(|is_safe| ["t", "1"].contains(&is_safe))
     }
 
     /// Whether both sides have this fact, with different values.

@@ -13,8 +13,11 @@ use core::time::Duration;
 
 use sqlx::MySql;
 
-use super::{CANARY, Evidence, Mishap, Probe, Purpose, TOKEN, Testimony};
+use super::{CANARY, Evidence, Mishap, Probe, Purpose, SAFE, TOKEN, Testimony};
 use crate::sql::MYSQL_NOW;
+
+const IS_SAFE: &str =
+    "@@innodb_flush_log_at_trx_commit = 1 AND (@@log_bin = 0 OR @@sync_binlog = 1)";
 
 impl Testimony for MySql {
     const PRODUCT: &'static [&'static str] =
@@ -50,6 +53,7 @@ impl Testimony for MySql {
             Probe::new("engine", Record, of_table("engine")),
             Probe::new("written", Context, of_table("UNIX_TIMESTAMP(update_time)")),
             Probe::new("now", Context, MYSQL_NOW),
+            Probe::new(SAFE, Context, IS_SAFE),
             Probe::visit(prefix),
         ];
         if !is_mariadb {

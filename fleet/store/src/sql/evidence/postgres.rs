@@ -5,11 +5,12 @@
 //! | `system`, `database`, the tables' oids | a restored dump, a copied database | `VACUUM FULL`, `CLUSTER` |
 //! | `row` | rows that are loaded again | the same, `VACUUM FREEZE`, `SET LOGGED` |
 //! | `timeline` | a promotion, a point-in-time recovery | a restart, a new standby |
+//! | `archive` | a point-in-time recovery, until the next restart | the promotion of a streaming standby |
 //! | `recovery` | a crash, a restored base backup | a clean restart, reset statistics |
 
 use sqlx::Postgres;
 
-use super::{Evidence, Mishap, NOTE, Probe, Purpose, SYNCHRONOUS, Testimony};
+use super::{Evidence, Mishap, NOTE, Probe, Purpose, SAFE, SYNCHRONOUS, Testimony};
 
 /// The time of the last crash recovery, or `none` if it is unknown.
 ///
@@ -25,6 +26,20 @@ const RECOVERY: &str = "CASE WHEN CAST(current_setting('server_version_num') AS 
 const TIMELINE: &str =
     "CASE WHEN NOT pg_is_in_recovery() THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END";
 
+/// Whether this run of the server began with a recovery from an archive, and received no stream.
+/// After one more restart, that looks like a promoted standby.
+///
+/// The recovery from a crash also replays the log, but it notes no time of a commit. A server that
+/// was stopped, started as a standby and promoted has replayed no commit, and had no target.
+const FROM_ARCHIVE: &str = "pg_last_wal_receive_lsn() IS NULL \
+    AND pg_last_wal_replay_lsn() IS NOT NULL AND (pg_last_xact_replay_timestamp() IS NOT NULL \
+    OR concat(current_setting('recovery_target'), current_setting('recovery_target_name'), \
+    current_setting('recovery_target_time'), current_setting('recovery_target_xid'), \
+    current_setting('recovery_target_lsn')) <> '')";
+
+const IS_SAFE: &str =
+    "current_setting('fsync') = 'on' AND current_setting('full_page_writes') = 'on'";
+
 impl Testimony for Postgres {
     const PRODUCT: &'static [&'static str] =
         &["SELECT concat(version(), (SELECT max(CAST(proname AS text)) FROM pg_proc \
@@ -35,7 +50,7 @@ impl Testimony for Postgres {
         Some(("row", "txid_current() % 4294967296"));
 
     fn probes(prefix: &str, _product: &str) -> Vec<Probe> {
-        use Purpose::{Both, Guard, Record};
+        use Purpose::{Both, Context, Guard, Record};
         let oid = |table| format!("CAST(to_regclass('{prefix}_{table}') AS oid)");
         let logged = format!("relpersistence = 'p' FROM pg_class WHERE oid = {}", oid("server"));
         let row = format!("(SELECT xmin FROM {prefix}_namespaces WHERE namespace = '{NOTE}')");
@@ -53,6 +68,8 @@ impl Testimony for Postgres {
             Probe::new("logged", Both, format!("(SELECT {logged})")),
             Probe::new(SYNCHRONOUS, Guard, "current_setting('synchronous_standby_names') <> ''"),
             Probe::new("major", Record, major),
+            Probe::new("archive", Context, FROM_ARCHIVE),
+            Probe::new(SAFE, Context, IS_SAFE),
             Probe::visit(prefix),
         ]
     }
@@ -72,6 +89,8 @@ impl Testimony for Postgres {
         let is_logged = [recorded, live].iter().any(|side| side.get("logged") != Some("f"));
         if differs("system") || differs("database") {
             Some(Mishap::Restore("the database was restored or copied"))
+        } else if differs("timeline") && live.get("archive") == Some("t") {
+            Some(Mishap::Recovery("the server was recovered to a point in time"))
         } else if differs("timeline") {
             Some(Mishap::Restart("a standby was promoted, or a backup was recovered"))
         } else if is_logged && differs("recovery") && live.get("recovery") != Some("none") {

@@ -128,7 +128,7 @@ fn a_snapshot_of_redis_gets_a_warning() {
 fn a_copied_folder_of_mariadb_gets_a_warning() {
     let mut original = MySql::mariadb(&[]);
     let printed = set_up(&original.empty_database("shop"));
-    let copy = original.copy();
+    let copy = original.copy(&[]);
     only_the_copy_is_in_doubt(&printed, &with_port(&printed, original.port, copy.port), || {
         original.restart(&[]);
     });

@@ -5,6 +5,7 @@ mod copies;
 mod mysql;
 mod postgres;
 mod redis;
+mod verdicts;
 
 use std::sync::Arc;
 

@@ -11,7 +11,9 @@ use std::time::Duration;
 
 use assert_cmd::cargo::cargo_bin;
 use idgen::clock::{Clock, SystemClock};
+use rustix::fs::{Mode, OFlags};
 use rustix::process::{Pid, Signal, kill_process};
+use rustix::pty::{self, OpenptFlags};
 use serde_json::Value;
 use tempfile::{TempDir, tempdir};
 
@@ -87,6 +89,21 @@ impl Machine {
         let output = self.command(line).output().unwrap();
         let notes = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success() && notes.contains(words), "{line}: {output:?}");
+    }
+
+    /// Runs the command on a terminal on which this was typed. Returns whether it succeeds.
+    pub(crate) fn on_terminal(&self, line: &str, typed: &str) -> bool {
+        let screen = pty::openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap();
+        let mut screen = fs::File::from(screen);
+        pty::grantpt(&screen).and_then(|()| pty::unlockpt(&screen)).unwrap();
+        let name = pty::ptsname(&screen, Vec::new()).unwrap();
+        let open =
+            || rustix::fs::open(&name, OFlags::RDWR | OFlags::NOCTTY, Mode::empty()).unwrap();
+        let mut command = self.command(line);
+        command.stdin(open()).stderr(open());
+        // The end of the input keeps an unexpected question from hanging the test.
+        write!(screen, "{typed}\x04").unwrap();
+        command.output().unwrap().status.success()
     }
 
     /// Runs `idgen store init`, and returns the address to deploy.

@@ -25,5 +25,6 @@ mod scripts;
 mod servers;
 mod setup;
 mod stalls;
+mod verdicts;
 mod voted;
 mod votes;

@@ -1,11 +1,8 @@
 //! `idgen store recover` after each kind of loss, while a process keeps running.
 
-use std::fs::{self, File};
-use std::io::Write;
+use std::fs;
 
-use rustix::fs::{Mode, OFlags};
 use rustix::process::Signal;
-use rustix::pty::{self, OpenptFlags};
 
 use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed, wait_until};
 use super::servers::{Postgres, Redis};
@@ -121,18 +118,7 @@ fn a_terminal_is_asked_for_everything() {
     let machine = Machine::new();
     let store = format!("--store {}", machine.setup(&machine.sqlite("store")));
     fs::remove_file(machine.path("store")).unwrap();
-    let recover = |typed: &str| {
-        let mut screen = File::from(pty::openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap());
-        pty::grantpt(&screen).and_then(|()| pty::unlockpt(&screen)).unwrap();
-        let name = pty::ptsname(&screen, Vec::new()).unwrap();
-        let open =
-            || rustix::fs::open(&name, OFlags::RDWR | OFlags::NOCTTY, Mode::empty()).unwrap();
-        let mut command = machine.command(&format!("store recover {store}"));
-        command.stdin(open()).stderr(open());
-        // The end of the input keeps an unexpected question from hanging the test.
-        write!(screen, "{typed}\x04").unwrap();
-        command.output().unwrap().status.success()
-    };
+    let recover = |typed: &str| machine.on_terminal(&format!("store recover {store}"), typed);
     assert!(!recover("orders\n41 --plain\n\ny\nn\n"));
     machine.refuses(&format!("generate {store}"), "has no record of the fleet");
     assert!(recover("orders\nmany\n41\n41 --plain\n\ny\ny\n"));

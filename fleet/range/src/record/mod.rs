@@ -1,5 +1,7 @@
 //! The stored records. Each is one line: a JSON object, a space, and the object's CRC-32.
 
+mod history;
+
 use core::num::NonZeroU64;
 
 use serde::de::DeserializeOwned;
@@ -7,10 +9,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::calendar::SPAN;
 use crate::cycle::SLICES;
-use crate::error::{Error, Loss};
+use crate::error::Error;
 use crate::kind::Kind;
-use crate::store::{Entry, SequenceStore};
+use crate::store::Entry;
 use crate::stride::Stride;
+pub(crate) use history::{History, Seal};
 
 /// The version of the record format. Raise it if an older program would misread new records.
 const FORMAT: u32 = 1;
@@ -173,130 +176,6 @@ impl Record {
     }
 }
 
-/// The fields that reveal lost writes. They are part of each sequence's record. The store also has
-/// one record about itself, with only these fields.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct History {
-    /// A random number above 0 that identifies the *term*. A new term begins when the record is
-    /// created, and whenever an operator sets the sequence.
-    pub(crate) term: u64,
-    /// Whether an operator began this term. If not, a program created the record on first use.
-    pub(crate) by_operator: bool,
-    /// Whether a process has seen that the store lost writes.
-    pub(crate) stopped: bool,
-    /// The store's incarnation at the last write.
-    pub(crate) incarnation: String,
-    /// The store's [last restore](Entry::restore) at the last write. Earlier programs drop it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) restore: Option<u64>,
-    /// A new random number for each write. It makes the record's text change with every write, even
-    /// if all other fields return to earlier values.
-    pub(crate) stamp: u64,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) seal: Option<Seal>,
-    /// The `stamp` of the sealed record that a move has copied into this record. A repeated move
-    /// skips the record, and so does not stop a sequence that an operator has set since.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) origin: Option<u64>,
-}
-
-/// The part that a record plays in a move to another store. Only the module `moving` sets it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Seal {
-    /// The record is in the source of a move, and is final.
-    Sealed,
-    /// Like `Sealed`, and the target has all sequences. Only for the store's own record.
-    Copied,
-    /// The store is the target of an unfinished move. Only for the store's own record.
-    Receiving,
-}
-
-impl Seal {
-    /// The error for a process that wants to use the record.
-    pub(crate) fn refusal(self) -> Error {
-        match self {
-            Self::Sealed | Self::Copied => Error::Moved,
-            Self::Receiving => Error::unavailable(
-                "a move of sequences into this store has not finished; if `idgen store move` was \
-                 interrupted, run it again",
-            ),
-        }
-    }
-}
-
-impl History {
-    pub(crate) fn begun_by_first_use(entry: &Entry) -> Result<Self, Error> {
-        let (term, incarnation) = (random()?, entry.incarnation.clone());
-        let (by_operator, stopped, restore) = (false, false, entry.restore);
-        let (stamp, seal, origin) = (term, None, None);
-        Ok(Self { term, by_operator, stopped, incarnation, restore, stamp, seal, origin })
-    }
-
-    /// The store's own record, if the store has none. A restored backup can be older than all
-    /// sequences, so after a restore the record counts as written before it.
-    pub(crate) fn of_blank_store(entry: &Entry) -> Result<Self, Error> {
-        let new = Self::begun_by_first_use(entry)?;
-        Ok(match entry.restore {
-            Some(_) => Self { incarnation: "restored".into(), restore: None, ..new },
-            None => new,
-        })
-    }
-
-    pub(crate) fn begun_by_operator(entry: &Entry) -> Result<Self, Error> {
-        let origin = Self::of(entry)?.and_then(|old| old.origin);
-        Ok(Self { by_operator: true, origin, ..Self::begun_by_first_use(entry)? })
-    }
-
-    /// The fields of the record in `entry`, or `None` if the record is missing or damaged.
-    pub(crate) fn of(entry: &Entry) -> Result<Option<Self>, Error> {
-        Ok(match decode(entry)? {
-            Decoded::Intact(history) => Some(history),
-            Decoded::Missing | Decoded::Damaged => None,
-        })
-    }
-
-    /// Whether the record is in the source of a move.
-    pub(crate) const fn is_sealed(&self) -> bool {
-        matches!(self.seal, Some(Seal::Sealed | Seal::Copied))
-    }
-
-    /// The sign, if any, that `store` has lost writes to this record, which was read as `entry`.
-    pub(crate) fn loss(&self, store: &dyn SequenceStore, entry: &Entry) -> Option<Loss> {
-        if self.stopped {
-            return Some(Loss::Forgotten);
-        }
-        // A sealed record gets no more writes, so later incarnations cannot have lost any.
-        if self.incarnation == entry.incarnation || self.is_sealed() {
-            None
-        } else if entry.restore.is_some() && entry.restore != self.restore {
-            Some(Loss::Restored)
-        } else {
-            (!store.is_durable()).then_some(Loss::NewIncarnation)
-        }
-    }
-
-    /// The fields for the next write in the same term.
-    pub(crate) fn continued(&self, entry: &Entry) -> Result<Self, Error> {
-        let (incarnation, restore) = (entry.incarnation.clone(), entry.restore);
-        Ok(Self { incarnation, restore, stamp: random()?, seal: None, ..*self })
-    }
-
-    /// The fields for a write that tells all other processes about a loss.
-    pub(crate) fn stopping(&self, entry: &Entry) -> Result<Self, Error> {
-        Ok(Self { stopped: true, ..self.continued(entry)? })
-    }
-
-    /// Whether the record was lost and then created again on first use.
-    ///
-    /// `known_term` is the term that this process saw earlier. Only an operator may replace an
-    /// existing term. So if a program began a new term, that program must have found the record
-    /// missing.
-    pub(crate) const fn is_recreated(&self, known_term: u64) -> bool {
-        self.term != known_term && !self.by_operator
-    }
-}
-
 /// What a store keeps under a key.
 pub(crate) trait Stored: Serialize {
     /// The earliest format that can express the fields.
@@ -383,8 +262,17 @@ mod tests {
         let (term, stamp, restore, origin) = (u64::MAX, u64::MAX, Some(u64::MAX), Some(u64::MAX));
         let (by_operator, stopped, seal) = (false, false, Some(Seal::Sealed));
         let incarnation = "i".repeat(100);
-        let history =
-            History { term, by_operator, stopped, incarnation, restore, stamp, seal, origin };
+        let history = History {
+            term,
+            by_operator,
+            stopped,
+            incarnation,
+            restore,
+            stamp,
+            seal,
+            origin,
+            noticed: None,
+        };
         let (name, step) = ("n".repeat(MAX_NAME_BYTES), NonZeroU64::MIN);
         let ([next, first, limit], [has_stride, has_limit]) = ([MAX_NUMBER; 3], [false; 2]);
         Record {

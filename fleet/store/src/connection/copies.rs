@@ -3,55 +3,17 @@
 //! Such an address leads to a proxy of the store, or to a copy. A restored dump shows in the server's
 //! evidence. A copy of the server's files shows only as a crash, and so does a promoted standby.
 //!
-//! So the store keeps a note of the last *visit*: the run of the server that a process last reached
-//! at the printed place, or that an operator has adopted. A proxy leads to that run. A copy has the
-//! note too, but is another run.
-
-use core::fmt;
+//! So the store keeps a note of the last [visit](crate::visit). A proxy leads to the run of the server
+//! that it names. A copy has the note too, but is another run.
 
 use idgen_lease::StoreError;
 use idgen_lease::fleet::Records;
 use idgen_lease::remote::Server;
 use idgen_range::Entry;
 
+use super::Connection;
 use crate::client::Shelf;
-use crate::connection::Connection;
-
-/// The key of the note.
-pub(crate) const VISIT: &str = "visit";
-
-/// The length of a `run_id` of Redis. No identity of a SQL server is longer.
-const RUN_LENGTH: usize = 40;
-
-/// The note. Its text is `1.RUN.RESTORE`, where 1 is the format.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Visit<'a> {
-    pub(crate) run: &'a str,
-    /// The server's [last restore](Entry::restore) at that time.
-    restore: Option<u64>,
-}
-
-impl<'a> Visit<'a> {
-    pub(crate) fn parse(text: &'a str) -> Option<Self> {
-        let (run, restore) = text.strip_prefix("1.")?.split_once('.')?;
-        Some(Self { run, restore: restore.parse().ok() })
-    }
-}
-
-impl fmt::Display for Visit<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.restore {
-            Some(restore) => write!(f, "1.{}.{restore}", self.run),
-            None => write!(f, "1.{}.none", self.run),
-        }
-    }
-}
-
-/// The part of an identity that only a start of the server changes. Redis appends its replication
-/// id, which also changes when the first replica connects.
-pub(crate) fn run_of(identity: &str) -> &str {
-    identity.get(..RUN_LENGTH).unwrap_or(identity)
-}
+use crate::visit::{VISIT, Visit, run_of};
 
 /// The server's identity and its last restore. Every entry has them, even a missing one.
 fn present(server: &Connection) -> Result<Entry, StoreError> {
@@ -64,7 +26,9 @@ fn is_visited(server: &Connection) -> bool {
 
 /// See [`Server::is_copy`].
 pub(crate) fn is_copy(server: &Connection) -> Result<bool, StoreError> {
-    let Some(restore) = present(server)?.restore else { return Ok(false) };
+    // A negative number stands for a recovery from an archive. A standby can be promoted that way.
+    let restore = present(server)?.restore.filter(|restore| restore.cast_signed() > 0);
+    let Some(restore) = restore else { return Ok(false) };
     let note = server.note(VISIT)?;
     Ok(note.as_deref().and_then(Visit::parse).is_none_or(|visit| visit.restore != Some(restore)))
 }
@@ -103,18 +67,17 @@ pub(crate) fn warning(store: &dyn Records) -> (&'static str, String) {
 }
 
 /// See [`Server::record_visit`].
-pub(crate) fn record_visit(server: &Connection, identity: &str) -> Result<(), StoreError> {
+pub(crate) fn record_visit(server: &Connection, identity: &str) -> Result<bool, StoreError> {
     if is_visited(server) {
-        return Ok(());
+        return Ok(false);
     }
     let (old, present) = (server.note(VISIT)?, present(server)?);
     let visit = Visit { run: run_of(identity), restore: present.restore };
     let is_needed = old.as_deref().and_then(Visit::parse).as_ref() != Some(&visit);
-    if is_needed && visit.run == run_of(&present.incarnation) {
-        // If the write is refused, another process has just recorded its visit.
-        server.replace_note(VISIT, old.as_deref(), &visit.to_string())?;
-    }
-    Ok(())
+    // If the write is refused, another process has just recorded its visit.
+    Ok(is_needed
+        && visit.run == run_of(&present.incarnation)
+        && server.replace_note(VISIT, old.as_deref(), &visit.to_string())?)
 }
 
 /// See [`Server::presume_visit`].

@@ -1,0 +1,164 @@
+//! Reserves a range. [`Step::of`] decides without the store, and [`Ledger::reserve`] does the writes.
+
+use idgen_core::restore;
+use idgen_lease::verdict::Verdict;
+
+use super::{Ledger, Request};
+use crate::error::{Error, Loss};
+use crate::grant::Grant;
+use crate::name::key;
+use crate::record::{Record, Undo, encode};
+use crate::run::Run;
+use crate::stopping::{stop_all, stop_outdated, stop_unsafe};
+use crate::store::{Entry, SequenceStore};
+
+/// What a request for a range has to do.
+#[derive(Debug)]
+enum Step {
+    /// Grant a range, if the sequence's kind has one.
+    Grant,
+    /// Return this error with the record.
+    Refuse(Error),
+    /// Return this error without the record, which is sealed. The caller then keeps the record that
+    /// it knows, with which it can record a loss in the target of the move.
+    Leave(Error),
+    /// This process proves a loss. Stop the sequence, and others as far as the loss reaches.
+    Stop(Reach),
+}
+
+/// What the lost writes of one sequence mean for the others.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Reach {
+    /// Nothing, because the store knows that this one record was removed.
+    Record,
+    /// The loss that the store has suspected is real, so no sequence may be resumed.
+    Suspected,
+    /// The same, and sequences that were created after a backup may be missing too.
+    Missing,
+    /// The store went back to an earlier state that nothing else reveals. All sequences must stop.
+    Store,
+}
+
+impl Step {
+    /// `record` and `refusal` are what [`Ledger::examine`] has made of `entry`.
+    fn of(
+        Request { known, floor, .. }: &Request,
+        entry: &Entry,
+        record: &Record,
+        refusal: Option<Error>,
+        is_durable: bool,
+    ) -> Self {
+        let is_proven = entry.text.is_none() || record.has_forgotten(known, *floor);
+        // After a known loss, an operator may have set only this sequence too low.
+        let was_set = record.history.term != known.history.term && record.first >= known.first;
+        let is_unnoticed =
+            matches!(record.history.verdict(entry, is_durable), Verdict::Kept | Verdict::Trusted);
+        match refusal {
+            // The caller keeps its buffer, unless the store has lost writes.
+            Some(Error::Moved) if is_proven || record.history.stopped => {
+                Self::Leave(Error::stopped(&known.name, Loss::Forgotten))
+            }
+            Some(Error::Moved) => Self::Leave(Error::Moved),
+            _ if !is_proven => refusal.map_or(Self::Grant, Self::Refuse),
+            _ if entry.was_removed => Self::Stop(Reach::Record),
+            _ if entry.text.is_none() => Self::Stop(Reach::Missing),
+            _ if is_unnoticed && !was_set => Self::Stop(Reach::Store),
+            _ => Self::Stop(Reach::Suspected),
+        }
+    }
+}
+
+/// A function that records a verdict in all sequences of a store.
+type Spread = fn(&dyn SequenceStore) -> Result<(), Error>;
+
+impl Ledger {
+    /// Reserves a range. Returns the latest record, together with the range or the reason for
+    /// refusing it.
+    ///
+    /// If the record lacks writes that this process remembers, the store has lost data. The
+    /// function then marks the sequence as stopped, so that all other processes stop too.
+    pub(crate) fn reserve(
+        &self,
+        request: &Request,
+    ) -> Result<(Record, Result<Grant, Error>), Error> {
+        let Request { known, floor, .. } = request;
+        let run = Run { first: known.next, count: 0, step: known.step.get() };
+        let blank = Grant { run, date: 0, era: restore::era(), expires: self.clock.monotonic() };
+        let (record, range, spread) = self.update(&key(&known.name), |entry| {
+            let (mut record, refusal) = match entry.text {
+                Some(_) => self.examine(&known.name, entry)?,
+                None => (known.clone(), None),
+            };
+            let mut spread: Option<Spread> = None;
+            let step = Step::of(request, entry, &record, refusal, self.store.is_durable());
+            let (text, range) = match step {
+                Step::Leave(error) => return Err(error),
+                Step::Stop(reach) => {
+                    self.record_proof(reach)?;
+                    spread = (reach == Reach::Store).then_some(stop_all);
+                    record.restore(known, *floor);
+                    record.history = record.history.stopping(entry)?;
+                    (Some(encode(&record)?), Err(Error::stopped(&known.name, Loss::Forgotten)))
+                }
+                Step::Refuse(error) => {
+                    let is_unsafe = error.loss() == Some(Loss::UnsafeSettings);
+                    spread = (is_unsafe && !record.history.stopped).then_some(stop_unsafe);
+                    // The store has noticed a loss that no read may record. A write makes it begin a
+                    // new incarnation, which also stops programs that cannot notice that loss.
+                    let is_unproven = error.loss().is_some_and(Loss::is_unproven);
+                    match is_unproven && entry.incarnation.is_empty() {
+                        true => (entry.text.clone(), Err(error)),
+                        false => (without_disproven_undo(&mut record, known)?, Err(error)),
+                    }
+                }
+                Step::Grant => self.grant_range(&mut record, entry, request, blank)?,
+            };
+            Ok((text, (record, range, spread)))
+        })?;
+        // Ignore a failure, because the caller must learn that its own sequence is stopped.
+        drop(spread.map(|spread| spread(&*self.store)));
+        Ok((record, range))
+    }
+
+    /// Returns the text to write, and the range or the reason for refusing it.
+    fn grant_range(
+        &self,
+        record: &mut Record,
+        entry: &Entry,
+        request: &Request,
+        blank: Grant,
+    ) -> Result<(Option<String>, Result<Grant, Error>), Error> {
+        let is_first = record.next == record.first;
+        let range = self.grant(record, request, blank);
+        if !range.as_ref().is_ok_and(|range| range.run.count > 0) {
+            return Ok((without_disproven_undo(record, &request.known)?, range));
+        }
+        if is_first {
+            self.check_unsealed()?;
+        }
+        (record.history, record.undo) = (record.history.continued(entry)?, None);
+        Ok((Some(encode(record)?), range))
+    }
+
+    /// The writes to other records that must come before a sequence is stopped for a proven loss.
+    fn record_proof(&self, reach: Reach) -> Result<(), Error> {
+        // `is_complete` detects an emptied store, and records that loss. Otherwise the other
+        // sequences would look new and begin at 1 again.
+        self.is_complete()?;
+        if reach != Reach::Record {
+            stop_outdated(&*self.store)?;
+        }
+        if reach == Reach::Missing { self.record_incomplete() } else { Ok(()) }
+    }
+}
+
+/// A process that was granted more than a cycle's old record shows has proven the loss, so the cycle
+/// must keep its wait. Returns the text to write in that case.
+fn without_disproven_undo(record: &mut Record, known: &Record) -> Result<Option<String>, Error> {
+    let Some(Undo::Wait(was, ..)) = record.undo else { return Ok(None) };
+    if !(was + 1..record.first).contains(&known.next) {
+        return Ok(None);
+    }
+    record.undo = None;
+    encode(record).map(Some)
+}

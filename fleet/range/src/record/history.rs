@@ -1,0 +1,172 @@
+//! The part of a record that reveals lost writes.
+
+use idgen_lease::verdict::{Sign, Verdict};
+use serde::{Deserialize, Serialize};
+
+use super::{Decoded, decode, random};
+use crate::error::{Error, Loss};
+use crate::store::{Entry, SequenceStore};
+
+/// The incarnation of a record that was stopped for [unsafe settings](Entry::is_unsafe), without a
+/// proof. Earlier programs see only that it is stopped. A proof writes the real incarnation.
+const UNSAFE: &str = "unsafe";
+
+/// The fields that reveal lost writes. They are part of each sequence's record. The store also has
+/// one record about itself, with only these fields.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct History {
+    /// A random number above 0 that identifies the *term*. A new term begins when the record is
+    /// created, and whenever an operator sets the sequence.
+    pub(crate) term: u64,
+    /// Whether an operator began this term. If not, a program created the record on first use.
+    pub(crate) by_operator: bool,
+    /// Whether a process has seen that the store lost writes, or has [`UNSAFE`] settings.
+    pub(crate) stopped: bool,
+    /// The store's incarnation at the last write.
+    pub(crate) incarnation: String,
+    /// The store's [last restore](Entry::restore) at the last write. Earlier programs drop it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) restore: Option<u64>,
+    /// A new random number for each write. It makes the record's text change with every write, even
+    /// if all other fields return to earlier values.
+    pub(crate) stamp: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) seal: Option<Seal>,
+    /// The `stamp` of the sealed record that a move has copied into this record. A repeated move
+    /// skips the record, and so does not stop a sequence that an operator has set since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) origin: Option<u64>,
+    /// Only in the store's own record, while it is stopped for a loss that leases notice too. A
+    /// namespace has waited for that loss if it has recorded one since this time, in Unix seconds.
+    /// Earlier programs drop it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) noticed: Option<u64>,
+}
+
+/// The part that a record plays in a move to another store. Only the module `moving` sets it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Seal {
+    /// The record is in the source of a move, and is final.
+    Sealed,
+    /// Like `Sealed`, and the target has all sequences. Only for the store's own record.
+    Copied,
+    /// The store is the target of an unfinished move. Only for the store's own record.
+    Receiving,
+}
+
+impl Seal {
+    /// The error for a process that wants to use the record.
+    pub(crate) fn refusal(self) -> Error {
+        match self {
+            Self::Sealed | Self::Copied => Error::Moved,
+            Self::Receiving => Error::unavailable(
+                "a move of sequences into this store has not finished; if `idgen store move` was \
+                 interrupted, run it again",
+            ),
+        }
+    }
+}
+
+impl History {
+    pub(crate) fn begun_by_first_use(entry: &Entry) -> Result<Self, Error> {
+        let (term, incarnation) = (random()?, entry.incarnation.clone());
+        let (by_operator, stopped, restore) = (false, false, entry.restore);
+        let (stamp, seal, origin) = (term, None, None);
+        Ok(Self {
+            term,
+            by_operator,
+            stopped,
+            incarnation,
+            restore,
+            stamp,
+            seal,
+            origin,
+            noticed: None,
+        })
+    }
+
+    /// The store's own record, if the store has none. A restored backup can be older than all
+    /// sequences, so after a restore the record counts as written before it.
+    pub(crate) fn of_blank_store(entry: &Entry) -> Result<Self, Error> {
+        let new = Self::begun_by_first_use(entry)?;
+        Ok(match entry.restore {
+            Some(_) => Self { incarnation: "restored".into(), restore: None, ..new },
+            None => new,
+        })
+    }
+
+    pub(crate) fn begun_by_operator(entry: &Entry) -> Result<Self, Error> {
+        let origin = Self::of(entry)?.and_then(|old| old.origin);
+        Ok(Self { by_operator: true, origin, ..Self::begun_by_first_use(entry)? })
+    }
+
+    /// The fields of the record in `entry`, or `None` if the record is missing or damaged.
+    pub(crate) fn of(entry: &Entry) -> Result<Option<Self>, Error> {
+        Ok(match decode(entry)? {
+            Decoded::Intact(history) => Some(history),
+            Decoded::Missing | Decoded::Damaged => None,
+        })
+    }
+
+    /// Whether the record is in the source of a move.
+    pub(crate) const fn is_sealed(&self) -> bool {
+        matches!(self.seal, Some(Seal::Sealed | Seal::Copied))
+    }
+
+    /// Whether a process has recorded its proof of a loss.
+    pub(crate) fn is_proven(&self) -> bool {
+        self.stopped && self.incarnation != UNSAFE
+    }
+
+    /// Whether the server has changed since this record, which was read as `entry`, was written. A
+    /// sealed record gets no more writes, so later incarnations cannot have lost any.
+    pub(crate) fn is_outdated(&self, entry: &Entry) -> bool {
+        self.incarnation != entry.incarnation && !self.is_sealed()
+    }
+
+    /// What the store has kept of this record, which was read as `entry`.
+    pub(crate) fn verdict(&self, entry: &Entry, is_durable: bool) -> Verdict {
+        let sign = if !self.is_outdated(entry) {
+            Sign::None
+        } else if entry.restore.is_some() && entry.restore != self.restore {
+            Sign::Restore
+        } else if entry.is_unsafe || self.incarnation == UNSAFE {
+            Sign::UnsafeChange
+        } else {
+            Sign::Change
+        };
+        Verdict::of(sign, is_durable, self.is_proven())
+    }
+
+    /// Why the [verdict](Self::verdict) stops the sequence, if it does.
+    pub(crate) fn loss(&self, store: &dyn SequenceStore, entry: &Entry) -> Option<Loss> {
+        Loss::of(self.verdict(entry, store.is_durable()))
+    }
+
+    /// The fields for the next write in the same term.
+    pub(crate) fn continued(&self, entry: &Entry) -> Result<Self, Error> {
+        let (incarnation, restore) = (entry.incarnation.clone(), entry.restore);
+        let stopped = self.is_proven();
+        Ok(Self { stopped, incarnation, restore, stamp: random()?, seal: None, ..*self })
+    }
+
+    /// The fields for a write that keeps the record stopped after the settings are corrected.
+    pub(crate) fn distrusted(&self) -> Result<Self, Error> {
+        Ok(Self { stopped: true, incarnation: UNSAFE.into(), stamp: random()?, ..*self })
+    }
+
+    /// The fields for a write that tells all other processes about a loss.
+    pub(crate) fn stopping(&self, entry: &Entry) -> Result<Self, Error> {
+        Ok(Self { stopped: true, ..self.continued(entry)? })
+    }
+
+    /// Whether the record was lost and then created again on first use.
+    ///
+    /// `known_term` is the term that this process saw earlier. Only an operator may replace an
+    /// existing term. So if a program began a new term, that program must have found the record
+    /// missing.
+    pub(crate) const fn is_recreated(&self, known_term: u64) -> bool {
+        self.term != known_term && !self.by_operator
+    }
+}

@@ -1,0 +1,145 @@
+//! Records a verdict in all sequences of a store, so that it outlasts its evidence.
+
+use core::time::Duration;
+
+use idgen_core::UnixTime;
+
+use crate::error::{Error, Loss};
+use crate::name::key;
+use crate::record::{Decoded, History, Record, STORE_KEY, decode, encode, random};
+use crate::store::{Entry, SequenceStore};
+use crate::update::update;
+
+/// How long the write of one record is retried while other processes keep changing the record.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Records that `store` has lost writes. Every sequence stops until it is set, and no sequence is
+/// created on first use until the store is confirmed. Sealed records stay as they are.
+///
+/// # Errors
+/// If the store is unavailable, or a record has a newer format.
+pub fn stop_all(store: &dyn SequenceStore) -> Result<(), Error> {
+    let stop = |old: Option<&History>, entry: &Entry| match old {
+        Some(old) if old.is_proven() || old.is_sealed() => Ok(None),
+        Some(old) => Ok(Some(History { seal: old.seal, ..old.stopping(entry)? })),
+        // A damaged or removed record counts as stopped already.
+        None if has_existed(entry) => Ok(None),
+        None => History::begun_by_first_use(entry)?.stopping(entry).map(Some),
+    };
+    change_history(store, STORE_KEY, stop)?;
+    set_noticed(store, None)?;
+    store.entries()?.iter().try_for_each(|entry| change_history(store, &entry.key, stop))
+}
+
+/// Like [`stop_all`], for a caller that then records the same loss in the namespaces of ids. A
+/// [recovery](crate::recovery::Recovery::noticed) need not make those wait again.
+///
+/// # Errors
+/// As for [`stop_all`].
+pub fn stop_with_leases(store: &dyn SequenceStore) -> Result<(), Error> {
+    stop_all(store)?;
+    set_noticed(store, u64::try_from(store.now()?.as_millis() / 1_000).ok())
+}
+
+/// Records that `store` did lose writes before its present incarnation began. The sequences that
+/// are stopped for that incarnation can then only be set, not resumed. All others stay as they are.
+///
+/// # Errors
+/// As for [`stop_all`].
+pub fn stop_outdated(store: &dyn SequenceStore) -> Result<(), Error> {
+    // The store's own record is written last, so it tells later witnesses that the work is done.
+    let own = store.read(STORE_KEY)?;
+    if History::of(&own)?.is_some_and(|it| it.stopped && it.incarnation == own.incarnation) {
+        return Ok(());
+    }
+    let stop = |old: Option<&History>, entry: &Entry| {
+        let old = old.filter(|old| old.is_outdated(entry) && old.loss(store, entry).is_some());
+        old.map(|old| Ok(History { seal: old.seal, ..old.stopping(entry)? })).transpose()
+    };
+    change_sequences(store, stop)?;
+    change_history(store, STORE_KEY, |old, entry| match has_existed(entry) {
+        // Each namespace notices a new incarnation by itself, at whatever time.
+        true => Ok(stop(old, entry)?.map(|own| History { noticed: Some(0), ..own })),
+        false => History::begun_by_first_use(entry)?.stopping(entry).map(Some),
+    })
+}
+
+/// Keeps the sequences stopped that have stopped for [unsafe settings](Entry::is_unsafe). Otherwise
+/// they would go on as soon as an operator corrects the settings.
+///
+/// # Errors
+/// As for [`stop_all`].
+pub fn stop_unsafe(store: &dyn SequenceStore) -> Result<(), Error> {
+    let stop = |old: Option<&History>, entry: &Entry| {
+        let is_unsafe = |old: &&History| old.loss(store, entry) == Some(Loss::UnsafeSettings);
+        old.filter(|old| !old.stopped).filter(is_unsafe).map(History::distrusted).transpose()
+    };
+    change_sequences(store, stop)?;
+    change_history(store, STORE_KEY, stop)
+}
+
+/// Whether `entry` has a record that was last written in an earlier incarnation.
+#[must_use]
+pub fn is_outdated(entry: &Entry) -> bool {
+    matches!(History::of(entry), Ok(Some(history)) if history.is_outdated(entry))
+}
+
+/// See [`Recovery::noticed`](crate::recovery::Recovery::noticed).
+pub(crate) fn noticed(store: &dyn SequenceStore) -> Result<Option<UnixTime>, Error> {
+    let entry = store.read(STORE_KEY)?;
+    let own = History::of(&entry)?.filter(|own| own.loss(store, &entry).is_some());
+    let seconds = own.and_then(|own| if own.is_outdated(&entry) { Some(0) } else { own.noticed });
+    Ok(seconds.map(|seconds| UnixTime::from_seconds(seconds.cast_signed())))
+}
+
+/// Changes [`History::noticed`] in the store's own record.
+pub(crate) fn set_noticed(store: &dyn SequenceStore, noticed: Option<u64>) -> Result<(), Error> {
+    change_history(store, STORE_KEY, |old, _| {
+        let old = old.filter(|old| old.stopped && !old.is_sealed() && old.noticed != noticed);
+        old.map(|old| Ok(History { noticed, stamp: random()?, ..old.clone() })).transpose()
+    })
+}
+
+/// Calls [`change_history`] for each sequence that `change` would change.
+fn change_sequences(
+    store: &dyn SequenceStore,
+    change: impl Fn(Option<&History>, &Entry) -> Result<Option<History>, Error>,
+) -> Result<(), Error> {
+    for entry in store.entries()?.iter().filter(|entry| entry.key != STORE_KEY) {
+        if change(History::of(entry)?.as_ref(), entry)?.is_some() {
+            change_history(store, &entry.key, &change)?;
+        }
+    }
+    Ok(())
+}
+
+/// Replaces the history of a record with the result of `change`, unless that is `None`.
+///
+/// `change` gets `None` if the record is missing or damaged. The new record then consists of the
+/// history alone, and under a sequence's key it still counts as damaged.
+pub(crate) fn change_history(
+    store: &dyn SequenceStore,
+    key: &str,
+    change: impl Fn(Option<&History>, &Entry) -> Result<Option<History>, Error>,
+) -> Result<(), Error> {
+    update(store, key, TIMEOUT, |entry| {
+        let text = match (change(History::of(entry)?.as_ref(), entry)?, intact(entry)?) {
+            (Some(history), Some(record)) => Some(encode(&Record { history, ..record })?),
+            (Some(history), None) => Some(encode(&history)?),
+            (None, _) => None,
+        };
+        Ok((text, ()))
+    })
+}
+
+/// The record in `entry`, if it is the intact record of the sequence that belongs there.
+pub(crate) fn intact(entry: &Entry) -> Result<Option<Record>, Error> {
+    Ok(match decode::<Record>(entry)? {
+        Decoded::Intact(record) if key(&record.name) == entry.key => Some(record),
+        _ => None,
+    })
+}
+
+pub(crate) const fn has_existed(entry: &Entry) -> bool {
+    entry.text.is_some() || entry.was_removed
+}

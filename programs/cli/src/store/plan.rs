@@ -1,0 +1,118 @@
+//! What `idgen store recover` tells the operator: its findings, its plan, and what the plan costs.
+
+use idgen::input::escaped;
+use idgen::sequence::{Kind, Loss, MAX_NUMBER, Status, Stride};
+use idgen::store::recovery::{Answers, Issued, Recovery};
+
+use crate::exit::note;
+use crate::sequence::show::has_record;
+
+const LAST_INT: u64 = (1 << 31) - 1;
+
+pub(super) fn findings(Recovery { lost_terms, found, .. }: &Recovery) -> String {
+    let terms =
+        lost_terms.iter().map(|it| format!("  the store {}; the address restores that\n", it.fact));
+    let loss = match found.loss {
+        _ if found.was_replica => {
+            "a replica may have taken over, and even a planned failover loses writes"
+        }
+        None => "nothing shows a loss, but some restores leave no trace",
+        Some(Loss::NewIncarnation) => {
+            "the server was restarted or replaced, and may have lost writes"
+        }
+        Some(Loss::Restored) => "the store was restored or copied, and may lack its latest writes",
+        Some(Loss::UnsafeSettings) => {
+            "the server has come back with settings that can lose writes; see `idgen store check`"
+        }
+        Some(Loss::Damaged) => "a record is damaged",
+        Some(_) => "the store has lost writes, and whole sequences may be missing",
+    };
+    let sequences = found.sequences.iter().map(|it| match has_record(it) {
+        true => format!("  {} is {} ({})\n", escaped(&it.name), it.state, shape(it)),
+        false => format!("  the record {} cannot be read, so its sequence is missing\n", it.name),
+    });
+    terms.chain([format!("  {loss}\n")]).chain(sequences).collect()
+}
+
+/// Warns of an answer that may be a typo, and of a leap that an application may not expect.
+pub(super) fn warn(Issued { name, greatest, .. }: &Issued, found: &[Status], planned: &[Status]) {
+    let Some(new) = planned.iter().find(|it| it.name == *name) else { return };
+    let old = found.iter().find(|it| it.name == *name && it.period == new.period);
+    let old = old.filter(|old| !matches!(old.kind, Kind::Cycle { .. }));
+    let reserved = old.map_or(0, |old| old.next.saturating_sub(old.stride.step()));
+    let (name, next) = (escaped(name), new.next);
+    if reserved > *greatest {
+        note(&format!(
+            "the store shows '{name}' reserved up to {reserved}, but the answer is {greatest}; unused \
+             buffers can explain that, but with a typo numbers can repeat, so check it, and recover \
+             again if it is wrong"
+        ));
+    }
+    if (*greatest..next).contains(&LAST_INT) {
+        note(&format!("'{name}' leaps past {LAST_INT}, the end of a 32-bit column; see --skip"));
+    }
+    if new.kind.is_widened_by(next) && next.ilog10() > (*greatest).max(1).ilog10() {
+        note(&format!(
+            "'{name}' leaps to {next}, which has more digits than its format, so its texts get \
+             wider; see --all-stopped and --skip"
+        ));
+    }
+}
+
+/// Explains why a recovery with `--all-stopped` takes time.
+pub(super) fn note_holders(holders: &[String]) {
+    let Some(first) = holders.first() else { return };
+    let more = if holders.len() > 1 { " and others" } else { "" };
+    note(&format!(
+        "the store shows node ids of {}{more}; the recovery watches for up to 25 s whether such a \
+         process runs, and refuses --all-stopped if one does",
+        escaped(first)
+    ));
+}
+
+/// The numbers at which sequences would continue with `--all-stopped`, where they differ.
+pub(super) fn savings(recovery: &Recovery, planned: &[Status], answers: &Answers) -> String {
+    let mut stopped = answers.clone();
+    (stopped.skip, stopped.all_stopped) = (None, true);
+    let others = recovery.found.rehearse(&stopped).unwrap_or_default();
+    let pairs = planned.iter().zip(&others);
+    let differing = pairs.filter(|(it, other)| it.next != other.next && it.free_at.is_none());
+    let line = |(_, Status { name, next, .. }): (_, &Status)| {
+        format!("  with --all-stopped, {} would continue at {next}\n", escaped(name))
+    };
+    differing.map(line).collect()
+}
+
+pub(super) fn outcome(
+    recovery: &Recovery,
+    sequences: &[Status],
+    answers: &Answers,
+    is_server: bool,
+) -> String {
+    let lines = sequences.iter().map(|it| {
+        let wait = it
+            .free_at
+            .map(|time| format!(", but issues nothing before {time}"))
+            .unwrap_or_default();
+        format!("  {} continues at {}{wait} ({})\n", escaped(&it.name), it.next, shape(it))
+    });
+    let windows = match recovery.found.noticed {
+        Some(_) => {
+            "  ids wait once for this loss; if the store was restored since, recover again\n"
+        }
+        None => "  new windows of ids begin after all that the store may have forgotten\n",
+    };
+    let more = [
+        (is_server, windows),
+        (!answers.none_missing, "  new names stay refused, without --none-missing\n"),
+    ];
+    let more = more.into_iter().filter(|it| it.0 && !answers.nothing_was_lost);
+    lines.chain(more.map(|it| it.1.into())).collect()
+}
+
+fn shape(Status { kind, stride, limit, .. }: &Status) -> String {
+    let stride = (*stride != Stride::ALL).then(|| format!(", stride {stride}"));
+    let has_limit = matches!(kind, Kind::Plain | Kind::Ordered) && *limit < MAX_NUMBER;
+    let limit = has_limit.then(|| format!(", limit {limit}"));
+    format!("{}{}", escaped(&kind.to_string()), String::from_iter(stride.into_iter().chain(limit)))
+}

@@ -1,26 +1,16 @@
-//! Reads ids and names from the arguments or from standard input, and reads configuration files.
+//! The flags and errors of commands that read ids, and the reading of configuration files.
 
 use std::fs::File;
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, Write};
 use std::path::Path;
 
 use clap::{Args, ValueEnum};
 use idgen::config::{MAX_CONFIG_BYTES, Validated, validate_config};
 pub(crate) use idgen::input::Value as Id;
-use idgen::input::{Encoding, Error, Fault, Invalid, Options, Reader, Value, escaped, read_text};
-use idgen_loops::{Batch, Quick};
+use idgen::input::{Encoding, Error, Fault, Invalid, Options, Reader, escaped, read_text};
 use serde::Serialize;
 
-use crate::exit::{Failure, complain};
-
-/// Maximum number of ids that are handled in one batch.
-const BATCH: usize = 512;
-
-/// The text to print for a value, or an error.
-type Answer = Result<String, String>;
-
-/// A function that returns one answer for each of several values.
-type Handle<'a> = &'a mut dyn FnMut(&[Value]) -> Vec<Answer>;
+use crate::exit::Failure;
 
 /// Flags that say where to find the values in the input.
 #[derive(Args, Clone, Debug, Default)]
@@ -86,37 +76,15 @@ impl Source {
         self.column.as_ref().is_some_and(|column| column.parse::<usize>().is_ok())
     }
 
+    /// The selected column or key.
+    pub(crate) fn selection(&self) -> Option<&str> {
+        self.column.as_deref().or(self.key.as_deref())
+    }
+
     /// Whether a column or a key is selected.
     pub(crate) fn selects(&self) -> bool {
-        self.column.is_some() || self.key.is_some()
+        self.selection().is_some()
     }
-}
-
-/// Prints the answer for each id in the arguments. Without arguments, reads the ids from standard
-/// input. If an id fails, prints its error, puts `filler` in place of its answer, and continues.
-///
-/// `handle` gets the ids in batches, as they arrive, and must return one answer for each id. It does
-/// not get those that `quick` has answered.
-pub(crate) fn each_batch(
-    given: &[String],
-    source: &Source,
-    quick: Option<&dyn Quick>,
-    filler: &str,
-    mut handle: impl FnMut(&[Id]) -> Vec<Answer>,
-) -> Result<(), Failure> {
-    if given.is_empty() {
-        return each_piped(
-            source.applied_to(Options::ids().searching()),
-            quick,
-            filler,
-            &mut handle,
-        );
-    }
-    let mut ids = Vec::new();
-    for argument in given {
-        ids.extend(ids_in(argument, source)?.into_iter().map(|id| (0, id)));
-    }
-    if answer(None, &ids, filler, &mut handle)? { Ok(()) } else { Err(Failure::Reported) }
 }
 
 /// The ids in an argument, which may be pasted JSON or a list.
@@ -145,90 +113,12 @@ pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, I
     }
 }
 
-/// Prints the answer for each value of standard input.
-pub(crate) fn each_piped(
-    mut options: Options,
-    quick: Option<&dyn Quick>,
-    filler: &str,
-    handle: Handle<'_>,
-) -> Result<(), Failure> {
-    if io::stdin().is_terminal() {
-        options = options.line_by_line();
-    }
-    let failed = |error| unreadable("standard input", &error);
-    let mut reader = Reader::new(io::stdin().lock(), &options).map_err(failed)?;
-    let (mut batch, mut has_more, mut is_good) = (Batch::new(quick), true, true);
-    while has_more {
-        has_more = batch.read(&mut reader).map_err(failed)?;
-        // If the input ends without a newline, the reader does not know yet that the last line is
-        // complete. Read once more, so that this line joins the current batch instead of forming a
-        // batch of its own.
-        if reader.is_inside_line() && batch.records.last().is_some_and(|it| it.1.value.is_ok()) {
-            has_more = batch.read(&mut reader).map_err(failed)?;
-        }
-        let (mut records, mut written) = (batch.records.drain(..).peekable(), 0);
-        while let Some(&(offset, _)) = records.peek() {
-            io::stdout().write_all(&batch.text[written..offset])?;
-            written = offset;
-            let next = std::iter::from_fn(|| records.next_if(|(at, _)| *at == offset));
-            let values: Vec<_> = next.map(|(_, found)| (found.number, found.value)).collect();
-            // Make the batches about equally large, so that no id is left alone in the last batch.
-            // For example, 513 ids are split into 257 and 256.
-            for part in values.chunks(values.len().div_ceil(values.len().div_ceil(BATCH))) {
-                is_good &= answer(Some(reader.unit()), part, filler, handle)?;
-            }
-        }
-        io::stdout().write_all(&batch.text[written..])?;
-        batch.text.clear();
-    }
-    if is_good { Ok(()) } else { Err(Failure::Reported) }
-}
-
-/// Prints answers and errors in the order of the records. Returns whether there was no error.
-fn answer(
-    unit: Option<&str>,
-    records: &[(u64, Result<Value, Invalid>)],
-    filler: &str,
-    handle: Handle<'_>,
-) -> Result<bool, Failure> {
-    let values: Vec<_> = records.iter().filter_map(|(_, value)| value.clone().ok()).collect();
-    let mut answers = if values.is_empty() { Vec::new() } else { handle(&values) }.into_iter();
-    let (mut text, mut is_good) = (String::new(), true);
-    for (number, value) in records {
-        let answer = match value {
-            Ok(_) => answers.next(),
-            Err(invalid) => Some(Err(format!("{invalid}{}", advice(&invalid.fault)))),
-        };
-        match answer {
-            Some(Ok(answer)) => text += &answer,
-            Some(Err(message)) => {
-                print(&std::mem::take(&mut text))?;
-                let place = unit.map(|unit| format!("{unit} {number}: ")).unwrap_or_default();
-                complain(&format!("{place}{message}"));
-                text += filler;
-                is_good = false;
-            }
-            None => {}
-        }
-    }
-    print(&text)?;
-    Ok(is_good)
-}
-
-/// Prints answers. Only an answer for a person has styles, and it begins with one. Other answers
-/// bypass the slow filter that removes styles.
-fn print(text: &str) -> io::Result<()> {
-    match text.starts_with('\x1b') {
-        true => anstream::stdout().write_all(text.as_bytes()),
-        false => io::stdout().write_all(text.as_bytes()),
-    }
-}
-
 /// Returns a hint about the flag that avoids this fault, to be appended to the error message.
 pub(crate) fn advice(fault: &Fault) -> &'static str {
     match fault {
         Fault::Encoding => "; for Latin-1, use --encoding latin-1",
         Fault::Several => "; select it with --column or --key",
+        Fault::LikeSkipped(_) => "; if it is a header, give the column's name with --column",
         Fault::NoKey(_) => "; --key selects another one",
         _ => "",
     }
@@ -241,6 +131,7 @@ pub(crate) fn unreadable(name: &str, error: &Error) -> Failure {
         Error::Column { .. } => "; select a column with --column NUMBER, or a value with --key",
         Error::Key { .. } => "; select one with --key NAME",
         Error::Dump { .. } => "; select one with --column NAME, TABLE.NAME or NUMBER",
+        Error::NoTable => "; leave out --add-column",
         _ => "",
     };
     Failure::Data(format!("cannot read {}: {error}{advice}", escaped(name)))
@@ -276,4 +167,18 @@ pub(crate) fn printable_json(json: String) -> String {
         _ => format!("\\u{:04x}", u32::from(character)),
     };
     json.chars().map(printable).collect()
+}
+
+/// Applies [`printable_json`] to the output of `serde_json`, which writes only whole characters.
+pub(crate) struct PrintableJson<W>(pub(crate) W);
+
+impl<W: Write> Write for PrintableJson<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let json = printable_json(String::from_utf8_lossy(bytes).into_owned());
+        self.0.write_all(json.as_bytes()).map(|()| bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
+    }
 }

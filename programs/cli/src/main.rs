@@ -30,6 +30,7 @@ mod plausible;
 mod progress;
 mod public;
 mod range;
+mod rows;
 mod schemes;
 #[cfg(feature = "stores")]
 mod sequence;

@@ -12,6 +12,7 @@ use serde::Serialize;
 use crate::arguments::{form, form_names};
 use crate::exit::{Failure, note};
 use crate::input;
+use crate::rows::{NewColumn, Rows};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -23,8 +24,8 @@ Examples:
 A name in a namespace has the same UUID everywhere. RFC 9562 defines the hashes: MD5 for version \
 3, SHA-1 for 5, SHA-256 for 8. If an attacker could gain from a collision, use version 8.
 
-Names are hashed as UTF-8, whatever the encoding of the input is. Line ends, byte-order marks and \
-empty lines are not part of any name. Spaces and quotes are hashed.
+Names are hashed as UTF-8, whatever the encoding of the input is. Line ends and byte-order marks are \
+not part of any name. Spaces and quotes are hashed. An empty line between names gives an empty line.
 
 Exit codes:
   0  success
@@ -49,9 +50,11 @@ pub(crate) struct Arguments {
     pub(crate) form: String,
     #[command(flatten)]
     pub(crate) source: input::Source,
+    #[command(flatten)]
+    pub(crate) new_column: NewColumn,
     /// Hash the exact bytes of each line. Carriage returns and byte-order marks are kept, and empty
     /// lines are hashed too
-    #[arg(long, conflicts_with_all = ["column", "key", "encoding"])]
+    #[arg(long, conflicts_with_all = ["column", "key", "encoding", "add_column"])]
     pub(crate) raw: bool,
     /// Print one JSON object per line: scheme, namespace, name and id
     #[arg(long)]
@@ -59,6 +62,7 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let output = arguments.new_column.output(arguments.json, !arguments.names.is_empty())?;
     let namer = Namer {
         hash: match (&*arguments.scheme, arguments.namespace) {
             (_, None) => Hash::Java,
@@ -91,12 +95,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if arguments.names.is_empty() {
         let mut all = |names: &[Value]| names.iter().map(|name| Ok(answer(&name.text))).collect();
         let quick = (!arguments.json).then_some(&namer as _);
-        return input::each_piped(
-            arguments.source.applied_to(Options::names()),
-            quick,
-            "",
-            &mut all,
-        );
+        let rows = Rows { output, quick, trims_end: !arguments.source.selects(), empty: None };
+        return rows.each_piped(arguments.source.applied_to(Options::names()), &mut all);
     }
     let text: String = arguments.names.iter().map(|name| answer(name)).collect();
     Ok(io::stdout().write_all(text.as_bytes())?)

@@ -54,3 +54,46 @@ pub(crate) fn swap_advice(ids: &[Text<'_>]) -> Option<String> {
     let order = if swap == Swap::Mysql { "mysql" } else { "microsoft" };
     Some(format!("the bytes look swapped; see idgen convert --from-bytes {order}"))
 }
+
+/// Says what is wrong with a text that looks like a damaged UUID, ULID or ObjectId.
+pub(crate) fn damage(text: &str) -> Option<String> {
+    // A prefix such as `req-` has a letter that is no hex digit.
+    let text = match text.split_once(['_', '-']) {
+        Some((prefix, id)) if prefix.len() < 8 && !is_hex(prefix) => id,
+        _ => text,
+    };
+    let groups: Vec<_> = text.split('-').map(str::len).collect();
+    let digits = text.replace('-', "");
+    let (length, has_letter) = (digits.len(), digits.contains(char::is_alphabetic));
+    let is_grouped = matches!(*groups, [8, 4, 4, ..] | [_, 4, 4, 4, 12]);
+    let is_base32 =
+        |byte: u8| matches!(byte, b'0'..=b'9' | b'A'..=b'Z') && !b"ILOU".contains(&byte);
+    let is_uuid = is_grouped || (has_letter && matches!(length, 28..=36));
+    if is_hex(&digits) && is_uuid && length != 32 && length <= 36 {
+        Some(format!("it has {length} hex digits, and a UUID has 32"))
+    } else if groups == [8, 4, 4, 4, 12] && digits.matches(|it| !is_hex_digit(it)).count() == 1 {
+        Some("it has the groups of a UUID, but not only hex digits".into())
+    } else if matches!(length, 20..=25 | 27 | 28)
+        && has_letter
+        && text.starts_with("01")
+        && text.bytes().all(is_base32)
+    {
+        Some(format!("it has {length} characters, and a ULID has 26"))
+    } else if matches!(length, 22 | 23)
+        && has_letter
+        && is_hex(text)
+        && text.starts_with(['5', '6'])
+    {
+        Some(format!("it has {length} hex digits, and an ObjectId has 24"))
+    } else {
+        None
+    }
+}
+
+fn is_hex(text: &str) -> bool {
+    text.chars().all(is_hex_digit)
+}
+
+fn is_hex_digit(character: char) -> bool {
+    character.is_ascii_hexdigit()
+}

@@ -3,10 +3,11 @@
 use std::io::{self, Write};
 
 use clap::{Args, Subcommand};
-use idgen::public::{Numbers, PublicIds};
+use idgen::public::{KEYS_VARIABLE, Numbers, PublicIds};
 
 use crate::exit::Failure;
 use crate::input::{self, Source};
+use crate::rows::{NewColumn, Rows};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -18,6 +19,9 @@ Exit codes:
   0  success
   1  data: a bad id or text
   2  usage: a bad flag, prefix or key";
+
+/// The least length of a key in hex digits.
+const KEY_DIGITS: usize = 32;
 
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
@@ -47,10 +51,19 @@ struct Conversion {
     scheme: Option<String>,
     #[command(flatten)]
     source: Source,
+    #[command(flatten)]
+    new_column: NewColumn,
 }
 
 pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
     let (Action::Encode(given) | Action::Decode(given)) = action else { return print_key() };
+    if has_key(given) {
+        return Err(Failure::Usage(format!(
+            "an argument looks like a secret key; keys come only from {KEYS_VARIABLE}, and \
+             --key names a field of JSON or of a log"
+        )));
+    }
+    let output = given.new_column.output(false, !given.ids.is_empty())?;
     let usage = |error: &dyn std::error::Error| Failure::Usage(error.to_string());
     let public = PublicIds::<Numbers>::from_env(&given.prefix).map_err(|error| usage(&error))?;
     let name = given.scheme.as_deref().unwrap_or("number");
@@ -65,15 +78,32 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
             Ok(public.encode_as(&scheme, word.map_err(|error| format!("{error}{hint}"))?) + "\n")
         }
         _ => {
-            let word =
-                public.decode_as(&scheme, &id.text).map_err(|error| format!("{error}{hint}"))?;
+            let word = public.decode_as(&scheme, &id.text).map_err(|error| {
+                let prefix = &given.prefix;
+                format!(
+                    "{error}; the prefix '{prefix}', the keys in {KEYS_VARIABLE} and --scheme \
+                     must be those that made the text"
+                )
+            })?;
             Ok(format!("{}\n", scheme.format(word)))
         }
     };
-    // A missing line would put each later text beside the wrong row.
-    input::each_batch(&given.ids, &given.source, None, "\n", |ids| {
-        ids.iter().map(convert).collect()
-    })
+    let rows = Rows { output, ..Rows::default() };
+    rows.each_id(&given.ids, &given.source, |ids| ids.iter().map(convert).collect())
+}
+
+/// Whether an argument holds a key. Errors quote arguments, and so would print it.
+fn has_key(given: &Conversion) -> bool {
+    let keys = std::env::var(KEYS_VARIABLE).unwrap_or_default();
+    let is_ours = |text: &str| {
+        keys.split(',').map(str::trim).any(|key| key.len() >= KEY_DIGITS && text.contains(key))
+    };
+    let is_hex = |text: &str| {
+        text.split(|other: char| !other.is_ascii_hexdigit()).any(|run| run.len() >= KEY_DIGITS)
+    };
+    // An id or the path of a file may have as many hex digits as a key.
+    given.source.selection().into_iter().chain([&*given.prefix]).any(is_hex)
+        || given.ids.iter().chain(&given.scheme).any(|text| is_ours(text))
 }
 
 fn print_key() -> Result<(), Failure> {

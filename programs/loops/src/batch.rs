@@ -3,10 +3,10 @@
 use std::fmt;
 
 use idgen::text::Form;
-use idgen_input::{Error, Reader, Record, Sink};
+use idgen_input::{Error, Invalid, Reader, Record, Sink, Skip, Value};
 
 /// The command sees at least this many records itself, so that it can warn about the input.
-const FIRST_RECORDS: usize = 100;
+const FIRST_RECORDS: u64 = 100;
 
 /// Answers the usual values of a command.
 pub trait Quick {
@@ -15,21 +15,53 @@ pub trait Quick {
     fn answer(&self, text: &str, form: Option<Form>, out: &mut Vec<u8>) -> bool;
 }
 
+/// A record or a skipped line that the command must print itself.
+#[derive(Debug)]
+pub struct Row {
+    /// The offset in [`Batch::text`] at which it belongs.
+    pub offset: usize,
+    /// The number of its line or item.
+    pub number: u64,
+    /// See [`Sink::row_start`].
+    pub start: Option<Vec<u8>>,
+    /// Its record's value, or the reason why it has no record.
+    pub content: Result<Result<Value, Invalid>, Skip>,
+}
+
 /// What has been read and not yet printed.
 pub struct Batch<'a> {
     quick: Option<&'a dyn Quick>,
-    seen: usize,
+    /// The start of the next row.
+    start: Option<Vec<u8>>,
+    /// If answers are JSON objects, the key under which they get their record's number.
+    pub number_key: Option<&'static str>,
+    /// The number of all records so far.
+    pub seen: u64,
     /// The quick answers.
     pub text: Vec<u8>,
-    /// The other records, each with the offset in `text` at which its answer belongs.
-    pub records: Vec<(usize, Record)>,
+    /// The other rows.
+    pub rows: Vec<Row>,
 }
 
 impl<'a> Batch<'a> {
     /// An empty batch. Without `quick`, it keeps all records.
     #[must_use]
     pub fn new(quick: Option<&'a dyn Quick>) -> Self {
-        Self { quick, seen: 0, text: Vec::new(), records: Vec::new() }
+        Self { quick, start: None, number_key: None, seen: 0, text: Vec::new(), rows: Vec::new() }
+    }
+
+    /// Adds a number to the line of JSON with which `text` ends.
+    #[inline(never)]
+    pub fn add_number(key: &str, number: u64, text: &mut Vec<u8>) {
+        text.truncate(text.len().saturating_sub("}\n".len()));
+        for part in [",\"", key, "\":", itoa::Buffer::new().format(number), "}\n"] {
+            text.extend_from_slice(part.as_bytes());
+        }
+    }
+
+    fn keep(&mut self, number: u64, content: Result<Result<Value, Invalid>, Skip>) {
+        let start = self.start.take();
+        self.rows.push(Row { offset: self.text.len(), number, start, content });
     }
 
     /// Adds the values that have arrived. Returns `false` once the input has ended.
@@ -49,12 +81,33 @@ impl Sink for Batch<'_> {
             self.quick = None;
         }
         self.seen += 1;
-        self.records.push((self.text.len(), record));
+        self.keep(record.number, Ok(record.value));
     }
 
-    fn take_plain(&mut self, _: u64, text: &str, form: Option<Form>) -> bool {
-        self.seen >= FIRST_RECORDS
-            && self.quick.is_some_and(|it| it.answer(text, form, &mut self.text))
+    fn take_plain(&mut self, number: u64, text: &str, form: Option<Form>) -> bool {
+        let Some(quick) = self.quick.filter(|_| self.seen >= FIRST_RECORDS) else { return false };
+        let length = self.text.len();
+        if let Some(start) = &self.start {
+            self.text.extend_from_slice(start);
+        }
+        if !quick.answer(text, form, &mut self.text) {
+            self.text.truncate(length);
+            return false;
+        }
+        if let Some(key) = self.number_key {
+            Self::add_number(key, number, &mut self.text);
+        }
+        self.start = None;
+        self.seen += 1;
+        true
+    }
+
+    fn skipped(&mut self, number: u64, skip: Skip) {
+        self.keep(number, Err(skip));
+    }
+
+    fn row_start(&mut self, text: &[u8]) {
+        self.start = Some(text.into());
     }
 }
 

@@ -15,7 +15,7 @@ pub mod timing;
 use idgen::AnyIds;
 use idgen::generator::ErasedGenerator;
 
-pub use batch::{Batch, Quick};
+pub use batch::{Batch, Quick, Row};
 pub use line::Line;
 
 /// Returns the generator as a trait object whose inline methods are compiled in this crate.

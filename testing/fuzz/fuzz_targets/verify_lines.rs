@@ -5,7 +5,7 @@
 
 use std::collections::HashSet;
 
-use idgen::input::{Reader, Value, decimal};
+use idgen::input::{Reader, Value, decimal, prefixed};
 use idgen::snowflake::Twitter;
 use idgen::text::Form;
 use idgen::{Scheme, typed};
@@ -37,6 +37,9 @@ fuzz_target!(|data: &[u8]| {
 
 /// Parses one record's id as an integer, independently of all other records.
 fn naive(scheme: &Scheme, Value { text, form, .. }: &Value) -> Option<u128> {
+    if let Some((_, id, form)) = prefixed(text) {
+        return scheme.parse_as(id, form).ok();
+    }
     let word = match (form.unwrap_or(Form::Decimal), typed::decode::<u64>(text)) {
         (_, Ok((_, word))) if text.contains('_') => word.into(),
         (Form::Hex, _) => scheme.parse_as(&format!("{text:0>16}"), Form::Hex).ok()?,

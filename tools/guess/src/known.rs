@@ -20,7 +20,7 @@ use crate::habits::{FEW_NODES, FROM_ZERO, OWN_EPOCH, Usual};
 use crate::java::JAVA;
 use crate::presets::{PRESETS, SIGNED, millis, tick};
 use crate::spelling::Spelling;
-use crate::uuid::{GOOGLE_V6, Swap};
+use crate::uuid::{DRAFT_V7, GOOGLE_V6, Swap};
 
 /// All formats: the schemes of this workspace, the presets, and the ids of other systems.
 pub fn formats() -> impl Iterator<Item = &'static Format> {
@@ -114,6 +114,10 @@ static SCHEMES: &[Format] = &[
         (Spelling::Swapped(Swap::Microsoft, Form::Hex), 7.0),
         (Spelling::Swapped(Swap::Microsoft, Form::Uuid), 7.0),
     ]),
+    Format::of(DRAFT_V7).since(2021).described(
+        "UUIDv7 from the PyPI package uuid7, which follows a draft with seconds in 36 bits",
+        "the PyPI package uuid7 0.1.0, uuid_extensions/uuid7.py",
+    ),
     scheme::<UuidV8>(1.0),
     ours::<Nano128>(),
     scheme::<Ulid>(15.0)

@@ -4,7 +4,7 @@ use std::fmt::{self, Write};
 
 use idgen_core::text::Form;
 use idgen_core::{IdScheme, Scheme, UnixTime};
-use idgen_uuid::{AnyUuid, UuidV6};
+use idgen_uuid::{AnyUuid, UuidV6, UuidV7};
 
 use crate::codec::media_and_user;
 use crate::decoded::{Decoded, Tick, Value};
@@ -251,6 +251,14 @@ impl<'f> Reading<'f> {
             decoded = decoded.note(
                 "Go's google/uuid 1.6.0 has another layout; for its time, use --scheme google-uuid-v6",
             );
+        }
+        if scheme.name.as_str() == UuidV7::NAME && uuid::is_draft_v7(word) {
+            decoded = decoded.note(
+                "the PyPI package uuid7 has another layout; for its time, use --scheme draft-uuid-v7",
+            );
+        }
+        if scheme.name == uuid::DRAFT_V7.name {
+            decoded = decoded.unusual_if(!uuid::is_draft_v7(word));
         }
         if let Some((_, note)) = habits.counted_below.filter(|(limit, _)| word < *limit) {
             decoded = Decoded::costing(64.0).note(note).unusual_if(time.is_none());

@@ -2,6 +2,7 @@
 
 use idgen_core::text::Form;
 use idgen_core::{Word, typed};
+use idgen_input::prefixed;
 
 use crate::codec::{SHORTCODE, media_and_user};
 use crate::habits::count_cost;
@@ -77,9 +78,14 @@ pub(crate) struct Spelled {
 }
 
 impl<'t> Text<'t> {
-    /// The prefix of a typed id, such as `order` in `order_01h455vb4pex5vsknk084sn02q`.
+    /// The prefix before an id, such as `order` in `order_01h455vb4pex5vsknk084sn02q`, or `req`
+    /// before a hyphen and a UUID.
     #[must_use]
     pub fn prefix(self) -> Option<&'t str> {
+        self.typed_prefix().or_else(|| Some(prefixed(self.id)?.0))
+    }
+
+    fn typed_prefix(self) -> Option<&'t str> {
         let (prefix, _) = self.id.rsplit_once('_')?;
         let fits = typed::decode::<u64>(self.id).is_ok() || typed::decode::<u128>(self.id).is_ok();
         fits.then_some(prefix)
@@ -87,9 +93,9 @@ impl<'t> Text<'t> {
 
     /// All integers that the text may encode.
     pub(crate) fn words(self) -> Vec<Spelled> {
-        let (id, known_form) = match self.prefix() {
+        let (id, known_form) = match self.typed_prefix() {
             Some(prefix) => (&self.id[prefix.len() + 1..], Some(Form::Base32)),
-            None => (self.id, self.form),
+            None => (prefixed(self.id).map_or(self.id, |(_, id, _)| id), self.form),
         };
         let is_digits = id.bytes().all(|byte| byte.is_ascii_digit());
         let mut words = Vec::new();

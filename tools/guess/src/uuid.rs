@@ -1,4 +1,5 @@
-//! Decodes UUIDs that no scheme covers, UUIDs with swapped bytes, and those of a faulty library.
+//! Decodes UUIDs that no scheme covers, UUIDs with swapped bytes, and those of libraries that
+//! deviate from the RFC.
 //!
 //! Source: RFC 9562, sections 4.1 (variants), 4.2 (versions), 5.9 (nil) and 5.10 (max).
 
@@ -33,6 +34,26 @@ pub(crate) const GOOGLE_V6: Scheme = Scheme {
         UnixTime::from_seconds(-12_219_292_800),
         Duration::from_nanos(100 << 16),
     )),
+    text: Form::Uuid,
+};
+
+/// The ids of the PyPI package uuid7, whose module is `uuid_extensions`. It follows a draft of the
+/// RFC, with seconds in the first 36 bits and their binary fraction in the next 24.
+pub(crate) const DRAFT_V7: Scheme = Scheme {
+    name: Name::new("draft-uuid-v7"),
+    layout: Layout::new(
+        128,
+        &[
+            Field::new(Kind::Tick, 36),
+            Field::new(Kind::Data, 12).named("frac_high"),
+            Field::new(Kind::Version(7), 4).named("ver"),
+            Field::new(Kind::Data, 12).named("frac_low"),
+            Field::new(Kind::Version(2), 2).named("var"),
+            Field::new(Kind::Data, 14).named("counter"),
+            Field::new(Kind::Random, 48),
+        ],
+    ),
+    timebase: Some(Timebase::new(UnixTime::EPOCH, Duration::from_secs(1))),
     text: Form::Uuid,
 };
 
@@ -115,6 +136,11 @@ pub(crate) fn version(word: u128) -> Option<u64> {
 /// Whether a UUID has the layout of [`GOOGLE_V6`], and in it a time from 2023 to 2100.
 pub(crate) fn is_google_v6(word: u128) -> bool {
     version(word) == Some(6) && (0x01ed..0x0245).contains(&(word >> 112))
+}
+
+/// Whether a UUID has the layout of [`DRAFT_V7`], and in it a time from 2021 to 2100.
+pub(crate) fn is_draft_v7(word: u128) -> bool {
+    version(word) == Some(7) && (0x05fe..0x0f48).contains(&(word >> 112))
 }
 
 fn variant(word: u128) -> u64 {

@@ -9,6 +9,7 @@ use std::ops::Range;
 
 use memchr::memchr;
 
+use crate::bars::INNER_BAR;
 use crate::encoding::lenient;
 
 /// What separates the cells of a table.
@@ -54,11 +55,44 @@ impl Separator {
         Quotes::Closed
     }
 
-    /// The cells of a line, without blanks around them.
+    /// The cells of a line, without blanks around them. If a quote is not closed in the line, all
+    /// quotes are left out.
     pub(crate) fn cells(&self, line: &str) -> Vec<String> {
         let mut cells = Vec::new();
-        self.split(line.as_bytes(), &mut |cell| cells.push(lenient(cell).trim().to_owned()));
-        cells
+        let push = &mut |cell: &[u8]| cells.push(lenient(cell).trim().to_owned());
+        match self.split(line.as_bytes(), push) {
+            Quotes::Open => self.cells(&line.replace('"', "")),
+            _ => cells,
+        }
+    }
+
+    /// Returns a row with `count` cells and a final separator, so that a new cell can follow. A row
+    /// of CSV or TSV keeps its text, and any other row becomes CSV.
+    pub(crate) fn row_start(&self, row: &[u8], count: usize) -> Vec<u8> {
+        let mut csv = Vec::new();
+        let mut found = 0;
+        let quotes = self.split(row, &mut |cell| {
+            push_cell(cell, &mut csv);
+            found += 1;
+        });
+        let (mut text, separator) = match *self {
+            Self::Byte(separator) if *self != Self::NONE => {
+                ([row, &[separator]].concat(), separator)
+            }
+            _ if quotes == Quotes::Open => {
+                push_cell(row, &mut csv);
+                (csv, b',')
+            }
+            _ => (csv, b','),
+        };
+        if quotes != Quotes::Open {
+            text.resize(text.len() + count.saturating_sub(found), separator);
+            while found > count && text.ends_with(&[separator; 2]) {
+                text.pop();
+                found -= 1;
+            }
+        }
+        text
     }
 
     /// Derives the column ranges from a header's underline, such as `--  ----`.
@@ -71,6 +105,18 @@ impl Separator {
         });
         Self::Aligned(runs.filter(|run| !run.is_empty()).collect())
     }
+}
+
+/// Appends a cell of CSV and a comma.
+fn push_cell(cell: &[u8], csv: &mut Vec<u8>) {
+    let quote = cell.iter().any(|byte| b",\"\n".contains(byte)).then_some(b'"');
+    csv.extend(quote);
+    for &byte in cell {
+        csv.push(if byte == INNER_BAR { b'|' } else { byte });
+        csv.extend(quote.filter(|_| byte == b'"'));
+    }
+    csv.extend(quote);
+    csv.push(b',');
 }
 
 fn delimited(mut rest: &[u8], separator: u8, cell: &mut dyn FnMut(&[u8])) -> Quotes {

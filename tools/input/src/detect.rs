@@ -8,6 +8,7 @@
 use std::collections::VecDeque;
 
 use crate::cells::Separator;
+use crate::column::Column;
 use crate::encoding::{check_is_text, lenient};
 use crate::error::{Error, MAX_LINE_BYTES};
 use crate::header::{Line, is_single, named_column, numbered_column, only_column};
@@ -50,24 +51,34 @@ const USUAL_PATHS: [&str; 10] = [
 #[derive(Debug)]
 pub(crate) enum Structure {
     Lines(Lines),
-    Table(Table),
+    Table(Box<Table>),
     /// Input that is parsed as one stream: JSON that is not one value per line, or a one-line list.
     Document(Json),
     Dump(Box<Dump>),
 }
 
 pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> {
+    match detected(text, options)? {
+        Structure::Lines(lines) if options.has_rows && !lines.has_rows => Err(Error::NoTable),
+        Structure::Document(_) | Structure::Dump(_) if options.has_rows => Err(Error::NoTable),
+        structure => Ok(structure),
+    }
+}
+
+fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> {
     let (content, selection) = (options.content, options.selection());
     let lines = |kind| {
+        let has_rows = options.has_rows && matches!(kind, Kind::Ids | Kind::Names);
         let mut lines = Lines::new(kind, selection.unwrap_or("id"), content);
         lines.is_searching = options.is_searching;
+        lines.has_rows = has_rows;
         Structure::Lines(lines)
     };
-    let plain = || lines(if content == Content::Ids { Kind::Ids } else { Kind::Names });
+    let plain = || lines(if content == Content::Names { Kind::Names } else { Kind::Ids });
     if options.is_by_line && selection.is_none() {
         return Ok(plain());
     }
-    if content == Content::Ids {
+    if content != Content::Names {
         text.without_colours();
     }
     check_is_text(text.line_at(0)?.unwrap_or_default())?;
@@ -107,11 +118,12 @@ pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Struct
     let is_expanded = first.starts_with("-[ RECORD ") || first.contains("* 1. row *");
     let expanded = is_expanded.then(|| selection.unwrap_or("id"));
     let selection = selection.or(expanded);
-    let log = options.key.clone().or(expanded.map(Into::into)).filter(|_| content == Content::Ids);
+    let log =
+        options.key.clone().or(expanded.map(Into::into)).filter(|_| content != Content::Names);
     let log = log.map(|key| lines(Kind::Log { key, is_found: false }));
     let has_pair = |line: &str| selection.is_some_and(|key| !values_of(key, line).is_empty());
     let head = head.first(if log.is_some() && has_pair(&first) { 2 } else { TABLE_LINES })?;
-    let Some(name) = selection else { return Ok(unselected(head)?.unwrap_or_else(plain)) };
+    let Some(name) = selection else { return Ok(unselected(head, options)?.unwrap_or_else(plain)) };
     let column = match name.parse() {
         Ok(number) => numbered_column(head, number, content),
         Err(_) => named_column(head, name),
@@ -126,7 +138,11 @@ pub(crate) fn structure(text: &mut Text<'_>, options: &Options) -> Result<Struct
     {
         return Err(Error::AlignedNames);
     }
-    Ok(Structure::Table(Table::new(column, content, &after_rules(head))))
+    Ok(table(column, head, options))
+}
+
+fn table(column: Column, head: &[Line], options: &Options) -> Structure {
+    Structure::Table(Box::new(Table::new(column, options, &after_rules(head))))
 }
 
 /// The number and the text of each line that directly follows a rule.
@@ -138,19 +154,18 @@ fn after_rules(head: &[Line]) -> Vec<(u64, &str)> {
 
 /// Detects a list or a table when no column is selected. Returns `None` if each line should be read
 /// on its own.
-fn unselected(head: &[Line]) -> Result<Option<Structure>, Error> {
+fn unselected(head: &[Line], options: &Options) -> Result<Option<Structure>, Error> {
     if let [only] = head
         && is_list(&only.text)
     {
-        let mut json = Json::new("id", Content::Ids);
+        let mut json = Json::new("id", options.content);
         (json.counts_items, json.is_list) = (true, true);
         return Ok(Some(Structure::Document(json)));
     }
     if head.iter().any(|line| begins_object(&line.text) || line.text.len() > MAX_LINE_BYTES) {
         return Ok(None);
     }
-    let table = |column| Structure::Table(Table::new(column, Content::Ids, &after_rules(head)));
-    Ok(only_column(head)?.map(table))
+    Ok(only_column(head)?.map(|column| table(column, head, options)))
 }
 
 /// Whether the line is a list of ids of about the same length, as from SQL's `IN (…)` or `echo`.

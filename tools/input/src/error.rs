@@ -62,6 +62,9 @@ pub enum Error {
         /// What is missing or ambiguous.
         problem: String,
     },
+    /// [`Options::with_rows`](crate::Options::with_rows) is set, but the input is no table.
+    #[error("it is JSON, a log or an SQL dump, and only a table can get a new column")]
+    NoTable,
 }
 
 /// Why a record has no usable value.
@@ -100,8 +103,8 @@ pub enum Fault {
         /// Number of columns.
         expected: usize,
     },
-    /// A quoted cell has no proper end.
-    #[error("a quote in this row is not closed, which hides the rows up to line {0}")]
+    /// A quoted cell has no proper end. The reader goes on in the next line.
+    #[error("a quote in this row is not closed, so that CSV hides the rows up to line {0}")]
     OpenQuote(u64),
     /// The record is not valid JSON, for this reason.
     #[error("not valid JSON: {0}")]
@@ -118,6 +121,9 @@ pub enum Fault {
     /// The selected cell of an aligned table continues in the next line.
     #[error("the cell has a line break; export the table as CSV")]
     BrokenCell,
+    /// The value also stands in this line, which the reader has skipped as a header or a title.
+    #[error("a duplicate of line {0}, unless that line is a header or a title")]
+    LikeSkipped(u64),
 }
 
 fn no_column(wanted: Option<&str>, found: &[String], has_header: bool) -> String {

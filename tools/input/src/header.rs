@@ -1,12 +1,18 @@
 //! Finds the header, the separator and the selected column in the first lines of a table.
+//!
+//! A row that is mistaken for a header could hide a duplicate. So a guessed header needs evidence,
+//! and a line without any is a row.
 
 use crate::cells::Separator;
+use crate::column::Column;
 use crate::error::Error;
 use crate::number::decimal;
 use crate::options::Content;
-use crate::table::Column;
 use crate::words::{contains_id, is_id_name, is_same_name, is_word_char, looks_like_id};
 use crate::wrapper::bare;
+
+/// At most this many cells of a possible header are compared with their columns.
+const MAX_COMPARED_COLUMNS: usize = 20;
 
 /// One of the first lines of an input.
 #[derive(Debug)]
@@ -48,9 +54,44 @@ impl Line {
         self.separators().into_iter().max_by_key(merit).unwrap_or(Separator::NONE)
     }
 
-    fn as_header(&self, separator: Separator, index: usize) -> Column {
+    /// The column at `index`, if this line is the header. `lines` are all first lines.
+    fn as_header(&self, separator: Separator, index: usize, lines: &[Self]) -> Column {
         let count = separator.cells(&self.text).len();
-        Column { separator, index, count, header: Some((self.number, self.text.clone())) }
+        let rows = lines.iter().filter(|row| row.number > self.number && row.text != self.text);
+        let column = Column::new(separator, index, count, rows.map(|row| &*row.text));
+        Column { header: Some((self.number, self.text.clone())), start: self.number, ..column }
+    }
+
+    /// Like `as_header`, but returns `None` if this line is more likely a row.
+    fn as_guessed_header(
+        &self,
+        separator: &Separator,
+        index: usize,
+        lines: &[Self],
+    ) -> Option<Column> {
+        let column = self.as_header(separator.clone(), index, lines);
+        if self.rule.is_some() {
+            return Some(column);
+        }
+        let cells = separator.cells(&self.text);
+        let names_ids = cells.iter().any(|cell| is_id_name(bare(cell).text));
+        let stands_out = |at: usize| {
+            let values = self.as_header(separator.clone(), at, lines).values;
+            !cells[at].is_empty() && (values.is_empty() || !values.resemble(&cells[at]))
+        };
+        // The selected column may lack a name, as the index of pandas does.
+        let is_unlike_rows = match cells.get(index)?.is_empty() {
+            true => (0..cells.len().min(MAX_COMPARED_COLUMNS)).any(stands_out),
+            false => stands_out(index),
+        };
+        let (above, below) = lines.split_at(lines.partition_point(|it| it.number < self.number));
+        let is_among_rows = above.iter().any(|line| column.is_row(&line.text, Content::Ids));
+        let is_sure =
+            stands_out(index) && (column.values.exclude_words() || (names_ids && !is_among_rows));
+        let is_repeated = !cells[index].is_empty()
+            && below[1..].iter().any(|row| column.cell(&row.text).as_ref() == cells.get(index));
+        let is_likely = (is_unlike_rows || names_ids) && !is_among_rows && !is_repeated;
+        (is_sure || is_likely).then_some(Column { is_header_doubtful: !is_sure, ..column })
     }
 }
 
@@ -62,7 +103,7 @@ pub(crate) fn is_single(text: &str) -> bool {
 
 /// Recognises a table with a header and a single column. `None` if the lines are not a table.
 pub(crate) fn only_column(lines: &[Line]) -> Result<Option<Column>, Error> {
-    let Some(Outline { header, separator, rows }) = Outline::from_lines(lines) else {
+    let Some(Outline { header, separator, rows, .. }) = Outline::from_lines(lines) else {
         return Ok(None);
     };
     let filled = |line: &Line| {
@@ -75,7 +116,7 @@ pub(crate) fn only_column(lines: &[Line]) -> Result<Option<Column>, Error> {
     }
     Ok(header.and_then(|header| match &*filled(header) {
         [(index, name)] if header.rule.is_some() || is_id_name(bare(name).text) => {
-            Some(header.as_header(separator.clone(), *index))
+            header.as_guessed_header(&separator, *index, lines)
         }
         _ => None,
     }))
@@ -95,7 +136,7 @@ pub(crate) fn named_column(lines: &[Line], name: &str) -> Result<Column, Error> 
         }
         match *found {
             [] => {}
-            [index] => return Ok(line.as_header(separator, index)),
+            [index] => return Ok(line.as_header(separator, index, lines)),
             _ => {
                 let wanted = Some(name.into());
                 return Err(Error::Column { wanted, found: cells, has_header: true });
@@ -112,22 +153,25 @@ pub(crate) fn numbered_column(
     content: Content,
 ) -> Result<Column, Error> {
     let missing = || no_column(lines, Some(&number.to_string()));
-    let Outline { header, mut separator, rows } = Outline::from_lines(lines).ok_or_else(missing)?;
-    if separator == Separator::NONE && content == Content::Ids {
+    let Outline { header, mut separator, rows, start } =
+        Outline::from_lines(lines).ok_or_else(missing)?;
+    if separator == Separator::NONE && content != Content::Names {
         separator = Separator::Blanks;
     }
-    let cells = separator.cells(&header.or(rows.first()).ok_or_else(missing)?.text);
+    let cells = separator.cells(&header.or(usual_row(rows)).ok_or_else(missing)?.text);
     let index = number.checked_sub(1).filter(|&index| index < cells.len()).ok_or_else(missing)?;
     // Decide whether the first line is a header. It is one if it is underlined. In a column of ids,
-    // it is also a header if its cell has no digits. That test would not work for a column of
+    // it may also be a header if its cell has no digits. That test would not work for a column of
     // names, which often have no digits.
-    let is_title = content == Content::Ids
+    let is_title = content != Content::Names
         && (!cells[index].contains(char::is_numeric)
             || (cells.len() > 1 && is_numbered_title(&cells[index], rows)));
-    Ok(match header.filter(|header| header.rule.is_some() || is_title) {
-        Some(header) => header.as_header(separator, index),
-        None => Column { separator, index, count: cells.len(), header: None },
-    })
+    let header = header.filter(|header| header.rule.is_some() || is_title);
+    Ok(header.and_then(|it| it.as_guessed_header(&separator, index, lines)).unwrap_or_else(|| {
+        let start = if content == Content::Names { 0 } else { start };
+        let rows = lines.iter().filter(|row| row.number >= start).map(|row| &*row.text);
+        Column { start, ..Column::new(separator, index, cells.len(), rows) }
+    }))
 }
 
 /// Whether the cell is a title such as `id2`, and no value such as `id_1` above `id_2`.
@@ -146,7 +190,7 @@ fn is_wordy(cell: &str) -> bool {
 
 fn no_column(lines: &[Line], wanted: Option<&str>) -> Error {
     let (mut found, mut has_header) = (Vec::new(), false);
-    if let Some(Outline { header, separator, rows }) = Outline::from_lines(lines) {
+    if let Some(Outline { header, separator, rows, .. }) = Outline::from_lines(lines) {
         found.extend(header.or(rows.first()).iter().flat_map(|line| separator.cells(&line.text)));
         has_header = header.is_some();
     }
@@ -158,29 +202,74 @@ struct Outline<'a> {
     header: Option<&'a Line>,
     separator: Separator,
     rows: &'a [Line],
+    /// The number of the first line below the titles, or 0 if there are none.
+    start: u64,
 }
 
 impl<'a> Outline<'a> {
     fn from_lines(lines: &'a [Line]) -> Option<Self> {
+        let titles = count_of_titles(lines);
+        let start = if titles == 0 { 0 } else { lines[titles].number };
+        let lines = &lines[titles..];
         let first_id = lines.iter().position(|line| contains_id(&line.text));
         let above = &lines[..first_id.unwrap_or(lines.len())];
         let cells = |line: &Line| line.separator(&[]).cells(&line.text);
         let names_ids = |line: &Line| cells(line).iter().any(|cell| is_id_name(bare(cell).text));
         let is_value = |cell: &String| looks_like_id(cell) || decimal(cell) != Ok(None);
-        let has_no_values = |at: &usize| !cells(&lines[*at]).iter().any(is_value);
+        let has_no_values = |at: &usize| {
+            // Two stray quotes can make one cell of a whole row.
+            let Line { text, .. } = &lines[*at];
+            let is_joined = cells(&lines[*at]).len() == 1 && text.starts_with('"');
+            let mut parts = text.split([',', ';', '\t']).filter(|_| is_joined).map(Into::into);
+            !cells(&lines[*at]).iter().any(is_value) && !parts.any(|part| is_value(&part))
+        };
         // Some titles look like ids. An id's title beside them shows that they are none.
-        let titles = cells(lines.first()?);
+        let names = cells(lines.first()?);
         let is_titled = first_id == Some(0)
-            && titles.iter().all(|cell| is_wordy(cell))
-            && titles.iter().any(|cell| {
+            && names.iter().all(|cell| is_wordy(cell))
+            && names.iter().any(|cell| {
                 is_id_name(cell) && lines[1..].iter().all(|row| !cells(row).contains(cell))
             });
+        // Rows whose ids are missing may stand between the header and the first id.
+        let is_full = |line: &Line| cells(line).iter().all(|cell| !cell.is_empty());
+        let wordy = &above[..(0..above.len()).take_while(has_no_values).count()];
         let at = (above.iter().position(|line| line.rule.is_some()).filter(has_no_values))
+            .or_else(|| wordy.iter().rposition(|line| names_ids(line) && is_full(line)))
             .or_else(|| above.iter().rposition(names_ids).filter(has_no_values))
+            .or_else(|| first_id.and(above.iter().rposition(is_full)).filter(has_no_values))
+            .or_else(|| wordy.iter().rposition(is_full).filter(|_| wordy.len() < above.len()))
             .or_else(|| first_id.unwrap_or(1).checked_sub(1).filter(has_no_values))
             .or(is_titled.then_some(0));
         let rows = &lines[at.map_or(0, |at| at + 1)..];
-        let separator = lines[at.unwrap_or(0)].separator(rows);
-        Some(Self { header: at.map(|at| &lines[at]), separator, rows })
+        let separator = at.map_or(usual_row(rows), |at| lines.get(at))?.separator(rows);
+        Some(Self { header: at.map(|at| &lines[at]), separator, rows, start })
     }
+}
+
+/// The row that tells the width of a table without a header. Quotes may be stray, and hide cells.
+fn usual_row(rows: &[Line]) -> Option<&Line> {
+    let first = rows.first()?;
+    let width = |row: &Line| row.separator(rows).cells(&row.text).len();
+    let unquoted = rows.iter().find(|row| !row.text.contains('"'));
+    unquoted.filter(|row| width(row) > width(first)).or(Some(first))
+}
+
+/// The number of lines at the start that lack the separator of the rows below them.
+fn count_of_titles(lines: &[Line]) -> usize {
+    // The last lines may be a footer.
+    let (upper, lower) = lines.split_at(2 * lines.len() / 3);
+    let is_wide = |row: &&Line| !is_single(&row.text) && row.text.contains([',', ';', '\t', '|']);
+    let Some(row) = lower.iter().chain(upper.iter().rev()).find(is_wide) else { return 0 };
+    let separator = match row.separator(lines) {
+        Separator::Byte(byte) if row.text.as_bytes().contains(&byte) => char::from(byte),
+        _ => return 0,
+    };
+    let is_title = |line: &&Line| {
+        // Excel reads the separator from a line such as `sep=;`.
+        let is_narrow = !line.text.contains(separator) || line.text.starts_with("sep=");
+        is_narrow && line.rule.is_none() && !contains_id(&line.text)
+    };
+    let titles = lines.iter().take_while(is_title).count();
+    let rows = lines.iter().filter(|line| line.text.contains(separator)).count();
+    if 4 * rows >= 3 * (lines.len() - titles) && rows >= titles { titles } else { 0 }
 }

@@ -18,6 +18,8 @@
 //! [`Error`] means that the whole input cannot be read, for example because it is a table with
 //! several columns and no column is selected.
 //!
+//! No line is dropped silently: [`Sink::skipped`] receives each header, title and empty row.
+//!
 //! To read a single id, use [`Value::id`]. To read a small text file as a whole, use [`read_text`].
 //!
 //! # Limits
@@ -32,6 +34,7 @@ pub struct Readme;
 
 mod bars;
 mod cells;
+mod column;
 #[cfg(feature = "compressed")]
 mod compressed;
 mod detect;
@@ -49,14 +52,17 @@ mod log;
 pub mod memory;
 mod number;
 mod options;
+mod prefix;
 #[doc(hidden)]
 pub mod prose;
 mod reader;
 mod record;
+mod skip;
 mod sql;
 mod table;
 mod text;
 mod tokens;
+mod values;
 mod words;
 mod wrapper;
 
@@ -65,7 +71,9 @@ pub use error::{Error, Fault, MAX_ID_BYTES, MAX_LINE_BYTES};
 pub use escape::{escaped, excerpt};
 pub use number::decimal;
 pub use options::Options;
+pub use prefix::prefixed;
 pub use reader::Reader;
 pub use record::{Invalid, Record, Sink, Value};
+pub use skip::{Skip, Skipped};
 pub use text::read_text;
 pub use wrapper::{Bare, bare, is_plain};

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use idgen_core::text::Form;
 
+use crate::cells::Separator;
 use crate::encoding::lenient;
 use crate::error::{Fault, MAX_LINE_BYTES};
 use crate::header::is_single;
@@ -11,7 +12,10 @@ use crate::json::{Json, begins_object};
 use crate::log;
 use crate::options::Content;
 use crate::record::{Record, Sink, Value, deliver};
-use crate::words::{contains_id, is_comment, is_decoration, is_word_char, only_id};
+use crate::skip::Skip;
+use crate::words::{
+    contains_id, is_comment, is_decoration, is_word_char, kind_of_decoration, only_id,
+};
 use crate::wrapper::bare;
 
 /// The reader updates its [`Frame`] (the text around the id) each time it has fully parsed this
@@ -34,6 +38,8 @@ pub(crate) struct Lines {
     label: Option<String>,
     /// See [`Options::searching`](crate::Options::searching).
     pub(crate) is_searching: bool,
+    /// See [`Options::with_rows`](crate::Options::with_rows).
+    pub(crate) has_rows: bool,
 }
 
 /// The text that surrounded the id in an earlier line, such as `{"id":` and `}`. Later lines
@@ -73,6 +79,7 @@ impl Lines {
             parsed_lines: 0,
             label: None,
             is_searching: false,
+            has_rows: false,
         }
     }
 
@@ -101,16 +108,24 @@ impl Lines {
 
     pub(crate) fn line(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) {
         let text = lenient(line);
+        let skip = self.skip(&text);
+        if self.has_rows && skip == Some(Skip::Decoration) {
+            sink.row_start(line);
+        } else if self.has_rows {
+            sink.row_start(&Separator::NONE.row_start(line, 1));
+        }
+        if let Some(skip) = skip {
+            return sink.skipped(number, skip);
+        }
         match &mut self.kind {
-            Kind::Names if text.trim().is_empty() || text == "\x1a" => return,
             Kind::Names => return deliver(number, line, self.content, sink),
             Kind::Log { key, is_found } => {
-                *is_found |= log::read(number, &text, key, &mut self.json, sink);
+                match log::read(number, &text, key, self.content, &mut self.json, sink) {
+                    true => *is_found = true,
+                    false => sink.skipped(number, Skip::WithoutKey),
+                }
                 return;
             }
-            _ if is_decoration(&text) || is_comment(&text) => return,
-            // Skip the parentheses that open and close a list in SQL.
-            _ if matches!(text.trim(), "(" | ")" | ");") => return,
             _ if begins_object(&text) => self.object(number, line),
             Kind::Objects => self.refuse(number, line, Fault::Json("the line is not an object")),
             Kind::Ids => self.id(number, line, &text),
@@ -122,10 +137,26 @@ impl Lines {
         self.records.drain(..).for_each(|record| sink.record(Record { number, ..record }));
     }
 
+    /// Why the line gives no record, if that is plain without parsing it.
+    fn skip(&self, line: &str) -> Option<Skip> {
+        match self.kind {
+            Kind::Log { .. } => None,
+            Kind::Names if line == "\x1a" => Some(Skip::Decoration),
+            Kind::Names => line.trim().is_empty().then_some(Skip::Empty),
+            _ if is_decoration(line) => Some(kind_of_decoration(line)),
+            // Parentheses open and close a list in SQL.
+            _ => (is_comment(line) || matches!(line.trim(), "(" | ")" | ");"))
+                .then_some(Skip::Decoration),
+        }
+    }
+
     fn id(&mut self, number: u64, line: &[u8], text: &str) {
         let id = bare(text);
-        let is_other_column =
-            id.label.is_some_and(|label| self.label.get_or_insert_with(|| label.into()) != label);
+        let is_verbatim = self.content == Content::Texts;
+        let is_other_column = !is_verbatim
+            && id
+                .label
+                .is_some_and(|label| self.label.get_or_insert_with(|| label.into()) != label);
         let is_row = id.text.contains([' ', '\t', ',', ';', '|'])
             && contains_id(id.text)
             && !is_single(id.text);
@@ -136,8 +167,8 @@ impl Lines {
             return self.refuse(number, line, Fault::Several);
         }
         let value = match Value::of_bare(id) {
-            Ok(value) if value.text.is_ascii() => Ok(value),
-            _ => Value::read(line, Content::Ids),
+            Ok(value) if value.text.is_ascii() && !is_verbatim => Ok(value),
+            _ => Value::read(line, self.content),
         };
         self.records.push_back(Record { number, value });
     }

@@ -17,6 +17,7 @@ pub(crate) fn read(
     number: u64,
     line: &str,
     key: &str,
+    content: Content,
     json: &mut Json,
     sink: &mut dyn Sink,
 ) -> bool {
@@ -34,7 +35,7 @@ pub(crate) fn read(
     match (&*values, records.is_empty()) {
         ([], true) => return false,
         ([], false) => records.into_iter().for_each(|it| sink.record(Record { number, ..it })),
-        ([value], true) => deliver(number, value.as_bytes(), Content::Ids, sink),
+        ([value], true) => deliver(number, value.as_bytes(), content, sink),
         _ => sink.record(Record::invalid(number, line.as_bytes(), Fault::Several)),
     }
     true

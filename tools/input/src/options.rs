@@ -11,6 +11,7 @@ pub struct Options {
     pub(crate) encoding: Option<Encoding>,
     pub(crate) is_by_line: bool,
     pub(crate) is_searching: bool,
+    pub(crate) has_rows: bool,
 }
 
 /// Whether the reader extracts ids, which it cleans, or names, which it keeps unchanged.
@@ -18,6 +19,8 @@ pub struct Options {
 pub(crate) enum Content {
     #[default]
     Ids,
+    /// Ids that lose only the blanks and quotes around them.
+    Texts,
     Names,
 }
 
@@ -67,6 +70,21 @@ impl Options {
     #[must_use]
     pub fn searching(self) -> Self {
         Self { is_searching: true, ..self }
+    }
+
+    /// Removes only blanks, quotes and the comma of a list around an id. Texts such as `0xab` and
+    /// `ab` then stay different. It has no effect on names.
+    #[must_use]
+    pub fn verbatim(self) -> Self {
+        let content = if self.content == Content::Names { Content::Names } else { Content::Texts };
+        Self { content, ..self }
+    }
+
+    /// Also passes each line to [`Sink::row_start`](crate::Sink::row_start), so that the caller can
+    /// write the table back with a new column. The reader then refuses JSON, logs and SQL dumps.
+    #[must_use]
+    pub fn with_rows(self) -> Self {
+        Self { has_rows: true, ..self }
     }
 
     /// The selected column or key.

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::{fmt, mem};
 
 use crate::detect::{Structure, structure};
+use crate::encoding::MARK;
 use crate::error::{Error, Fault, MAX_LINE_BYTES};
 use crate::options::Options;
 use crate::record::{Record, Sink};
@@ -26,6 +27,7 @@ pub struct Reader<'a> {
     /// Whether the current line is too long and has been reported, so that its rest is skipped.
     is_skipping: bool,
     is_done: bool,
+    has_mark: bool,
     /// Records that the iterator has not returned yet.
     waiting: VecDeque<Record>,
 }
@@ -45,6 +47,7 @@ impl<'a> Reader<'a> {
         };
         let mut text = Text::new(source, options.encoding)?;
         Ok(Self {
+            has_mark: text.held.starts_with(MARK),
             structure: structure(&mut text, options)?,
             text,
             compressed_bytes,
@@ -72,6 +75,23 @@ impl<'a> Reader<'a> {
     #[must_use]
     pub fn bytes_read(&self) -> u64 {
         self.compressed_bytes.as_ref().map_or(self.text.bytes_read, |count| count.get())
+    }
+
+    /// Whether the input begins with a byte-order mark.
+    #[must_use]
+    pub fn has_mark(&self) -> bool {
+        self.has_mark
+    }
+
+    /// What the user should know about the way the input was read, such as a doubtful header. Ask
+    /// once the input has ended.
+    #[must_use]
+    pub fn note(&self) -> Option<String> {
+        match &self.structure {
+            Structure::Table(table) => table.column.note(),
+            Structure::Dump(dump) => dump.note(),
+            Structure::Lines(_) | Structure::Document(_) => None,
+        }
     }
 
     /// Whether the start of a further line has arrived.
@@ -130,7 +150,7 @@ impl<'a> Reader<'a> {
             let end = searched + end;
             self.number += 1;
             let id = match &self.structure {
-                Structure::Lines(lines) if !self.is_skipping => {
+                Structure::Lines(lines) if !self.is_skipping && !lines.has_rows => {
                     text.get(start..end).and_then(|line| lines.likely_id(line))
                 }
                 _ => None,
@@ -152,7 +172,10 @@ impl<'a> Reader<'a> {
     fn line(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) {
         match &mut self.structure {
             _ if self.is_skipping => {}
-            _ if line.len() > MAX_LINE_BYTES => {
+            structure if line.len() > MAX_LINE_BYTES => {
+                if let Structure::Table(table) = structure {
+                    table.end(sink);
+                }
                 sink.record(Record::invalid(number, unmarked(line), Fault::LongLine));
             }
             Structure::Lines(lines) => lines.line(number, unmarked(line), sink),
@@ -165,7 +188,7 @@ impl<'a> Reader<'a> {
         match &mut self.structure {
             Structure::Document(json) => json.end(sink),
             Structure::Dump(dump) => dump.end(sink)?,
-            Structure::Table(table) => table.end(self.number, sink),
+            Structure::Table(table) => table.end(sink),
             Structure::Lines(lines) => {
                 if let Some(key) = lines.missing_key() {
                     return Err(Error::Key { wanted: key.into(), found: Vec::new() });

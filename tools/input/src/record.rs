@@ -9,7 +9,9 @@ use crate::error::{Fault, MAX_ID_BYTES, MAX_LINE_BYTES};
 use crate::escape::{EXCERPT_CHARS, excerpt, is_hidden};
 use crate::number::is_scientific;
 use crate::options::Content;
-use crate::wrapper::{Bare, bare};
+use crate::skip::Skip;
+use crate::words::is_null;
+use crate::wrapper::{Bare, bare, verbatim};
 
 /// A line, a cell or a JSON value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,6 +69,17 @@ pub trait Sink {
     /// Receives bytes that stand for the whole row of the next value: equal rows give equal bytes.
     /// The reader calls this only for tables and SQL dumps with at least three columns.
     fn row(&mut self, _row: &[u8]) {}
+
+    /// Receives the number of a line that gives no record. JSON documents and SQL dumps are not read
+    /// by lines, and have no such calls.
+    fn skipped(&mut self, _number: u64, _skip: Skip) {}
+
+    /// Receives the text of the next record or skipped line, if
+    /// [`Options::with_rows`](crate::Options::with_rows) is set. Each of them has at most one call.
+    ///
+    /// The text of a row or a header ends with a separator, so that a new cell can follow. CSV and
+    /// TSV keep their text. Other tables become CSV, and their borders have no call.
+    fn row_start(&mut self, _text: &[u8]) {}
 }
 
 /// With fewer columns, the rows of two different things are often equal.
@@ -89,7 +102,7 @@ impl Value {
 
     pub(crate) fn of_bare(Bare { text, form, site, .. }: Bare<'_>) -> Result<Self, Fault> {
         Err(match text {
-            "" | "NULL" | "null" | "\\N" => Fault::Empty,
+            _ if is_null(text) => Fault::Empty,
             _ if text.len() > MAX_ID_BYTES => Fault::LongId,
             _ if text.contains('\0') => Fault::ZeroBytes,
             _ if text.contains(is_hidden) => Fault::Control,
@@ -102,10 +115,16 @@ impl Value {
     }
 
     pub(crate) fn read(bytes: &[u8], content: Content) -> Result<Self, Invalid> {
+        let id = |text: &str| match content {
+            Content::Texts => {
+                Self::of_bare(verbatim(text)).map_err(|fault| Invalid::new(bytes, fault))
+            }
+            _ => Self::id(text),
+        };
         let fault = match (str::from_utf8(bytes), content) {
             _ if bytes.len() > MAX_LINE_BYTES => Fault::LongLine,
             _ if bytes.contains(&0) => Fault::ZeroBytes,
-            (Ok(text), Content::Ids) => return Self::id(text),
+            (Ok(text), Content::Ids | Content::Texts) => return id(text),
             (Ok(""), Content::Names) => Fault::Empty,
             (Ok(text), Content::Names) => {
                 return Ok(Self {
@@ -117,7 +136,7 @@ impl Value {
             }
             // The bytes are not UTF-8. The invalid ones may just be quotes or blanks around the id,
             // so decode as Latin-1, and accept the result if the id itself is ASCII.
-            (Err(_), Content::Ids) => match Self::id(&lenient(bytes)) {
+            (Err(_), Content::Ids | Content::Texts) => match id(&lenient(bytes)) {
                 Ok(id) if id.text.is_ascii() => return Ok(id),
                 _ => Fault::Encoding,
             },

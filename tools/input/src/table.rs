@@ -5,33 +5,31 @@ use std::mem;
 
 use crate::bars::{Borders, INNER_BAR, is_continued};
 use crate::cells::{Quotes, Separator, closing_quote};
+use crate::column::Column;
 use crate::encoding::lenient;
 use crate::error::{Fault, MAX_LINE_BYTES};
-use crate::options::Content;
+use crate::header::is_single;
+use crate::options::{Content, Options};
 use crate::record::{MIN_ROW_COLUMNS, Record, Sink, deliver};
-use crate::words::{is_decoration, is_rule, looks_like_id};
-use crate::wrapper::bare;
+use crate::skip::Skip;
+use crate::words::{is_decoration, is_row_count, is_rule, kind_of_decoration};
 
 /// Greatest number of quoted cells with line breaks in one row. The limit bounds the work, because
 /// the row is split again for each such cell.
 const MAX_BROKEN_CELLS: u32 = 100;
 
-/// Where the values of a table are.
-#[derive(Debug)]
-pub(crate) struct Column {
-    pub(crate) separator: Separator,
-    /// Index of the column, and number of all columns.
-    pub(crate) index: usize,
-    pub(crate) count: usize,
-    /// The number and the text of the header's line.
-    pub(crate) header: Option<(u64, String)>,
-}
-
 /// Reads the rows of a table.
 #[derive(Debug)]
 pub(crate) struct Table {
-    column: Column,
+    pub(crate) column: Column,
     content: Content,
+    /// See [`Options::with_rows`].
+    has_rows: bool,
+    /// The cells of the titles and of a doubtful header, each with its line's number. A row that
+    /// repeats one of them is refused, because the guess may have hidden a duplicate.
+    guessed: Vec<(u64, String)>,
+    /// Whether a count such as `(3 rows)` has ended the table. An empty line is then no row.
+    has_ended: bool,
     open: Option<OpenRow>,
     /// The selected cell of the present row.
     cell: Vec<u8>,
@@ -53,15 +51,25 @@ struct OpenRow {
 
 impl Table {
     /// `ruled` has the number and the text of each of the first lines that follow a rule.
-    pub(crate) fn new(column: Column, content: Content, ruled: &[(u64, &str)]) -> Self {
+    pub(crate) fn new(column: Column, options: &Options, ruled: &[(u64, &str)]) -> Self {
         let header =
             column.header.as_ref().filter(|_| matches!(column.separator, Separator::Bars { .. }));
         let borders = header.map(|(_, text)| Borders::of(text));
         let has_row_rules = header.is_some_and(|(at, text)| {
             ruled.iter().any(|(number, line)| *number > at + 2 && line != text)
         });
-        let (open, cell, may_continue) = (None, Vec::new(), false);
-        Self { column, content, open, cell, borders, may_continue, has_row_rules }
+        Self {
+            column,
+            content: options.content,
+            has_rows: options.has_rows,
+            guessed: Vec::new(),
+            has_ended: false,
+            open: None,
+            cell: Vec::new(),
+            borders,
+            may_continue: false,
+            has_row_rules,
+        }
     }
 
     /// Reads a line of a table with borders.
@@ -87,7 +95,7 @@ impl Table {
                 return;
             }
         }
-        if self.is_skipped(number, &text) {
+        if self.skips(number, line, sink) {
             self.may_continue &= !is_rule(&text);
         } else if self.borders.as_ref().is_some_and(|it| it.is_open(&text)) {
             self.open = Some(OpenRow { number, text: line.into(), broken_cells: 1 });
@@ -102,6 +110,8 @@ impl Table {
             Some(Cow::Owned(masked)) => self.row(number, number, masked.as_bytes(), sink),
             _ => self.row(number, number, row, sink),
         };
+        let further = memchr::memchr_iter(b'\n', row).zip(number + 1..);
+        further.for_each(|(_, number)| sink.skipped(number, Skip::Continued));
         self.may_continue = self.has_row_rules || is_continued(&text);
     }
 
@@ -110,7 +120,7 @@ impl Table {
             return self.bordered_line(number, line, sink);
         }
         let Some(mut open) = self.open.take() else {
-            if !self.is_skipped(number, &lenient(line))
+            if !self.skips(number, line, sink)
                 && self.row(number, number, line, sink) == Quotes::Open
             {
                 self.open = Some(OpenRow { number, text: line.into(), broken_cells: 1 });
@@ -120,70 +130,117 @@ impl Table {
         open.text.push(b'\n');
         open.text.extend_from_slice(line);
         if closing_quote(line).is_some() {
-            if self.row(open.number, number, &open.text, sink) != Quotes::Open {
-                return;
+            match self.row(open.number, number, &open.text, sink) {
+                Quotes::Closed => {
+                    return (open.number..number)
+                        .for_each(|at| sink.skipped(at + 1, Skip::Continued));
+                }
+                Quotes::Stray => return self.read_apart(&open, sink),
+                Quotes::Open => open.broken_cells += 1,
             }
-            open.broken_cells += 1;
         }
-        let is_too_long = open.text.len() > MAX_LINE_BYTES || open.broken_cells > MAX_BROKEN_CELLS;
-        self.open = Some(open);
-        if is_too_long {
-            self.end(number, sink);
-        }
-    }
-
-    /// Gives up on a row whose quoted cell is still not closed after line `last`, and reports the
-    /// row as invalid.
-    pub(crate) fn end(&mut self, last: u64, sink: &mut dyn Sink) {
-        match self.open.take() {
-            Some(open) if self.borders.is_some() => {
-                self.bordered_row(open.number, &open.text, sink)
-            }
-            Some(open) => {
-                sink.record(Record::invalid(open.number, &open.text, Fault::OpenQuote(last)));
-            }
-            None => {}
+        if open.text.len() > MAX_LINE_BYTES || open.broken_cells > MAX_BROKEN_CELLS {
+            self.read_apart(&open, sink);
+        } else {
+            self.open = Some(open);
         }
     }
 
-    fn is_skipped(&self, number: u64, line: &str) -> bool {
-        let Column { separator, index, count, header } = &self.column;
+    /// Ends a row that is still open.
+    pub(crate) fn end(&mut self, sink: &mut dyn Sink) {
+        while let Some(open) = self.open.take() {
+            match self.borders {
+                Some(_) => self.bordered_row(open.number, &open.text, sink),
+                None => self.read_apart(&open, sink),
+            }
+        }
+    }
+
+    /// Refuses the line with a stray quote, and reads the lines that it has joined as rows.
+    fn read_apart(&mut self, open: &OpenRow, sink: &mut dyn Sink) {
+        let last = open.number + memchr::memchr_iter(b'\n', &open.text).count() as u64;
+        for (line, number) in open.text.split(|&byte| byte == b'\n').zip(open.number..) {
+            // Only the last line may open a cell again, which bounds the work.
+            if number > open.number && number == last {
+                self.line(number, line, sink);
+            } else if number == open.number
+                || (!self.skips(number, line, sink)
+                    && self.row(number, number, line, sink) == Quotes::Open)
+            {
+                self.pass_on(line, sink);
+                sink.record(Record::invalid(number, line, Fault::OpenQuote(last)));
+            }
+        }
+    }
+
+    /// Passes on the text of a row, if the caller wants it.
+    fn pass_on(&self, row: &[u8], sink: &mut dyn Sink) {
+        if self.has_rows {
+            sink.row_start(&self.column.separator.row_start(row, self.column.count));
+        }
+    }
+
+    /// Reports a line that is no row with a value, and returns whether it was one.
+    fn skips(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) -> bool {
+        let text = lenient(line);
+        let Some(skip) = self.skip(number, &text) else { return false };
+        let is_guess =
+            skip == Skip::Title || (skip == Skip::Header && self.column.is_header_doubtful);
+        if is_guess && self.content != Content::Names && !is_decoration(&text) {
+            let cell = self.column.cell(&text).filter(|cell| !cell.is_empty() && is_single(cell));
+            if cell.as_ref().is_some_and(|cell| self.guessed_line(cell.as_bytes()).is_some()) {
+                return false;
+            }
+            self.guessed.extend(cell.map(|cell| (number, cell)));
+        }
+        self.has_ended = skip != Skip::Header && (self.has_ended || is_row_count(&text));
+        let is_delimited = matches!(self.column.separator, Separator::Byte(_));
+        match skip {
+            Skip::Header | Skip::Empty => self.pass_on(line, sink),
+            _ if self.has_rows && is_delimited => sink.row_start(line),
+            _ => {}
+        }
+        sink.skipped(number, skip);
+        true
+    }
+
+    fn skip(&self, number: u64, line: &str) -> Option<Skip> {
+        let Column { separator, count, header, start, .. } = &self.column;
+        let is_names = self.content == Content::Names;
         match header {
-            // A line above the header is usually a title, so skip it. Keep it if it contains an id,
-            // because sorting a file can move data rows above the header.
-            Some((at, _)) if number < *at => {
-                !separator.cells(line).get(*index).is_some_and(|id| looks_like_id(bare(id).text))
+            _ if number < *start && is_rule(line) => Some(Skip::Decoration),
+            _ if number < *start => {
+                (!self.column.is_row(line, self.content)).then_some(Skip::Title)
             }
             // Skip repeats of the header, which occur where files were concatenated. The exception
             // is a table with a single column of names: there, a later line that equals the header
             // may be a real name.
             Some((at, header)) if line == header => {
-                number == *at || *count > 1 || self.content == Content::Ids
+                (number == *at || *count > 1 || !is_names).then_some(Skip::Header)
             }
+            _ if !is_decoration(line) => None,
             // In a CSV file of names, a line such as `----` may be a real name. Keep it, although
             // it looks like a table border.
-            _ if self.content == Content::Names && matches!(separator, Separator::Byte(_)) => {
-                is_decoration(line) && !is_rule(line)
+            _ if is_names && matches!(separator, Separator::Byte(_)) && is_rule(line) => None,
+            Some((at, _)) if number == at + 1 && is_rule(line) => Some(Skip::Decoration),
+            // An empty row of such a table has bars.
+            _ if matches!(separator, Separator::Bars { is_framed } if *is_framed || *count > 1) => {
+                Some(Skip::Decoration)
             }
-            _ => is_decoration(line),
+            _ if self.has_ended => Some(Skip::Decoration),
+            _ => Some(kind_of_decoration(line)),
         }
     }
 
-    /// Detects separate rows that were mistaken for one row with a multi-line quoted cell.
-    ///
-    /// This happens when a quote is just an ordinary character, as in the TSV that databases write.
-    /// Returns `true` if at least two lines of `row` are complete rows with an id.
-    fn has_several_rows(&self, row: &[u8]) -> bool {
-        let Column { separator, index, count, .. } = &self.column;
-        let is_row = |line: &&str| {
-            let cells = separator.cells(&line.replace('"', ""));
-            cells.len() == *count && looks_like_id(&cells[*index])
-        };
-        lenient(row).lines().filter(is_row).count() > 1
+    /// The number of the skipped line that has this cell.
+    fn guessed_line(&self, cell: &[u8]) -> Option<u64> {
+        let found = self.guessed.iter().find(|(_, other)| other.as_bytes() == cell.trim_ascii());
+        found.map(|(number, _)| *number)
     }
 
     /// Reads one row, which spans the lines `first..=last`. If a quoted cell is not closed yet,
-    /// reports nothing and returns `Quotes::Open`.
+    /// reports nothing and returns `Quotes::Open`. If a stray quote has joined the lines, reports
+    /// nothing and returns `Quotes::Stray`.
     fn row(&mut self, first: u64, last: u64, row: &[u8], sink: &mut dyn Sink) -> Quotes {
         let Column { ref separator, index, count: expected, .. } = self.column;
         let mut cell = mem::take(&mut self.cell);
@@ -199,11 +256,21 @@ impl Table {
                 filled = found;
             }
         });
+        let is_joined = first < last
+            && quotes != Quotes::Open
+            && (quotes == Quotes::Stray || self.column.has_several_rows(row, found, self.content));
+        if is_joined || quotes == Quotes::Open {
+            self.cell = cell;
+            return if is_joined { Quotes::Stray } else { Quotes::Open };
+        }
+        self.pass_on(row, sink);
         // Reject a row with too many cells, because the selected column may hold some other value.
         // For example, an unquoted `Smith, John` in CSV shifts all later cells by one, and so does
         // a label in front of the row. If blanks separate the cells, reject a row with too few
         // cells as well.
-        let is_uneven = filled > expected || (found < expected && *separator == Separator::Blanks);
+        let is_uneven = filled > expected
+            || (found < expected
+                && (*separator == Separator::Blanks || self.column.is_shifted(row, &cell)));
         let mut is_broken = false;
         if self.borders.is_some() {
             cell.iter_mut().filter(|byte| **byte == INNER_BAR).for_each(|byte| *byte = b'|');
@@ -216,17 +283,18 @@ impl Table {
             };
         }
         let mut refuse = |fault| sink.record(Record::invalid(first, row, fault));
-        match quotes {
-            Quotes::Stray if first < last => refuse(Fault::OpenQuote(last)),
-            _ if quotes == Quotes::Open || filled == 0 => {}
-            _ if first < last && self.has_several_rows(row) => refuse(Fault::OpenQuote(last)),
-            _ if self.may_continue && cell.is_empty() && !is_uneven => {}
+        match self.guessed_line(&cell) {
+            _ if self.may_continue && cell.is_empty() && !is_uneven => {
+                sink.skipped(first, Skip::Continued);
+            }
+            _ if filled == 0 => sink.skipped(first, Skip::Empty),
             _ if is_broken => refuse(Fault::BrokenCell),
             _ if found <= index || is_uneven => {
                 refuse(Fault::Cells { found, expected });
             }
             _ if cell.is_empty() => refuse(Fault::Empty),
-            _ => {
+            Some(number) => refuse(Fault::LikeSkipped(number)),
+            None => {
                 if expected >= MIN_ROW_COLUMNS {
                     sink.row(row);
                 }
@@ -234,6 +302,6 @@ impl Table {
             }
         }
         self.cell = cell;
-        quotes
+        Quotes::Closed
     }
 }

@@ -1,6 +1,7 @@
 //! Guesses whether a piece of text is a column name, an id, or decoration such as a table border.
 
 use crate::number::is_digits;
+use crate::skip::Skip;
 
 /// Whether the character can be part of an id or of a field's name.
 pub(crate) fn is_word_char(character: char) -> bool {
@@ -46,6 +47,11 @@ pub(crate) fn looks_like_id(word: &str) -> bool {
     word.len() >= 10 && is_random && !is_date && word.chars().all(is_word_char)
 }
 
+/// Whether the text is how an export writes a missing value.
+pub(crate) fn is_null(text: &str) -> bool {
+    matches!(text, "" | "NULL" | "null" | "\\N")
+}
+
 /// Whether any word of the line looks like an id.
 pub(crate) fn contains_id(line: &str) -> bool {
     line.split(|other| !is_word_char(other)).any(looks_like_id)
@@ -74,7 +80,7 @@ fn is_empty_row(line: &str) -> bool {
 }
 
 /// Whether the line is the count that SQL clients print: `(3 rows)`, `3 rows in set (0.01 sec)`.
-fn is_row_count(line: &str) -> bool {
+pub(crate) fn is_row_count(line: &str) -> bool {
     let line = line.trim().trim_start_matches('(');
     let rest = line.trim_start_matches(|digit: char| digit.is_ascii_digit());
     let Some(after) = rest.strip_prefix(" row") else { return false };
@@ -91,6 +97,13 @@ pub(crate) fn is_decoration(line: &str) -> bool {
         || is_row_count(line)
         || line.starts_with("```")
         || line.trim_end() == r"\."
+}
+
+/// Tells an empty row from the other lines for which [`is_decoration`] is true. People write `--` for
+/// a missing value.
+pub(crate) fn kind_of_decoration(line: &str) -> Skip {
+    let is_missing = |cell: &str| matches!(cell.trim(), "" | "-" | "--" | "---");
+    if line.split([',', ';']).all(is_missing) { Skip::Empty } else { Skip::Decoration }
 }
 
 /// Whether the line starts like a comment. Do not use this inside a table, where a row of data may

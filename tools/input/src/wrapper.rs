@@ -100,6 +100,14 @@ pub fn bare(text: &str) -> Bare<'_> {
     }
 }
 
+/// Like [`bare`], but removes only blanks, the comma of a list, and one pair of quotes.
+pub(crate) fn verbatim(text: &str) -> Bare<'_> {
+    let text = trimmed(text);
+    let text = text.strip_suffix(',').unwrap_or(text);
+    let inner = ["\"", "'"].into_iter().find_map(|quote| between(text, (quote, quote)));
+    Bare { text: trimmed(inner.unwrap_or(text)), form: None, label: None, site: None }
+}
+
 /// Whether the text is a single word that a reader would return unchanged as an id. This test is
 /// fast, and may return `false` for some such words.
 #[must_use]

@@ -141,7 +141,21 @@ impl Checker {
     /// # Errors
     /// As for [`check_file`](Self::check_file).
     pub fn restart(&mut self, scheme: Scheme, formats: &[Format]) -> Result<(), Error> {
-        (self.scheme, self.work) = (scheme, Self::new(scheme, self.options.clone()).work);
+        self.restart_with(scheme, self.options.clone(), formats)
+    }
+
+    /// Like [`restart`](Self::restart), but also with other options, such as another notation.
+    ///
+    /// # Errors
+    /// As for [`check_file`](Self::check_file).
+    pub fn restart_with(
+        &mut self,
+        scheme: Scheme,
+        options: Options,
+        formats: &[Format],
+    ) -> Result<(), Error> {
+        Self { scheme: self.scheme, options: self.options, work: self.work, .. } =
+            Self::new(scheme, options);
         for (i, mut source) in std::mem::take(&mut self.sources).into_iter().enumerate() {
             source.format = formats.get(i).copied().unwrap_or(source.format);
             let (name, format) = (source.name.clone(), source.format);

@@ -1,6 +1,7 @@
 //! Serializers for the times and node ids in a JSON report.
 
 use idgen_core::UnixTime;
+use idgen_input::Skipped;
 use serde::Serializer;
 
 pub(crate) fn time<S: Serializer>(
@@ -29,4 +30,9 @@ pub(crate) fn optional_number<S: Serializer>(
         Some(value) => number(value, serializer),
         None => serializer.serialize_none(),
     }
+}
+
+/// Writes the counts of skipped lines as an object.
+pub(crate) fn skipped<S: Serializer>(skipped: &Skipped, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(skipped.counts().map(|(skip, lines)| (skip.name(), lines)))
 }

@@ -40,7 +40,9 @@ impl Layouts {
         let scheme = both.any_word();
         let undressing = Undressing::new(&scheme.layout)?;
         let memory_bytes = options.memory_bytes / both.parts().count();
-        let shared = Options { memory_bytes, notation: None, ..options.clone() };
+        // The total and the caller each copy the lists of all layouts.
+        let list_bytes = options.list_bytes / (3 * both.parts().count());
+        let shared = Options { memory_bytes, list_bytes, notation: None, ..options.clone() };
         let part = |(scheme, ids): (Scheme, _)| {
             Undressing::new(&scheme.layout).map(|undressing| Part { ids, undressing })
         };
@@ -75,9 +77,9 @@ impl Work for Layouts {
         let readings = checks.map(|(check, silent)| check.reading(silent, name, file)).collect();
         let parts = &self.parts;
         let mut split = Split { parts, readings, watch, name, last: 0, inversions: 0 };
-        let unit = read::each(reader, format, &self.expected, &mut split)?;
+        let summary = read::each(reader, format, &self.expected, None, &mut split)?;
         self.inversions.push(split.inversions);
-        split.readings.into_iter().try_for_each(|reading| reading.end(unit))
+        split.readings.into_iter().try_for_each(|reading| reading.end(summary.clone()))
     }
 
     fn sample(&self, sources: &[Source]) -> Sample {

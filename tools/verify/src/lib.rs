@@ -45,6 +45,7 @@ mod format;
 mod json;
 mod layouts;
 mod lines;
+mod lists;
 mod locate;
 mod merge;
 mod nodes;

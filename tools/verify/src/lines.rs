@@ -2,7 +2,7 @@
 
 use idgen_core::text::Form;
 use idgen_core::{Scheme, Word, typed};
-use idgen_input::{Options, Reader, Value, decimal};
+use idgen_input::{Options, Reader, Value, decimal, prefixed};
 
 /// Decodes a text that is exactly an id in this form, or a typed id with this prefix.
 #[inline]
@@ -31,7 +31,9 @@ pub(crate) fn typed_parts(text: &str) -> Option<(&str, &str)> {
 pub(crate) fn word(value: &Value, scheme: &Scheme, form: Form) -> Result<u128, String> {
     let (text, width) = (&*value.text, usize::from(scheme.layout.width()));
     let form = value.form.unwrap_or(form);
-    let parsed = if typed_parts(text).is_some() {
+    let parsed = if let Some((_, id, form)) = prefixed(text) {
+        scheme.parse_as(id, form)
+    } else if typed_parts(text).is_some() {
         let word = match width {
             64 => typed::decode::<u64>(text).map(|(_, word)| word.into()),
             _ => typed::decode::<u128>(text).map(|(_, word)| word),
@@ -53,9 +55,12 @@ pub(crate) fn word(value: &Value, scheme: &Scheme, form: Form) -> Result<u128, S
     parsed.map_err(|error| error.to_string())
 }
 
-/// Returns the text of a value without the prefix of a typed id, and its text form if that is
+/// Returns the text of a value without its prefix, and its text form if that is
 /// known. The digits of a typed id are always base 32.
 pub(crate) fn digits(value: &Value) -> (String, Option<Form>) {
+    if let Some((_, id, _)) = prefixed(&value.text) {
+        return (id.into(), None);
+    }
     match typed_parts(&value.text) {
         Some((_, digits)) => (digits.into(), Some(Form::Base32)),
         None => (value.text.clone(), value.form),
@@ -70,8 +75,8 @@ fn value_in(line: &str) -> Option<Value> {
     Reader::new(line.as_bytes(), &Options::ids().line_by_line()).ok()?.next()?.ok()?.value.ok()
 }
 
-/// The text of the id in a line of [`Format::Text`](crate::Format::Text). The prefix of a typed id
-/// is removed, and the form is then base 32. `None` if the line has no id.
+/// The text of the id in a line of [`Format::Text`](crate::Format::Text). A prefix is removed.
+/// For a typed id, the form is then base 32. `None` if the line has no id.
 ///
 /// # Example
 /// ```

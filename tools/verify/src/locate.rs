@@ -11,7 +11,7 @@ use crate::read::{self, Expected, Quote, Refused, Visitor};
 use crate::source::Source;
 
 /// Greatest number of places in the report for one id.
-const MAX_PLACES: usize = 16;
+pub(crate) const MAX_PLACES: usize = 16;
 
 /// What the input tells about the wanted ids, and about their nodes.
 #[derive(Debug)]
@@ -77,7 +77,7 @@ pub(crate) fn locate<W: Record>(
     for (source, file) in sources.iter_mut().zip(1..) {
         let (name, format) = (source.name.clone(), source.format);
         let mut finder = Finder { found: &mut found, undressing, file, watch: &mut *watch };
-        let read = read::each(&mut *source.reopen()?, format, expected, &mut finder);
+        let read = read::each(&mut *source.reopen()?, format, expected, None, &mut finder);
         read.map_err(|error| Error::of_reader(name, error))?;
     }
     Ok(found)

@@ -26,6 +26,9 @@ pub struct Options {
     /// How many examples the report lists of each fault: duplicates, bad records, and ids out of
     /// order. The default is 10.
     pub listed: usize,
+    /// Bytes of memory for those examples, including the caller's work to print them. If they need
+    /// more, the lists are shortened. By default there is no limit.
+    pub list_bytes: usize,
     /// How text is read. By default each line is read on its own. With
     /// [`idgen_input::Options::ids`], tables and JSON documents are recognised too.
     pub input: idgen_input::Options,
@@ -42,13 +45,17 @@ pub struct Options {
 
 impl Options {
     /// Sets the memory for sorting to `wanted` bytes, or else to half of the free memory. On Linux,
-    /// it stays within half of what `ulimit` and the process's control groups still allow.
+    /// it stays within half of what `ulimit` and the process's control groups still allow. Also sets
+    /// [`list_bytes`](Self::list_bytes).
     pub fn fit_memory(&mut self, wanted: Option<usize>) {
         let Room { machine, group, addresses } = Room::below(Path::new("/"));
         let half = |room: usize| (room.saturating_sub(BUFFER_BYTES) / 2).max(MIN_FITTED_BYTES);
         let wanted = wanted.or(machine.map(half)).unwrap_or(self.memory_bytes);
         self.memory_bytes =
             [group, addresses].into_iter().flatten().map(half).fold(wanted, usize::min);
+        // The lists are made after the sort, so they can use its memory.
+        let room = [machine, group, addresses].into_iter().flatten().min();
+        self.list_bytes = room.map_or(self.list_bytes, |room| 2 * half(room));
         // The allocator reserves up to 128 MB of addresses for each thread, whatever it uses.
         self.uses_threads &= addresses.is_none();
     }
@@ -60,6 +67,7 @@ impl Default for Options {
             memory_bytes: 1 << 30,
             folder: env::temp_dir(),
             listed: 10,
+            list_bytes: usize::MAX,
             input: idgen_input::Options::ids().line_by_line(),
             profile: false,
             uses_threads: true,

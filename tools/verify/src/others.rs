@@ -24,6 +24,7 @@ pub(crate) fn add_duplicates(
         files.next().is_none_or(|file| file.bad > 0) && matches!(it.format, Format::Text(_))
     });
     let known = (scheme, options.notation.replace(Arc::new(AnyText)));
+    options.list_bytes /= 4; // the lists of the first pass may have taken the rest
     let Ok(mut work) = Typed::<u128>::new(AnyText::SCHEME, &options) else { return Ok(()) };
     work.expected.except = Some(known);
     for (source, file) in sources.iter_mut().zip(1..) {

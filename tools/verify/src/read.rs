@@ -7,11 +7,14 @@ use std::sync::Arc;
 use idgen_core::layout::Undressing;
 use idgen_core::text::Form;
 use idgen_core::{Scheme, Word};
-use idgen_input::{Error, Invalid, Options, Reader, Record, Sink, Value, is_plain};
+use idgen_input::{
+    Error, Invalid, Options, Reader, Record, Sink, Skip, Skipped, Value, is_plain, prefixed,
+};
 
 use crate::format::{Endian, Format};
 use crate::lines::{plain_word, typed_parts, word};
 use crate::notation::Notation;
+use crate::sample::Sampler;
 
 /// Number of bytes to read from a binary file at once. A chunk is small enough to stay in the
 /// processor's cache while it is processed.
@@ -68,6 +71,15 @@ pub(crate) struct Quote<W> {
     pub(crate) row: Option<u64>,
 }
 
+/// What the reader tells about a whole file.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Summary {
+    /// The unit of the file's record numbers, such as lines.
+    pub(crate) unit: &'static str,
+    pub(crate) skipped: Skipped,
+    pub(crate) note: Option<String>,
+}
+
 /// The scheme and the reader settings with which all files are parsed.
 #[derive(Clone, Debug)]
 pub(crate) struct Expected<W> {
@@ -120,6 +132,11 @@ struct Texts<'a, W> {
     form: Form,
     /// The prefix of the last id, such as `order_` in `order_01h4…`. Empty if that id had none.
     prefix: String,
+    /// Whether the last id stood behind a prefix of another kind, as in `req-018f…`.
+    is_prefixed: bool,
+    skipped: Skipped,
+    /// A sample of the ids as they are written.
+    written: Option<&'a mut Sampler<String>>,
     batch: Batch<W>,
     /// See [`Visitor::quoted`].
     quoted: Vec<W>,
@@ -132,6 +149,9 @@ impl<W: Word> Texts<'_, W> {
     #[inline]
     fn push(&mut self, number: u64, id: W, text: &str) {
         self.batch.push(number, id);
+        if let Some(written) = &mut self.written {
+            written.see(1, |_| text.into());
+        }
         if !self.quoted.is_empty() && self.quoted.binary_search(&id).is_ok() {
             let mut hash = DefaultHasher::new();
             hash.write(&self.row);
@@ -163,6 +183,7 @@ impl<W: Word> Sink for Texts<'_, W> {
     fn take_plain(&mut self, number: u64, text: &str, form: Option<Form>) -> bool {
         let prefix = if form.is_none() { &*self.prefix } else { "" };
         let word = match &self.expected.notation {
+            None if self.is_prefixed => prefixed(text).and_then(|(_, id, it)| it.decode(id).ok()),
             None => plain_word(text, form.unwrap_or(self.form), prefix),
             Some(_) if self.expected.except.is_some() => return self.is_skipped(text, form),
             Some(notation) => is_plain(text).then(|| W::from_u128(notation.word(text)?)).flatten(),
@@ -175,6 +196,10 @@ impl<W: Word> Sink for Texts<'_, W> {
         if !self.quoted.is_empty() {
             row.clone_into(&mut self.row);
         }
+    }
+
+    fn skipped(&mut self, _: u64, skip: Skip) {
+        self.skipped.add(skip, 1);
     }
 
     fn record(&mut self, Record { number, value, .. }: Record) {
@@ -191,6 +216,7 @@ impl<W: Word> Sink for Texts<'_, W> {
         }
         match self.word(&value, scheme, notation.as_deref()) {
             Ok(word) => {
+                self.is_prefixed = prefixed(&value.text).is_some();
                 typed_parts(&value.text).unwrap_or_default().0.clone_into(&mut self.prefix);
                 // Cannot fail: the id passed the check of its layout.
                 self.push(number, W::from_u128(word).unwrap_or_default(), &value.text);
@@ -200,18 +226,18 @@ impl<W: Word> Sink for Texts<'_, W> {
     }
 }
 
-/// Passes all records of a file to the visitor. Returns the unit of the record numbers, such as
-/// lines.
+/// Passes all records of a file to the visitor. `written` gets a sample of the texts of the ids.
 pub(crate) fn each<W: Word, S>(
     reader: &mut dyn Read,
     format: Format,
     expected: &Expected<W>,
+    written: Option<&mut Sampler<String>>,
     visitor: &mut dyn Visitor<W, Stop = S>,
-) -> Result<&'static str, S> {
+) -> Result<Summary, S> {
     let undressing = expected.undressing;
     let is_id = |word: u128| W::from_u128(word).filter(|word| undressing.is_id(*word));
     match format {
-        Format::Text(form) => return each_text(reader, form, expected, visitor),
+        Format::Text(form) => return each_text(reader, form, expected, written, visitor),
         Format::U64(Endian::Little) => {
             each_word(reader, |bytes| is_id(u64::from_le_bytes(bytes).into()), visitor)
         }
@@ -225,7 +251,7 @@ pub(crate) fn each<W: Word, S>(
             each_word(reader, |bytes| is_id(u128::from_be_bytes(bytes)), visitor)
         }
     }?;
-    Ok(format.record())
+    Ok(Summary { unit: format.record(), ..Summary::default() })
 }
 
 fn each_word<W: Word, S, const N: usize>(
@@ -266,13 +292,17 @@ fn each_text<W: Word, S>(
     source: &mut dyn Read,
     form: Form,
     expected: &Expected<W>,
+    written: Option<&mut Sampler<String>>,
     visitor: &mut dyn Visitor<W, Stop = S>,
-) -> Result<&'static str, S> {
+) -> Result<Summary, S> {
     let mut reader = Reader::new(source, &expected.input).map_err(|error| visitor.failed(error))?;
     let mut texts = Texts {
         expected,
         form,
         prefix: String::new(),
+        is_prefixed: false,
+        skipped: Skipped::default(),
+        written,
         batch: Batch::default(),
         quoted: visitor.quoted(),
         quotes: Vec::new(),
@@ -288,7 +318,7 @@ fn each_text<W: Word, S>(
         texts.quotes.drain(..).for_each(|quote| visitor.quote(quote));
         texts.batch.hand_over(visitor)?;
     }
-    Ok(reader.unit())
+    Ok(Summary { unit: reader.unit(), skipped: texts.skipped, note: reader.note() })
 }
 
 /// Reads until the buffer is full or the file ends. Returns 0 at the end of the file.

@@ -1,10 +1,11 @@
 //! The results of a check.
 
 use idgen_core::UnixTime;
+use idgen_input::Skipped;
 use serde::Serialize;
 
 use crate::causes::Diagnosis;
-use crate::json::{number, time};
+use crate::json::{number, skipped, time};
 use crate::profile::Profile;
 
 /// The results of a check. Ids are written in their scheme's text form, and times in RFC 3339.
@@ -21,6 +22,9 @@ pub struct Report {
     pub duplicates: Duplicates,
     /// Records that are not ids.
     pub bad: Bad,
+    /// Lines that are no records, such as headers and empty rows.
+    #[serde(serialize_with = "skipped")]
+    pub skipped: Skipped,
     /// Ids that are smaller than an earlier id.
     pub order: Disorder,
     /// The time from the first tick to the last. `None` if the scheme has no ticks, or there are no
@@ -211,6 +215,11 @@ pub struct FileReport {
     pub ids: u64,
     /// Number of records that are not ids.
     pub bad: u64,
+    /// Lines that are no records.
+    #[serde(serialize_with = "skipped")]
+    pub skipped: Skipped,
+    /// What the user should know about the way the file was read, such as a doubtful header.
+    pub note: Option<String>,
     /// Number of ids that are smaller than the previous id.
     pub inversions: u64,
     /// Number of ids that are smaller than the previous id from the same node.

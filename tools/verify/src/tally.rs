@@ -7,11 +7,12 @@ use idgen_core::text::Form;
 
 use crate::error::Error;
 use crate::lines::digits;
+use crate::lists::Lists;
 use crate::nodes::Nodes;
 use crate::options::{Options, Progress};
 use crate::order::{Order, Record};
 use crate::profile::{Clocks, Point};
-use crate::read::{Refused, Visitor};
+use crate::read::{Refused, Summary, Visitor};
 use crate::sample::Sampler;
 use crate::sorter::Sorter;
 use crate::versions::Versions;
@@ -35,10 +36,9 @@ pub(crate) struct Refusal {
 }
 
 /// The counts of one file.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Counts {
-    /// The unit of the file's record numbers, such as lines.
-    pub(crate) unit: &'static str,
+    pub(crate) summary: Summary,
     pub(crate) ids: u64,
     pub(crate) bad: u64,
     /// Number of ids that are smaller than the previous id in the file. `inversions_of_nodes`
@@ -65,7 +65,7 @@ pub(crate) struct Tally<W> {
     pub(crate) others: Sampler<(String, Option<Form>)>,
     pub(crate) versions: Option<Versions>,
     pub(crate) clocks: Option<Clocks>,
-    listed: usize,
+    pub(crate) lists: Lists,
 }
 
 impl<W: Record> Tally<W> {
@@ -85,7 +85,7 @@ impl<W: Record> Tally<W> {
             others: Sampler::new(),
             versions: Versions::for_scheme(scheme),
             clocks: has_clocks.then(|| Clocks::new(node_bits, delay_ticks, listed)),
-            listed,
+            lists: Lists::new(options),
         }
     }
 }
@@ -113,8 +113,8 @@ impl<'a, W: Record> Reading<'a, W> {
     }
 
     /// Ends the file.
-    pub(crate) fn end(self, unit: &'static str) -> Result<(), Error> {
-        self.tally.files.push(Counts { unit, ..self.counts });
+    pub(crate) fn end(self, summary: Summary) -> Result<(), Error> {
+        self.tally.files.push(Counts { summary, ..self.counts });
         self.sorter.end_file()
     }
 
@@ -166,7 +166,7 @@ impl<'a, W: Record> Reading<'a, W> {
         }
         let Some(before) = before else { return };
         self.counts.inversions_of_nodes += 1;
-        if self.tally.steps.len() < self.tally.listed {
+        if self.tally.steps.len() < self.tally.lists.max_words() {
             self.tally.steps.push(Step { file: self.file, record, before, word });
         }
     }
@@ -196,7 +196,7 @@ impl<W: Record> Visitor<W> for Reading<'_, W> {
         if let Refused::Value(value, _) = &refused {
             self.tally.others.see(1, |_| digits(value));
         }
-        if self.tally.bad.len() < self.tally.listed {
+        if self.tally.bad.len() < self.tally.lists.max_texts() {
             self.tally.bad.push(Refusal { file: self.file, record, refused });
         }
     }

@@ -15,7 +15,7 @@ use crate::profile::Profiler;
 use crate::read::{self, Expected};
 use crate::report::{Duplicates, Report};
 use crate::rounding::Evidence;
-use crate::sample::Sample;
+use crate::sample::{Sample, Sampler};
 use crate::scan::{Repeated, Scan};
 use crate::sorter::Sorter;
 use crate::source::Source;
@@ -52,6 +52,8 @@ pub(crate) struct Typed<W> {
     wants_profile: bool,
     tally: Tally<W>,
     sorter: Sorter<W>,
+    /// A sample of the ids as they are written, if they have a notation.
+    written: Option<Sampler<String>>,
 }
 
 impl<W: Record> Typed<W> {
@@ -72,6 +74,7 @@ impl<W: Record> Typed<W> {
             wants_profile: options.profile,
             tally: Tally::new(order, &scheme, options),
             sorter: Sorter::new(order, options),
+            written: options.notation.as_ref().map(|_| Sampler::new()),
         })
     }
 
@@ -106,8 +109,9 @@ impl<W: Record> Work for Typed<W> {
         watch: Watch<'_>,
     ) -> Result<(), Error> {
         let mut reading = Reading::new(&mut self.tally, &mut self.sorter, watch, name, file);
-        let unit = read::each(reader, format, &self.expected, &mut reading)?;
-        reading.end(unit)
+        let written = self.written.as_mut();
+        let summary = read::each(reader, format, &self.expected, written, &mut reading)?;
+        reading.end(summary)
     }
 
     fn sample(&self, sources: &[Source]) -> Sample {
@@ -120,6 +124,7 @@ impl<W: Record> Work for Typed<W> {
         Sample {
             ids: sample.kept.iter().map(text).collect(),
             all_ids: sample.seen,
+            written: self.written.as_ref().map(|it| it.kept.clone()).unwrap_or_default(),
             others: others.kept.clone(),
             all_others: others.seen,
         }
@@ -127,7 +132,8 @@ impl<W: Record> Work for Typed<W> {
 
     fn finish(self: Box<Self>, sources: &mut [Source], watch: Watch<'_>) -> Result<Report, Error> {
         let mut profiler = self.profiler();
-        let Self { expected, listed, mut tally, mut sorter, .. } = *self;
+        let Self { expected, mut tally, mut sorter, .. } = *self;
+        let listed = tally.lists.max_words();
         let scheme = expected.scheme;
         sorter.sort_piece()?; // the last piece may cause a spill, which the report has to count
         let spilled = sorter.spilled;
@@ -155,7 +161,8 @@ impl<W: Record> Work for Typed<W> {
             Ok(())
         })?;
         scan.end();
-        let Scan { distinct, repeated, further, first, ticks, .. } = scan;
+        let Scan { distinct, repeated, further, mut first, ticks, .. } = scan;
+        tally.lists.shorten(&mut first, &mut tally.steps, &mut tally.bad, sources);
         let suspects = runs.end();
         let wanted = first.iter().map(|&(word, _)| word).chain(suspects.iter().map(|it| it.word));
         let found = locate(wanted.collect(), sources, &expected, watch)?;
@@ -175,6 +182,7 @@ impl<W: Record> Work for Typed<W> {
             },
             causes: diagnose(&scheme, &suspects, &found, counts),
             bad: write.bad(&tally),
+            skipped: write.skipped(&tally),
             order: write.disorder(&tally),
             span: write.span(&ticks),
             files: write.files(&tally),

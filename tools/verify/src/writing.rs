@@ -2,7 +2,7 @@
 
 use idgen_core::Scheme;
 use idgen_core::text::Form;
-use idgen_input::excerpt;
+use idgen_input::{Skipped, excerpt};
 
 use crate::format::Format;
 use crate::locate::Copies;
@@ -94,6 +94,14 @@ impl Writing<'_> {
         }
     }
 
+    pub(crate) fn skipped<W: Record>(&self, tally: &Tally<W>) -> Skipped {
+        let mut all = Skipped::default();
+        for (skip, lines) in tally.files.iter().flat_map(|file| file.summary.skipped.counts()) {
+            all.add(skip, lines);
+        }
+        all
+    }
+
     fn bad_record(&self, bad: &Refusal) -> BadRecord {
         let (found, fault, input_fault) = match bad.refused.clone() {
             Refused::Value(value, reason) => (excerpt(&value.text), reason, None),
@@ -143,7 +151,9 @@ impl Writing<'_> {
         let file = |(source, counts): (&Source, &crate::tally::Counts)| FileReport {
             name: source.name.clone(),
             format: self.notation.map_or_else(|| source.format.to_string(), |it| it.name().into()),
-            unit: counts.unit,
+            unit: counts.summary.unit,
+            skipped: counts.summary.skipped,
+            note: counts.summary.note.clone(),
             ids: counts.ids,
             bad: counts.bad,
             inversions: counts.inversions,

@@ -20,6 +20,7 @@ use crate::arguments::{form, form_names, with_aliases};
 use crate::exit::{Failure, note};
 use crate::input::{self, Id, Source};
 use crate::plausible::swap_advice;
+use crate::rows::{NewColumn, Rows};
 
 /// The number of ids at the start of the input that decide about alphabets and warnings.
 const FIRST_IDS: usize = 100;
@@ -79,7 +80,9 @@ pub(crate) struct Arguments {
     pub(crate) to_bytes: Option<ByteOrder>,
     #[command(flatten)]
     pub(crate) source: Source,
-    /// Print one JSON object per line: both schemes and both ids
+    #[command(flatten)]
+    pub(crate) new_column: NewColumn,
+    /// Print one JSON object per line: both schemes, both ids, and the line of the input
     #[arg(long)]
     pub(crate) json: bool,
 }
@@ -115,7 +118,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let quick: &dyn Quick = if all.len() == 1 { &all[0] } else { &chosen };
     let mut first = Vec::new();
     let quick = Some(quick).filter(|_| !arguments.json);
-    let done = input::each_batch(&arguments.ids, &arguments.source, quick, "", |ids| {
+    let output = arguments.new_column.output(arguments.json, !arguments.ids.is_empty())?;
+    let rows = Rows { output, quick, ..Rows::default() };
+    let done = rows.each_id(&arguments.ids, &arguments.source, |ids| {
         first.extend(ids.iter().take(FIRST_IDS - first.len()).map(|id| id.text.clone()));
         if chosen.0.get().is_none() {
             let [(best, most), (_, other)] = Codec::of_short_uuids(&texts(&first));

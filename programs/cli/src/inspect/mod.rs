@@ -18,12 +18,16 @@ use self::text::View;
 use crate::arguments::{Custom, form, form_names, format_names};
 use crate::choice::with_succession;
 use crate::exit::Failure;
-use crate::input::{self, Id, Source};
-use crate::plausible::swap_advice;
+use crate::input::{Id, Source};
+use crate::plausible::{damage, swap_advice};
+use crate::rows::{NewColumn, Output, Rows};
 use crate::width::columns;
 
 /// When ids are piped in, this many previous ids are kept to improve the guess for the next ones.
 const REMEMBERED: usize = 32;
+
+/// A column of times cannot show how sure a guess is. So it takes only guesses that are "likely".
+const LIKELY: f64 = 0.85;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -42,6 +46,8 @@ Several ids of one system give a better guess than one. idgen schemes lists the 
 
 If you know when an id was made, give --at. The command then works out the epoch and the tick, \
 and prints the flags that decode such ids. For a table with times, give --column and --time-column.
+
+With --add-column, the new column has the time of each id.
 
 If the file of --config is a successor's, each id is decoded with the layout that made it.
 
@@ -69,7 +75,9 @@ pub(crate) struct Arguments {
     pub(crate) custom: Custom,
     #[command(flatten)]
     pub(crate) source: Source,
-    /// Print one JSON object per line: scheme, id, form, time, next, fields, guess and candidates
+    #[command(flatten)]
+    pub(crate) new_column: NewColumn,
+    /// Print one JSON object per line: scheme, id, form, time, next, fields, guess, candidates and line
     #[arg(long)]
     pub(crate) json: bool,
     /// Show all details for every scheme that fits
@@ -77,11 +85,11 @@ pub(crate) struct Arguments {
     pub(crate) all: bool,
     /// When the id was made; finds the flags that decode it. Give it once for each id
     #[arg(long, value_name = "TIME", value_parser = fit::Recorded::parse, requires = "ids")]
-    #[arg(conflicts_with_all = ["scheme", "config", "layout", "epoch", "tick"])]
+    #[arg(conflicts_with_all = ["scheme", "config", "layout", "epoch", "tick", "add_column"])]
     at: Vec<fit::Recorded>,
     /// Like --at, with the times from this column or key of standard input
     #[arg(long, value_name = "NAME", alias = "time-key")]
-    #[arg(conflicts_with_all = ["ids", "scheme", "config", "layout", "epoch", "tick"])]
+    #[arg(conflicts_with_all = ["ids", "scheme", "config", "layout", "epoch", "tick", "add_column"])]
     time_column: Option<String>,
     /// Use this as the current time
     #[arg(long, hide = true, value_parser = idgen::config::parse_epoch)]
@@ -92,7 +100,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if !arguments.at.is_empty() || arguments.time_column.is_some() {
         return fit::run(arguments);
     }
-    let inspector = Inspector::new(arguments)?;
+    let output = match arguments.new_column.output(arguments.json, !arguments.ids.is_empty())? {
+        Output::Lines => Output::Report,
+        output => output,
+    };
+    let inspector = Inspector::new(arguments, output)?;
     let Inspector { format, guesser, succession, form, view: View { now, .. }, .. } = &inspector;
     let is_known = arguments.json && guesser.is_none() && succession.is_none();
     let quick = format.as_ref().filter(|_| is_known);
@@ -101,21 +113,16 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     // unrelated to each other, so do not remember those.
     let remembered = if io::stdin().is_terminal() { 0 } else { REMEMBERED };
     let mut set = Vec::new();
-    input::each_batch(
-        &arguments.ids,
-        &arguments.source,
-        quick.as_ref().map(|it| it as _),
-        "",
-        |ids| {
-            set.drain(..set.len().saturating_sub(remembered));
-            set.extend_from_slice(ids);
-            inspector.inspect(&set, set.len() - ids.len())
-        },
-    )
+    let rows = Rows { output, quick: quick.as_ref().map(|it| it as _), ..Rows::default() };
+    rows.each_id(&arguments.ids, &arguments.source, |ids| {
+        set.drain(..set.len().saturating_sub(remembered));
+        set.extend_from_slice(ids);
+        inspector.inspect(&set, set.len() - ids.len())
+    })
 }
 
 /// How to read ids, and what to show of them.
-struct Inspector {
+struct Inspector<'a> {
     /// The requested format.
     format: Option<Format>,
     /// Both layouts, if the configuration has a predecessor.
@@ -123,12 +130,12 @@ struct Inspector {
     /// `None` if the requested format leaves nothing to guess.
     guesser: Option<Guesser>,
     form: Option<Form>,
-    json: bool,
+    output: Output<'a>,
     view: View,
 }
 
-impl Inspector {
-    fn new(arguments: &Arguments) -> Result<Self, Failure> {
+impl<'a> Inspector<'a> {
+    fn new(arguments: &Arguments, output: Output<'a>) -> Result<Self, Failure> {
         let name = arguments.scheme.as_deref();
         let (format, succession) = match name.and_then(idgen_guess::find) {
             Some(known) if !arguments.custom.sets_time() => (Some(*known), None),
@@ -141,14 +148,7 @@ impl Inspector {
             _ => format.is_none().then(|| Guesser::at(now)),
         };
         let view = View { now, all: arguments.all, width: columns() };
-        Ok(Self {
-            format,
-            succession,
-            guesser,
-            form: form(&arguments.form),
-            json: arguments.json,
-            view,
-        })
+        Ok(Self { format, succession, guesser, form: form(&arguments.form), output, view })
     }
 
     /// Returns the output or the error for each id in `set`, except for the first `answered` ids.
@@ -166,7 +166,7 @@ impl Inspector {
             match (&self.format, &set[i].scheme, guessed) {
                 (None, Some(name), _) => self.recorded(name, texts[i], set[i].is_from_link),
                 (None, _, Some(found))
-                    if !self.json
+                    if self.output == Output::Report
                         && Certainty::of(found).probability < 0.01
                         && Certainty::of(found).unknown > 0.99 =>
                 {
@@ -175,10 +175,8 @@ impl Inspector {
                         "unknown {id}\n\n  No known format is likely. To read it all the same, add --scheme {name}\n"
                     ))
                 }
-                (.., Some(found)) => Ok(self.show(texts[i], found, Some(Certainty::of(found)))),
-                (Some(format), ..) => {
-                    Ok(self.show(texts[i], &[self.read(format, texts[i])?], None))
-                }
+                (.., Some(found)) => self.show(texts[i], found, Some(Certainty::of(found))),
+                (Some(format), ..) => self.show(texts[i], &[self.read(format, texts[i])?], None),
                 (None, None, None) => Err(refusal(texts[i], None)),
             }
         };
@@ -217,7 +215,7 @@ impl Inspector {
         if others.len() > 1 {
             reading.note = Some("the text fits several forms; give --form to be sure".into());
         }
-        Ok(self.show(text, &[reading], None))
+        self.show(text, &[reading], None)
     }
 
     /// Returns the output for an input record that names its own scheme, such as a line from
@@ -232,7 +230,7 @@ impl Inspector {
             let note = "scheme from the record; repeat any --epoch or --tick given to generate";
             reading.note = Some(note.into());
         }
-        Ok(self.show(text, &[reading], None))
+        self.show(text, &[reading], None)
     }
 
     fn read<'f>(&self, format: &'f Format, text: Text<'_>) -> Result<Reading<'f>, String> {
@@ -244,9 +242,19 @@ impl Inspector {
         given: Text<'_>,
         readings: &[Reading<'_>],
         guess: Option<Certainty<'_>>,
-    ) -> String {
+    ) -> Result<String, String> {
+        let is_unsure = guess.as_ref().is_some_and(|guess| guess.probability < LIKELY);
         let answer = Answer { given, readings, guess };
-        if self.json { answer.json() } else { self.view.show(&answer) }
+        let shown = || excerpt(given.id);
+        match (self.output, readings[0].time) {
+            (Output::Json, _) => Ok(answer.json()),
+            (Output::Column(_), _) if is_unsure => {
+                Err(format!("the scheme of '{}' is uncertain; give --scheme", shown()))
+            }
+            (Output::Column(_), Some(time)) => Ok(format!("{time}\n")),
+            (Output::Column(_), None) => Err(format!("'{}' holds no time", shown())),
+            _ => Ok(self.view.show(&answer)),
+        }
     }
 }
 
@@ -278,16 +286,8 @@ fn refusal(text: Text<'_>, format: Option<&Format>) -> String {
 
 /// Returns a hint for a text that is not an id: what it most resembles, or general advice.
 fn near_miss(text: &str) -> String {
-    let count = |is_counted: fn(&u8) -> bool| text.bytes().filter(is_counted).count();
-    let (length, hex) = (text.len(), count(u8::is_ascii_hexdigit));
-    let upper = count(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit());
     if text.contains("://") {
-        "it is a link without exactly one id; give only the id".into()
-    } else if matches!(hex, 28..=31 | 33..=36) && hex + count(|byte| *byte == b'-') == length {
-        format!("it has {hex} hex digits, and a UUID has 32")
-    } else if matches!(length, 24 | 25 | 27 | 28) && upper == length {
-        format!("it has {length} characters, and a ULID has 26")
-    } else {
-        "give its text form with --form, or see idgen schemes".into()
+        return "it is a link without exactly one id; give only the id".into();
     }
+    damage(text).unwrap_or_else(|| "give its text form with --form, or see idgen schemes".into())
 }

@@ -1,9 +1,10 @@
 //! The report of `idgen verify` as text.
 
 use std::cmp::Reverse;
+use std::io::{self, Write};
 use std::time::Duration;
 
-use idgen::input::escaped;
+use idgen::input::{Skipped, escaped};
 use idgen_verify::{
     Bad, Cause, Disorder, Duplicates, Event, NodeReport, Place, Span, VersionReport,
 };
@@ -16,12 +17,11 @@ use crate::width::{columns, hanging};
 /// A label and its text. A row with an empty label continues the row above.
 pub(super) type Row = (String, String);
 
-/// The report with at most `max_nodes` nodes.
-pub(super) fn text(outcome: &Outcome, max_nodes: usize) -> String {
+/// Writes the report with at most `max_nodes` nodes.
+pub(super) fn write(outcome: &Outcome, max_nodes: usize, out: &mut dyn Write) -> io::Result<()> {
     let report = &outcome.report;
-    let mut text = Text::new(outcome);
-    text.rows.extend(outcome.rounding().map(|rounding| ("rounded".into(), rounding)));
-    text.rows.extend(checks(outcome));
+    let mut text = Text { rows: checks(outcome), ..Text::new(outcome) };
+    text.rows.splice(..0, outcome.rounding().map(|rounding| ("rounded".into(), rounding)));
     text.nodes_and_events(max_nodes);
     for layout in &outcome.layouts {
         let mut own = Text::new(layout);
@@ -40,8 +40,8 @@ pub(super) fn text(outcome: &Outcome, max_nodes: usize) -> String {
     }
     let (bold, width) = (anstyle::Style::new().bold(), columns());
     let line = |(label, text): &Row| hanging(&format!("  {label:<11} "), 14, &escaped(text), width);
-    let rows: String = text.rows.iter().map(line).collect();
-    format!("{bold}{}{bold:#}\n\n{rows}", outcome.title())
+    writeln!(out, "{bold}{}{bold:#}\n", outcome.title())?;
+    text.rows.iter().try_for_each(|row| out.write_all(line(row).as_bytes()))
 }
 
 /// Returns the report's rows about all ids together, such as duplicates and order. The caller must
@@ -62,7 +62,15 @@ pub(super) fn checks(outcome: &Outcome) -> Vec<Row> {
         text.row("scheme", &guess.text);
     }
     text.rows.extend(outcome.mixture().map(|mixture| ("other ids".into(), mixture)));
-    text.rows.extend(outcome.caution.map(|caution| ("caution".into(), caution.into())));
+    text.rows.extend(outcome.caution.clone().map(|caution| ("caution".into(), caution)));
+    for file in &report.files {
+        text.rows
+            .extend(file.note.as_ref().map(|it| ("note".into(), format!("{}: {it}", file.name))));
+    }
+    if report.skipped != Skipped::default() {
+        let [read, invalid] = [report.ids, report.bad.records].map(grouped);
+        text.row("rows", &format!("{read} read, {invalid} invalid, {}", report.skipped));
+    }
     text.row("distinct", &grouped(report.distinct));
     text.duplicates(&report.duplicates);
     text.bad(&report.bad);
@@ -192,6 +200,7 @@ impl<'a> Text<'a> {
 
     fn nodes_and_events(&mut self, max_nodes: usize) {
         let report = &self.outcome.report;
+        self.rows.extend(self.outcome.restarts().map(|text| ("file order".into(), text)));
         if !report.nodes.is_empty() {
             self.nodes(&report.nodes, max_nodes);
         }

@@ -9,7 +9,7 @@ mod page;
 mod scheme;
 
 use std::fs;
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ use crate::arguments::{Custom, codec_names, form, form_names, names, with_aliase
 use crate::choice::with_succession;
 use crate::exit::{Failure, note};
 use crate::file::{Whole, cannot_write};
-use crate::input::{Source, printable_json, unreadable};
+use crate::input::{PrintableJson, Source, unreadable};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -118,6 +118,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         page.keep()?;
     }
     print(arguments, &outcome)?;
+    if outcome.is_shortened(arguments.list) {
+        note("the lists are shortened to fit the memory limit; the counts are complete");
+    }
     let report = &outcome.report;
     if arguments.ordered && !report.order.meant {
         return Err(Failure::Data(format!("{} have no common order", outcome.title())));
@@ -144,7 +147,7 @@ fn create_page(path: &Path) -> Result<Whole, Failure> {
 }
 
 fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Failure> {
-    let (mut options, form) = (options(arguments), form(&arguments.form));
+    let (options, form) = (options(arguments), form(&arguments.form));
     let text = arguments.binary.is_none().then_some(&options.input);
     let mut inputs = files::open(&arguments.files, text)?;
     let mut guess = None;
@@ -156,37 +159,38 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
         Some(scheme) => scheme,
         None => guess.insert(scheme::first_guess(&inputs, form)?).scheme,
     };
-    let notation = notation.or_else(|| guess.as_ref()?.notation);
-    options.notation = notation.map(|it| Arc::new(it) as _);
-    // `--ordered` is a usage error if the scheme's ids have no order. The exception is input that
-    // mixes UUID versions, for which we guess the unordered scheme `uuid`. There the data is at
-    // fault and not the flag, so run the check and report the result.
-    let is_mixed = guess.is_some() && scheme.name.as_str() == "uuid";
-    if arguments.ordered
-        && scheme.layout.tick_bits() + scheme.layout.sequence_bits() == 0
-        && !is_mixed
-    {
-        let name = scheme.name;
-        return Err(Failure::Usage(format!("{name} ids have no order; leave out --ordered")));
+    let mut notation = notation.or_else(|| guess.as_ref()?.notation);
+    // The whole input may still show another scheme than its first texts.
+    if !guess.as_ref().is_some_and(Guess::is_text) {
+        check_order_is_meant(arguments, &scheme, guess.is_some())?;
     }
     let bar = bar(&inputs);
-    let mut checker = Checker::new(scheme, options).watched(watch(bar.clone()));
+    let mut checker =
+        Checker::new(scheme, with_notation(&options, notation)).watched(watch(bar.clone()));
     for input in &mut inputs {
         let format = format(arguments, &scheme, guess.as_ref(), input);
         input.check(&mut checker, format).map_err(data)?;
     }
-    let second = |first| scheme::second_guess(first, &checker.sample(), form);
-    if let Some(second) = guess.as_ref().filter(|_| notation.is_none()).and_then(second) {
-        if second.scheme != scheme {
+    if let Some(first) = &guess
+        && let Some(second) = scheme::second_guess(first, &checker.sample(), form)
+    {
+        if !second.reads_as(first) {
             scheme = second.scheme;
+            notation = second.notation;
             let format = |input| format(arguments, &scheme, Some(&second), input);
+            let formats: Vec<_> = inputs.iter().map(format).collect();
             checker
-                .restart(scheme, &inputs.iter().map(format).collect::<Vec<_>>())
+                .restart_with(scheme, with_notation(&options, notation), &formats)
                 .map_err(data)?;
         }
         guess = Some(second);
     }
     let sample = checker.sample();
+    if guess.as_ref().is_some_and(Guess::is_text) {
+        check_order_is_meant(arguments, &scheme, true)?;
+        let warning = scheme::judge_texts(&sample)?;
+        bar.suspend(|| note(&warning));
+    }
     let other_kinds = scheme::other_kinds(&scheme, &sample);
     let caution = scheme::has_serial_part(&sample).then_some(
         "two kinds of ids in one set: the small ones look serial, and hold no time. For the \
@@ -199,11 +203,36 @@ fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Fa
         scheme,
         guess,
         other_kinds,
-        caution,
+        caution: caution.map(Into::into),
         layouts: Vec::new(),
     }
-    .without_false_versions()
+    .without_false_versions(&sample)
     .without_false_causes(scheme::is_public(&inputs, &scheme, notation)))
+}
+
+/// `--ordered` is a usage error if the scheme's ids have no order. The exception is input that mixes
+/// UUID versions, for which we guess the unordered scheme `uuid`. There the data is at fault and not
+/// the flag, so the check runs and reports its result.
+fn check_order_is_meant(
+    arguments: &Arguments,
+    scheme: &Scheme,
+    is_guessed: bool,
+) -> Result<(), Failure> {
+    let Scheme { name, layout, .. } = scheme;
+    let is_mixed = is_guessed && name.as_str() == "uuid";
+    if arguments.ordered && layout.tick_bits() + layout.sequence_bits() == 0 && !is_mixed {
+        return Err(Failure::Usage(format!("{name} ids have no order; leave out --ordered")));
+    }
+    Ok(())
+}
+
+fn with_notation(options: &Options, notation: Option<Written>) -> Options {
+    let mut options = options.clone();
+    options.notation = notation.map(|it| Arc::new(it) as _);
+    if matches!(notation, Some(Written::Text | Written::Codes)) {
+        options.input = options.input.verbatim();
+    }
+    options
 }
 
 /// Checks a set with the ids of an old layout and of its successor.
@@ -335,14 +364,17 @@ fn bar(inputs: &[Input]) -> ProgressBar {
     ProgressBar::new(bytes).with_style(style).with_finish(ProgressFinish::AndClear)
 }
 
+/// Prints the report piece by piece, because long lists may not fit the memory twice.
 fn print(arguments: &Arguments, outcome: &Outcome) -> Result<(), Failure> {
-    let mut out = anstream::stdout().lock();
-    if arguments.json {
-        // Cannot fail: reports hold only numbers, strings, and lists of them.
-        let text = printable_json(serde_json::to_string_pretty(outcome).unwrap_or_default());
-        return Ok(writeln!(out, "{text}")?);
+    if !arguments.json {
+        let mut out = BufWriter::new(anstream::stdout().lock());
+        findings::write(outcome, arguments.list, &mut out)?;
+        return Ok(out.flush()?);
     }
-    Ok(out.write_all(findings::text(outcome, arguments.list).as_bytes())?)
+    let mut out = PrintableJson(BufWriter::new(io::stdout().lock()));
+    serde_json::to_writer_pretty(&mut out, outcome).map_err(io::Error::from)?;
+    writeln!(out)?;
+    Ok(out.flush()?)
 }
 
 #[cfg(test)]

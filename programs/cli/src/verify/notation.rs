@@ -1,5 +1,8 @@
 //! Lets `idgen verify` read the ids of other systems.
 
+use std::borrow::Cow;
+
+use idgen::input::{bare, is_plain};
 use idgen::text::Form;
 use idgen::{Name, Scheme, UnixTime};
 use idgen_guess::{Codec, Format, Spelling, find, read};
@@ -16,8 +19,10 @@ pub(super) enum Written {
     Instagram(&'static Codec, &'static Format),
     /// Ids that are no numbers, such as NanoIDs. Their hashes are compared.
     Hashed(&'static Format),
-    /// Ids of no known format.
+    /// Texts that the user wants compared as they are.
     Text,
+    /// Texts for which no format was found. Known ids may be among them.
+    Codes,
 }
 
 impl Written {
@@ -54,7 +59,7 @@ impl Written {
         match self {
             Self::Codec(codec) | Self::Instagram(codec, _) => codec.scheme,
             Self::Hashed(format) => Scheme { name: Name::new(format.name()), ..AnyText::SCHEME },
-            Self::Text => AnyText::SCHEME,
+            Self::Text | Self::Codes => AnyText::SCHEME,
         }
     }
 }
@@ -64,7 +69,7 @@ impl Notation for Written {
         match self {
             Self::Codec(codec) => codec.name,
             Self::Instagram(_, format) | Self::Hashed(format) => format.name(),
-            Self::Text => AnyText.name(),
+            Self::Text | Self::Codes => AnyText.name(),
         }
     }
 
@@ -84,8 +89,9 @@ impl Notation for Written {
             }
             Self::Hashed(format) => {
                 read(format, text.into(), UnixTime::EPOCH)?;
-                AnyText.word(text)
+                AnyText.word(&canonical(text))
             }
+            Self::Codes => AnyText.word(&canonical(text)),
             Self::Text => AnyText.word(text),
         }
     }
@@ -94,7 +100,25 @@ impl Notation for Written {
         match self {
             Self::Codec(codec) => (!codec.has_tail()).then(|| codec.write(word, 0)),
             Self::Instagram(..) => Some(word.to_string()),
-            Self::Hashed(_) | Self::Text => None,
+            Self::Hashed(_) | Self::Text | Self::Codes => None,
         }
+    }
+}
+
+/// Gives all spellings of a long id one text. A wrong guess of the format must not hide that a UUID
+/// occurs twice, once in capitals.
+fn canonical(text: &str) -> Cow<'_, str> {
+    const SHORTEST: usize = 16;
+    if text.len() < SHORTEST {
+        return text.into();
+    }
+    let id = bare(text).text;
+    let is_hex = id.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-');
+    match id.len() {
+        36 if is_hex => id.replace('-', "").to_ascii_lowercase().into(),
+        24 | 32 if is_hex => id.to_ascii_lowercase().into(),
+        26 if Form::Base32.decode::<u128>(id).is_ok() => id.to_ascii_lowercase().into(),
+        SHORTEST.. if is_plain(id) && id.contains(char::is_numeric) => id.into(),
+        _ => text.into(),
     }
 }

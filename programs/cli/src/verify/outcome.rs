@@ -1,10 +1,10 @@
 //! The result of `idgen verify`, and the sentences that its text and HTML reports share.
 
 use idgen::Scheme;
-use idgen_verify::{AnyText, Cause, Event, EventKind, Moment, Place, Report, Rounding};
+use idgen_verify::{AnyText, Cause, Event, EventKind, Moment, Place, Report, Rounding, Sample};
 use serde::Serialize;
 
-use super::scheme::Guess;
+use super::scheme::{Guess, swapped_part};
 use crate::count::{counted, grouped};
 
 /// The report, and further facts that the command found.
@@ -18,7 +18,7 @@ pub(super) struct Outcome {
     /// If some invalid records look like ids of other formats, the names of those formats.
     pub(super) other_kinds: Vec<&'static str>,
     /// A warning that the bits of the ids may not have the meaning that the scheme gives them.
-    pub(super) caution: Option<&'static str>,
+    pub(super) caution: Option<String>,
     /// The outcome for each layout, if the set has ids of an old layout and its successor.
     #[serde(skip)]
     pub(super) layouts: Vec<Self>,
@@ -40,14 +40,19 @@ impl Outcome {
     /// Removes the UUID versions and times from the report if they are meaningless, and adds a
     /// warning instead. They are meaningless if the bytes of the UUIDs are in swapped order, or if
     /// the ids are not UUIDs but random bits, such as hashes.
-    pub(super) fn without_false_versions(mut self) -> Self {
+    pub(super) fn without_false_versions(mut self, sample: &Sample) -> Self {
         let Report { versions, ids, profile, .. } = &mut self.report;
         let odd = versions.iter().filter(|it| !it.version.starts_with("version"));
         let is_random = versions.len() >= 8 && 3 * odd.map(|it| it.ids).sum::<u64>() > *ids;
-        self.caution = Some(if self.guess.as_ref().is_some_and(|guess| guess.is_swapped) {
+        let is_swapped = self.guess.as_ref().is_some_and(|guess| guess.is_swapped);
+        self.caution = Some(if is_swapped {
             "the bytes are swapped; for versions and times, use idgen convert --from-bytes first"
+                .into()
         } else if is_random {
             "the bits of the version look random, as in hashes or in UUIDs with swapped bytes"
+                .into()
+        } else if let Some(warning) = (versions.len() > 1).then(|| swapped_part(sample)).flatten() {
+            warning
         } else {
             return self;
         });
@@ -129,6 +134,27 @@ impl Outcome {
             ),
         };
         Some(format!("{cause}: {example}.{effect} Export the ids again as text"))
+    }
+
+    /// Explains the steps back that come from the order of the file.
+    pub(super) fn restarts(&self) -> Option<String> {
+        let restarts = self.report.profile.as_ref().map(|it| it.restarts).filter(|&it| it > 0)?;
+        Some(format!(
+            "the time starts again {}, as in an export that is sorted by another column. To find \
+             all clock faults, give the ids in the order of creation",
+            counted(restarts, "time")
+        ))
+    }
+
+    /// Whether a list has fewer than `wanted` entries, although the input has more.
+    pub(super) fn is_shortened(&self, wanted: usize) -> bool {
+        let Report { duplicates, bad, order, .. } = &self.report;
+        let lists = [
+            (duplicates.first.len(), duplicates.ids),
+            (bad.first.len(), bad.records),
+            (order.first.len(), order.of_nodes),
+        ];
+        lists.into_iter().any(|(listed, all)| listed < wanted && (listed as u64) < all)
     }
 
     pub(super) fn mixture(&self) -> Option<String> {

@@ -118,14 +118,19 @@ fn events(outcome: &Outcome, profile: &Profile) -> String {
     } else {
         "The largest events of each kind. They are hints, and do not fail the check."
     };
-    let clocks = if profile.shows_clocks {
-        ""
-    } else {
-        " Clock jumps were not checked: that needs ids of one scheme in the order of creation."
+    let clocks = match outcome.restarts() {
+        Some(restarts) => sentence(&restarts),
+        None if profile.shows_clocks => {
+            "Clock jumps and skew assume that the ids are in the order of creation.".into()
+        }
+        None => {
+            "Clock jumps were not checked: that needs ids of one scheme in the order of creation."
+                .into()
+        }
     };
     section(
         "What stands out",
-        &format!("{found}{clocks}"),
+        &format!("{found} {clocks}"),
         &format!("<ol class=events>{items}</ol>"),
     )
 }

@@ -6,6 +6,7 @@ use idgen::clock::{Clock, SystemClock};
 use idgen::input::{Value, excerpt};
 use idgen::text::Form;
 use idgen::uuid::AnyUuid;
+use idgen_guess::{Format, Guesser, Spelling};
 use idgen_verify::{Notation, Sample, id_of_line};
 use serde::Serialize;
 
@@ -13,7 +14,7 @@ use super::files::Input;
 use super::notation::Written;
 use crate::exit::Failure;
 use crate::input::advice;
-use crate::plausible::{SetGuess, guess_set};
+use crate::plausible::{SetGuess, damage, guess_set};
 
 /// Greatest number of ids from which a guess is made.
 const GUESS_IDS: usize = 1_000;
@@ -51,8 +52,40 @@ impl Guess {
         self.probability > 0.5
     }
 
+    /// Whether no scheme fits.
+    pub(super) fn is_text(&self) -> bool {
+        matches!(self.notation, Some(Written::Codes))
+    }
+
+    /// Whether both guesses read each record in the same way.
+    pub(super) fn reads_as(&self, other: &Self) -> bool {
+        self.scheme == other.scheme
+            && self.notation.as_ref().map(Written::name)
+                == other.notation.as_ref().map(Written::name)
+    }
+
+    fn reads(&self, (id, _): &Text) -> bool {
+        let text = idgen_guess::Text { id, form: self.form };
+        match self.notation {
+            Some(notation) => notation.word(id).is_some(),
+            None => idgen_guess::read(&Format::of(self.scheme), text, SystemClock.wall()).is_some(),
+        }
+    }
+
+    fn of_ids(ids: &[Text], form: Option<Form>) -> Option<Self> {
+        let now = SystemClock.wall();
+        let guess = guess_set(&spread(ids, GUESS_IDS), form, now)?;
+        let texts: Vec<_> = ids.iter().map(|(text, _)| &**text).collect();
+        let notation = guess.scheme.is_none().then(|| Written::choose(guess.name, &texts, now));
+        let guess = Self::from_set(guess, notation.flatten())?;
+        // A few codes such as A0001 are valid Sqids by chance. Drop a format that rejects most ids.
+        let is_chance = matches!(guess.notation, Some(Written::Hashed(_)))
+            && most(ids, |id| !guess.reads(id) || damage(&id.0).is_some());
+        (!is_chance).then_some(guess)
+    }
+
     fn of_texts() -> Self {
-        let (scheme, notation) = (Written::Text.scheme(), Some(Written::Text));
+        let (scheme, notation) = (Written::Codes.scheme(), Some(Written::Codes));
         let text = "no scheme fits, so the ids are compared as text; --scheme names one".into();
         Self { scheme, form: None, is_swapped: false, notation, probability: 0.0, text }
     }
@@ -74,7 +107,7 @@ impl Guess {
 
 /// Returns the name of a format if all of the first records have it, as links and the output of
 /// `generate --json` do.
-pub(super) fn named(inputs: &[Input]) -> Option<&'static idgen_guess::Format> {
+pub(super) fn named(inputs: &[Input]) -> Option<&'static Format> {
     let name = values(inputs).next()?.scheme.as_deref()?;
     let is_unanimous = values(inputs).all(|value| value.scheme.as_deref() == Some(name));
     idgen_guess::find(name).filter(|_| is_unanimous)
@@ -100,17 +133,9 @@ pub(super) fn first_guess(inputs: &[Input], form: Option<Form>) -> Result<Guess,
         _ => (value.text.clone(), value.form),
     };
     let ids: Vec<_> = values(inputs).map(text).collect();
-    let guess = guess_set(&spread(&ids, GUESS_IDS), form, SystemClock.wall());
-    let notation =
-        guess.as_ref().filter(|it| it.scheme.is_none()).and_then(|it| notation(it.name, inputs));
     let first = inputs.iter().find_map(|input| Some((&input.name, input.first.first()?)));
-    let most =
-        |are: &dyn Fn(&str) -> bool| 2 * ids.iter().filter(|it| are(&it.0)).count() > ids.len();
-    // A few codes such as A0001 are valid Sqids by chance. Drop a format that rejects most ids.
-    let is_chance =
-        matches!(notation, Some(it @ Written::Hashed(_)) if most(&|id| it.word(id).is_none()));
-    let guess = guess.filter(|_| !is_chance).and_then(|guess| Guess::from_set(guess, notation));
-    guess.or_else(|| most(&is_code).then(Guess::of_texts)).ok_or_else(|| {
+    let as_texts = || most(&ids, |(text, _)| is_code(text)).then(Guess::of_texts);
+    Guess::of_ids(&ids, form).or_else(as_texts).ok_or_else(|| {
         Failure::Data(match first {
             Some((_, Ok(id))) => format!(
                 "no scheme fits the first lines, such as '{}'; give --scheme (see idgen schemes), or \
@@ -134,6 +159,31 @@ fn is_code(text: &str) -> bool {
     text.contains(char::is_numeric) && !text.contains(' ') && !has_label
 }
 
+/// Judges texts that no scheme fits. Returns a warning, or an error if they show a failed export.
+pub(super) fn judge_texts(sample: &Sample) -> Result<String, Failure> {
+    let texts = &sample.written;
+    let remedy = "export the ids again, or give --scheme text to compare any texts";
+    let damaged: Vec<_> = texts.iter().filter_map(|text| Some((text, damage(text)?))).collect();
+    if let Some((text, fault)) = damaged.first().filter(|_| 2 * damaged.len() > texts.len()) {
+        let text = excerpt(text);
+        return Err(Failure::Data(format!(
+            "the ids look damaged, such as '{text}': {fault}; {remedy}"
+        )));
+    }
+    // Oracle's client writes its errors to standard output.
+    if let [only] = &**texts
+        && only.strip_prefix("ORA-").is_some_and(|code| code.len() == 5)
+    {
+        let only = excerpt(only);
+        return Err(Failure::Data(format!("'{only}' looks like an error of Oracle; {remedy}")));
+    }
+    let example = excerpt(texts.first().map_or("", |text| text));
+    Ok(format!(
+        "no scheme fits values such as '{example}', so only duplicates were checked. If these are \
+         the right values, give --scheme text"
+    ))
+}
+
 /// Guesses the scheme again, this time from a sample of the whole input.
 ///
 /// The input was parsed with the scheme of the `first` guess. So the sample has two parts: the
@@ -143,20 +193,34 @@ pub(super) fn second_guess(first: &Guess, sample: &Sample, form: Option<Form>) -
     let any = Scheme::of::<AnyUuid>();
     let all = u128::from(sample.all_ids + sample.all_others).max(1);
     let share = |count: u64| usize::try_from(GUESS_IDS as u128 * u128::from(count) / all);
-    let mut ids = spread(&sample.ids, share(sample.all_ids).ok()?);
+    let written: Vec<_> = sample.written.iter().map(|text| (text.clone(), None)).collect();
+    let valid = if first.notation.is_some() { &written } else { &sample.ids };
+    let mut ids = spread(valid, share(sample.all_ids).ok()?);
     // Forget the text form. It came from the first guess, and would bias this one.
     ids.iter_mut().for_each(|(_, form)| *form = None);
     ids.extend(spread(&sample.others, share(sample.all_others).ok()?));
-    let guess = Guess::from_set(guess_set(&ids, form, SystemClock.wall())?, None)?;
+    let guess = Guess::of_ids(&ids, form)?;
+    // Other formats need a majority. One UUID must not make a file of codes invalid.
+    let is_outvoted = match (first.notation, guess.notation) {
+        (None, None) => false,
+        (None, Some(_)) if sample.all_others < sample.all_ids => true,
+        _ => !most(&ids, |id| guess.reads(id)),
+    };
+    if is_outvoted {
+        return None;
+    }
     // The guess may name one UUID version, such as 7. If even one UUID in the sample has another
     // version, fall back to the scheme that accepts all versions.
     let is_other_version = |(text, _): &Text| {
         let word = any.parse_as(text, guess.form.unwrap_or(Form::Uuid));
         word.is_ok_and(|word| guess.scheme.layout.check(word).is_err())
     };
-    let is_mixed =
-        first.scheme == any || sample.ids.iter().chain(&sample.others).any(is_other_version);
-    if is_mixed && guess.scheme.text == Form::Uuid && guess.scheme != any {
+    let is_mixed = first.scheme == any || valid.iter().chain(&sample.others).any(is_other_version);
+    if is_mixed
+        && guess.notation.is_none()
+        && guess.scheme.text == Form::Uuid
+        && guess.scheme != any
+    {
         let text = "guessed: uuid, because there are several versions".into();
         return Some(Guess { scheme: any, text, ..guess });
     }
@@ -185,6 +249,31 @@ pub(super) fn has_serial_part(sample: &Sample) -> bool {
     let decimal = sample.ids.iter().filter(|(_, form)| *form == Some(Form::Decimal));
     let digits: Vec<_> = decimal.map(|(text, _)| text.len()).collect();
     digits.iter().any(|&digits| digits <= 9) && digits.iter().any(|&digits| digits >= 16)
+}
+
+/// Returns a warning if some UUIDs of the sample seem to have their bytes in another order.
+pub(super) fn swapped_part(sample: &Sample) -> Option<String> {
+    let guesser = Guesser::at(SystemClock.wall()).only(Format::is_uuid);
+    let swap = |(id, form): &Text| {
+        let ranked = guesser.rank(idgen_guess::Text { id, form: *form });
+        match ranked.first().filter(|best| best.probability > 0.9)?.spelling {
+            Spelling::Swapped(swap, _) => Some((swap, id.clone())),
+            _ => None,
+        }
+    };
+    let ids = spread(&sample.ids, GUESS_IDS);
+    let swapped: Vec<_> = ids.iter().filter_map(swap).collect();
+    // One random UUID in many thousands looks swapped by chance.
+    let (swap, example) = swapped.first().filter(|_| 200 * swapped.len() >= ids.len())?;
+    Some(format!(
+        "some ids look swapped, such as {example}: {}. An id that occurs in both orders is not found \
+         as a duplicate; restore them with idgen convert --from-bytes",
+        swap.explanation()
+    ))
+}
+
+fn most(ids: &[Text], are: impl Fn(&Text) -> bool) -> bool {
+    2 * ids.iter().filter(|id| are(id)).count() > ids.len()
 }
 
 fn values(inputs: &[Input]) -> impl Iterator<Item = &Value> {

@@ -39,8 +39,18 @@ fn the_databases_of_a_dump_stay_apart() {
             format!("{switch}\nCREATE TABLE t (id bigint);\nINSERT INTO t VALUES (@),(%);\n");
         let dump = part.replace('#', "1") + &part.replace('#', "2");
         reads_both("--column d1.t.id", &dump);
-        expect("verify --column t.id", dump, 1, "both d1.t and d2.t");
     }
+}
+
+#[test]
+fn a_table_is_checked_in_all_shards() {
+    let dump = "USE shard1;\nCREATE TABLE orders (id bigint);\nINSERT INTO orders VALUES (@);\n\
+                USE shard2;\nINSERT INTO orders VALUES (%);\n";
+    for flags in ["--column orders.id", "--column id"] {
+        reads_both(flags, dump);
+    }
+    let dump = dump.replace('@', "1").replace('%', "2");
+    expect("verify --column orders.id", dump, 0, "such as shard1.orders and shard2.orders");
 }
 
 #[test]

@@ -239,8 +239,11 @@ fn late_values_get_the_same_answers_as_early_ones() {
     ] {
         let answers = |input| {
             let shown = expect(command, input, code, "");
-            shown.lines().filter(|it| !it.starts_with("error")).collect::<Vec<_>>().join("\n")
-                + "\n"
+            let answers =
+                shown.lines().filter(|it| !it.starts_with("error") && !it.starts_with("note"));
+            answers
+                .flat_map(|it| [it.split(",\"line\":").next().unwrap(), "\n"])
+                .collect::<String>()
         };
         assert!(answers(values.repeat(300)) == answers(values).repeat(300), "{command}");
     }

@@ -8,6 +8,7 @@ mod exports;
 mod first_start;
 #[cfg(all(unix, feature = "stores", feature = "serve"))]
 mod fleet_changes;
+mod guesses;
 mod input;
 #[cfg(feature = "migrate")]
 mod migrate;
@@ -22,6 +23,7 @@ mod public;
 mod range;
 mod refusals;
 mod released;
+mod rows;
 mod schemes;
 #[cfg(feature = "stores")]
 mod sequence;

@@ -25,6 +25,26 @@ fn a_new_key_converts_a_file_and_back() {
 }
 
 #[test]
+fn errors_name_the_keys_but_never_show_them() {
+    let errors = |done: Assert| String::from_utf8(done.get_output().stderr.clone()).unwrap();
+    let key = "5e".repeat(32);
+    for (keys, arguments) in [
+        (&*key, "encode order --key"),
+        ("", "encode order --key"),
+        (&key, "encode order --column"),
+        (&key, "encode order --scheme"),
+        (&key, "decode order"),
+        (&key, "encode"),
+    ] {
+        let shown = errors(public(keys, &format!("{arguments} {key}"), "42\n").code(2));
+        assert!(shown.contains("IDGEN_PUBLIC_KEYS") && !shown.contains("5e5e"), "{shown}");
+    }
+    let text = printed(public(&key, "encode order 42", ""));
+    let shown = errors(public(&key, "decode user", &text).code(1));
+    assert!(shown.contains("the prefix 'user', the keys in IDGEN_PUBLIC_KEYS"), "{shown}");
+}
+
+#[test]
 fn reference_texts() {
     let file = std::fs::read("../../bindings/vectors.json").unwrap();
     let vectors: serde_json::Value = serde_json::from_slice(&file).unwrap();

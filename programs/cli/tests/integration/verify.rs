@@ -191,6 +191,19 @@ fn a_limit_of_memory_leads_to_sorting_on_disk() {
     assert!(report["distinct"] == 3_000_000 && report["spilled"].as_u64() > Some(0), "{report}");
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn a_limit_of_memory_shortens_the_lists() {
+    let folder = TempDir::new().unwrap();
+    let words: Vec<_> = (0..200_000_u64).flat_map(|k| ((k / 2) << 22).to_le_bytes()).collect();
+    let script = "ulimit -d 30000 && exec \"$0\" verify --scheme twitter --binary u64le --list 100000 \"$1\"";
+    let mut shell = Command::new("sh");
+    shell.args(["-c", script]).arg(cargo_bin!("idgen")).arg(file(&folder, "words", words));
+    let output = shell.assert().code(1).get_output().clone();
+    assert!(String::from_utf8(output.stdout).unwrap().contains("duplicates  100,000 ids"));
+    assert!(String::from_utf8(output.stderr).unwrap().contains("the lists are shortened"));
+}
+
 #[test]
 fn rare_ids_get_the_advice_to_spread_until_they_are_spread() {
     for (flag, is_advised) in [("", true), ("--spread", false)] {

@@ -111,7 +111,8 @@ impl Row {
             sink.row(&self.hash.finish().to_le_bytes());
         }
         // MariaDB's dumps do not mark the bytes of BINARY(16).
-        if content == Content::Ids && self.cell.len() == 16 && str::from_utf8(&self.cell).is_err() {
+        if content != Content::Names && self.cell.len() == 16 && str::from_utf8(&self.cell).is_err()
+        {
             self.cell = hexadecimal(&self.cell);
         }
         deliver(self.number, &self.cell, content, sink);

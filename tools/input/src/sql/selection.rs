@@ -18,8 +18,10 @@ pub(super) struct Selection {
     /// The columns of each `CREATE TABLE` so far, and the number of all their names.
     created: HashMap<String, Vec<String>>,
     names: usize,
-    /// The table whose values are read.
-    chosen: Option<String>,
+    /// The first table whose values are read: its whole name, and its name in the statement.
+    chosen: Option<(String, String)>,
+    /// A table with the same name in another database, which is read too.
+    namesake: Option<String>,
     /// The first columns that were not selected, as `table.column`.
     others: Vec<String>,
 }
@@ -33,9 +35,11 @@ impl Selection {
         Self { table: table.map(Into::into), column: column.map(Into::into), ..Self::default() }
     }
 
-    pub(super) fn create(&mut self, table: &str, columns: Vec<String>) {
+    /// Remembers a table's columns. They also serve its namesakes that the dump does not create.
+    pub(super) fn create(&mut self, table: &str, written: &str, columns: Vec<String>) {
         self.names += columns.len() + 1;
         if self.names <= MAX_NAMES {
+            self.created.insert(written.into(), columns.clone());
             self.created.insert(table.into(), columns);
         }
     }
@@ -64,7 +68,8 @@ impl Selection {
         written: &str,
         columns: &[String],
     ) -> Result<Option<Place>, Error> {
-        let created = self.created.get(table).map_or(&[][..], |names| names);
+        let created = self.created.get(table).or(self.created.get(written));
+        let created = created.map_or(&[][..], |names| names);
         let columns = if columns.is_empty() { created } else { columns };
         let wanted = self.column.as_deref().unwrap_or("id");
         let count = Some(columns.len()).filter(|&count| count > 0);
@@ -86,12 +91,27 @@ impl Selection {
             return Ok(None);
         };
         // Equal ids in two tables are usually no fault, so the caller must ask for several tables.
-        let chosen = self.chosen.get_or_insert_with(|| table.into());
+        // Tables with one name in several databases are usually shards.
+        let (chosen, name) = self.chosen.get_or_insert_with(|| (table.into(), written.into()));
         if chosen != table && !self.table.as_deref().is_some_and(|it| it.contains('*')) {
-            let [wanted, one, other] = [wanted, chosen, table].map(excerpt);
-            return Err(problem(format!("both {one} and {other} have the column '{wanted}'")));
+            if name != written {
+                let [wanted, one, other] = [wanted, chosen, table].map(excerpt);
+                return Err(problem(format!("both {one} and {other} have the column '{wanted}'")));
+            }
+            self.namesake.get_or_insert_with(|| table.into());
         }
         Ok(Some(Place { index, count }))
+    }
+
+    /// Tells the user if the values come from several databases.
+    pub(super) fn note(&self) -> Option<String> {
+        let ((first, name), other) = self.chosen.as_ref().zip(self.namesake.as_ref())?;
+        let [first, name, other] = [first, name, other].map(|name| excerpt(name));
+        let column = excerpt(self.column.as_deref().unwrap_or("id"));
+        Some(format!(
+            "the table {name} was read in all databases, such as {first} and {other}; the column \
+             {other}.{column} selects one"
+        ))
     }
 
     /// Fails if no statement had the column.

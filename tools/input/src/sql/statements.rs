@@ -145,6 +145,10 @@ impl Dump {
         self.selection.end()
     }
 
+    pub(crate) fn note(&self) -> Option<String> {
+        self.selection.note()
+    }
+
     fn lex(&mut self, byte: u8, sink: &mut dyn Sink) -> Result<(), Error> {
         loop {
             if self.lexer.is_between_tokens() {
@@ -302,7 +306,11 @@ impl Dump {
             Token::Symbol(b'(') => self.depth += 1,
             Token::Symbol(b')') if self.depth > 1 => self.depth -= 1,
             Token::Symbol(b')') if of == Statement::Create => {
-                self.selection.create(&self.whole_name(), mem::take(&mut self.columns));
+                self.selection.create(
+                    &self.whole_name(),
+                    &self.table,
+                    mem::take(&mut self.columns),
+                );
                 return State::Skipped;
             }
             Token::Symbol(b')') => return State::Head(of),

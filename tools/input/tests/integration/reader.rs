@@ -3,7 +3,9 @@
 use std::io::{self, Read};
 
 use idgen_core::text::Form;
-use idgen_input::{Encoding, Fault, MAX_LINE_BYTES, Options, Reader, Value, bare, decimal};
+use idgen_input::{
+    Encoding, Fault, MAX_LINE_BYTES, Options, Reader, Record, Sink, Skip, Value, bare, decimal,
+};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -25,7 +27,7 @@ impl Read for Pieces<'_> {
 /// The values, and the messages of errors.
 fn read(source: impl Read, options: &Options) -> Vec<String> {
     let records = Reader::new(source, options).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let text = |record: idgen_input::Record| match record.value {
+    let text = |record: Record| match record.value {
         Ok(value) => value.text,
         Err(invalid) => format!("{}: {}", record.number, invalid.fault),
     };
@@ -174,6 +176,19 @@ fn an_id_is_returned_before_the_next_line_arrives() {
     }
 }
 
+/// The numbers of all records and skipped lines.
+struct Numbers(Vec<u64>);
+
+impl Sink for Numbers {
+    fn record(&mut self, record: Record) {
+        self.0.push(record.number);
+    }
+
+    fn skipped(&mut self, number: u64, _: Skip) {
+        self.0.push(number);
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..Default::default() })]
 
@@ -193,6 +208,20 @@ proptest! {
         ] {
             prop_assert_eq!(&read(Pieces(&bytes, piece), &Options::names()), &names);
         }
+    }
+
+    #[test]
+    fn prop_each_line_is_a_record_or_is_skipped(
+        header in select(vec!["", "id\n", "A title\nid,a\n", " id | a\n----+--\n", "| id | a |\n"]),
+        lines in vec("[a17,\"| +-]{0,6}", 1..9),
+        column in select(vec![None, Some("id"), Some("1")]),
+    ) {
+        let text = format!("{header}{}\n", lines.join("\n"));
+        let options = column.map_or(Options::ids(), |name| Options::ids().column(name));
+        let Ok(mut reader) = Reader::new(text.as_bytes(), &options) else { return Ok(()) };
+        let mut numbers = Numbers(Vec::new());
+        while reader.read(&mut numbers)? {}
+        prop_assert_eq!(numbers.0, Vec::from_iter(1..=text.lines().count() as u64), "{}", text);
     }
 
     #[test]

@@ -13,11 +13,23 @@ const IDS_PER_JUMP: u64 = 20;
 /// `Clocks::tolerance_ticks`.
 const MIN_DISAGREEMENTS: u64 = 10;
 
+/// This many of the longest steps back are kept, to see whether they are only the file's order.
+const KEPT_JUMPS: usize = 1_000;
+
+/// What the order of the ids says about clocks.
+#[derive(Debug)]
+pub(super) struct Verdict {
+    pub(super) events: Vec<Found>,
+    /// The number of steps back that come from the order of the file.
+    pub(super) restarts: u64,
+}
+
 /// Collects evidence of wrong clocks: ids whose time is earlier than that of the id before them.
 #[derive(Debug)]
 pub(crate) struct Clocks {
     jumps: Greatest,
     jump_count: u64,
+    listed: usize,
     /// Ids of two nodes that are out of order by up to this many ticks do not count as a clock
     /// fault. One of them might simply have been written to the file late.
     tolerance_ticks: u64,
@@ -30,7 +42,8 @@ pub(crate) struct Clocks {
 impl Clocks {
     pub(crate) fn new(node_bits: u32, tolerance_ticks: u64, listed: usize) -> Self {
         Self {
-            jumps: Greatest::new(listed),
+            jumps: Greatest::new(KEPT_JUMPS),
+            listed,
             jump_count: 0,
             tolerance_ticks,
             index: NodeIndex::new(node_bits),
@@ -63,11 +76,30 @@ impl Clocks {
     }
 
     /// Returns the clock events that were found among `ids` ids. `None` if the order of the ids
-    /// says nothing about clocks.
-    pub(super) fn events(self, ids: u64) -> Option<Vec<Found>> {
+    /// says nothing about clocks. `span` returns the ticks over which a node's ids are spread.
+    pub(super) fn verdict(mut self, ids: u64, span: impl Fn(u64) -> u64) -> Option<Verdict> {
         if self.jump_count > (ids / IDS_PER_JUMP).max(1) {
             return None;
         }
+        // An export that is sorted by customer starts again with each customer. So a node goes back
+        // over most of its span again and again, which a clock does not do.
+        let is_restart = |jump: &&Found| {
+            let span = jump.node.map_or(0, &span);
+            (span.div_ceil(2)..=span).contains(&jump.extent.size)
+        };
+        let mut nodes: Vec<_> =
+            self.jumps.found.iter().filter(is_restart).map(|it| it.node).collect();
+        nodes.sort_unstable();
+        if nodes.windows(2).any(|pair| pair[0] == pair[1]) {
+            let restarts = nodes.len() as u64;
+            // Many shorter steps come from customers that cover only a part of the span.
+            if self.jump_count - restarts > restarts.div_ceil(4) {
+                return Some(Verdict { events: Vec::new(), restarts: self.jump_count });
+            }
+            let jumps = self.jumps.found.iter().filter(|jump| !is_restart(jump));
+            return Some(Verdict { events: jumps.take(self.listed).copied().collect(), restarts });
+        }
+        self.jumps.found.truncate(self.listed);
         let all: u64 = self.disagreements.iter().map(|(_, [ahead, _])| ahead.size).sum();
         // In each disagreement, one node is ahead and the other is behind. Blame a node's clock
         // only if it is the one ahead in at least 90 % of all disagreements, or the one behind in
@@ -79,6 +111,6 @@ impl Clocks {
             is_off.then_some(Found { kind, node: Some(*node), extent })
         };
         let off = culprit(0, EventKind::ClockAhead).or(culprit(1, EventKind::ClockBehind));
-        Some(self.jumps.found.into_iter().chain(off).collect())
+        Some(Verdict { events: self.jumps.found.into_iter().chain(off).collect(), restarts: 0 })
     }
 }

@@ -171,9 +171,18 @@ impl Counts {
     }
 
     fn finish(mut self, clocks: Option<Clocks>) -> Profile {
-        let of_clocks = clocks.and_then(|clocks| clocks.events(self.all.size));
-        let shows_clocks = of_clocks.is_some();
-        let found = of_clocks.into_iter().flatten().chain(self.events());
+        // A wide gap is the way back from a wrong time, and so does not count as span.
+        let span = |node| {
+            let found = self.nodes.iter().find(|activity| activity.node == node);
+            found.map_or(0, |Activity { ids, widest_gap, .. }| {
+                let span = ids.to.tick - ids.from.tick;
+                if widest_gap.size > span / 2 { span - widest_gap.size } else { span }
+            })
+        };
+        let verdict = clocks.and_then(|clocks| clocks.verdict(self.all.size, span));
+        let restarts = verdict.as_ref().map_or(0, |verdict| verdict.restarts);
+        let shows_clocks = verdict.is_some() && restarts == 0;
+        let found = verdict.into_iter().flat_map(|verdict| verdict.events).chain(self.events());
         let events = found.map(|found| self.event(&found)).collect();
         let columns = self.timeline.columns();
         self.drawn.iter_mut().for_each(|node| node.columns.truncate(columns.len()));
@@ -190,6 +199,7 @@ impl Counts {
             sequences: self.sequences[..classes].to_vec(),
             most_in_a_tick: self.most_in_a_tick,
             shows_clocks,
+            restarts,
             events,
         }
     }

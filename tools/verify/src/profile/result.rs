@@ -36,6 +36,9 @@ pub struct Profile {
     /// Whether the input is suitable for detecting clock faults. It is suitable only if the files
     /// list their ids roughly in the order in which they were made.
     pub shows_clocks: bool,
+    /// How often the time starts again, as in an export that is sorted by another column. These steps
+    /// back are no events.
+    pub restarts: u64,
     /// The unusual events. For each kind, only the largest are listed, up to the limit in
     /// [`Options::listed`](crate::Options::listed).
     pub events: Vec<Event>,

@@ -1,0 +1,253 @@
+//! Prints an answer for each row of the input, for the commands that map ids, names or times.
+//!
+//! **Invariant:** answer n belongs to row n. A row without an answer gets an empty line or cell.
+//! Only JSON and reports leave it out, and JSON has the number of each row instead.
+
+use std::io::{self, IsTerminal, Write};
+use std::mem;
+
+use clap::Args;
+use idgen::input::{Fault, Options, Reader, Skip, Skipped, Value};
+use idgen_loops::{Batch, Quick, Row};
+
+use crate::count::grouped;
+use crate::exit::{Failure, complain, note};
+use crate::input::{Source, advice, ids_in, unreadable};
+
+/// Maximum number of rows that are handled in one batch.
+const BATCH: usize = 512;
+
+/// The text to print for a value, with its line end, or an error.
+pub(crate) type Answer = Result<String, String>;
+
+/// A function that returns one answer for each of several values.
+type Handle<'a> = &'a mut dyn FnMut(&[Value]) -> Vec<Answer>;
+
+/// The flag that writes the input back.
+#[derive(Args, Clone, Debug, Default)]
+pub(crate) struct NewColumn {
+    /// Print the table of standard input, with the results in a new last column of this name
+    #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    add_column: Option<String>,
+}
+
+impl NewColumn {
+    /// The output that this flag and `--json` ask for. `has_arguments` tells that the values do not
+    /// come from standard input.
+    pub(crate) fn output(&self, json: bool, has_arguments: bool) -> Result<Output<'_>, Failure> {
+        let usage = |message: &str| Err(Failure::Usage(message.into()));
+        match &self.add_column {
+            Some(_) if json => usage("--add-column prints a table; leave out --json"),
+            Some(_) if has_arguments => usage("--add-column needs a table; pass it as < FILE"),
+            Some(name) => Ok(Output::Column(name)),
+            None => Ok(if json { Output::Json } else { Output::Lines }),
+        }
+    }
+}
+
+/// The form of the answers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Output<'a> {
+    /// A line for each row.
+    #[default]
+    Lines,
+    /// A line with a JSON object for each value.
+    Json,
+    /// Text for a person.
+    Report,
+    /// The input, with a new column of this name.
+    Column(&'a str),
+}
+
+/// How a command answers rows.
+#[derive(Default)]
+pub(crate) struct Rows<'a> {
+    pub(crate) output: Output<'a>,
+    /// Answers the usual values, which then do not reach the command's own function.
+    pub(crate) quick: Option<&'a dyn Quick>,
+    /// Answers an empty row, an empty cell or a null. By default the first gets an empty line, and
+    /// the others also an error.
+    pub(crate) empty: Option<&'a dyn Fn() -> Answer>,
+    /// Whether empty lines after the last value are no rows.
+    pub(crate) trims_end: bool,
+}
+
+impl Rows<'_> {
+    /// Prints the answer for each id in the arguments, or else for each id of standard input. If an
+    /// id fails, prints its error and continues.
+    ///
+    /// `handle` gets the ids in batches, as they arrive, and must return one answer for each id.
+    pub(crate) fn each_id(
+        &self,
+        given: &[String],
+        source: &Source,
+        mut handle: impl FnMut(&[Value]) -> Vec<Answer>,
+    ) -> Result<(), Failure> {
+        if given.is_empty() {
+            return self.each_piped(source.applied_to(Options::ids().searching()), &mut handle);
+        }
+        let mut rows = Vec::new();
+        for argument in given {
+            let row = |id| Row { offset: 0, number: 0, start: None, content: Ok(id) };
+            rows.extend(ids_in(argument, source)?.into_iter().map(row));
+        }
+        let mut printer = Printer::new(self, None);
+        if rows.len() == 1 && self.output == Output::Lines {
+            printer.output = Output::Report; // a single error needs no empty line
+        }
+        printer.answer(&rows, &mut handle)?;
+        printer.result()
+    }
+
+    /// Prints the answer for each row of standard input. With [`Options::names`], `handle` gets
+    /// each cell as it is.
+    pub(crate) fn each_piped(
+        &self,
+        mut options: Options,
+        handle: Handle<'_>,
+    ) -> Result<(), Failure> {
+        let is_table = matches!(self.output, Output::Column(_));
+        if io::stdin().is_terminal() {
+            options = options.line_by_line();
+        }
+        if is_table {
+            options = options.with_rows();
+        }
+        let failed = |error| unreadable("standard input", &error);
+        let mut reader = Reader::new(io::stdin().lock(), &options).map_err(failed)?;
+        let mut printer = Printer::new(self, Some(reader.unit()));
+        if is_table && reader.has_mark() {
+            printer.print("\u{feff}".as_bytes())?; // Excel needs it to recognise UTF-8
+        }
+        let mut batch = Batch::new(self.quick);
+        batch.number_key = (self.output == Output::Json).then_some(reader.unit());
+        let mut has_more = true;
+        while has_more {
+            has_more = batch.read(&mut reader).map_err(failed)?;
+            // If the input ends without a newline, the reader does not know yet that the last line is
+            // complete. Read once more, so that this line joins the current batch instead of forming a
+            // batch of its own.
+            if reader.is_inside_line() && batch.rows.last().and_then(value).is_some() {
+                has_more = batch.read(&mut reader).map_err(failed)?;
+            }
+            let mut written = 0;
+            for rows in batch.rows.chunk_by(|one, next| one.offset == next.offset) {
+                printer.print(&batch.text[written..rows[0].offset])?;
+                written = rows[0].offset;
+                // Make the batches about equally large, so that no id is left alone in the last batch.
+                // For example, 513 ids are split into 257 and 256.
+                for part in rows.chunks(rows.len().div_ceil(rows.len().div_ceil(BATCH))) {
+                    printer.answer(part, handle)?;
+                }
+            }
+            printer.print(&batch.text[written..])?;
+            batch.text.clear();
+            batch.rows.clear();
+        }
+        reader.note().into_iter().chain(printer.account(batch.seen)).for_each(|it| note(&it));
+        printer.result()
+    }
+}
+
+/// Prints answers and errors in the order of the rows, and counts the rows without an answer.
+struct Printer<'a> {
+    rules: &'a Rows<'a>,
+    output: Output<'a>,
+    /// What the numbers of the rows count; `None` for arguments.
+    unit: Option<&'static str>,
+    skipped: Skipped,
+    errors: u64,
+    /// The number of empty rows that are printed only if another row follows.
+    held_back: usize,
+}
+
+impl<'a> Printer<'a> {
+    fn new(rules: &'a Rows<'a>, unit: Option<&'static str>) -> Self {
+        let skipped = Skipped::default();
+        Self { rules, output: rules.output, unit, skipped, errors: 0, held_back: 0 }
+    }
+
+    fn answer(&mut self, rows: &[Row], handle: Handle<'_>) -> io::Result<()> {
+        let values: Vec<_> = rows.iter().filter_map(value).cloned().collect();
+        let mut answers = if values.is_empty() { Vec::new() } else { handle(&values) }.into_iter();
+        let mut text = Vec::new();
+        for row in rows {
+            let answer = match (&row.content, self.rules.empty) {
+                (Ok(Ok(_)), _) => answers.next(),
+                (Ok(Err(invalid)), Some(empty)) if invalid.fault == Fault::Empty => Some(empty()),
+                (Ok(Err(invalid)), _) => Some(Err(format!("{invalid}{}", advice(&invalid.fault)))),
+                (Err(Skip::Empty), _) if self.rules.trims_end && self.output == Output::Lines => {
+                    self.print(&mem::take(&mut text))?;
+                    self.held_back += 1;
+                    continue;
+                }
+                (Err(skip), empty) => {
+                    self.skipped.add(*skip, 1);
+                    empty.filter(|_| *skip == Skip::Empty).map(|empty| empty())
+                }
+            };
+            if let Some(Err(message)) = &answer {
+                self.print(&mem::take(&mut text))?;
+                let place = self.unit.map(|unit| format!("{unit} {}: ", row.number));
+                complain(&format!("{}{message}", place.unwrap_or_default()));
+                self.errors += 1;
+            }
+            self.append(row, answer.and_then(Result::ok).as_deref(), &mut text);
+        }
+        self.print(&text)
+    }
+
+    fn append(&self, row: &Row, answer: Option<&str>, text: &mut Vec<u8>) {
+        let is_row = matches!(row.content, Ok(_) | Err(Skip::Empty));
+        match (self.output, answer) {
+            (Output::Column(name), _) if is_row || row.start.is_some() => {
+                let is_header = row.content == Err(Skip::Header);
+                let cell = if is_header { name } else { answer.unwrap_or_default().trim_end() };
+                text.extend(row.start.iter().flatten());
+                match cell.contains([',', ';', '\t', '|', '"', '\n']) {
+                    true => text.extend(format!("\"{}\"", cell.replace('"', "\"\"")).bytes()),
+                    false => text.extend(cell.bytes()),
+                }
+                text.push(b'\n');
+            }
+            (_, Some(answer)) => {
+                text.extend_from_slice(answer.as_bytes());
+                if let Some(key) = self.unit.filter(|_| self.output == Output::Json) {
+                    Batch::add_number(key, row.number, text);
+                }
+            }
+            (Output::Lines, None) if is_row => text.push(b'\n'),
+            _ => {}
+        }
+    }
+
+    /// Prints answers. Only an answer for a person has styles. Other answers bypass
+    /// the slow filter that removes styles.
+    fn print(&mut self, text: &[u8]) -> io::Result<()> {
+        if self.held_back > 0 && !text.is_empty() {
+            self.skipped.add(Skip::Empty, self.held_back as u64);
+            (0..mem::take(&mut self.held_back)).try_for_each(|_| io::stdout().write_all(b"\n"))?;
+        }
+        match self.output == Output::Report && text.contains(&b'\x1b') {
+            true => anstream::stdout().write_all(text),
+            false => io::stdout().write_all(text),
+        }
+    }
+
+    /// The counts of all rows, unless only a table's header and borders were skipped.
+    fn account(&self, records: u64) -> Option<String> {
+        let has = |skip| self.skipped.of(skip) > 0;
+        let is_notable = [Skip::Empty, Skip::Title, Skip::WithoutKey].into_iter().any(has)
+            || (has(Skip::Decoration) && !has(Skip::Header));
+        let [read, invalid] = [records.saturating_sub(self.errors), self.errors].map(grouped);
+        is_notable.then(|| format!("rows: {read} read, {invalid} invalid, {}", self.skipped))
+    }
+
+    fn result(&self) -> Result<(), Failure> {
+        if self.errors == 0 { Ok(()) } else { Err(Failure::Reported) }
+    }
+}
+
+fn value(row: &Row) -> Option<&Value> {
+    row.content.as_ref().ok()?.as_ref().ok()
+}

@@ -1,0 +1,124 @@
+//! What the commands conclude from ids whose scheme or order they do not know.
+
+use crate::input::expect;
+
+const U: &str = "018f94d4-3fb2-7123-8123-4567890abcde";
+const ULID: &str = "01H455VB4PEX5VSKNK084SN02Q";
+const TWEET: u64 = 1_541_815_603_606_036_480;
+
+fn lines<T: ToString>(ids: impl IntoIterator<Item = T>) -> String {
+    ids.into_iter().map(|id| id.to_string() + "\n").collect()
+}
+
+/// A UUIDv7 from May 2024 whose other bits look random.
+fn v7(k: u128) -> u128 {
+    let bits = (k * k + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835) >> 48;
+    (1_716_000_000_000 + k * 60_001) << 80 | bits & !(0xf << 76 | 3 << 62) | 7 << 76 | 2 << 62
+}
+
+fn uuid(word: u128) -> String {
+    idgen::text::Form::Uuid.encode(word).to_string()
+}
+
+#[test]
+fn the_first_rows_do_not_decide_the_scheme() {
+    let uuids = lines((0..2_000).map(v7).map(uuid));
+    let twice = lines([U.to_owned(), U.to_uppercase()]);
+    let codes = |count| lines((0..count).map(|n| format!("INV-{n}")));
+    let objects = lines((0..300).map(|n| format!("6592008029c8c3e4dc76{n:04x}")));
+    for start in [codes(200), objects.clone()] {
+        let shown = expect("verify", start + &uuids + &twice, 1, &format!("{U}, 2 times"));
+        assert!(shown.starts_with("2,002 uuid-v7 ids"), "{shown}");
+    }
+    expect("verify", lines((0..200).map(v7).map(uuid)) + &objects, 1, "300 objectid ids");
+    // A few UUIDs leave the others valid, and still have only one spelling.
+    expect("verify", codes(2_000) + U, 0, "compared as text");
+    expect("verify", codes(2_000) + &twice, 1, "duplicates  1 id");
+}
+
+#[test]
+fn different_texts_stay_different() {
+    let texts = "cache::a\ncache::b\n0xab\nab\nf(x)\ng(x)\nuser_id=1\norder_id=1\nab::a\n";
+    expect("verify --scheme text", texts, 0, "distinct    9");
+    expect("verify --scheme text --column id", format!("id\n{texts}"), 0, "distinct    9");
+    expect("verify", "cache1::a\ncache1::b\n", 0, "distinct    2");
+    expect("verify --scheme text", "\"a::b\",\n a::b\n", 1, "a::b, 2 times");
+}
+
+#[test]
+fn the_id_behind_a_prefix_is_read() {
+    let medusa = lines((10..60).map(|n| format!("prod_{}{n}", &ULID[..24])));
+    expect("verify", &medusa, 0, "50 ulid ids");
+    expect("verify", format!("{medusa}{}10\n", &ULID[..24]), 1, "2 times");
+    expect("verify", format!("req-{U}\nreq-{}\n", U.to_uppercase()), 1, "2 uuid-v7 ids");
+    let shown = expect(&format!("inspect prod_{ULID}"), "", 0, "2023-06-30T03:34:18.518Z");
+    assert!(shown.starts_with("ulid ") && shown.contains("prefix    prod"), "{shown}");
+    expect(
+        &format!("inspect req-{U} --json"),
+        "",
+        0,
+        r#""prefix":"req","form":"uuid","time":"2024"#,
+    );
+    expect(&format!("inspect order_{TWEET} --scheme twitter"), "", 0, "2022-06-28");
+    expect(
+        &format!("convert ulid uuid prod_{ULID}"),
+        "",
+        0,
+        "01890a5d-ac96-774b-bcce-b302099a8057",
+    );
+    expect(&format!("convert uuid hex req-{U}"), "", 0, &U.replace('-', ""));
+    expect("inspect cus_NffrFeUfNV2Hib", "", 0, "stripe cus_");
+}
+
+#[test]
+fn a_sorted_export_is_not_blamed_on_the_clock() {
+    let verify = |minutes: Vec<u64>, part| {
+        let ids = lines(minutes.iter().map(|minute| TWEET + ((minute * 60_000) << 22)));
+        expect("verify --scheme twitter --html out.html", ids, 0, part)
+    };
+    let mut by_customer: Vec<_> = (0..10).flat_map(|first| (first..1_000).step_by(10)).collect();
+    assert!(!verify(by_customer.clone(), "starts again 9 times").contains("goes back by"));
+    by_customer.swap(550, 551);
+    assert_eq!(verify(by_customer, "goes back by 10 min").matches("clock jump  ").count(), 1);
+    verify((1..1_000).step_by(2).chain((0..1_000).step_by(2)).collect(), "goes back by 16.7 h");
+    // Twice, the clock is a day behind for a while.
+    let is_behind = |minute: &u64| minute % 100 >= 70;
+    let twice = (0..250).map(|it| if is_behind(&it) { it } else { it + 1_440 });
+    assert_eq!(verify(twice.collect(), "order of creation").matches("clock jump  ").count(), 2);
+}
+
+#[test]
+fn the_uuid_v7_of_the_draft_gets_its_time() {
+    let id = "065e19cb-2000-7000-8000-bffeeb2c5b29";
+    let shown = expect(&format!("inspect {id}"), "", 0, "time      2024-03-01T09:15:30Z");
+    assert!(shown.starts_with("draft-uuid-v7"), "{shown}");
+    expect(&format!("inspect {id} --scheme uuid-v7"), "", 0, "--scheme draft-uuid-v7");
+    expect("verify", id, 0, "2024-03-01T09:15:30Z");
+    assert!(!expect(&format!("inspect {U} --all"), "", 0, "uuid-v7").contains("draft"));
+}
+
+#[test]
+fn some_swapped_uuids_are_noticed() {
+    let word = |k| if k < 600 { v7(k) } else { idgen_guess::Swap::Microsoft.apply(v7(k)) };
+    let shown = expect("verify", lines((0..800).map(word).map(uuid)), 0, "some ids look swapped");
+    assert!(!shown.contains("version 1"), "{shown}");
+    let v4 = |k| v7(k).wrapping_mul(0x1_0000_0001_0001) >> 80 << 80 | (v7(k) ^ 3 << 76) << 48 >> 48;
+    let mixed = lines((0..400).flat_map(|k| [v4(k), v7(k)]).map(uuid));
+    assert!(!expect("verify", mixed, 0, "versions 4 and 7").contains("swapped"));
+}
+
+#[test]
+fn damaged_ids_do_not_pass_as_texts() {
+    let uuids: Vec<_> = (0..50).map(v7).map(uuid).collect();
+    let ulids = (0..50).map(|k| idgen::text::Form::Base32.encode(v7(k)).to_uppercase());
+    for (ids, fault) in [
+        (lines(uuids.iter().map(|id| &id[..34])), "30 hex digits, and a UUID has 32"),
+        (lines(uuids.iter().map(|id| format!("req-{}", &id[..30]))), "a UUID has 32"),
+        (lines(ulids.map(|id| id[..24].to_owned())), "a ULID has 26"),
+        ("ORA-00942\n".into(), "an error of Oracle"),
+    ] {
+        expect("verify", &ids, 1, fault);
+        assert!(!expect("verify --scheme text", &ids, 0, "duplicates  none").contains("note:"));
+    }
+    expect("verify", "2024-03-01\n2024-03-02\n", 0, "note: no scheme fits values such as '2024-03");
+}

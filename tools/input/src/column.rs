@@ -1,0 +1,102 @@
+//! Describes the selected column of a table, and tells its rows from other lines.
+
+use crate::cells::Separator;
+use crate::encoding::lenient;
+use crate::escape::excerpt;
+use crate::options::Content;
+use crate::values::Values;
+use crate::words::looks_like_id;
+use crate::wrapper::bare;
+
+/// Where the values of a table are.
+#[derive(Debug)]
+pub(crate) struct Column {
+    pub(crate) separator: Separator,
+    /// Index of the column, and number of all columns.
+    pub(crate) index: usize,
+    pub(crate) count: usize,
+    /// The number and the text of the header's line.
+    pub(crate) header: Option<(u64, String)>,
+    /// Whether the header may as well be a row. A line that repeats it may then be a duplicate.
+    pub(crate) is_header_doubtful: bool,
+    /// The number of the table's first line. The lines above it are titles, unless they look like
+    /// rows.
+    pub(crate) start: u64,
+    pub(crate) values: Values,
+}
+
+impl Column {
+    /// A column without a header or titles. `rows` are some of its lines.
+    pub(crate) fn new<'a>(
+        separator: Separator,
+        index: usize,
+        count: usize,
+        rows: impl Iterator<Item = &'a str>,
+    ) -> Self {
+        let values = Values::new(rows.filter_map(|row| cell_of(row, &separator, index, count)));
+        Self { separator, index, count, header: None, is_header_doubtful: false, start: 0, values }
+    }
+
+    /// The selected cell, if the line is as wide as the table.
+    pub(crate) fn cell(&self, line: &str) -> Option<String> {
+        cell_of(line, &self.separator, self.index, self.count)
+    }
+
+    /// Whether a line above the header is a row. Sorting a file can move rows there.
+    pub(crate) fn is_row(&self, line: &str, content: Content) -> bool {
+        let cells = self.separator.cells(line);
+        cells.get(self.index).is_some_and(|cell| looks_like_id(bare(cell).text))
+            || (content != Content::Names
+                && self.cell(line).is_some_and(|cell| self.values.resemble(&cell)))
+    }
+
+    /// Detects separate rows that look like one row with a line break in a quoted cell. That happens
+    /// if quotes are ordinary characters, as in the TSV that databases write.
+    ///
+    /// `found` is the number of cells that the joined lines have.
+    pub(crate) fn has_several_rows(&self, row: &[u8], found: usize, content: Content) -> bool {
+        let Separator::Byte(separator) = self.separator else { return false };
+        let row = lenient(row);
+        let is_tabbed = separator == b'\t';
+        // A comma in a sentence has a space after it.
+        let is_spaced = |line: &str| {
+            line.split(char::from(separator)).skip(1).all(|cell| cell.starts_with(' '))
+        };
+        let may_be_prose = !is_tabbed && !row.lines().next().is_some_and(is_spaced);
+        let is_row = |line: &&str| {
+            let ragged = || cell_of(line, &self.separator, self.index, found);
+            let Some(cell) = self.cell(line).or_else(ragged) else { return false };
+            match content {
+                _ if looks_like_id(bare(&cell).text) => true,
+                // Any text is a name. But a cell seldom has just the tabs of a whole row.
+                Content::Names => is_tabbed && self.count > 1 && row.matches('"').count() == 2,
+                // A line such as `Dear Ann,` also has an empty last cell.
+                _ if cell.is_empty() => is_tabbed || self.index + 1 < self.count,
+                _ => self.values.resemble(&cell) && !(may_be_prose && is_spaced(line)),
+            }
+        };
+        row.lines().filter(is_row).count() > 1
+    }
+
+    /// Whether two stray quotes have joined cells of a short row, so that `cell` is from another
+    /// column.
+    pub(crate) fn is_shifted(&self, row: &[u8], cell: &[u8]) -> bool {
+        let is_other = |own: String| own != lenient(cell).trim() && self.values.resemble(&own);
+        row.contains(&b'"') && self.cell(&lenient(row)).is_some_and(is_other)
+    }
+
+    /// Tells the user about a doubtful header.
+    pub(crate) fn note(&self) -> Option<String> {
+        let (number, line) = self.header.as_ref().filter(|_| self.is_header_doubtful)?;
+        Some(format!("line {number} was taken for a header: '{}'", excerpt(line)))
+    }
+}
+
+/// The cell at `index`, if the line has `count` cells with its quotes or without them.
+fn cell_of(line: &str, separator: &Separator, index: usize, count: usize) -> Option<String> {
+    let cell = |line: &str| {
+        let cells = separator.cells(line);
+        (cells.len() == count).then(|| cells.into_iter().nth(index))?
+    };
+    cell(line).or_else(|| cell(&line.replace('"', "")))
+}

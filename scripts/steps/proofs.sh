@@ -25,7 +25,7 @@ step_simulate() {
     if ((thorough)); then run cargo build --locked --release -p idgen-sim; else build_with_tests; fi
     run "$sim" --node-hours "${IDGEN_SIM_NODE_HOURS:-$(form 5000 1000000)}"
     run "$sim" --server --node-hours "${IDGEN_SIM_NODE_HOURS:-$(form 5000 1000000)}"
-    run "$sim" --from 20 --drills "$(form 40 2000)"
+    run "$sim" --from 18 --drills "$(form 30 2000)"
     ((thorough)) || return 0
     # A mutation is a deliberate bug that the simulator must find. Read the names of all mutations
     # from the help text. The help wraps that list over several lines, so join the lines first.

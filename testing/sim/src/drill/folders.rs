@@ -58,6 +58,10 @@ impl Drill {
             2 => proposal.nodes = Some(self.any_range()),
             _ => proposal.window = Some(self.any_window()),
         }
+        // The store may have forgotten a layout, and another vote would keep it from learning that.
+        if self.owes_wait && self.files[space].is_some() {
+            return Ok(());
+        }
         proposal.wait = 5 * super::STEP;
         let folder = self.folder(machine, &self.disk_of(machine));
         let Some(new) = self.hold_vote(&folder, &realm(space), &proposal)? else { return Ok(()) };

@@ -9,13 +9,14 @@ use clap::builder::{PossibleValue, TypedValueParser};
 use idgen::generator::ErasedGenerator;
 use idgen::lease::Realm;
 use idgen::typed::Prefix;
-use idgen::{AnyIds, Recipe, Scheme, UnixTime};
+use idgen::{AnyIds, Recipe, Scheme};
 use idgen_loops::{Line, optimised};
 use indicatif::ProgressBar;
 
 use crate::arguments::{Custom, form, form_names, generates, is_preset, names, with_aliases};
+use crate::backdated::Backdated;
 use crate::exit::Failure;
-use crate::{backdated, choice, state, stdout};
+use crate::{choice, state, stdout};
 
 /// Ids generated at once.
 const BATCH: usize = 8_192;
@@ -26,9 +27,6 @@ const CHUNK: usize = 64 * 1_024;
 /// This many ids or more get a progress bar.
 const LONG_WORK: u64 = 1_000_000;
 
-/// The flags that mean nothing to ids for a given time, which come from no generator.
-const OF_A_GENERATOR: [&str; 6] = ["node", "block", "max_drift", "max_wait", "spread", "window"];
-
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   idgen generate
@@ -38,6 +36,7 @@ Examples:
   idgen generate --node 32 --block 5 -n 3
   idgen generate uuid-v7 --prefix order
   idgen generate ulid --at 2024-01-01 -n 3
+  idgen generate uuid-v7 --times --column created_at --add-column id < orders.csv
   idgen generate -n 5 --store postgres://app@db/shop
 
 If the scheme has node ids, each process locks one in the state folder: the one that --node names, \
@@ -60,10 +59,6 @@ pub(crate) struct Arguments {
     /// Number of ids
     #[arg(short = 'n', long, value_name = "N", default_value_t = 1, value_parser = grouped)]
     pub(crate) count: u64,
-    /// Make ids with this time instead of the present one, for a backfill. Only for uuid-v7 and ulid
-    #[arg(long, value_name = "TIME", value_parser = crate::arguments::instant,
-          conflicts_with_all = OF_A_GENERATOR)]
-    pub(crate) at: Option<UnixTime>,
     /// Node id of this generator [default: a free one from the state folder]
     #[arg(long, value_name = "N")]
     pub(crate) node: Option<u64>,
@@ -103,6 +98,8 @@ pub(crate) struct Arguments {
     /// if the clock is never set back between runs
     #[arg(long, conflicts_with_all = ["store", "state", "replica", "namespace", "window"])]
     pub(crate) stateless: bool,
+    #[command(flatten)]
+    backdated: Backdated,
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -112,8 +109,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let scheme = recipe.scheme;
     let mut line = Line::new(&scheme, form(&arguments.form), arguments.json);
     line.prefix = prefix;
-    if let Some(time) = arguments.at {
-        return backdated::write_at(&scheme, time, arguments.count, &line);
+    if let Some(done) = arguments.backdated.run(&scheme, arguments.count, &line, arguments.json) {
+        return done;
     }
     if arguments.stateless {
         recipe.settings.node = stateless_node(&recipe)?;

@@ -32,6 +32,10 @@ pub(crate) struct NewColumn {
 }
 
 impl NewColumn {
+    pub(crate) const fn is_given(&self) -> bool {
+        self.add_column.is_some()
+    }
+
     /// The output that this flag and `--json` ask for. `has_arguments` tells that the values do not
     /// come from standard input.
     pub(crate) fn output(&self, json: bool, has_arguments: bool) -> Result<Output<'_>, Failure> {

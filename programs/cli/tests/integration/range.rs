@@ -183,6 +183,25 @@ fn generate_makes_ids_for_a_given_time_unless_they_would_repeat() {
 }
 
 #[test]
+fn each_row_of_a_table_gets_an_id_with_its_time() {
+    let table =
+        "n,created\n1,2024-01-01 01:00:00\n2,\n3,2024-01-01T00:00:00Z\n4,2024-01-01 02:00+02\n";
+    let generate = |flags: &str| {
+        let line = format!("generate ulid --times --column created {flags}");
+        let mut command = Command::new(cargo_bin!("idgen"));
+        let output = command.args(line.split_whitespace()).write_stdin(table).output().unwrap();
+        [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap())
+    };
+    let [rows, _] = generate("--zone Europe/Berlin --add-column id");
+    let starts: Vec<_> =
+        rows.lines().map(|row| row.rsplit(',').next().unwrap().get(..10)).collect();
+    let new_year = Some("01HK153X00");
+    assert_eq!(starts, [None, new_year, None, new_year, new_year], "{rows}");
+    let [lines, errors] = generate("");
+    assert!(lines.starts_with("\n\n01HK153X00") && errors.contains("--zone"), "{lines}{errors}");
+}
+
+#[test]
 fn generate_takes_usual_spellings() {
     assert_eq!(stdout("generate ULID -n 1_000").lines().count(), 1_000);
     assert_eq!([&stdout("generate UUIDv7")[14..15], &stdout("generate UUID")[14..15]], ["7", "4"]);

@@ -2,19 +2,21 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
+use idgen_connect::Address;
 use idgen_core::environment::Environment;
 use idgen_lease::PerProcess;
 
 use crate::client::{Client, Fault};
 use crate::request::LastSuccess;
 use crate::runtime;
-use idgen_connect::Address;
 
 /// Creates a client for an address. The calling thread must have entered the async runtime.
 pub(crate) type Connect = dyn Fn(&Address) -> Result<Arc<dyn Client>, Fault> + Send + Sync;
 
 /// The clients that this process uses. A connection ends with the last handle of its store.
-static CLIENTS: PerProcess<Mutex<Vec<(Key, Weak<SharedClient>)>>> = PerProcess::new();
+static CLIENTS: PerProcess<Mutex<Clients>> = PerProcess::new();
+
+type Clients = Vec<(Key, Weak<SharedClient>)>;
 
 /// All that decides where a connection leads, and with which login.
 #[derive(PartialEq, Eq)]

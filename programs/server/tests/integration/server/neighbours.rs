@@ -4,7 +4,9 @@ use std::collections::HashSet;
 use std::fs;
 use std::net::Shutdown;
 use std::process::Command;
+use std::time::Duration;
 
+use idgen::clock::{Clock, SystemClock};
 use idgen_testkit::eventually;
 use tempfile::TempDir;
 
@@ -15,7 +17,7 @@ use super::running::Server;
 fn leaf_s_route_spreads_rare_ids_over_shards() {
     let server = Server::start("");
     let shard = |_| {
-        std::thread::sleep(std::time::Duration::from_millis(3));
+        SystemClock.wait(Duration::from_millis(3));
         server.get("/api/snowflake/get/k").text().parse::<u64>().unwrap() % 4
     };
     assert_eq!((0..80).map(shard).collect::<HashSet<_>>().len(), 4);

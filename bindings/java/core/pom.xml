@@ -1,7 +1,7 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>
-    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.1.1</version>
+    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.1.2</version>
   </parent>
   <artifactId>idgen-rs</artifactId>
   <description>Snowflakes, UUIDs, ULIDs and sequences that never repeat</description>

@@ -45,7 +45,7 @@ fn options(
         Duration::try_from_secs_f64(seconds).map_err(wrong)
     });
     let (scheme, store) = (path_text(scheme)?, store_text(store)?);
-    Ok(Options { scheme, store, node: node.transpose()?, max_wait: max_wait.transpose()?, spread })
+    Ok(Options { store, node: node.transpose()?, max_wait: max_wait.transpose()?, spread, ..Options::of(scheme) })
 }
 
 impl Ids {

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use idgen::lease::{ErrorKind, LeaseError};
+use idgen::lease::{ErrorKind, LeaseError, StoreError};
 use idgen::{GenerateError, OpenError, sequence};
 
 /// What the caller can do about an [`Error`].
@@ -44,12 +44,15 @@ pub struct Error {
     pub kind: Kind,
     /// What is wrong, and the way out.
     pub message: String,
+    /// The kind that the first release of the packages gave this error, if that was another one.
+    /// Programs have handlers for either.
+    pub former: Option<Kind>,
 }
 
 impl Error {
     /// An error of this kind.
     pub fn new(kind: Kind, message: impl fmt::Display) -> Self {
-        Self { kind, message: message.to_string() }
+        Self { kind, message: message.to_string(), former: None }
     }
 
     /// The error for a wrong argument.
@@ -61,6 +64,10 @@ impl Error {
     #[must_use]
     pub fn closed() -> Self {
         Self::new(Kind::Closed, "the handle is closed; open a new one")
+    }
+
+    fn formerly(self, kind: Kind) -> Self {
+        Self { former: Some(kind).filter(|&kind| kind != self.kind), ..self }
     }
 
     /// Adds the ways out for a folder that cannot be used.
@@ -106,9 +113,23 @@ impl From<OpenError> for Error {
     fn from(error: OpenError) -> Self {
         let failed = Self::new(error.kind().into(), &error);
         match &error {
-            OpenError::Lease(LeaseError::Store(cause)) => failed.of_folder(cause.remedy()),
+            OpenError::Lease(LeaseError::Store(cause)) => {
+                failed.of_folder(cause.remedy()).formerly(former_kind(cause))
+            }
             _ => failed,
         }
+    }
+}
+
+const fn former_kind(error: &StoreError) -> Kind {
+    match error {
+        StoreError::Io { .. }
+        | StoreError::Held { .. }
+        | StoreError::NoneFree { .. }
+        | StoreError::NotStarted { .. }
+        | StoreError::Lost { .. }
+        | StoreError::Server { .. } => Kind::Unavailable,
+        _ => Kind::Refused,
     }
 }
 
@@ -131,6 +152,10 @@ impl From<GenerateError> for Error {
 
 impl From<sequence::Error> for Error {
     fn from(error: sequence::Error) -> Self {
-        Self::new(error.kind().into(), error)
+        let failed = Self::new(error.kind().into(), &error);
+        match error {
+            sequence::Error::Unavailable(_) => failed.formerly(Kind::Unavailable),
+            _ => failed,
+        }
     }
 }

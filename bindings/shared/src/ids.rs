@@ -11,6 +11,8 @@ use idgen::succession::Succession;
 use idgen::{AnyIds, GenerateError, Place, Recipe, lease};
 
 use crate::exit::{Close, Listed};
+use crate::origin::{self, Home};
+use crate::sharers::Sharers;
 use crate::{Error, Pending, SLICE, Scheme, TextBuf, log};
 
 /// How many ids [`Ids::fill`] makes at a time. They fit into the processor's first cache.
@@ -33,6 +35,13 @@ pub struct Options {
     pub max_wait: Option<Duration>,
     /// Whether to make `id % n` even at low rates.
     pub spread: bool,
+    /// Whether to take no node id of the store's reserve, which a killed process would block for long.
+    pub declines_reserve: bool,
+    /// Asks for 2^`block_bits` node ids, which give as many times the layout's ids in a tick. It has
+    /// no effect if the node id is fixed, or if the scheme allows no such block.
+    pub block_bits: u32,
+    /// The [origin](Ids::origin) of the handle that this one is a copy of. It replaces `store`.
+    pub origin: Option<String>,
 }
 
 impl Options {
@@ -56,6 +65,9 @@ struct Shared {
     /// The predecessor in the configuration file.
     succession: Option<Succession>,
     measured: Option<(Metrics, Metered<AnyIds>)>,
+    /// `None` if the scheme needs no store.
+    home: Option<Arc<Home>>,
+    sharers: Arc<Sharers>,
 }
 
 impl Ids {
@@ -71,13 +83,22 @@ impl Ids {
         Self::opening(options, Some(Metrics::new()))
     }
 
-    fn opening(options: Options, metrics: Option<Metrics>) -> Pending<Self> {
+    fn opening(mut options: Options, metrics: Option<Metrics>) -> Pending<Self> {
         Pending::new(async move {
             log::subscribe();
             let mut recipe = Recipe::load(&options.scheme)?;
             recipe.settings.node = options.node.or(recipe.settings.node);
             recipe.settings.max_wait = options.max_wait.or(recipe.settings.max_wait);
             recipe.settings.spread |= options.spread;
+            if let Some(origin) = options.origin.take() {
+                let environment = crate::Environment::current();
+                let finding = Pending::blocking(move || origin::store_of(&origin));
+                options.store = finding.within(environment).await?;
+            }
+            let home = recipe.needs_node().then(|| Home::new(options.store.as_deref()));
+            if matches!(&home, Some(Ok(home)) if !home.assigns_node()) {
+                recipe = widened(recipe, options.block_bits);
+            }
             let place = match (&options.store, options.node) {
                 (Some(store), _) => Some(Place::at(store)?),
                 // The argument wins over IDGEN_NODE.
@@ -87,8 +108,11 @@ impl Ids {
             let scheme = &recipe.scheme;
             let meter = metrics.as_ref().map(|all| all.meter(scheme.name.as_str(), scheme));
             let watched = |lease| meter.clone().into_iter().fold(lease, lease::Lease::watch);
-            let ids = AnyIds::open_adjusted(recipe, place, watched).await?;
-            Ok(Self::new(ids, recipe.succession, metrics.zip(meter)))
+            let adjusted = |lease: lease::Lease| {
+                watched(if options.declines_reserve { lease.without_reserve() } else { lease })
+            };
+            let ids = AnyIds::open_adjusted(recipe, place, adjusted).await?;
+            Ok(Self::new(ids, recipe.succession, metrics.zip(meter), home.transpose()?))
         })
     }
 
@@ -97,16 +121,66 @@ impl Ids {
     /// # Errors
     /// If the scheme is unknown.
     pub fn for_test(scheme: &str, seed: u64) -> Result<Self, Error> {
-        Ok(Self::new(AnyIds::for_test(scheme, seed)?, None, None))
+        Ok(Self::new(AnyIds::for_test(scheme, seed)?, None, None, None))
     }
 
-    fn new(ids: AnyIds, succession: Option<Succession>, meter: Option<(Metrics, Meter)>) -> Self {
+    fn new(
+        ids: AnyIds,
+        succession: Option<Succession>,
+        meter: Option<(Metrics, Meter)>,
+        home: Option<Home>,
+    ) -> Self {
         let measured = meter.map(|(all, meter)| (all, Metered::new(ids.clone(), meter)));
-        let (bits, listed) = (ids.scheme().layout.width(), Listed::default());
-        let shared =
-            Arc::new(Shared { ids, is_closed: false.into(), listed, bits, succession, measured });
+        Self::listed(Shared {
+            bits: ids.scheme().layout.width(),
+            ids,
+            is_closed: false.into(),
+            listed: Listed::default(),
+            succession,
+            measured,
+            home: home.map(Arc::new),
+            sharers: Arc::new(Sharers::one()),
+        })
+    }
+
+    fn listed(shared: Shared) -> Self {
+        let shared = Arc::new(shared);
         shared.listed.ensure(&shared);
         Self(shared)
+    }
+
+    /// A text for [`Options::origin`], with which another process reaches the same fleet or refuses.
+    /// `None` if the scheme needs no store. The first call may ask a server on this machine.
+    ///
+    /// Without the password, the other process uses its own `IDGEN_STORE` if that is the same fleet.
+    pub fn origin(&self, with_password: bool) -> Pending<Option<String>> {
+        let home = self.0.home.clone();
+        Pending::blocking(move || home.map(|home| home.origin(with_password)).transpose())
+    }
+
+    /// Whether the records are in a folder or a file, which other machines cannot use.
+    #[must_use]
+    pub fn is_local(&self) -> bool {
+        self.0.home.as_ref().is_some_and(|home| home.path().is_some())
+    }
+
+    /// Another handle on the same lease, without metrics. Each is closed by itself, and the last
+    /// [`close`](Self::close) gives back the node id. After that, the call returns `None`.
+    #[must_use]
+    pub fn share(&self) -> Option<Self> {
+        // The new handle may be gone when a forked child exits.
+        self.0.listed.ensure(&self.0);
+        self.0.sharers.join().then(|| {
+            Self::listed(Shared {
+                ids: self.0.ids.clone(),
+                is_closed: false.into(),
+                listed: Listed::default(),
+                measured: None,
+                home: self.0.home.clone(),
+                sharers: Arc::clone(&self.0.sharers),
+                ..*self.0
+            })
+        })
     }
 
     /// The next id, if there is one now. After `None`, call [`generate`](Self::generate).
@@ -272,7 +346,8 @@ impl Ids {
     /// # Errors
     /// Only after a panic.
     pub fn close(&self) -> Result<(), Error> {
-        crate::guard(|| self.0.close())
+        let is_last = !self.0.is_closed.swap(true, Ordering::Relaxed) && self.0.sharers.leave();
+        if is_last { crate::guard(|| self.0.close()) } else { Ok(()) }
     }
 
     /// Whether the handle was closed.
@@ -344,9 +419,19 @@ impl Ids {
     }
 }
 
+fn widened(recipe: Recipe, block_bits: u32) -> Recipe {
+    let mut wide = recipe;
+    wide.settings.block_bits = block_bits;
+    let is_wanted = block_bits > recipe.settings.block_bits && recipe.settings.node.is_none();
+    // At least 16 processes must fit into the fleet.
+    let has_room = block_bits.saturating_add(4) <= recipe.scheme.layout.node_bits();
+    if is_wanted && has_room && wide.check().is_ok() { wide } else { recipe }
+}
+
 impl Close for Shared {
     fn close(&self) -> Result<(), Error> {
         self.is_closed.store(true, Ordering::Relaxed);
+        self.sharers.end();
         self.ids.close();
         Ok(())
     }

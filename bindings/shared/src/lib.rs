@@ -22,7 +22,10 @@
 //! - Call a `try_` method first. It never waits, and never says why it has failed. The method of
 //!   the same name without `try_` returns a [`Pending`], which waits and has the [`Error`].
 //! - Open handles [within](Pending::within) its language's view of the environment.
-//! - Map each [`Kind`] of error to one exception, or one code.
+//! - Map each [`Kind`] of error to one exception, or one code. A handler for [`Error::former`] must
+//!   catch the error too.
+//! - Send a handle to another process as its options and its [origin](Ids::origin). There, open it
+//!   once, and [share](Ids::share) it among equal copies.
 //! - Pass the events of [`log`] to its language's logging.
 //! - Pass the tests in `bindings/vectors.json`.
 //!
@@ -40,10 +43,12 @@ mod error;
 mod exit;
 mod ids;
 pub mod log;
+mod origin;
 mod pending;
 mod public;
 mod scheme;
 mod sequence;
+mod sharers;
 
 pub use error::{Error, Kind, guard};
 pub use exit::close_all;

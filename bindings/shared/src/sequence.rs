@@ -11,6 +11,8 @@ use idgen::sequence::{self, Options, Sequences};
 use idgen::{OpenError, Place};
 
 use crate::exit::{Close, Listed};
+use crate::origin::{self, Home};
+use crate::sharers::Sharers;
 use crate::{Error, Pending, Run, guard};
 
 /// The store that has last failed to close a sequence, the monotonic time, and the error. A runtime
@@ -23,7 +25,11 @@ const FAILURE_LASTS: Duration = Duration::from_secs(2);
 ///
 /// A call that waits for the store takes up to 10 s.
 #[derive(Clone)]
-pub struct Sequence(Arc<Shared>);
+pub struct Sequence(
+    Arc<Shared>,
+    /// Whether this handle was closed, though [others](Sequence::share) may be open.
+    Arc<AtomicBool>,
+);
 
 struct Shared {
     sequence: sequence::Sequence,
@@ -32,6 +38,8 @@ struct Shared {
     /// It guards no other memory: a number that is taken during `close` is still unique.
     is_closed: AtomicBool,
     listed: Listed,
+    home: Home,
+    sharers: Sharers,
 }
 
 impl Sequence {
@@ -40,30 +48,58 @@ impl Sequence {
     /// With `create_at`, a missing sequence is created, and begins at that number. That can repeat
     /// numbers if the store loses all its data, so it must not be a package's default.
     pub fn open(name: String, store: Option<String>, create_at: Option<u64>) -> Pending<Self> {
-        Pending::blocking(move || {
-            let place = store.as_deref().map_or_else(Place::from_env, Place::at)?;
-            let place = place.following().map_err(OpenError::from)?;
-            let (store, options) = (place.sequence_store(), Options::new());
-            let all = match idgen::state_folder().filter(|_| place.folder().is_none()) {
-                Some(folder) => Sequences::after_folder(folder, store, options),
-                None => Sequences::new(store, options),
-            };
-            let sequence = match (all.open(&name), create_at) {
-                (Err(sequence::Error::Unknown { .. }), Some(first)) => {
-                    all.create_if_new(&name, first).and_then(|_| all.open(&name))
-                }
-                (opened, _) => opened,
-            };
-            let sequence = sequence.map_err(|error| {
-                let is_disk =
-                    place.folder().is_some() && matches!(error, sequence::Error::Unavailable(_));
-                Error::from(error).of_folder(is_disk.then_some("make it writable"))
-            })?;
-            let (listed, place) = (Listed::default(), place.to_string());
-            let shared = Arc::new(Shared { sequence, all, place, is_closed: false.into(), listed });
-            shared.listed.ensure(&shared);
-            Ok(Self(shared))
-        })
+        Pending::blocking(move || Self::opened(&name, store.as_deref(), create_at))
+    }
+
+    /// Opens a sequence in the fleet of another process's handle, given its [origin](Self::origin).
+    pub fn open_copy(name: String, origin: String) -> Pending<Self> {
+        Pending::blocking(move || Self::opened(&name, origin::store_of(&origin)?.as_deref(), None))
+    }
+
+    fn opened(name: &str, store: Option<&str>, create_at: Option<u64>) -> Result<Self, Error> {
+        let home = Home::new(store)?;
+        let place = store.map_or_else(Place::from_env, Place::at)?;
+        let place = place.following().map_err(OpenError::from)?;
+        let (store, options) = (place.sequence_store(), Options::new());
+        let all = match idgen::state_folder().filter(|_| place.folder().is_none()) {
+            Some(folder) => Sequences::after_folder(folder, store, options),
+            None => Sequences::new(store, options),
+        };
+        let sequence = match (all.open(name), create_at) {
+            (Err(sequence::Error::Unknown { .. }), Some(first)) => {
+                all.create_if_new(name, first).and_then(|_| all.open(name))
+            }
+            (opened, _) => opened,
+        };
+        let sequence = sequence.map_err(|error| {
+            let is_disk =
+                place.folder().is_some() && matches!(error, sequence::Error::Unavailable(_));
+            Error::from(error).of_folder(is_disk.then_some("make it writable"))
+        })?;
+        let (listed, place) = (Listed::default(), place.to_string());
+        let shared = Arc::new(Shared {
+            sequence,
+            all,
+            place,
+            is_closed: false.into(),
+            listed,
+            home,
+            sharers: Sharers::one(),
+        });
+        shared.listed.ensure(&shared);
+        Ok(Self(shared, Arc::default()))
+    }
+
+    /// As [`Ids::origin`](crate::Ids::origin).
+    pub fn origin(&self, with_password: bool) -> Pending<String> {
+        let this = self.clone();
+        Pending::blocking(move || this.0.home.origin(with_password))
+    }
+
+    /// Another handle on the same numbers in memory, as [`Ids::share`](crate::Ids::share) returns.
+    #[must_use]
+    pub fn share(&self) -> Option<Self> {
+        self.0.sharers.join().then(|| Self(Arc::clone(&self.0), Arc::default()))
     }
 
     /// The name.
@@ -117,14 +153,15 @@ impl Sequence {
     /// # Errors
     /// If the store is away. The handle is closed all the same, and its numbers become a gap.
     pub fn close(&self) -> Result<(), Error> {
-        guard(|| self.0.close())
+        let is_last = !self.1.swap(true, Ordering::Relaxed) && self.0.sharers.leave();
+        if is_last { guard(|| self.0.close()) } else { Ok(()) }
     }
 
     /// Whether the handle was closed.
     #[must_use]
     #[inline]
     pub fn is_closed(&self) -> bool {
-        self.0.is_closed.load(Ordering::Relaxed)
+        self.1.load(Ordering::Relaxed) || self.0.is_closed.load(Ordering::Relaxed)
     }
 
     /// Whether this is the only clone, so that dropping it would close the handle.
@@ -150,6 +187,7 @@ impl Sequence {
 
 impl Close for Shared {
     fn close(&self) -> Result<(), Error> {
+        self.sharers.end();
         // A forked child that has not used the handle has nothing to give back.
         if self.is_closed.swap(true, Ordering::Relaxed) || !self.listed.is_here() {
             return Ok(());

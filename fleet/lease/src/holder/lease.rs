@@ -60,6 +60,7 @@ pub struct Lease {
     pub(crate) max_start_wait: Duration,
     pub(crate) watch: Option<Arc<dyn Watch>>,
     pub(crate) kept: bool,
+    pub(crate) takes_reserve: bool,
     pub(crate) idle: Idle,
     pub(crate) rest_after: Duration,
     /// The latest change of the layout that the lease has followed.
@@ -94,6 +95,7 @@ impl Lease {
             max_start_wait: MAX_START_WAIT,
             watch: None,
             kept: true,
+            takes_reserve: true,
             idle: Idle::Auto,
             rest_after: REST_AFTER,
             succession: None,
@@ -166,6 +168,14 @@ impl Lease {
     /// than two ticks counts as two ticks.
     pub fn rest_after(mut self, idle: Duration) -> Self {
         self.rest_after = idle;
+        self
+    }
+
+    /// Takes no node id of the store's reserve, so ids stop with the usual window if the store is
+    /// away. Use this in a batch job: a killed process blocks that node id as long as the reserve lasts.
+    #[must_use]
+    pub fn without_reserve(mut self) -> Self {
+        self.takes_reserve = false;
         self
     }
 

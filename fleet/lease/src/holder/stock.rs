@@ -193,5 +193,8 @@ impl Reserve {
 
 /// The store's reserve. A lease with a fixed node id takes none, because its ids must have that one.
 fn store_of(lease: &Lease) -> Option<ReserveStore> {
-    lease.store.reserve(&lease.realm).filter(|_| lease.settings.node.is_none())
+    lease
+        .store
+        .reserve(&lease.realm)
+        .filter(|_| lease.takes_reserve && lease.settings.node.is_none())
 }

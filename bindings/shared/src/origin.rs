@@ -1,0 +1,217 @@
+//! The origin of a handle: a text with which a copy in another process reaches the same fleet.
+//!
+//! An address with a host's name, or with `fleet=`, means the same records everywhere. A path or a
+//! loopback address does not, so the origin also says what the first handle found there.
+
+use std::path::Path;
+use std::sync::OnceLock;
+use std::time::UNIX_EPOCH;
+
+use idgen::environment::Environment;
+use idgen::lease::password::{passwords, without_password};
+use idgen::{NODE_VARIABLE, OpenError, Place, STORE_VARIABLE};
+use serde::{Deserialize, Serialize};
+
+use crate::{Error, Kind};
+
+/// Origins wait in queues and files, so a change of their meaning needs a new number.
+const FORMAT: u32 = 1;
+
+/// Where a handle was opened.
+pub(crate) struct Home {
+    /// The absolute path of a folder, or an address with its password.
+    store: String,
+    place: Place,
+    is_from_environment: bool,
+    /// `IDGEN_NODE`, if it has chosen the node id.
+    assigned: Option<String>,
+    witness: OnceLock<Option<String>>,
+}
+
+impl Home {
+    /// The home for this argument `store`, in the current environment. It contacts no server.
+    pub(crate) fn new(store: Option<&str>) -> Result<Self, Error> {
+        let environment = Environment::current();
+        let place = store.map_or_else(Place::from_env, Place::at)?;
+        let text = match place.folder() {
+            Some(folder) => {
+                let path = std::path::absolute(folder.folder()).map_err(Error::invalid)?;
+                path.to_string_lossy().into_owned()
+            }
+            None => {
+                store.map(String::from).or(environment.text(STORE_VARIABLE)).unwrap_or_default()
+            }
+        };
+        Ok(Self {
+            store: text,
+            place,
+            is_from_environment: store.is_none(),
+            assigned: environment.text(NODE_VARIABLE).filter(|_| store.is_none()),
+            witness: OnceLock::new(),
+        })
+    }
+
+    /// Whether `IDGEN_NODE` chooses the node id.
+    pub(crate) const fn assigns_node(&self) -> bool {
+        self.assigned.is_some()
+    }
+
+    /// The folder or the file of SQLite, if the records are in one.
+    pub(crate) fn path(&self) -> Option<&Path> {
+        if self.place.folder().is_some() {
+            return Some(Path::new(&self.store));
+        }
+        let file = self.place.remote()?.address().strip_prefix("sqlite:")?;
+        file.strip_prefix("//").unwrap_or(file).split('?').next().map(Path::new)
+    }
+
+    /// The origin as text. The first call may ask a server on this machine.
+    pub(crate) fn origin(&self, with_password: bool) -> Result<String, Error> {
+        let is_whole = with_password || self.place.folder().is_some();
+        let origin = Origin {
+            format: FORMAT,
+            store: if is_whole { self.store.clone() } else { without_password(&self.store) },
+            label: self.place.records().label(),
+            fleet: self.fleet(),
+            witness: self.witness()?,
+            is_from_environment: self.is_from_environment,
+            assigned: self.assigned.clone(),
+        };
+        serde_json::to_string(&origin).map_err(|error| Error::new(Kind::Internal, error))
+    }
+
+    fn fleet(&self) -> Option<String> {
+        self.place.remote()?.fleet_id().map(|id| id.to_string())
+    }
+
+    /// What tells these records from others at the same address, if the address cannot.
+    fn witness(&self) -> Result<Option<String>, Error> {
+        if let Some(known) = self.witness.get() {
+            return Ok(known.clone());
+        }
+        let records = self.place.records();
+        let found = match self.path() {
+            Some(path) => Some(stamp(path).unwrap_or_default()),
+            None if self.fleet().is_none() && is_loopback(&records.label()) => {
+                Some(records.identity().map_err(OpenError::from)?)
+            }
+            None => None,
+        };
+        Ok(self.witness.get_or_init(|| found).clone())
+    }
+}
+
+impl std::fmt::Debug for Home {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Home({})", self.place)
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+struct Origin {
+    format: u32,
+    store: String,
+    label: String,
+    fleet: Option<String>,
+    witness: Option<String>,
+    is_from_environment: bool,
+    assigned: Option<String>,
+}
+
+impl Origin {
+    /// Whether this process's own settings lead to the same fleet.
+    fn is_served_by(&self, own: &Home) -> Result<bool, Error> {
+        // The operator assigns the node ids of this fleet, and each machine has its own folder.
+        if let (Some(theirs), Some(ours)) = (&self.assigned, &own.assigned)
+            && own.place.folder().is_some()
+            && Path::new(&self.store).is_absolute()
+            && theirs.trim().parse::<u64>() != ours.trim().parse()
+        {
+            return Ok(true);
+        }
+        // A fleet keeps its identity when it moves, and a worker may know it by another address.
+        if self.fleet.is_some() && self.witness.is_none() {
+            return Ok(own.fleet() == self.fleet);
+        }
+        Ok(own.place.records().labels().contains(&self.label) && self.is_found_at(own)?)
+    }
+
+    fn is_found_at(&self, home: &Home) -> Result<bool, Error> {
+        match &self.witness {
+            None => Ok(true),
+            Some(theirs) if home.path().is_some() => {
+                Ok(home.path().and_then(stamp).as_ref() == Some(theirs))
+            }
+            Some(theirs) => {
+                Ok(home.place.records().identity().map_err(OpenError::from)? == *theirs)
+            }
+        }
+    }
+}
+
+/// Returns the argument `store` with which this process reaches the fleet of an origin. The call may
+/// ask a server on this machine.
+pub(crate) fn store_of(origin: &str) -> Result<Option<String>, Error> {
+    let origin = serde_json::from_str(origin).ok().filter(|it: &Origin| it.format == FORMAT);
+    let origin = origin.ok_or_else(|| {
+        Error::invalid("this handle was copied by a later version of idgen; upgrade the package")
+    })?;
+    // The process's own address has the password that the origin lacks.
+    if passwords(&origin.store).is_empty()
+        && let Ok(own) = Home::new(None)
+        && origin.is_served_by(&own)?
+    {
+        return Ok((!origin.is_from_environment).then_some(own.store));
+    }
+    let home = Home::new(Some(&origin.store))?;
+    if origin.is_found_at(&home)? {
+        return Ok(Some(origin.store));
+    }
+    let way_out = match home.path() {
+        Some(_) => "open it on a server that all workers reach, for example with IDGEN_STORE",
+        None => "open it with the address that `idgen store setup` prints, which names the fleet",
+    };
+    let place = &home.place;
+    Err(Error::new(
+        Kind::Refused,
+        format_args!(
+            "this handle is a copy from {place}, but here that is not the same store, so ids could \
+             repeat; {way_out}"
+        ),
+    ))
+}
+
+/// Tells a file or a folder from one with the same path on another machine.
+fn stamp(path: &Path) -> Option<String> {
+    let metadata = std::fs::metadata(path).ok()?;
+    let created = metadata.created().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+    #[cfg(unix)]
+    let inode = std::os::unix::fs::MetadataExt::ino(&metadata);
+    #[cfg(not(unix))]
+    let inode = 0;
+    Some(format!("{inode}-{}", created.unwrap_or_default().as_nanos()))
+}
+
+/// Whether the host in this label is another one on each machine. A socket's address has no host.
+fn is_loopback(label: &str) -> bool {
+    let rest = label.split_once("://").map_or("", |(_, rest)| rest).to_ascii_lowercase();
+    let host = rest.split(['/', '?']).next().unwrap_or_default();
+    host.is_empty()
+        || rest.contains("socket=")
+        || ["localhost", "127.", "[::1]", "0.0.0.0", "%2f", ":"]
+            .iter()
+            .any(|it| host.starts_with(it))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_name_of_another_host_means_the_same_server_everywhere() {
+        for label in ["redis://localhost", "redis://[::1]:1", "postgres:///shop?host=/run"] {
+            assert!(is_loopback(label), "{label}");
+        }
+        assert!(!is_loopback("postgres://db:5432/localhost"));
+    }
+}

@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use idgen_binding::{Kind, Pending, SLICE};
 use pyo3::prelude::*;
-use pyo3::types::{PyDict, PyType};
+use pyo3::types::{PyDict, PyTuple, PyType};
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
-/// What a pickle has of a handle: its scheme or name, its store, and its keywords.
+/// What earlier releases pickled of a handle: its scheme or name, its store, and its keywords.
 pub(crate) type Arguments<'a, 'py> = ((&'a str, Option<&'a str>), Bound<'py, PyDict>);
+
+/// The result of `__reduce__`: the function that loads a pickle, and its arguments.
+pub(crate) type Reduced<'py> = (Bound<'py, PyAny>, Bound<'py, PyTuple>);
 
 /// An exception. It is boxed, so that the result of the usual call fits into registers.
 pub(crate) struct Error(Box<PyErr>);
@@ -25,15 +28,9 @@ impl Error {
 impl From<idgen_binding::Error> for Error {
     #[cold]
     fn from(error: idgen_binding::Error) -> Self {
-        let class = match error.kind {
-            Kind::Invalid => "InvalidError",
-            Kind::Unavailable => "UnavailableError",
-            Kind::Refused => "RefusedError",
-            Kind::Closed => "ClosedError",
-            Kind::Internal => "Error",
-        };
+        let kinds = (error.kind.name(), error.former.map(Kind::name));
         let exception = Python::attach(|py| {
-            let class = helper(py, class)?.cast_into::<PyType>()?;
+            let class = helper(py, "error_class")?.call1(kinds)?.cast_into::<PyType>()?;
             Ok(PyErr::from_type(class, error.message))
         });
         exception.unwrap_or_else(|failed: PyErr| failed).into()

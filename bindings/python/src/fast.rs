@@ -3,8 +3,11 @@
 //! Python calls these directly. PyO3's wrapper counts each entry in thread-local memory, which costs
 //! a library as much as the id. A call enters PyO3 only if it must wait, or has failed.
 
+use std::collections::BTreeMap;
 use std::ffi::CStr;
 use std::ptr;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use idgen_binding::{Error, Ids, Options, guard};
 use once_cell::race::OnceBox;
@@ -14,6 +17,31 @@ use pyo3::prelude::*;
 use crate::call::{self, wait};
 use crate::ids;
 use crate::value::IdType;
+
+/// The installed handles for tests, by their schemes.
+static STAND_INS: Mutex<BTreeMap<String, Ids>> = Mutex::new(BTreeMap::new());
+
+/// Whether `STAND_INS` has any. It only spares other programs the lock.
+static HAS_STAND_INS: AtomicBool = AtomicBool::new(false);
+
+fn stand_ins() -> MutexGuard<'static, BTreeMap<String, Ids>> {
+    STAND_INS.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Makes the function of this scheme take its ids from a handle while that is open, or from its own.
+pub(crate) fn stand_in(scheme: &str, ids: Option<&Ids>) {
+    let mut all = stand_ins();
+    all.retain(|name, ids| name != scheme && !ids.is_closed());
+    all.extend(ids.map(|ids| (scheme.into(), ids.clone())));
+    HAS_STAND_INS.store(!all.is_empty(), Ordering::Relaxed);
+}
+
+#[cold]
+#[inline(never)]
+fn from_stand_in(py: Python<'_>, scheme: &str, id_type: IdType) -> Option<*mut PyObject> {
+    let ids = stand_ins().get(scheme).filter(|ids| !ids.is_closed())?.clone();
+    Some(one(py, || Ok(&ids), id_type))
+}
 
 /// Adds the functions to the module, and the method to the class `Ids`.
 pub(crate) fn add_to(module: &Bound<'_, PyModule>) -> PyResult<()> {
@@ -73,6 +101,11 @@ macro_rules! ready {
             let open = || Ids::open(Options::of($scheme)).block().map(Box::new);
             // SAFETY: Python calls a function on an attached thread.
             let py = unsafe { Python::assume_attached() };
+            if HAS_STAND_INS.load(Ordering::Relaxed)
+                && let Some(id) = from_stand_in(py, $scheme, IdType::$id_type)
+            {
+                return id;
+            }
             one(py, || IDS.get_or_try_init(open), IdType::$id_type)
         }
     };

@@ -8,10 +8,10 @@ use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyList, PyTuple};
 
-use crate::call::{Arguments, Result, coroutine, helper, invalid, wait};
+use crate::call::{Arguments, Reduced, Result, coroutine, helper, invalid, wait};
 use crate::scheme::{Scheme, path_text, store_text};
 use crate::value::IdType;
-use crate::{array, process};
+use crate::{array, fast, process};
 
 type Any<'py> = Bound<'py, PyAny>;
 
@@ -20,13 +20,23 @@ type Any<'py> = Bound<'py, PyAny>;
 /// `scheme` is a name such as "snowflake", or the path of a configuration file. `store` is the
 /// address of a server, or a folder; the default is IDGEN_STORE, or else the state folder. `node`
 /// asks for one particular node id. `max_wait` is how many seconds a call may wait for an id.
-/// `spread` makes `id % n` even at low rates too, for sharding.
+/// `spread` makes `id % n` even at low rates too, for sharding. A batch job can decline the store's
+/// reserve with `reserve=False`, and take 2^`block_bits` node ids for a higher rate.
+/// `pickle_password` lets a pickle have the password of IDGEN_STORE.
 #[pyclass(frozen, generic, weakref, module = "idgen")]
 pub(crate) struct Ids {
     pub(crate) ids: shared::Ids,
     pub(crate) id_type: IdType,
     options: Options,
-    is_for_test: bool,
+    source: Source,
+}
+
+/// Where a handle has come from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Source {
+    Opened { pickle_password: bool },
+    Pickle,
+    ForTest,
 }
 
 fn options(
@@ -45,13 +55,27 @@ fn options(
         Duration::try_from_secs_f64(seconds).map_err(wrong)
     });
     let (scheme, store) = (path_text(scheme)?, store_text(store)?);
-    Ok(Options { store, node: node.transpose()?, max_wait: max_wait.transpose()?, spread, ..Options::of(scheme) })
+    Ok(Options {
+        store,
+        node: node.transpose()?,
+        max_wait: max_wait.transpose()?,
+        spread,
+        ..Options::of(scheme)
+    })
 }
 
 impl Ids {
-    fn of(ids: shared::Ids, id_type: Option<IdType>, options: Options, is_for_test: bool) -> Self {
+    fn of(ids: shared::Ids, id_type: Option<IdType>, options: Options, source: Source) -> Self {
         let id_type = id_type.unwrap_or_else(|| IdType::default_of(&ids.scheme()));
-        Self { ids, id_type, options, is_for_test }
+        Self { ids, id_type, options, source }
+    }
+
+    fn check_can_travel(&self) -> Result<()> {
+        if self.source == Source::ForTest {
+            let why = "cannot pickle a handle from for_test: each copy would make the same ids";
+            return Err(PyTypeError::new_err(why).into());
+        }
+        if self.closed() { Err(shared::Error::closed().into()) } else { Ok(()) }
     }
 
     fn closing(&self) -> Pending<()> {
@@ -63,7 +87,8 @@ impl Ids {
 #[pymethods]
 impl Ids {
     #[new]
-    #[pyo3(signature = (scheme, store = None, *, id_type = None, node = None, max_wait = None, spread = false))]
+    #[pyo3(signature = (scheme, store = None, *, id_type = None, node = None, max_wait = None, spread = false, reserve = true, block_bits = 0, pickle_password = false))]
+    #[expect(clippy::too_many_arguments, reason = "they are keywords in Python")]
     fn new(
         py: Python<'_>,
         scheme: PathBuf,
@@ -72,18 +97,23 @@ impl Ids {
         node: Option<i128>,
         max_wait: Option<f64>,
         spread: bool,
+        reserve: bool,
+        block_bits: u32,
+        pickle_password: bool,
     ) -> Result<Self> {
-        let (options, id_type) =
-            (options(scheme, store, node, max_wait, spread)?, IdType::of(id_type)?);
+        let options = options(scheme, store, node, max_wait, spread)?;
+        let options = Options { declines_reserve: !reserve, block_bits, ..options };
+        let id_type = IdType::of(id_type)?;
         let opening = shared::Ids::open(options.clone()).within(process::prepare(py)?);
         let ids = wait(py, opening)?;
         process::flush_log(py);
-        Ok(Self::of(ids, id_type, options, false))
+        Ok(Self::of(ids, id_type, options, Source::Opened { pickle_password }))
     }
 
     /// Opens a handle without blocking the event loop.
     #[staticmethod]
-    #[pyo3(signature = (scheme, store = None, *, id_type = None, node = None, max_wait = None, spread = false))]
+    #[pyo3(signature = (scheme, store = None, *, id_type = None, node = None, max_wait = None, spread = false, reserve = true, block_bits = 0, pickle_password = false))]
+    #[expect(clippy::too_many_arguments, reason = "they are keywords in Python")]
     fn open_async<'py>(
         py: Python<'py>,
         scheme: PathBuf,
@@ -92,12 +122,17 @@ impl Ids {
         node: Option<i128>,
         max_wait: Option<f64>,
         spread: bool,
+        reserve: bool,
+        block_bits: u32,
+        pickle_password: bool,
     ) -> Result<Any<'py>> {
-        let (options, id_type) =
-            (options(scheme, store, node, max_wait, spread)?, IdType::of(id_type)?);
+        let options = options(scheme, store, node, max_wait, spread)?;
+        let options = Options { declines_reserve: !reserve, block_bits, ..options };
+        let id_type = IdType::of(id_type)?;
         let opening = shared::Ids::open(options.clone()).within(process::prepare(py)?);
         coroutine(py, opening, move |py, ids| {
-            Py::new(py, Self::of(ids, id_type, options, false)).map(Py::into_any)
+            Py::new(py, Self::of(ids, id_type, options, Source::Opened { pickle_password }))
+                .map(Py::into_any)
         })
     }
 
@@ -107,7 +142,7 @@ impl Ids {
     fn for_test(scheme: PathBuf, seed: u64, id_type: Option<&Any<'_>>) -> Result<Self> {
         let options = Options::of(path_text(scheme)?);
         let ids = shared::Ids::for_test(&options.scheme, seed)?;
-        Ok(Self::of(ids, IdType::of(id_type)?, options, true))
+        Ok(Self::of(ids, IdType::of(id_type)?, options, Source::ForTest))
     }
 
     /// Returns the next id, without blocking the event loop.
@@ -236,15 +271,36 @@ impl Ids {
         self.aclose(py)
     }
 
-    /// A pickle has only the arguments, so loading it opens a lease of its own.
+    /// Whether the records are in a folder or a file, which other machines cannot use.
+    #[getter]
+    fn _is_local(&self) -> bool {
+        self.ids.is_local()
+    }
+
+    /// Makes a handle for tests supply `uuid4`, `uuid7` or `ulid`. Any other handle ends that.
+    fn _install(&self) {
+        fast::stand_in(&self.options.scheme, (self.source == Source::ForTest).then_some(&self.ids));
+    }
+
+    /// A pickle has the arguments and the origin, and nothing of the lease.
+    fn __reduce__<'py>(&self, py: Python<'py>) -> Result<Reduced<'py>> {
+        let it = &self.options;
+        self.check_can_travel()?;
+        let origin = match self.source {
+            Source::Pickle | Source::ForTest => it.origin.clone(),
+            Source::Opened { pickle_password } => {
+                wait(py, self.ids.origin(pickle_password || it.store.is_some()))?
+            }
+        };
+        let max_wait = it.max_wait.map(|it| it.as_secs_f64());
+        let settings = (it.node, max_wait, it.spread, !it.declines_reserve, it.block_bits);
+        let arguments = (self.id_type.class(py)?, &it.scheme, origin, settings);
+        Ok((py.import("idgen._shared")?.getattr("load_ids")?, arguments.into_pyobject(py)?))
+    }
+
+    /// Deprecated: these arguments may lead to another fleet. `pickle` uses `__reduce__`.
     fn __getnewargs_ex__<'py>(&self, py: Python<'py>) -> Result<Arguments<'_, 'py>> {
-        if self.is_for_test {
-            let why = "cannot pickle a handle from for_test: each copy would make the same ids";
-            return Err(PyTypeError::new_err(why).into());
-        }
-        if self.closed() {
-            return Err(shared::Error::closed().into());
-        }
+        self.check_can_travel()?;
         let (options, keywords) = (&self.options, PyDict::new(py));
         keywords.set_item("id_type", self.id_type.class(py)?)?;
         keywords.set_item("node", options.node)?;
@@ -253,6 +309,28 @@ impl Ids {
             keywords.set_item("spread", true)?;
         }
         Ok(((&options.scheme, options.store.as_deref()), keywords))
+    }
+
+    /// Opens the lease for a pickle.
+    #[staticmethod]
+    fn _open_copy(
+        py: Python<'_>,
+        scheme: PathBuf,
+        origin: Option<String>,
+        settings: (Option<i128>, Option<f64>, bool, bool, u32),
+    ) -> Result<Self> {
+        let (node, max_wait, spread, reserve, block_bits) = settings;
+        let options = options(scheme, None, node, max_wait, spread)?;
+        let options = Options { declines_reserve: !reserve, block_bits, origin, ..options };
+        let ids = wait(py, shared::Ids::open(options.clone()).within(process::prepare(py)?))?;
+        process::flush_log(py);
+        Ok(Self::of(ids, None, options, Source::Pickle))
+    }
+
+    /// Returns another handle on this lease, or None if all of them were closed.
+    fn _share(&self, id_type: &Any<'_>) -> Result<Option<Self>> {
+        let id_type = IdType::of(Some(id_type))?;
+        Ok(self.ids.share().map(|ids| Self::of(ids, id_type, self.options.clone(), self.source)))
     }
 
     /// Frameworks copy their settings. A copy must not take another node id.
@@ -275,6 +353,11 @@ impl Ids {
 
 impl Drop for Ids {
     fn drop(&mut self) {
+        // The next task will load the same pickle, so its lease stays. A fixed node id is given back,
+        // because the next task may run in another process.
+        if self.source == Source::Pickle && self.options.node.is_none() {
+            return;
+        }
         // A coroutine of `generate_async` can outlive this object, and then closes the handle itself.
         if !self.ids.is_closed() && self.ids.is_last() {
             process::close_collected(|| self.ids.close());

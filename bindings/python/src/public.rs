@@ -11,7 +11,7 @@ use crate::value::{self, IdType};
 /// Encrypts the ids of one entity, for use in URLs. It holds keys, and so cannot be pickled.
 ///
 /// `scheme` may also be "number" or "uuid". The default of `keys` is IDGEN_PUBLIC_KEYS.
-#[pyclass(frozen, module = "idgen")]
+#[pyclass(frozen, generic, module = "idgen")]
 pub(crate) struct PublicIds(idgen_binding::PublicIds);
 
 #[pymethods]

@@ -5,7 +5,7 @@ use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyRange, PyTuple};
 
-use crate::call::{Arguments, Result, coroutine, helper, invalid, wait};
+use crate::call::{Arguments, Reduced, Result, coroutine, helper, invalid, wait};
 use crate::process;
 use crate::scheme::store_text;
 
@@ -15,10 +15,15 @@ type Any<'py> = Bound<'py, PyAny>;
 ///
 /// `store` is as for Ids. With `create_at`, a missing sequence is created and begins at that number.
 /// That repeats numbers if the store loses all its data; `idgen sequence create` is the safe way.
+/// `pickle_password` is as for Ids.
 #[pyclass(frozen, weakref, module = "idgen")]
 pub(crate) struct Sequence {
     sequence: shared::Sequence,
     store: Option<String>,
+    /// Whether a pickle may have the password: the program gave the address, or has asked for that.
+    pickle_password: bool,
+    /// The origin in the pickle that this handle was loaded from.
+    origin: Option<String>,
 }
 
 fn natural(name: &str, number: i128) -> Result<u64> {
@@ -30,11 +35,15 @@ fn opening(
     name: String,
     store: Option<String>,
     create_at: Option<i128>,
+    pickle_password: bool,
 ) -> Result<Pending<Sequence>> {
     let create_at = create_at.map(|first| natural("create_at", first)).transpose()?;
+    let pickle_password = pickle_password || store.is_some();
     let opening =
         shared::Sequence::open(name, store.clone(), create_at).within(process::prepare(py)?);
-    Ok(Pending::new(async move { Ok(Sequence { sequence: opening.await?, store }) }))
+    Ok(Pending::new(async move {
+        Ok(Sequence { sequence: opening.await?, store, pickle_password, origin: None })
+    }))
 }
 
 fn range(py: Python<'_>, run: Run) -> PyResult<Any<'_>> {
@@ -66,28 +75,32 @@ impl Sequence {
 #[pymethods]
 impl Sequence {
     #[new]
-    #[pyo3(signature = (name, store = None, *, create_at = None))]
+    #[pyo3(signature = (name, store = None, *, create_at = None, pickle_password = false))]
     fn new(
         py: Python<'_>,
         name: String,
         store: Option<&Any<'_>>,
         create_at: Option<i128>,
+        pickle_password: bool,
     ) -> Result<Self> {
-        wait(py, opening(py, name, store_text(store)?, create_at)?)
+        wait(py, opening(py, name, store_text(store)?, create_at, pickle_password)?)
     }
 
     /// Opens a sequence without blocking the event loop.
     #[staticmethod]
-    #[pyo3(signature = (name, store = None, *, create_at = None))]
+    #[pyo3(signature = (name, store = None, *, create_at = None, pickle_password = false))]
     fn open_async<'py>(
         py: Python<'py>,
         name: String,
         store: Option<&Any<'_>>,
         create_at: Option<i128>,
+        pickle_password: bool,
     ) -> Result<Any<'py>> {
-        coroutine(py, opening(py, name, store_text(store)?, create_at)?, |py, it| {
-            it.into_py_any(py)
-        })
+        coroutine(
+            py,
+            opening(py, name, store_text(store)?, create_at, pickle_password)?,
+            |py, it| it.into_py_any(py),
+        )
     }
 
     /// The sequence's name.
@@ -162,11 +175,41 @@ impl Sequence {
     }
 
     /// A pickle has no numbers, and never creates the sequence.
+    fn __reduce__<'py>(&self, py: Python<'py>) -> Result<Reduced<'py>> {
+        let origin = match &self.origin {
+            _ if self.closed() => return Err(shared::Error::closed().into()),
+            Some(origin) => origin.clone(),
+            None => wait(py, self.sequence.origin(self.pickle_password))?,
+        };
+        let load = py.import("idgen._shared")?.getattr("load_sequence")?;
+        Ok((load, (self.name(), origin).into_pyobject(py)?))
+    }
+
+    /// Deprecated: these arguments may lead to another fleet. `pickle` uses `__reduce__`.
     fn __getnewargs_ex__<'py>(&self, py: Python<'py>) -> Result<Arguments<'_, 'py>> {
         if self.closed() {
             return Err(shared::Error::closed().into());
         }
         Ok(((self.name(), self.store.as_deref()), PyDict::new(py)))
+    }
+
+    /// Opens the sequence for a pickle.
+    #[staticmethod]
+    fn _open_copy(py: Python<'_>, name: String, origin: String) -> Result<Self> {
+        let opening = shared::Sequence::open_copy(name, origin.clone());
+        let sequence = wait(py, opening.within(process::prepare(py)?))?;
+        Ok(Self { sequence, store: None, pickle_password: false, origin: Some(origin) })
+    }
+
+    /// Returns another handle on these numbers, or None if all of them were closed.
+    fn _share(&self) -> Option<Self> {
+        let sequence = self.sequence.share()?;
+        Some(Self {
+            sequence,
+            store: self.store.clone(),
+            pickle_password: self.pickle_password,
+            origin: self.origin.clone(),
+        })
     }
 
     fn __copy__(this: Bound<'_, Self>) -> Bound<'_, Self> {

@@ -72,11 +72,11 @@ def listens(port):
 
 
 class Redis:
-    def __init__(self, folder, *settings):
+    def __init__(self, folder, *settings, port=None):
         # Debian's redis-tools has the server under another name.
         program = folder / "redis-server"
         program.symlink_to(shutil.which("redis-check-rdb") or shutil.which("redis-server"))
-        self.port = free_port()
+        self.port = port or free_port()
         command = [program, "--bind", "127.0.0.1", "--port", str(self.port), "--save", "", "--dir", folder]
         self.process = subprocess.Popen([*command, *settings], stdout=subprocess.DEVNULL)
         # A short window shortens the wait on a new server, and the time until ids stop.

@@ -174,6 +174,13 @@ def test_the_types_follow_the_scheme(tmp_path):
         assert_type(idgen.Ids("uuid-v7").generate_batch(1), list[UUID])
         assert_type(idgen.Ids.for_test("ulid").generate(), str)
         assert_type(idgen.Ids("orders.toml", id_type=str).generate(), str)
+        assert_type(idgen.shared("snowflake").generate(), int)
+        assert_type(idgen.shared("uuid-v7").generate(), UUID)
+        assert_type(idgen.shared("ulid").generate(), str)
+        assert_type(idgen.PublicIds("order").decode(""), int)
+        assert_type(idgen.PublicIds("order", "uuid").decode(""), UUID)
+        assert_type(idgen.PublicIds("order", "ulid").decode(""), str)
+        public: idgen.PublicIds = idgen.PublicIds("order", "snowflake")
     """
     write(tmp_path, {"typed.py": program})
     subprocess.run([sys.executable, "-m", "mypy", "--strict", "typed.py"], cwd=tmp_path, check=True)

@@ -66,6 +66,52 @@ PROJECT = {
         request = test.APIRequestFactory().post("/", {"readers": [user.id]}, format="json")
         assert bare(request).data == [False, "readers"]
     """,
+    "declared.py": """
+        from rest_framework import serializers
+        from shop.models import Order
+
+        class Hidden(serializers.IntegerField):
+            def __init__(self, **options):
+                super().__init__(write_only=True, **options)
+
+        class Masked(serializers.ReadOnlyField):
+            def to_representation(self, value):
+                return "***"
+
+        def serializer(extra={}, **declared):
+            meta = type("Meta", (), {"model": Order, "fields": ["id", "user"], "extra_kwargs": extra})
+            return type("Orders", (serializers.ModelSerializer,), {"Meta": meta, **declared})
+
+        order = Order(id=5, user_id=6, short=1)
+        assert serializer(id=Hidden())(order).data == {"user": "6"}
+        assert serializer(id=Masked())(order).data["id"] == "***"
+        assert serializer(id=serializers.IntegerField())(order).data["id"] == 5
+        assert serializer(user=serializers.PrimaryKeyRelatedField(read_only=True))(order).data["user"] == 6
+        assert serializer(extra={"id": {"write_only": True, "read_only": False}})(order).data == {"user": "6"}
+    """,
+    "first.py": """
+        import json
+        from shop.models import Order
+
+        first, second = Order(), Order()
+        assert json.dumps(vars(second)["id"]) and type(vars(first)["id"]) is int and second.id > first.id
+    """,
+    "storeless.py": """
+        import idgen, pytest
+        from shop.models import Order
+
+        order = Order()
+        with pytest.raises(idgen.InvalidError, match="IDGEN_STORE is empty"):
+            order.save()
+    """,
+    "exact.py": """
+        import pydantic
+        from django.test import override_settings
+        from idgen.pydantic import Id64
+
+        with override_settings(IDGEN_JSON_NUMBERS=True):
+            assert pydantic.TypeAdapter(Id64).validate_json("1234567890123456789") == 1234567890123456789
+    """,
     "api.py": """
         import ninja.testing
         from idgen.pydantic import Id64
@@ -97,6 +143,30 @@ def manage(folder, *arguments, **variables):
 def test_the_checks_of_django_need_no_store(tmp_path):
     write(tmp_path, PROJECT)
     manage(tmp_path, "check", IDGEN_STORE="")
+    manage(tmp_path, "check", IDGEN_STATE=str(tmp_path / "unused"))
+    assert not (tmp_path / "unused").exists()
+
+
+def test_an_instance_gets_a_plain_id_at_once(tmp_path):
+    write(tmp_path, PROJECT)
+    manage(tmp_path, "shell", "--command", "import first")
+
+
+def test_an_instance_without_a_store_fails_when_it_needs_its_id(tmp_path):
+    write(tmp_path, PROJECT)
+    manage(tmp_path, "shell", "--command", "import storeless", IDGEN_STORE="")
+
+
+def test_the_rest_framework_keeps_what_the_app_declares(tmp_path):
+    write(tmp_path, PROJECT)
+    manage(tmp_path, "shell", "--command", "import declared")
+
+
+def test_the_switch_lets_pydantic_read_exact_numbers(tmp_path, monkeypatch):
+    write(tmp_path, PROJECT)
+    manage(tmp_path, "shell", "--command", "import exact")
+    monkeypatch.setenv("IDGEN_JSON_NUMBERS", "True")
+    assert pydantic.TypeAdapter(Id64).validate_json("1234567890123456789") == 1234567890123456789
 
 
 def test_the_rest_framework_writes_ids_and_references_as_strings(tmp_path):

@@ -102,6 +102,27 @@ def test_the_exit_closes_handles(ending, python, tmp_path):
         assert numbers.next() == 2
 
 
+@pytest.mark.parametrize("send", ["os.kill(os.getpid(), SIGTERM)", "signal.raise_signal(SIGTERM)"])
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        ("signal.pthread_sigmask(signal.SIG_BLOCK, [SIGTERM])", "signal.sigwait([SIGTERM])"),
+        ("faulthandler.register(SIGTERM)", ""),
+    ],
+)
+def test_a_signal_that_does_not_end_the_process_leaves_handles_open(before, send, after, python):
+    program = f"""
+        import faulthandler, os, signal, idgen
+        from signal import SIGTERM
+        {before}
+        ids = idgen.Ids("snowflake", max_wait=20)
+        {send}
+        {after}
+        ids.generate()
+    """
+    python(program)
+
+
 def test_the_exit_gives_back_the_node_id(redis, python):
     program = """
         import ctypes, idgen, sys, threading

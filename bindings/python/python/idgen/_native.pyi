@@ -3,10 +3,10 @@
 from datetime import datetime, timedelta
 from os import PathLike
 from types import GenericAlias
-from typing import Any, Generic, Literal, SupportsIndex, TypeAlias, TypeVar, final, overload
+from typing import Any, Generic, Literal, SupportsIndex, TypeAlias, final, overload
 from uuid import UUID
 
-from typing_extensions import Self
+from typing_extensions import Self, TypeVar
 
 from idgen._types import Health, Inspection
 
@@ -32,6 +32,7 @@ __version__: str
 
 _T = TypeVar("_T")
 _U = TypeVar("_U", int, str, UUID)
+_Decoded = TypeVar("_Decoded", default=Any)
 _Array = TypeVar("_Array")
 _AnyId: TypeAlias = SupportsIndex | str | UUID
 _Form: TypeAlias = Literal["decimal", "hex", "base32", "base58", "base62", "uuid"]
@@ -71,6 +72,9 @@ class Ids(Generic[_T]):
         node: int | None = None,
         max_wait: float | None = None,
         spread: bool = False,
+        reserve: bool = True,
+        block_bits: int = 0,
+        pickle_password: bool = False,
     ) -> Ids[_U]: ...
     @overload
     def __new__(
@@ -82,6 +86,9 @@ class Ids(Generic[_T]):
         node: int | None = None,
         max_wait: float | None = None,
         spread: bool = False,
+        reserve: bool = True,
+        block_bits: int = 0,
+        pickle_password: bool = False,
     ) -> Ids[int]: ...
     @overload
     def __new__(
@@ -93,6 +100,9 @@ class Ids(Generic[_T]):
         node: int | None = None,
         max_wait: float | None = None,
         spread: bool = False,
+        reserve: bool = True,
+        block_bits: int = 0,
+        pickle_password: bool = False,
     ) -> Ids[UUID]: ...
     @overload
     def __new__(
@@ -104,6 +114,9 @@ class Ids(Generic[_T]):
         node: int | None = None,
         max_wait: float | None = None,
         spread: bool = False,
+        reserve: bool = True,
+        block_bits: int = 0,
+        pickle_password: bool = False,
     ) -> Ids[str]: ...
     @overload
     def __new__(
@@ -115,6 +128,9 @@ class Ids(Generic[_T]):
         node: int | None = None,
         max_wait: float | None = None,
         spread: bool = False,
+        reserve: bool = True,
+        block_bits: int = 0,
+        pickle_password: bool = False,
     ) -> Ids[Any]: ...
     @overload
     @staticmethod
@@ -126,6 +142,9 @@ class Ids(Generic[_T]):
         node: int | None = None,
         max_wait: float | None = None,
         spread: bool = False,
+        reserve: bool = True,
+        block_bits: int = 0,
+        pickle_password: bool = False,
     ) -> Ids[_U]: ...
     @overload
     @staticmethod
@@ -137,6 +156,9 @@ class Ids(Generic[_T]):
         node: int | None = None,
         max_wait: float | None = None,
         spread: bool = False,
+        reserve: bool = True,
+        block_bits: int = 0,
+        pickle_password: bool = False,
     ) -> Ids[int]: ...
     @overload
     @staticmethod
@@ -148,6 +170,9 @@ class Ids(Generic[_T]):
         node: int | None = None,
         max_wait: float | None = None,
         spread: bool = False,
+        reserve: bool = True,
+        block_bits: int = 0,
+        pickle_password: bool = False,
     ) -> Ids[UUID]: ...
     @overload
     @staticmethod
@@ -159,6 +184,9 @@ class Ids(Generic[_T]):
         node: int | None = None,
         max_wait: float | None = None,
         spread: bool = False,
+        reserve: bool = True,
+        block_bits: int = 0,
+        pickle_password: bool = False,
     ) -> Ids[str]: ...
     @overload
     @staticmethod
@@ -170,6 +198,9 @@ class Ids(Generic[_T]):
         node: int | None = None,
         max_wait: float | None = None,
         spread: bool = False,
+        reserve: bool = True,
+        block_bits: int = 0,
+        pickle_password: bool = False,
     ) -> Ids[Any]: ...
     @overload
     @staticmethod
@@ -211,6 +242,13 @@ class Ids(Generic[_T]):
     def __exit__(self, *_exception: object) -> None: ...
     async def __aenter__(self) -> Self: ...
     async def __aexit__(self, *_exception: object) -> None: ...
+    @property
+    def _is_local(self) -> bool: ...
+    def _install(self) -> None: ...
+    @staticmethod
+    def _open_copy(scheme: str, origin: str | None, settings: tuple[Any, ...]) -> Ids[Any]: ...
+    def _share(self, id_type: type) -> Ids[Any] | None: ...
+    def __reduce__(self) -> tuple[Any, ...]: ...
     def __getnewargs_ex__(self) -> tuple[tuple[str, str | None], dict[str, Any]]: ...
     def __copy__(self) -> Self: ...
     def __deepcopy__(self, _memo: object) -> Self: ...
@@ -247,9 +285,13 @@ class Scheme(Generic[_T]):
 
 @final
 class Sequence:
-    def __new__(cls, name: str, store: _Source | None = None, *, create_at: int | None = None) -> Self: ...
+    def __new__(
+        cls, name: str, store: _Source | None = None, *, create_at: int | None = None, pickle_password: bool = False
+    ) -> Self: ...
     @staticmethod
-    async def open_async(name: str, store: _Source | None = None, *, create_at: int | None = None) -> Sequence: ...
+    async def open_async(
+        name: str, store: _Source | None = None, *, create_at: int | None = None, pickle_password: bool = False
+    ) -> Sequence: ...
     @property
     def name(self) -> str: ...
     def next(self) -> int: ...
@@ -266,15 +308,31 @@ class Sequence:
     def __exit__(self, *_exception: object) -> None: ...
     async def __aenter__(self) -> Self: ...
     async def __aexit__(self, *_exception: object) -> None: ...
+    @staticmethod
+    def _open_copy(name: str, origin: str) -> Sequence: ...
+    def _share(self) -> Sequence | None: ...
+    def __reduce__(self) -> tuple[Any, ...]: ...
     def __getnewargs_ex__(self) -> tuple[tuple[str, str | None], dict[str, Any]]: ...
     def __copy__(self) -> Self: ...
     def __deepcopy__(self, _memo: object) -> Self: ...
 
 @final
-class PublicIds:
-    def __new__(cls, prefix: str, scheme: _Source = ..., *, keys: str | None = None) -> Self: ...
+class PublicIds(Generic[_Decoded]):
+    @overload
+    def __new__(
+        cls, prefix: str, scheme: Literal["number"] | _IntScheme = ..., *, keys: str | None = None
+    ) -> PublicIds[int]: ...
+    @overload
+    def __new__(
+        cls, prefix: str, scheme: Literal["uuid"] | _UuidScheme, *, keys: str | None = None
+    ) -> PublicIds[UUID]: ...
+    @overload
+    def __new__(cls, prefix: str, scheme: _StrScheme, *, keys: str | None = None) -> PublicIds[str]: ...
+    @overload
+    def __new__(cls, prefix: str, scheme: _Source, *, keys: str | None = None) -> PublicIds[Any]: ...
+    def __class_getitem__(cls, key: Any) -> GenericAlias: ...
     def encode(self, id: _AnyId) -> str: ...
-    def decode(self, text: str) -> Any: ...
+    def decode(self, text: str) -> _Decoded: ...
 
 @final
 class Call:

@@ -33,7 +33,23 @@ def variables() -> list[tuple[str, str]]:
 
 
 def is_fatal(number: int) -> bool:
-    return number in FATAL and signal.getsignal(number) == signal.SIG_DFL
+    """Whether this signal will end the process. In doubt it will not, because a lease expires anyway."""
+    if number not in FATAL or signal.getsignal(number) != signal.SIG_DFL:
+        return False
+    if sys.platform == "win32":
+        return True
+    # The first process of a container ignores a signal that has no handler.
+    return os.getpid() != 1 and number not in signal.pthread_sigmask(signal.SIG_BLOCK, ()) and not is_taken(number)
+
+
+def is_taken(number: int) -> bool:
+    """Whether Linux knows of a handler that native code has set, as `faulthandler.register` does."""
+    try:
+        with open("/proc/self/status", "rb") as status:
+            masks = [int(line.split()[1], 16) for line in status if line.startswith((b"SigCgt:", b"SigIgn:"))]
+    except OSError:
+        return False
+    return any(mask >> (number - 1) & 1 for mask in masks)
 
 
 def close_before(module: object, name: str, ends_process: Callable[..., bool]) -> None:

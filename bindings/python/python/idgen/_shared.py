@@ -1,39 +1,95 @@
-"""One handle for each scheme, which a whole process shares."""
+"""What a whole process shares: a handle for each scheme, and a lease for each pickle."""
 
 import os
 import sys
 import threading
-from typing import Any
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, TypeVar, overload
+from uuid import UUID
 
-from idgen._native import Ids, Scheme
+from idgen._native import Ids, Scheme, Sequence
 from idgen._types import PAUSES, InvalidError, green_sleep
 
+if TYPE_CHECKING:
+    from idgen._native import _IntScheme, _StrScheme, _UuidScheme
+
+Handle = TypeVar("Handle", Ids[Any], Sequence)
+
 handles: dict[str, Ids[Any]] = {}
+# The first handle that was opened for each pickle. It is closed, and only leads to the lease.
+loaded: dict[tuple[object, ...], Any] = {}
 lock = threading.Lock()
 
 
+@contextmanager
+def opening() -> Iterator[None]:
+    """Lets one thread or greenlet at a time open a handle."""
+    # The lock may be older than gevent's patches, and would then block the greenlet that holds it.
+    held, sleep = lock, green_sleep()
+    while not held.acquire(blocking=sleep is None) and sleep:
+        sleep(PAUSES[1])
+    try:
+        yield
+    finally:
+        held.release()
+
+
+@overload
+def shared(scheme: "_IntScheme") -> Ids[int]: ...
+@overload
+def shared(scheme: "_UuidScheme") -> Ids[UUID]: ...
+@overload
+def shared(scheme: "_StrScheme") -> Ids[str]: ...
+@overload
+def shared(scheme: str) -> Ids[Any]: ...
 def shared(scheme: str) -> Ids[Any]:
     """Returns the process's handle for this scheme. The first call opens it, as `Ids(scheme)` does."""
     ids = handles.get(scheme)
     if ids is None or ids.closed:
-        # The lock may be older than gevent's patches, and would then block the greenlet that holds it.
-        held, sleep = lock, green_sleep()
-        while not held.acquire(blocking=sleep is None) and sleep:
-            sleep(PAUSES[1])
-        try:
+        with opening():
             ids = handles.get(scheme)
             if ids is None or ids.closed:
                 ids = handles[scheme] = Ids(scheme)
-        finally:
-            held.release()
     return ids
 
 
 def install(ids: Ids[Any]) -> None:
-    """Makes `shared` return this handle for its scheme, until the handle is closed or replaced."""
+    """Makes `shared` return this handle for its scheme, until the handle is closed or replaced.
+
+    A handle from `for_test` also supplies `uuid4`, `uuid7` or `ulid`, if that is its scheme.
+    """
     if ids.scheme.id_type is not Scheme(ids._source).id_type:
         raise InvalidError("a shared handle must have its scheme's usual type of ids; leave out id_type")
     handles[ids._source] = ids
+    ids._install()
+
+
+# Stored pickles name these two functions, so their module, names and arguments must stay.
+def load_ids(id_type: type, scheme: str, origin: str | None, settings: tuple[Any, ...]) -> Ids[Any]:
+    key = (scheme, origin, settings)
+    return load(key, lambda: Ids._open_copy(scheme, origin, settings), lambda first: first._share(id_type))
+
+
+def load_sequence(name: str, origin: str) -> Sequence:
+    return load((name, origin), lambda: Sequence._open_copy(name, origin), Sequence._share)
+
+
+def load(key: tuple[object, ...], open: Callable[[], Handle], share: Callable[[Handle], Handle | None]) -> Handle:
+    """Returns a handle of its own to each caller, so that closing one leaves the others open."""
+
+    def shared_copy() -> Handle | None:
+        return share(loaded[key]) if key in loaded else None
+
+    if copy := shared_copy():
+        return copy
+    with opening():
+        if copy := shared_copy():
+            return copy
+        with open() as first:
+            loaded[key] = first
+            # Only `close_all` can have ended the lease, and the caller then gets a closed handle.
+            return share(first) or first
 
 
 def renew_lock() -> None:

@@ -1,8 +1,11 @@
 """The exceptions and results of the native module, and what it leaves to Python."""
 
+import os
 import sys
+import time as clock
 from collections.abc import Callable
 from datetime import datetime, timedelta, timezone
+from types import BuiltinFunctionType
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeVar
 
 if TYPE_CHECKING:
@@ -47,6 +50,43 @@ class ClosedError(Error):
     """The handle was closed."""
 
     __module__ = "idgen"
+
+
+# Some errors have changed their class between releases, and programs have handlers for either.
+class RefusedUnavailableError(RefusedError, UnavailableError):
+    pass
+
+
+class InvalidRefusedError(InvalidError, RefusedError):
+    pass
+
+
+class InvalidUnavailableError(InvalidError, UnavailableError):
+    pass
+
+
+ERRORS: dict[str, type[Error]] = {
+    "closed": ClosedError,
+    "invalid": InvalidError,
+    "invalid refused": InvalidRefusedError,
+    "invalid unavailable": InvalidUnavailableError,
+    "refused": RefusedError,
+    "refused unavailable": RefusedUnavailableError,
+    "unavailable": UnavailableError,
+}
+
+
+def error_class(kind: str, former: str | None) -> type[Error]:
+    return ERRORS.get(" ".join(sorted({kind, former or kind})), Error)
+
+
+def allows_json_numbers() -> bool:
+    """Reads IDGEN_JSON_NUMBERS from the settings of Django, or else from the environment."""
+    is_set = os.environ.get("IDGEN_JSON_NUMBERS", "").strip().lower() in ("1", "true", "yes", "on")
+    settings = getattr(sys.modules.get("django.conf"), "settings", None)
+    if settings is not None and (settings.configured or os.environ.get("DJANGO_SETTINGS_MODULE")):
+        return bool(getattr(settings, "IDGEN_JSON_NUMBERS", is_set))
+    return is_set
 
 
 class Inspection(NamedTuple):
@@ -138,7 +178,11 @@ async def finish(call: "Call") -> Any:
         while (result := call.poll()) is None:
             import asyncio
 
-            await asyncio.sleep(pause)
+            if isinstance(clock.monotonic, BuiltinFunctionType):
+                await asyncio.sleep(pause)
+            else:
+                # A test has replaced the loop's clock, as freezegun does, so its timers may never fire.
+                await asyncio.to_thread(clock.sleep, pause)
             pause = min(pause * 1.5, PAUSES[1])
     finally:
         call.cancel()

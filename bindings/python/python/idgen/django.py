@@ -1,5 +1,7 @@
 """A model field for 64-bit ids. For UUIDs, use `models.UUIDField(default=idgen.uuid7)`."""
 
+import sys
+import traceback
 from collections.abc import Sequence
 from importlib import import_module
 from importlib.util import find_spec
@@ -22,8 +24,14 @@ else:
     Lazy = SimpleLazyObject
 
 
+def is_checking() -> bool:
+    """Whether Django's system checks have led to this call."""
+    callers = traceback.walk_stack(sys._getframe())
+    return any(frame.f_globals.get("__name__") == "django.core.checks.registry" for frame, _ in callers)
+
+
 class Later(Lazy):
-    """An id that is made when it is first used."""
+    """An id that is made when it is first used, for an instance that was made without the store."""
 
     def __index__(self) -> int:
         return int(self.real)
@@ -67,9 +75,16 @@ class IdField(Base):
         return int(idgen.shared(self.scheme).generate())
 
     def get_default(self) -> Any:
+        if not self.has_own_default() or self.scheme in handles:
+            return super().get_default()
         # Django's checks make an instance of the user model, and must not need the store.
-        is_deferred = self.has_own_default() and self.scheme not in handles
-        return Later(self.generate) if is_deferred else super().get_default()
+        if is_checking():
+            return Later(self.generate)
+        try:
+            return super().get_default()
+        except idgen.Error:
+            # An empty form needs no id. Any use of the id tries again, and raises the error.
+            return Later(self.generate)
 
     def has_own_default(self) -> bool:
         # A field that a model inherits is a copy, and its default is a method of the original.

@@ -11,7 +11,7 @@ from typing import Annotated, Any, get_args
 from pydantic import PlainSerializer, WithJsonSchema
 from pydantic_core import core_schema
 
-from idgen._types import ROUNDED, SAFE_INTEGER
+from idgen._types import ROUNDED, SAFE_INTEGER, allows_json_numbers
 
 __all__ = ["Id64", "UnsignedId64"]
 
@@ -52,7 +52,8 @@ class Bits:
     bits: int
 
     def check(self, value: object, info: core_schema.ValidationInfo) -> int:
-        if isinstance(value, int) and value > SAFE_INTEGER and (info.mode == "json" or is_from_request(info)):
+        is_large = isinstance(value, int) and value > SAFE_INTEGER
+        if is_large and (info.mode == "json" or is_from_request(info)) and not allows_json_numbers():
             raise ValueError(ROUNDED)
         return validate(value, self.bits)
 

@@ -4,14 +4,17 @@ from collections.abc import Iterator
 from contextvars import ContextVar
 from typing import Any
 
-from django.conf import settings
 from django.core.exceptions import FieldDoesNotExist
 from rest_framework import serializers
 from rest_framework.request import Request
 
-from idgen._types import ROUNDED, SAFE_INTEGER
+from idgen._types import ROUNDED, SAFE_INTEGER, allows_json_numbers
 
 __all__ = ["IdField"]
+
+LARGEST = (1 << 63) - 1
+# The classes that the framework chooses for an id. Earlier versions have no BigIntegerField.
+USUAL = (serializers.IntegerField, serializers.ReadOnlyField, getattr(serializers, "BigIntegerField", None))
 
 # The large numbers in the last JSON body, by their identity: an equal number from Python is exact.
 sent: ContextVar[dict[int, int]] = ContextVar("sent")
@@ -22,10 +25,11 @@ class IdField(serializers.CharField):
 
     def __init__(self, **kwargs: Any) -> None:
         super().__init__(**kwargs)
-        self.number = serializers.IntegerField(min_value=0, max_value=(1 << 63) - 1)
+        self.number = serializers.IntegerField(min_value=0, max_value=LARGEST)
 
     def to_internal_value(self, data: Any) -> Any:
-        if id(data) in sent.get({}) or (isinstance(data, float) and data > SAFE_INTEGER):
+        is_sent = id(data) in sent.get({}) and not allows_json_numbers()
+        if is_sent or (isinstance(data, float) and data > SAFE_INTEGER):
             raise serializers.ValidationError(ROUNDED)
         return self.number.run_validation(data)
 
@@ -45,21 +49,35 @@ def holds_ids(model: Any, source: str) -> bool:
 
 
 def get_fields(self: Any) -> Any:
+    """Changes only the fields that the framework has built, and whose class it has chosen."""
     fields = usual_fields(self)
-    if getattr(settings, "IDGEN_JSON_NUMBERS", False):
+    if allows_json_numbers():
         return fields
+    extra = self.get_extra_kwargs()
     for name, field in fields.items():
-        if not holds_ids(self.Meta.model, field.source or name):
+        is_declared = name in self._declared_fields or "coerce_to_string" in extra.get(name, ())
+        if is_declared or not holds_ids(self.Meta.model, field.source or name):
             continue
         single = getattr(field, "child_relation", field)
-        if isinstance(single, serializers.PrimaryKeyRelatedField) and single.pk_field is None:
+        if type(single) is serializers.PrimaryKeyRelatedField and single.pk_field is None:
             single.pk_field = IdField()
             single.pk_field.bind(name, self)
-        elif isinstance(field, serializers.IntegerField | serializers.ReadOnlyField):
-            for_numbers = ("min_value", "max_value", "coerce_to_string")
-            options = {key: value for key, value in vars(field)["_kwargs"].items() if key not in for_numbers}
-            fields[name] = IdField(**{**options, "read_only": field.read_only})
+        elif type(field) in USUAL:
+            fields[name] = as_text(field)
     return fields
+
+
+def as_text(field: Any) -> IdField:
+    options = {**vars(field)["_kwargs"], "read_only": field.read_only}
+    least, greatest = options.pop("min_value", None), options.pop("max_value", None)
+    options.pop("coerce_to_string", None)
+    text = IdField(**options)
+    text.number = serializers.IntegerField(
+        min_value=max(least or 0, 0),
+        max_value=LARGEST if greatest is None else greatest,
+        error_messages=options.get("error_messages"),
+    )
+    return text
 
 
 def large_numbers(body: object) -> Iterator[int]:

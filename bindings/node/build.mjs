@@ -1,8 +1,10 @@
 // Builds the package into the folder dist. npm runs this before it packs the package, and when it
 // installs the package from git. It needs Cargo and a C compiler.
+//
+// With a folder as its argument, it only compiles the TypeScript into that folder.
 
 import { execFileSync } from "node:child_process";
-import { copyFileSync, rmSync } from "node:fs";
+import { copyFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -27,13 +29,28 @@ function compileRust() {
     .filenames[0];
 }
 
-/** @returns {void} */
-function compileTypeScript() {
+/**
+ * @param {string} folder
+ * @returns {void}
+ */
+function compileTypeScript(folder) {
   const typescript = dirname(createRequire(import.meta.url).resolve("typescript/package.json"));
-  const command = [join(typescript, "bin", "tsc"), "--project", here];
-  execFileSync(process.execPath, command, { stdio: "inherit" });
+  const modules = join(folder, "esm");
+  // Browsers cannot load CommonJS, so their entry is compiled once more.
+  const projects = { "tsconfig.json": folder, "tsconfig.web.json": modules };
+  for (const [project, output] of Object.entries(projects)) {
+    const flags = ["--project", join(here, project), "--outDir", output];
+    execFileSync(process.execPath, [join(typescript, "bin", "tsc"), ...flags], {
+      stdio: "inherit",
+    });
+  }
+  writeFileSync(join(modules, "package.json"), '{ "type": "module", "sideEffects": false }\n');
 }
 
+if (process.argv[2]) {
+  compileTypeScript(process.argv[2]);
+  process.exit();
+}
 try {
   execFileSync("cargo", ["--version"], { stdio: "ignore" });
 } catch {
@@ -42,5 +59,5 @@ try {
 }
 const library = compileRust();
 rmSync(join(here, "dist"), { recursive: true, force: true });
-compileTypeScript();
+compileTypeScript(join(here, "dist"));
 copyFileSync(library, join(here, "dist", `idgen.${process.platform}-${process.arch}.node`));

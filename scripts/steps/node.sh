@@ -1,24 +1,83 @@
-# The step `node`: builds the package for Node, and tests it outside the checkout. Sourced by
-# scripts/test.
+# The steps `node` and `browser`: build the package for Node, and test it outside the checkout.
+# Sourced by scripts/test.
 
 step_node() {
     start_redis
     start_postgres
+    build_with_tests
     node_project test
+    node_platform_project
     local tools=$scratch/test/node_modules/.bin
     (cd bindings/node && run "$tools/biome" ci --error-on-warnings --colors off . ../fleet/member.mjs ../../scripts/orm/drizzle)
     run "$tools/tsc" --noEmit --strict --checkJs --module node16 --types node bindings/node/build.mjs
     node_page "$scratch/test"
-    export IDGEN_TEST_VECTORS=$PWD/bindings/vectors.json
-    (
-        cd "$scratch/test"
-        run "$tools/tsc"
-        # The tests mostly wait, so all files run at once.
-        printf '%s\n' ./*.test.js ./*.test.cjs | run timeout --foreground 600 xargs -P 0 -n 1 node --test
-    )
+    node_block schema.ts >"$scratch/test/schema.ts"
+    node_block web.mjs >"$scratch/test/web.mjs"
+    run node --experimental-global-webcrypto "$scratch/test/web.mjs" | grep 2026-01-01 ||
+        fail "the manual's program for browsers printed no time"
+    export IDGEN_TEST_VECTORS=$PWD/bindings/vectors.json IDGEN_TEST_COMMAND=$target_dir/debug/idgen
+    (cd "$scratch/test" && node_tests)
     ((thorough)) || return 0
     node_from_git
     node_benchmark
+}
+
+step_browser() {
+    need_debian chromium chromium
+    mkdir "$scratch/page"
+    cp bindings/node/test/{chromium,questions}.js scripts/monitor/package.json "$scratch/page"
+    install_for_node "$scratch/page"
+    export IDGEN_TEST_VECTORS=$PWD/bindings/vectors.json
+    (cd "$scratch/page" && run timeout --foreground 600 node chromium.js "$(command -v chromium)")
+}
+
+# released_node_tests: runs the releases' tests against today's package.
+released_node_tests() {
+    local release project package
+    start_redis
+    start_postgres
+    need_debian nodejs node
+    need_debian npm npm
+    package=$(run bindings/node/package "$scratch")
+    for release in ec6ade7 5182362f; do
+        unpack_release "$release" "$scratch/node-$release"
+        project=$scratch/node-$release/bindings/node/test
+        (
+            export IDGEN_TEST_VECTORS=$scratch/node-$release/bindings/vectors.json
+            cd "$project"
+            npm_install "idgen@file:$package"
+            node_tests
+        )
+    done
+}
+
+# node_tests: compiles and runs the tests in the current folder.
+node_tests() {
+    run node_modules/.bin/tsc
+    # The tests mostly wait, so all files run at once.
+    printf '%s\n' ./*.test.js ./*.test.cjs | run timeout --foreground 600 xargs -P 0 -n 1 node --test
+}
+
+# node_platform_project: installs the layout of scripts/package --all, with only this machine's library.
+node_platform_project() {
+    local built=$scratch/platforms machine
+    machine=$(node -p '`${process.platform}-${process.arch}`')
+    export IDGEN_TEST_PLATFORM_PROJECT=$scratch/platform-project
+    mkdir -p "$built/$machine" "$IDGEN_TEST_PLATFORM_PROJECT"
+    run strip -o "$built/$machine/libidgen_node.so" "$scratch/test/node_modules/idgen/bindings/node/dist/"*.node
+    cp bindings/node/LICENSE-LIBRARIES "$scratch/node-licences"
+    IDGEN_PLATFORMS=$built IDGEN_LICENCES=$scratch/node-licences run bindings/node/package "$scratch/node-packages"
+    (
+        cd "$IDGEN_TEST_PLATFORM_PROJECT"
+        mkdir vendor && cp "$scratch"/node-packages/idgen-rs-*.tgz vendor
+        npm_install --offline --package-lock "idgen@file:$(echo ./vendor/idgen-rs-[0-9]*.tgz)"
+        npm_install --offline --package-lock --save-optional ./vendor/idgen-rs-*-*.tgz
+    )
+}
+
+# node_block FILE: prints the block of the manual that begins with this name in a comment.
+node_block() {
+    sed -n "\#^// $1\$#,/^\`\`\`\$/{/^\`\`\`/!p}" docs/guides/node.md
 }
 
 # install_for_node FOLDER: builds the package, and installs it into the folder's project.

@@ -37,6 +37,15 @@ export function invalid(message: string): IdgenError {
   return Object.assign(new TypeError(message), { code: "ERR_IDGEN_INVALID" as const });
 }
 
+/** `instanceof` alone would fail on a value from another frame, or from a test runner's context. */
+export function isDate(value: unknown): value is Date {
+  return value instanceof Date || Object.prototype.toString.call(value) === "[object Date]";
+}
+
+export function isUint8Array(value: unknown): value is Uint8Array {
+  return Object.prototype.toString.call(value) === "[object Uint8Array]";
+}
+
 export function integer(name: string, value: Integer): bigint {
   const isDigits = typeof value === "string" && /^\d{1,39}$/.test(value);
   if (typeof value === "bigint" || isDigits || Number.isSafeInteger(value)) {

@@ -26,6 +26,11 @@ export interface IdsOptions extends BigIntOption {
   maxWait?: number | undefined;
   /** Makes `id % n` even at low rates too, for sharding. */
   spread?: boolean | undefined;
+  /**
+   * With `false`, the handle takes no node id of the store's reserve for outages. Use it in batch
+   * jobs, because a killed process blocks that node id for as long as the reserve lasts.
+   */
+  reserve?: boolean | undefined;
 }
 
 /** The state of a handle's lease. */
@@ -97,6 +102,7 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
       node: optional(integer, "node", options.node),
       maxWait: optional(count, "maxWait", options.maxWait),
       spread: Boolean(options.spread),
+      declinesReserve: !(options.reserve ?? true),
       key,
     };
     const ids = await native().openIds(text("the scheme", scheme), settings, variables());
@@ -172,5 +178,5 @@ export class Ids<T extends string | bigint = string> implements AsyncDisposable 
 
 /** @internal Returns the option `bigint`. */
 export function checkIdsOptions(options: IdsOptions): boolean {
-  return checkOptions(options, "store", "node", "maxWait", "spread");
+  return checkOptions(options, "store", "node", "maxWait", "spread", "reserve");
 }

@@ -5,4 +5,5 @@ export { PublicIds, type PublicIdsOptions } from "./public.js";
 export { ulid, uuid4, uuid7, uuidOfName } from "./random.js";
 export { type Form, type Inspection, type Range, Scheme } from "./scheme.js";
 export { Sequence, type SequenceOptions } from "./sequence.js";
-export { fromBytes, isValid, parseTypeid, timeOf, toBytes, typeid, uuidVersion } from "./values.js";
+export { uuidVersion } from "./shapes.js";
+export { fromBytes, isValid, parseTypeid, timeOf, toBytes, typeid } from "./values.js";

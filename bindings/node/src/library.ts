@@ -11,17 +11,38 @@ export function load(): unknown {
         "with esbuild's --external:idgen, webpack's externals or Next.js' serverExternalPackages",
     );
   }
-  const find = createRequire(__filename);
   const machine = `${process.platform}-${process.arch}`;
   const own = join(__dirname, `idgen.${machine}.node`);
   const optional = `idgen-rs-${machine}${hasMusl() ? "-musl" : ""}`;
   const failures: unknown[] = [];
-  for (const name of existsSync(own) ? [own, optional] : [optional]) {
+  if (existsSync(own)) {
     try {
-      return find(name);
+      return createRequire(__filename)(own);
     } catch (cause) {
       failures.push(cause);
     }
+  }
+  // Tracers, such as that of Next.js, follow only a literal name. Inside `try`, a bundler accepts
+  // that the packages of the other platforms are missing.
+  try {
+    switch (optional) {
+      case "idgen-rs-linux-x64":
+        return require("idgen-rs-linux-x64");
+      case "idgen-rs-linux-arm64":
+        return require("idgen-rs-linux-arm64");
+      case "idgen-rs-linux-x64-musl":
+        return require("idgen-rs-linux-x64-musl");
+      case "idgen-rs-linux-arm64-musl":
+        return require("idgen-rs-linux-arm64-musl");
+      case "idgen-rs-win32-x64":
+        return require("idgen-rs-win32-x64");
+      case "idgen-rs-darwin-arm64":
+        return require("idgen-rs-darwin-arm64");
+      case "idgen-rs-darwin-x64":
+        return require("idgen-rs-darwin-x64");
+    }
+  } catch (cause) {
+    failures.push(cause);
   }
   throw new Error(
     `idgen has no library that loads on this machine; install the package ${optional} in the same ` +

@@ -58,6 +58,7 @@ interface Settings {
   node: bigint | undefined;
   maxWait: number | undefined;
   spread: boolean;
+  declinesReserve: boolean;
   isBigint: boolean;
   key: string | undefined;
 }

@@ -1,17 +1,11 @@
 // Ids that need no node id, and so no handle.
 
-import { isDate, isUint8Array } from "node:util/types";
-import { count, invalid, text } from "./arguments.js";
+import { count, isUint8Array, text } from "./arguments.js";
 import { native } from "./native.js";
 import { named } from "./scheme.js";
-
-/** A time, or its milliseconds since 1970. */
-type Time = Date | number;
+import { givenTime, refuseBytes, type Time } from "./time.js";
 
 type Generate = () => string;
-
-/** Milliseconds from 2001 on. Smaller numbers in a list are more likely counts than times. */
-const RECENT = 1e12;
 
 let v7: Generate | undefined;
 let v4: Generate | undefined;
@@ -68,45 +62,12 @@ function generator(scheme: string): Generate {
   return native().randomIds(scheme).generateFunction() as Generate;
 }
 
-/** Returns no id if the arguments name no time, as when `map` or a model calls us back. */
+/** Returns no id if the arguments name no time. */
 function atTime(scheme: string, first: unknown, second: unknown): string | undefined {
-  if (typeof second === "number") {
-    if (isDate(first) || (typeof first === "number" && first >= RECENT)) {
-      warnOfTime();
-    }
-    return undefined;
-  }
-  refuseBytes(first, second);
-  const time = typeof first === "number" || isDate(first) ? first : Object(first).msecs;
-  if (time === undefined && looksLikeTime(first)) {
-    warnOfTime();
-  }
+  const time = givenTime(first, second, warn);
   return time === undefined ? undefined : named(scheme).at(time);
 }
 
-/** The package `uuid` takes random bytes and a buffer to fill. Ignoring either gives a wrong id. */
-function refuseBytes(options: unknown, buffer: unknown): void {
-  const { msecs, random, rng, seq } = Object(options);
-  const hasOwnBits =
-    isUint8Array(random) || typeof rng === "function" || (msecs && seq !== undefined);
-  if (isUint8Array(buffer) || (hasOwnBits && typeof buffer !== "number")) {
-    throw invalid("idgen takes no random bits and no buffer; for bytes, pass the id to toBytes");
-  }
-}
-
-function looksLikeTime(value: unknown): boolean {
-  return typeof value === "bigint" || typeof value === "string" || "timestamp" in Object(value);
-}
-
-let hasWarned = false;
-
-/** This is no error, because the caller may be a framework that passes its own arguments. */
-function warnOfTime(): void {
-  if (!hasWarned) {
-    hasWarned = true;
-    process.emitWarning(
-      "idgen ignores this argument; for an id with a given time, call it with one Date or number",
-      "IdgenWarning",
-    );
-  }
+function warn(message: string): void {
+  process.emitWarning(message, "IdgenWarning");
 }

@@ -1,14 +1,15 @@
-import { isDate, isUint8Array } from "node:util/types";
 import {
   type BigIntOption,
   checkOptions,
   invalid,
   isIdgenError,
+  isUint8Array,
   optional,
   shown,
   text,
 } from "./arguments.js";
 import { type NativeScheme, native } from "./native.js";
+import { milliseconds } from "./time.js";
 
 /** A way to write an id as text. */
 export type Form = "decimal" | "hex" | "base32" | "base58" | "base62" | "uuid";
@@ -139,13 +140,6 @@ export class Scheme<T extends string | bigint = string> {
     }
     return typeof id === "bigint" ? id : this.#native.parse(text("the id", id));
   }
-}
-
-function milliseconds(time: Date): number {
-  if (!isDate(time) || Number.isNaN(time.getTime())) {
-    throw invalid("a time must be a valid Date");
-  }
-  return time.getTime();
 }
 
 const schemes = new Map<string, Scheme>();

@@ -4,11 +4,7 @@ import { invalid, optional, text } from "./arguments.js";
 import { native } from "./native.js";
 import { uuid7 } from "./random.js";
 import { named } from "./scheme.js";
-
-/** RFC 9562: the versions 1 to 8, and the least and the greatest UUID. */
-const ANY_UUID =
-  /^([\da-f]{8}-[\da-f]{4}-[1-8][\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}|0{8}(-0{4}){4}0{8}|f{8}(-f{4}){4}f{8})$/i;
-const ULID_LENGTH = 26;
+import { isUuid, schemeOf, withoutIndex } from "./shapes.js";
 
 /** Whether the value is an id of this scheme. `uuid` allows every version. */
 export function isValid(id: unknown, scheme?: string): boolean;
@@ -16,15 +12,7 @@ export function isValid(id: unknown): boolean;
 export function isValid(id: unknown, scheme?: unknown): boolean {
   // `filter` passes an index.
   const isNamed = typeof scheme === "string" && scheme !== "uuid";
-  return isNamed ? named(scheme).isValid(id) : typeof id === "string" && ANY_UUID.test(id);
-}
-
-/** The version of a UUID. */
-export function uuidVersion(id: string): number {
-  if (!isValid(id)) {
-    throw invalid("the text is no UUID");
-  }
-  return Number.parseInt(id.charAt(14), 16);
+  return isNamed ? named(scheme).isValid(id) : isUuid(id);
 }
 
 /** The time in an id. UUIDs, ULIDs and TypeIDs need no scheme. */
@@ -56,11 +44,6 @@ export function fromBytes(bytes: Uint8Array, scheme?: string): string {
     : named(name).fromBytes(bytes);
 }
 
-/** `map` passes an index in the place of the scheme. */
-function withoutIndex(scheme: string | number | undefined): string | undefined {
-  return typeof scheme === "number" ? undefined : scheme;
-}
-
 /** The TypeID of this UUID, or of a new one: `order_01h455vb4pex5vsknk084sn02q`. */
 export function typeid(prefix: string, uuid: string = uuid7()): string {
   return native().typeid(text("the prefix", prefix), text("the UUID", uuid));
@@ -70,14 +53,4 @@ export function typeid(prefix: string, uuid: string = uuid7()): string {
 export function parseTypeid(id: string, prefix?: string): { prefix: string; uuid: string } {
   const parts = native().parseTypeid(text("the id", id), optional(text, "the prefix", prefix));
   return { prefix: parts[0], uuid: parts[1] };
-}
-
-function schemeOf(id: string | bigint): string {
-  if (isValid(id)) {
-    return `uuid-v${uuidVersion(String(id))}`;
-  }
-  if (typeof id === "string" && id.length === ULID_LENGTH) {
-    return "ulid";
-  }
-  throw invalid('the id is no UUID or ULID; pass its scheme too, such as "snowflake"');
 }

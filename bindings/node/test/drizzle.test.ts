@@ -1,24 +1,29 @@
-// The example of the guide, on PostgreSQL in WebAssembly.
+// The schema of the guide, on PostgreSQL in WebAssembly. `scripts/test node` copies it to schema.ts.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { resolve } from "node:path";
 import test from "node:test";
 import { PGlite } from "@electric-sql/pglite";
 import { between } from "drizzle-orm";
-import { bigint, pgTable, text, uuid } from "drizzle-orm/pg-core";
 import { drizzle } from "drizzle-orm/pglite";
-import { shared, uuid7 } from "idgen";
+import { openIds, orders } from "./schema.js";
 
-const ids = await shared("snowflake", { bigint: true });
+/** Returns the SQL that drizzle-kit writes for the schema. */
+function generateMigration(): string {
+  const store = resolve("unused-store");
+  const flags = ["--dialect=postgresql", "--schema=schema.ts", "--out=migrations", "--name=orders"];
+  const env = { ...process.env, IDGEN_STORE: store };
+  execFileSync("node_modules/.bin/drizzle-kit", ["generate", ...flags], { env });
+  assert.ok(!existsSync(store), "loading the schema has opened the store");
+  return readFileSync("migrations/0000_orders.sql", "utf8");
+}
 
-const orders = pgTable("orders", {
-  id: bigint({ mode: "bigint" }).primaryKey().$defaultFn(ids.generate),
-  token: uuid().notNull().$defaultFn(uuid7),
-  item: text().notNull(),
-});
-
-test("Drizzle fills in ids, and finds rows by their time", async () => {
+test("drizzle-kit loads the schema; Drizzle fills in ids, and finds rows by their time", async () => {
   const client = new PGlite();
-  await client.exec("CREATE TABLE orders (id bigint PRIMARY KEY, token uuid UNIQUE, item text)");
+  await client.exec(generateMigration());
+  const ids = await openIds();
   const db = drizzle(client);
   await db.insert(orders).values({ id: 1n, item: "old" });
 

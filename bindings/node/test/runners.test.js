@@ -48,6 +48,12 @@ test("Jest's process.env names the folder", async () => {
   assert.notDeepEqual(readdirSync(folder), []);
 });
 
+test("Jest's imitations of a browser get the native library", () =>
+  jest({
+    "jest.config.json": '{ "testEnvironmentOptions": { "customExportConditions": ["browser"] } }',
+    "one.test.js": 'test("opens", () => require("idgen").Ids.open("ulid"));',
+  }));
+
 test("Jest's heap does not grow with each file", async () => {
   const file = `Object.ballast = ((held) => () => held)(Array(1e6).fill(0.5));
     test("heap", () => {

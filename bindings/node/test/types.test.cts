@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { Ids, Scheme } from "idgen";
+import { timeOf } from "idgen/web";
 
 test("the option bigint decides the type, and await using closes", async () => {
   let kept: Ids<bigint>;
@@ -16,4 +17,9 @@ test("the option bigint decides the type, and await using closes", async () => {
     kept = ids;
   }
   assert.throws(kept.generate, { code: "ERR_IDGEN_CLOSED" });
+});
+
+test("the entry for browsers has types", () => {
+  const time: Date = timeOf("0", "snowflake");
+  assert.equal(time.getUTCFullYear(), 2020);
 });

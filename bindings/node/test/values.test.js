@@ -1,9 +1,12 @@
 // The calls that users of the packages uuid and ulid know.
 
 import assert from "node:assert/strict";
+import { webcrypto } from "node:crypto";
 import { readFileSync } from "node:fs";
 import test from "node:test";
 import idgen from "idgen";
+import * as web from "idgen/web";
+import lodash from "lodash";
 import { code, newFolder } from "./support.js";
 
 const { fromBytes, isValid, parseTypeid, timeOf, toBytes, typeid, ulid, uuid7 } = idgen;
@@ -23,6 +26,16 @@ test("an id gets the time that is given", () => {
 test("the arguments of a callback are no time", () => {
   const made = [ulid(), ...[5, 4].map(ulid), ...Array.from({ length: 2 }, ulid), ulid({ seq: 1 })];
   assert.deepEqual([...made].sort(), made);
+});
+
+test("a lone index is no time, but a Date or an option can name the first day of 1970", () => {
+  globalThis.crypto ??= webcrypto;
+  for (const make of [uuid7, ulid, web.uuid7, web.ulid]) {
+    const made = [make(), ...lodash.times(3, make), make(86_399_999)];
+    assert.deepEqual([...made].sort(), made);
+    const early = [make({ msecs: 0 }), make(new Date(2)), make(86_400_000)];
+    assert.deepEqual(early.map(timeOf).map(Number), [0, 2, 86_400_000]);
+  }
 });
 
 test("conversions can be passed as callbacks", () => {

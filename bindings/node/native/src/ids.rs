@@ -36,6 +36,7 @@ pub struct Settings {
     pub node: Option<BigInt>,
     pub max_wait: Option<u32>,
     pub spread: bool,
+    pub declines_reserve: bool,
     pub is_bigint: bool,
     /// Handles with the same key are one handle.
     pub key: Option<String>,
@@ -48,13 +49,14 @@ pub fn open_ids(
     settings: Settings,
     variables: Variables,
 ) -> napi::Result<Object<'_>> {
-    let Settings { store, node, max_wait, spread, is_bigint, key } = settings;
+    let Settings { store, node, max_wait, spread, declines_reserve, is_bigint, key } = settings;
     let node = node.map(|node| unsigned("the node id", &node)).transpose();
     let options = Options {
         store,
         node: node.map_err(|error| rejection(*env, error))?,
         max_wait: max_wait.map(|millis| Duration::from_millis(millis.into())),
         spread,
+        declines_reserve,
         ..Options::of(scheme)
     };
     let mut call = Ids::open(options).within(variables.into());

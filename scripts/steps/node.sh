@@ -31,8 +31,8 @@ step_browser() {
     (cd "$scratch/page" && run timeout --foreground 600 node chromium.js "$(command -v chromium)")
 }
 
-# released_node_tests: runs the releases' tests against today's package.
-released_node_tests() {
+# released_node: runs the releases' tests against today's package.
+released_node() {
     local release project package
     start_redis
     start_postgres

@@ -5,6 +5,7 @@ in the code, messages, and commands with their flags. It reads sources and build
 runs the checks of structure.py.
 """
 
+import json
 import re
 import subprocess
 import sys
@@ -26,6 +27,8 @@ def texts(pattern):
 
 FILES = {path for path in git("ls-files", "-co", "--exclude-standard").stdout.splitlines() if Path(path).exists()}
 PATHS = FILES | {str(folder) for path in FILES for folder in PurePosixPath(path).parents}
+# A program imports an entry of the npm package by a name that looks like a path.
+PATHS |= {f"idgen{entry[1:]}" for entry in json.loads(Path("package.json").read_text())["exports"]}
 CODE = texts(r"\.rs$")
 SCRIPTS = "\n".join(texts("^scripts/").values())
 MANIFESTS = "\n".join(texts(r"Cargo\.toml$").values())

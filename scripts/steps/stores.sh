@@ -52,6 +52,9 @@ step_released() {
     IDGEN_TEST_RELEASED=$programs/${releases[0]}/idgen
     tests programs/cli --ignored last_release::
     tests programs/cli --ignored --test-threads 1 fleet_changes::released:: --skip an_upgrade
+    released_python
+    released_node
+    released_java
 }
 
 # build_release COMMIT: builds $scratch/COMMIT/idgen.

@@ -35,10 +35,12 @@ pub(crate) fn run<'local, T: Default>(
         Ok(value) => Ok(value),
         Err(Failure::Jvm(error)) => Err(error),
         Err(Failure::Idgen(error)) => {
-            let (kind, message) =
-                (env.new_string(error.kind.name())?, env.new_string(error.message)?);
-            let (class, arguments) = (own_class(env)?, [(&kind).into(), (&message).into()]);
-            let signature = jni_sig!((JString, JString) -> void);
+            let kind = env.new_string(error.kind.name())?;
+            let former = env.new_string(error.former.unwrap_or(error.kind).name())?;
+            let message = env.new_string(error.message)?;
+            let arguments = [(&kind).into(), (&former).into(), (&message).into()];
+            let class = own_class(env)?;
+            let signature = jni_sig!((JString, JString, JString) -> void);
             env.call_static_method(class, jni_str!("fail"), signature, &arguments)?;
             Ok(T::default())
         }

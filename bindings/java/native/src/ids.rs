@@ -39,25 +39,30 @@ pub fn scratch_address(env: EnvUnowned<'_>, _: JClass<'_>, buffer: JByteBuffer<'
     })
 }
 
-/// A negative `max_wait_nanos` means the default.
+/// A negative `node` or `max_wait_nanos` means the default.
 #[jni_mangle("idgen.Native")]
 pub fn open_ids(
     env: EnvUnowned<'_>,
     _: JClass<'_>,
     scheme: JString<'_>,
     store: JString<'_>,
-    has_node: jboolean,
     node: jlong,
     max_wait_nanos: jlong,
     spread: jboolean,
     is_measured: jboolean,
+    declines_reserve: jboolean,
+    block_bits: jint,
+    origin: JString<'_>,
 ) -> Address {
     run(env, |env| {
         let options = Options {
             store: optional_text(env, &store)?,
-            node: has_node.then_some(node.cast_unsigned()),
+            node: node.try_into().ok(),
             max_wait: max_wait_nanos.try_into().ok().map(Duration::from_nanos),
             spread,
+            declines_reserve,
+            block_bits: block_bits.cast_unsigned(),
+            origin: optional_text(env, &origin)?,
             ..Options::of(text(env, &scheme)?)
         };
         Ok(Address::of(Handle::Ids(match is_measured {

@@ -13,6 +13,7 @@
 mod bind;
 mod call;
 mod collected;
+mod copies;
 mod handle;
 mod ids;
 mod log;

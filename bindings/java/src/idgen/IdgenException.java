@@ -10,4 +10,9 @@ public class IdgenException extends RuntimeException {
     IdgenException(String message) {
         super(message);
     }
+
+    /** Returns true if a retry does not help until an operator has acted. */
+    public boolean needsOperator() {
+        return true;
+    }
 }

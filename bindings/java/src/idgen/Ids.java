@@ -1,5 +1,7 @@
 package idgen;
 
+import java.io.NotSerializableException;
+import java.io.Serializable;
 import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.List;
@@ -21,14 +23,24 @@ import java.util.stream.Stream;
  *
  * <p>If there is no id at the moment, a call waits for up to {@link Builder#maxWait}, and then
  * throws {@link UnavailableException}. A closed handle throws {@link IllegalStateException}.
+ *
+ * <p>A handle can be serialised. Its copy reaches the same fleet, or the deserialisation throws. All copies in
+ * a JVM are one handle, which stays open as a {@link #shared} one does.
  */
-public final class Ids implements AutoCloseable, LongSupplier {
-    private final Handle handle;
-    private final Scheme scheme;
+public final class Ids implements AutoCloseable, LongSupplier, Serializable {
+    private static final long serialVersionUID = 1;
 
-    private Ids(long address) {
+    private final transient Handle handle;
+    private final transient Scheme scheme;
+    /** Null in a handle for tests. */
+    private final transient Settings settings;
+    private final transient boolean isShared;
+
+    Ids(long address, Settings settings, boolean isShared) {
         handle = new Handle(address);
         scheme = new Scheme(handle);
+        this.settings = settings;
+        this.isShared = isShared;
     }
 
     /**
@@ -40,6 +52,14 @@ public final class Ids implements AutoCloseable, LongSupplier {
         return builder(scheme).open();
     }
 
+    /**
+     * Returns this JVM's handle for the scheme, which the first call {@link #open opens}. It stays open until the
+     * JVM ends: {@link #close} does nothing.
+     */
+    public static Ids shared(String scheme) {
+        return builder(scheme).shared();
+    }
+
     /** Prepares {@link #open} with other settings than the environment's. */
     public static Builder builder(String scheme) {
         return new Builder(scheme);
@@ -47,7 +67,7 @@ public final class Ids implements AutoCloseable, LongSupplier {
 
     /** Returns a handle that makes the same ids in every run and every language. Use it only in tests. */
     public static Ids forTest(String scheme, long seed) {
-        return new Ids(Native.idsForTest(Objects.requireNonNull(scheme, "scheme"), seed));
+        return new Ids(Native.idsForTest(Objects.requireNonNull(scheme, "scheme"), seed), null, false);
     }
 
     /**
@@ -147,6 +167,11 @@ public final class Ids implements AutoCloseable, LongSupplier {
         return handle.call(Native::canGenerate);
     }
 
+    /** Returns whether the node id comes from a folder or a file, which other machines cannot use. */
+    public boolean isLocal() {
+        return handle.call(Native::isLocal);
+    }
+
     /** Returns wall time minus the time in new ids. */
     public Duration clockGap() {
         return Duration.ofMillis(handle.call(Native::clockGapMillis));
@@ -164,11 +189,34 @@ public final class Ids implements AutoCloseable, LongSupplier {
 
     /**
      * Gives back the node id. The end of the process does that too, after all shutdown hooks. A second
-     * call does nothing.
+     * call does nothing, and neither does a call on a shared or a deserialised handle.
      */
     @Override
     public void close() {
-        handle.close();
+        if (!isShared) {
+            handle.close();
+        }
+    }
+
+    /** Returns a shared handle on the same lease, or null if this one is closed. */
+    Ids share(Settings copy) {
+        if (isShared) {
+            return this;
+        }
+        long address = handle.call(Native::share);
+        return address == 0 ? null : new Ids(address, copy, true);
+    }
+
+    private Object writeReplace() throws NotSerializableException {
+        if (settings == null) {
+            throw new NotSerializableException("each copy of a handle for tests would make the same ids");
+        }
+        if (settings.origin() != null) {
+            return settings;
+        }
+        Settings copy = settings.forCopy(handle.call(ids -> Native.origin(ids, settings.sendsPassword())));
+        Shared.remember(this, copy);
+        return copy;
     }
 
     private static <T> List<T> batch(int count, Supplier<T> next) {
@@ -180,11 +228,13 @@ public final class Ids implements AutoCloseable, LongSupplier {
     public static final class Builder {
         private final String scheme;
         private String store;
-        private boolean hasNode;
-        private long node;
+        private long node = -1;
         private long maxWaitNanos = -1;
         private boolean spread;
         private boolean measured;
+        private boolean reserve = true;
+        private int blockBits;
+        private Boolean sendPassword;
 
         private Builder(String scheme) {
             this.scheme = Objects.requireNonNull(scheme, "scheme");
@@ -201,7 +251,6 @@ public final class Ids implements AutoCloseable, LongSupplier {
             if (node < 0) {
                 throw new IllegalArgumentException("the node id " + node + " is negative");
             }
-            this.hasNode = true;
             this.node = node;
             return this;
         }
@@ -227,9 +276,50 @@ public final class Ids implements AutoCloseable, LongSupplier {
             return this;
         }
 
+        /**
+         * With false, takes no node id of the store's reserve. A batch job should decline it, because a killed
+         * process blocks that node id for long. The default is true.
+         */
+        public Builder reserve(boolean reserve) {
+            this.reserve = reserve;
+            return this;
+        }
+
+        /**
+         * Asks for 2<sup>bits</sup> node ids, which give as many times the layout's ids in a tick. The handle takes
+         * one node id if that is fixed, or if the scheme or the store has no such block. The default is 0.
+         */
+        public Builder blockBits(int bits) {
+            if (bits < 0) {
+                throw new IllegalArgumentException("the number of bits, " + bits + ", is negative");
+            }
+            this.blockBits = bits;
+            return this;
+        }
+
+        /**
+         * Sets whether the serialised handle has the store's password. By default it has one that was given to
+         * {@link #store}, and none from the environment. A copy without it needs its own {@code IDGEN_STORE}.
+         */
+        public Builder sendPassword(boolean sendPassword) {
+            this.sendPassword = sendPassword;
+            return this;
+        }
+
         /** Opens the handle. The call returns when the first id can be made. */
         public Ids open() {
-            return new Ids(Native.openIds(scheme, store, hasNode, node, maxWaitNanos, spread, measured));
+            Settings settings = settings();
+            return new Ids(settings.open(), settings, false);
+        }
+
+        /** Returns this JVM's handle with these settings, as {@link Ids#shared} does. */
+        public Ids shared() {
+            return Shared.ids(settings());
+        }
+
+        private Settings settings() {
+            boolean sends = Objects.requireNonNullElse(sendPassword, store != null);
+            return new Settings(scheme, store, node, maxWaitNanos, spread, measured, !reserve, blockBits, sends, null);
         }
     }
 }

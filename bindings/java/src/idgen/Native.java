@@ -25,8 +25,16 @@ final class Native {
     private Native() {
     }
 
-    static native long openIds(
-        String scheme, String store, boolean hasNode, long node, long maxWaitNanos, boolean spread, boolean isMeasured);
+    static native long openIds(String scheme, String store, long node, long maxWaitNanos, boolean spread,
+        boolean isMeasured, boolean declinesReserve, int blockBits, String origin);
+
+    static native String origin(long handle, boolean withPassword);
+
+    static native boolean isLocal(long ids);
+
+    static native long share(long ids);
+
+    static native long copySequence(String name, String origin);
 
     static native long idsForTest(String scheme, long seed);
 
@@ -98,12 +106,14 @@ final class Native {
 
     private static native void disconnectLog();
 
-    private static void fail(String kind, String message) {
+    private static void fail(String kind, String formerKind, String message) {
         throw switch (kind) {
             case "invalid" -> new IllegalArgumentException(message);
             case "closed" -> new IllegalStateException(message);
-            case "unavailable" -> new UnavailableException(message);
-            default -> new IdgenException(message);
+            case "unavailable" -> new UnavailableException(message, false);
+            // Programs have handlers for either class, and both catch the subclass.
+            default -> formerKind.equals("unavailable")
+                ? new UnavailableException(message, true) : new IdgenException(message);
         };
     }
 

@@ -1,5 +1,6 @@
 package idgen;
 
+import java.io.Serializable;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -8,15 +9,20 @@ import java.util.function.LongSupplier;
 
 /**
  * Issues the numbers of a named sequence: 1, 2, 3. No number comes twice, but some can be missing. All
- * threads can share one handle. It throws the same exceptions as {@link Ids}.
+ * threads can share one handle. It throws the same exceptions as {@link Ids}, and can be serialised
+ * in the same way.
  */
-public final class Sequence implements AutoCloseable, LongSupplier {
+@SuppressWarnings("serial") // writeReplace keeps the fields out of streams
+public final class Sequence implements AutoCloseable, LongSupplier, Serializable {
     /** A handle takes a run of numbers, if it has had this many calls within a millisecond. */
     private static final int BUSY_CALLS = 256;
     private static final int RUN_LENGTH = 4096;
 
     private final String name;
     private final Handle handle;
+    private final boolean sendsPassword;
+    /** What this handle was deserialised from, or null. */
+    private final Shared.SequenceCopy copied;
     /** A thread holds this while it changes the next fields, and never while it waits. */
     private final Object turn = new Object();
     private volatile Run run;
@@ -25,9 +31,15 @@ public final class Sequence implements AutoCloseable, LongSupplier {
     /** How many native calls are taking numbers. A run must not begin among them. */
     private int takers;
 
-    private Sequence(String name, long address) {
+    private Sequence(String name, long address, boolean sendsPassword, Shared.SequenceCopy copied) {
         this.name = name;
         this.handle = new Handle(address);
+        this.sendsPassword = sendsPassword;
+        this.copied = copied;
+    }
+
+    static Sequence copy(Shared.SequenceCopy copied) {
+        return new Sequence(copied.name(), Native.copySequence(copied.name(), copied.origin()), false, copied);
     }
 
     /** Opens a sequence that exists in the store of {@code IDGEN_STORE}, or else in the state folder. */
@@ -76,11 +88,13 @@ public final class Sequence implements AutoCloseable, LongSupplier {
         return List.of(withoutRun(sequence -> Native.nextTexts(sequence, count)));
     }
 
-    /** Gives back the unused numbers if it can. The end of the process does that too. */
+    /** Gives back the unused numbers if it can. The end of the process does that too. A copy stays open. */
     @Override
     public void close() {
         withoutRun(sequence -> {
-            handle.close();
+            if (copied == null) {
+                handle.close();
+            }
             return null;
         });
     }
@@ -136,11 +150,17 @@ public final class Sequence implements AutoCloseable, LongSupplier {
         run = parts.length == 0 ? null : new Run(parts);
     }
 
+    private Object writeReplace() {
+        return copied != null ? copied
+            : new Shared.SequenceCopy(name, handle.call(sequence -> Native.origin(sequence, sendsPassword)));
+    }
+
     /** The settings of a handle. */
     public static final class Builder {
         private final String name;
         private String store;
         private long createAt = -1;
+        private Boolean sendPassword;
 
         private Builder(String name) {
             this.name = Objects.requireNonNull(name, "name");
@@ -164,9 +184,16 @@ public final class Sequence implements AutoCloseable, LongSupplier {
             return this;
         }
 
+        /** Sets whether the serialised handle has the store's password: see {@link Ids.Builder#sendPassword}. */
+        public Builder sendPassword(boolean sendPassword) {
+            this.sendPassword = sendPassword;
+            return this;
+        }
+
         /** Opens the handle. */
         public Sequence open() {
-            return new Sequence(name, Native.openSequence(name, store, createAt));
+            boolean sends = Objects.requireNonNullElse(sendPassword, store != null);
+            return new Sequence(name, Native.openSequence(name, store, createAt), sends, null);
         }
     }
 }

@@ -23,6 +23,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.ResourceLock;
 
 @Timeout(500)
 class RedisTest {
@@ -30,6 +31,7 @@ class RedisTest {
     private static final String STORE = REDIS + "?idgen=java_" + ProcessHandle.current().pid() + "&window=2s";
 
     @Test
+    @ResourceLock("redis")
     void anOutageIsLoggedAndAWaitCanBeInterrupted() throws Exception {
         List<Level> levels = new CopyOnWriteArrayList<>();
         Logger logger = Logger.getLogger("idgen");
@@ -123,7 +125,7 @@ class RedisTest {
         return new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
     }
 
-    private static void tellRedis(String command) throws IOException {
+    static void tellRedis(String command) throws IOException {
         try (var socket = new Socket(REDIS.getHost(), REDIS.getPort())) {
             socket.getOutputStream().write((command + "\r\n").getBytes(StandardCharsets.US_ASCII));
             assertEquals('+', socket.getInputStream().read());
@@ -139,7 +141,7 @@ class RedisTest {
         }
     }
 
-    private static void until(BooleanSupplier condition) throws InterruptedException {
+    static void until(BooleanSupplier condition) throws InterruptedException {
         while (!condition.getAsBoolean()) {
             TimeUnit.MILLISECONDS.sleep(10);
         }

@@ -73,6 +73,23 @@ step_python() {
     python_page "$scratch/git/bin/python"
 }
 
+# Runs the tests of each release that had the package, against today's package.
+released_python() {
+    local release skipped
+    need_debian redis-tools redis-check-rdb
+    enter_python
+    for release in ec6ade7 5182362f; do
+        unpack_release "$release" "$scratch/python-$release"
+        skipped=()
+        # It asserts that Id64 takes 2^63 + 1, which no bigint holds. 5182362f asserts the opposite.
+        [[ $release != ec6ade7 ]] || skipped=(--deselect tests/test_frameworks.py::test_pydantic_writes_ids_as_strings)
+        (
+            cd "$scratch/python-$release/bindings/python"
+            run timeout --foreground 900 pytest --quiet --numprocesses 3 "${skipped[@]}"
+        )
+    done
+}
+
 python_benchmark() {
     run python bindings/python/bench.py
 }

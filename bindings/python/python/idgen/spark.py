@@ -1,0 +1,109 @@
+"""Gives the rows of a PySpark frame ids that they keep. The executors need this package and PyArrow."""
+
+import pickle
+import re
+from os import PathLike
+from typing import TYPE_CHECKING, Any
+
+import pyarrow
+from pyspark.errors import PySparkException
+from pyspark.sql import functions
+
+import idgen
+
+if TYPE_CHECKING:
+    from pyspark import SparkContext
+    from pyspark.sql import Column, DataFrame
+
+__all__ = ["with_ids"]
+
+# Seconds. A task that fails costs more than one that waits for the store.
+MAX_WAIT = 30
+# Each Python worker takes 4 node ids if there are at most 32 cores, and 2 if at most 64.
+NODE_IDS = 128
+
+
+def with_ids(
+    frame: "DataFrame",
+    column: str = "id",
+    scheme: str | PathLike[str] = "snowflake",
+    store: str | PathLike[str] | None = None,
+    *,
+    block_bits: int | None = None,
+    pickle_password: bool = False,
+) -> "DataFrame":
+    """Returns the frame with a new id in each row. As `withColumn` does, it replaces a column of that name.
+
+    Spark computes a column again for each action and after each failure, so the call computes the frame
+    now and takes a checkpoint. 64-bit ids are a `bigint`, and the others a `string`. The other arguments
+    are those of `idgen.Ids`. The default of `block_bits` depends on the number of cores.
+    """
+    if frame.isStreaming:
+        raise idgen.InvalidError("a stream cannot keep ids in a checkpoint; call with_ids in foreachBatch")
+    context = context_of(frame)
+    is_cluster = not re.fullmatch(r"local(\[.*\])?", frame.sparkSession.conf.get("spark.master", None) or "")
+    lacks_folder = context is not None and context.getCheckpointDir() is None
+    if is_cluster and lacks_folder:
+        raise idgen.InvalidError(
+            "without a checkpoint, rows would get other ids in each action and after a lost executor; "
+            "call spark.sparkContext.setCheckpointDir with a folder that all executors share"
+        )
+    is_number = idgen.Scheme(scheme).bits == 64
+    with idgen.Ids(
+        scheme,
+        store,
+        id_type=int if is_number else str,
+        max_wait=MAX_WAIT,
+        reserve=False,
+        block_bits=usual_block_bits(context) if block_bits is None else block_bits,
+        pickle_password=pickle_password,
+    ) as ids:
+        if is_cluster and ids._is_local:
+            raise idgen.InvalidError(
+                "the machines of a cluster cannot share a state folder or an SQLite file, so ids would repeat; "
+                "set IDGEN_STORE, or pass store=, to a server that all executors reach"
+            )
+        pickled = pickle.dumps(ids)
+    numbered = frame.withColumn(column, new_ids(pickled, is_number))
+    # Without a cluster, the only executor lives as long as the frame.
+    return numbered.localCheckpoint() if lacks_folder else numbered.checkpoint()
+
+
+def context_of(frame: "DataFrame") -> "SparkContext | None":
+    """Returns None in Spark Connect."""
+    try:
+        return frame.sparkSession.sparkContext
+    except PySparkException:
+        return None
+
+
+def usual_block_bits(context: "SparkContext | None") -> int:
+    """Leaves most node ids to the rest of the fleet. Each core has a Python worker with its own lease."""
+    if context is None or context.getConf().get("spark.dynamicAllocation.enabled", "false").lower() == "true":
+        return 0
+    return next((bits for bits in (2, 1) if context.defaultParallelism << bits <= NODE_IDS), 0)
+
+
+def new_ids(pickled: bytes, is_number: bool) -> "Column":
+    """Returns a column that has other ids each time that Spark computes it."""
+
+    def of_arrow(rows: pyarrow.Array) -> pyarrow.Array:
+        return make(pickle.loads(pickled), len(rows), is_number)
+
+    data_type = "long" if is_number else "string"
+    udf: Any
+    if hasattr(functions, "arrow_udf"):
+        udf = functions.arrow_udf(of_arrow, data_type)  # type: ignore[call-overload, unused-ignore]
+    else:  # before Spark 4.1
+        udf = functions.pandas_udf(lambda rows: of_arrow(rows).to_pandas(), data_type)  # type: ignore[call-overload, unused-ignore]
+    # The argument only tells the size of a batch, and takes one bit for a row.
+    made: Column = udf.asNondeterministic()(functions.lit(True))
+    return made
+
+
+def make(ids: idgen.Ids[Any], count: int, is_number: bool) -> pyarrow.Array:
+    if not is_number:
+        return pyarrow.array(ids.generate_batch(count), pyarrow.string())
+    buffer = pyarrow.allocate_buffer(count * 8)
+    ids.fill(memoryview(buffer).cast("q"))
+    return pyarrow.Array.from_buffers(pyarrow.int64(), count, [None, buffer])

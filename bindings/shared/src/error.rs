@@ -67,7 +67,7 @@ impl Error {
     }
 
     fn formerly(self, kind: Kind) -> Self {
-        Self { former: Some(kind).filter(|&kind| kind != self.kind), ..self }
+        Self { former: (kind != self.kind).then_some(kind), ..self }
     }
 
     /// Adds the ways out for a folder that cannot be used.

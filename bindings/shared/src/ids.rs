@@ -11,45 +11,16 @@ use idgen::succession::Succession;
 use idgen::{AnyIds, GenerateError, Place, Recipe, lease};
 
 use crate::exit::{Close, Listed};
+use crate::options::widened;
 use crate::origin::{self, Home};
 use crate::sharers::Sharers;
-use crate::{Error, Pending, SLICE, Scheme, TextBuf, log};
+use crate::{Error, Health, Options, Pending, SLICE, Scheme, State, TextBuf, log};
 
 /// How many ids [`Ids::fill`] makes at a time. They fit into the processor's first cache.
 const CHUNK: usize = 1_024;
 
 /// The pause between two attempts of [`Ids::generate_without_store`].
 const CLOCK_POLL: Duration = Duration::from_micros(100);
-
-/// What to open.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Options {
-    /// The name of a scheme, or the path of a configuration file.
-    pub scheme: String,
-    /// The address of a server, or a folder whose path is absolute or begins with a dot. The default
-    /// is `IDGEN_STORE`, or else the state folder.
-    pub store: Option<String>,
-    /// The node id to lease. The default is any free one, or `IDGEN_NODE` if `store` is `None`.
-    pub node: Option<u64>,
-    /// How long a call may wait for an id. The default is 1 s.
-    pub max_wait: Option<Duration>,
-    /// Whether to make `id % n` even at low rates.
-    pub spread: bool,
-    /// Whether to take no node id of the store's reserve, which a killed process would block for long.
-    pub declines_reserve: bool,
-    /// Asks for 2^`block_bits` node ids, which give as many times the layout's ids in a tick. It has
-    /// no effect if the node id is fixed, or if the scheme allows no such block.
-    pub block_bits: u32,
-    /// The [origin](Ids::origin) of the handle that this one is a copy of. It replaces `store`.
-    pub origin: Option<String>,
-}
-
-impl Options {
-    /// This scheme, with the defaults.
-    pub fn of(scheme: impl Into<String>) -> Self {
-        Self { scheme: scheme.into(), ..Self::default() }
-    }
-}
 
 /// Makes ids of one scheme.
 #[derive(Clone, Debug)]
@@ -419,56 +390,11 @@ impl Ids {
     }
 }
 
-fn widened(recipe: Recipe, block_bits: u32) -> Recipe {
-    let mut wide = recipe;
-    wide.settings.block_bits = block_bits;
-    let is_wanted = block_bits > recipe.settings.block_bits && recipe.settings.node.is_none();
-    // At least 16 processes must fit into the fleet.
-    let has_room = block_bits.saturating_add(4) <= recipe.scheme.layout.node_bits();
-    if is_wanted && has_room && wide.check().is_ok() { wide } else { recipe }
-}
-
 impl Close for Shared {
     fn close(&self) -> Result<(), Error> {
         self.is_closed.store(true, Ordering::Relaxed);
         self.sharers.end();
         self.ids.close();
         Ok(())
-    }
-}
-
-/// The state of a handle's lease.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Health {
-    /// Whether the store renews the lease.
-    pub state: State,
-    /// The same in words, with the store's error if there is one.
-    pub message: String,
-    /// The node id; `None` if the scheme needs none, or the process has none at the moment.
-    pub node: Option<u64>,
-    /// How long ids can go on from the reserve; `None` if the store has no reserve.
-    pub reserve: Option<Duration>,
-}
-
-/// Whether the store renews a lease.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum State {
-    /// It does, or the scheme needs no lease.
-    Good,
-    /// The time in ids is wrong, or a renewal failed and ids end with the window and the reserve.
-    Degraded,
-    /// The process has no node id, and keeps trying to get one.
-    Homeless,
-}
-
-impl State {
-    /// The state's name in lower case, such as `good`.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Good => "good",
-            Self::Degraded => "degraded",
-            Self::Homeless => "homeless",
-        }
     }
 }

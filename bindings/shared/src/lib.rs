@@ -41,8 +41,10 @@
 
 mod error;
 mod exit;
+mod health;
 mod ids;
 pub mod log;
+mod options;
 mod origin;
 mod pending;
 mod public;
@@ -52,11 +54,13 @@ mod sharers;
 
 pub use error::{Error, Kind, guard};
 pub use exit::close_all;
+pub use health::{Health, State};
 pub use idgen::after_restore;
 pub use idgen::environment::Environment;
 pub use idgen::sequence::Run;
 pub use idgen::text::{Form, TextBuf};
-pub use ids::{Health, Ids, Options, State};
+pub use ids::Ids;
+pub use options::Options;
 pub use pending::{Pending, SLICE};
 pub use public::PublicIds;
 pub use scheme::{Inspection, Scheme, form, parse_typeid, typeid, uuid_of_name};

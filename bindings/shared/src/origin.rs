@@ -38,9 +38,10 @@ impl Home {
                 let path = std::path::absolute(folder.folder()).map_err(Error::invalid)?;
                 path.to_string_lossy().into_owned()
             }
-            None => {
-                store.map(String::from).or(environment.text(STORE_VARIABLE)).unwrap_or_default()
-            }
+            None => store
+                .map(String::from)
+                .or_else(|| environment.text(STORE_VARIABLE))
+                .unwrap_or_default(),
         };
         Ok(Self {
             store: text,

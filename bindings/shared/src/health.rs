@@ -1,0 +1,39 @@
+//! `Health`: the state of a handle's lease.
+
+use std::time::Duration;
+
+/// The state of a handle's lease.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Health {
+    /// Whether the store renews the lease.
+    pub state: State,
+    /// The same in words, with the store's error if there is one.
+    pub message: String,
+    /// The node id; `None` if the scheme needs none, or the process has none at the moment.
+    pub node: Option<u64>,
+    /// How long ids can go on from the reserve; `None` if the store has no reserve.
+    pub reserve: Option<Duration>,
+}
+
+/// Whether the store renews a lease.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum State {
+    /// It does, or the scheme needs no lease.
+    Good,
+    /// The time in ids is wrong, or a renewal failed and ids end with the window and the reserve.
+    Degraded,
+    /// The process has no node id, and keeps trying to get one.
+    Homeless,
+}
+
+impl State {
+    /// The state's name in lower case, such as `good`.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Good => "good",
+            Self::Degraded => "degraded",
+            Self::Homeless => "homeless",
+        }
+    }
+}

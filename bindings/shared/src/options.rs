@@ -1,0 +1,45 @@
+//! `Options`: what a handle for ids is opened with.
+
+use std::time::Duration;
+
+use idgen::Recipe;
+
+/// What to open.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Options {
+    /// The name of a scheme, or the path of a configuration file.
+    pub scheme: String,
+    /// The address of a server, or a folder whose path is absolute or begins with a dot. The default
+    /// is `IDGEN_STORE`, or else the state folder.
+    pub store: Option<String>,
+    /// The node id to lease. The default is any free one, or `IDGEN_NODE` if `store` is `None`.
+    pub node: Option<u64>,
+    /// How long a call may wait for an id. The default is 1 s.
+    pub max_wait: Option<Duration>,
+    /// Whether to make `id % n` even at low rates.
+    pub spread: bool,
+    /// Whether to take no node id of the store's reserve, which a killed process would block for long.
+    pub declines_reserve: bool,
+    /// Asks for 2^`block_bits` node ids, which give as many times the layout's ids in a tick. It has
+    /// no effect if the node id is fixed, or if the scheme allows no such block.
+    pub block_bits: u32,
+    /// The [origin](crate::Ids::origin) of the handle that this one is a copy of. It replaces `store`.
+    pub origin: Option<String>,
+}
+
+impl Options {
+    /// This scheme, with the defaults.
+    pub fn of(scheme: impl Into<String>) -> Self {
+        Self { scheme: scheme.into(), ..Self::default() }
+    }
+}
+
+/// The recipe with a block of node ids, if it allows one.
+pub(crate) fn widened(recipe: Recipe, block_bits: u32) -> Recipe {
+    let mut wide = recipe;
+    wide.settings.block_bits = block_bits;
+    let is_wanted = block_bits > recipe.settings.block_bits && recipe.settings.node.is_none();
+    // At least 16 processes must fit into the fleet.
+    let has_room = block_bits.saturating_add(4) <= recipe.scheme.layout.node_bits();
+    if is_wanted && has_room && wide.check().is_ok() { wide } else { recipe }
+}

@@ -28,9 +28,22 @@
     <dependency>
       <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId>
     </dependency>
+    <dependency>
+      <groupId>com.h2database</groupId><artifactId>h2</artifactId><scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-data-jdbc</artifactId><scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-data-jpa-test</artifactId><scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-data-jdbc-test</artifactId><scope>test</scope>
+    </dependency>
   </dependencies>
   <build>
     <sourceDirectory>src</sourceDirectory>
+    <testSourceDirectory>test</testSourceDirectory>
     <resources><resource><directory>resources</directory></resource></resources>
     <plugins>
       <plugin>

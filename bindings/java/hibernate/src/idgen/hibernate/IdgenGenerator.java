@@ -1,54 +1,53 @@
 package idgen.hibernate;
 
 import idgen.Ids;
-import idgen.Sequence;
-import idgen.Uuids;
 import java.lang.reflect.Field;
 import java.lang.reflect.Member;
 import java.lang.reflect.Method;
 import java.util.EnumSet;
-import java.util.UUID;
 import org.hibernate.MappingException;
 import org.hibernate.engine.spi.SharedSessionContractImplementor;
 import org.hibernate.generator.AnnotationBasedGenerator;
 import org.hibernate.generator.BeforeExecutionGenerator;
 import org.hibernate.generator.EventType;
 import org.hibernate.generator.GeneratorCreationContext;
+import org.hibernate.mapping.Property;
+import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.type.CompositeType;
 
 /** Implements {@link GeneratedId}. It holds no handle, so a restart of the application leaves none behind. */
-public final class IdgenGenerator implements BeforeExecutionGenerator, AnnotationBasedGenerator<GeneratedId> {
-    private static final long serialVersionUID = 1;
+public class IdgenGenerator implements BeforeExecutionGenerator, AnnotationBasedGenerator<GeneratedId> {
+    private static final long serialVersionUID = 2;
 
-    private String generator;
-    private String sequence;
-    private Class<?> type;
+    private IdSource source;
+    private String name;
 
     @Override
     public void initialize(GeneratedId annotation, Member member, GeneratorCreationContext context) {
-        generator = annotation.value();
-        sequence = annotation.sequence();
+        Property property = context.getProperty();
         // Unlike the member, the property knows the type in a generic superclass.
-        type = context.getProperty() != null ? context.getProperty().getType().getReturnedClass()
+        Class<?> type = property != null && !property.isComposite() ? property.getType().getReturnedClass()
             : member instanceof Field field ? field.getType() : ((Method) member).getReturnType();
-        if (type != Long.class && type != long.class && type != String.class
-            && (type != UUID.class || !sequence.isEmpty())) {
+        source = new IdSource(annotation.value(), annotation.sequence(), type);
+        name = member instanceof Field ? member.getName() : member.getName().replaceFirst("^get", "");
+        if (!source.fits()) {
             throw new MappingException(member + " cannot hold these ids; make it a Long or a String");
         }
     }
 
     @Override
     public Object generate(SharedSessionContractImplementor session, Object entity, Object value, EventType event) {
-        Object preset = session.getEntityPersister(null, entity).getIdentifier(entity, session);
+        Object preset = preset(session, entity, value);
         // A primitive id that was never set is 0.
         if (preset != null && !preset.equals(0L)) {
             return preset;
         }
         Object setting = session.getFactory().getProperties().get(Handles.SETTING);
         if (setting instanceof Handles handles) {
-            return sequence.isEmpty() ? next(handles.ids(generator)) : next(handles.sequence(sequence));
+            return source.next(handles);
         }
-        if (setting instanceof Ids ids && generator.isEmpty() && sequence.isEmpty()) {
-            return next(ids);
+        if (setting instanceof Ids ids && source.generator().isEmpty() && source.sequence().isEmpty()) {
+            return source.next(ids);
         }
         throw new MappingException("@GeneratedId has no generator; add idgen-spring-boot-starter, or set "
             + Handles.SETTING + " to an Ids, or for names to a " + Handles.class.getName());
@@ -64,14 +63,34 @@ public final class IdgenGenerator implements BeforeExecutionGenerator, Annotatio
         return true;
     }
 
-    private Object next(Ids ids) {
-        if (type == UUID.class) {
-            return generator.isEmpty() && ids.scheme().bits() == Long.SIZE ? Uuids.v7() : ids.nextUuid();
+    /** Reads the key, or this member's part of it. Hibernate passes no value for a key. */
+    Object preset(SharedSessionContractImplementor session, Object entity, Object value) {
+        EntityPersister persister = session.getEntityPersister(null, entity);
+        Object key = persister.getIdentifier(entity, session);
+        if (key == null || !(persister.getIdentifierType() instanceof CompositeType parts)) {
+            return key;
         }
-        return type == String.class ? ids.nextString() : ids.nextLong();
+        String[] names = parts.getPropertyNames();
+        for (int at = 0; at < names.length; at++) {
+            if (names[at].equalsIgnoreCase(name)) {
+                return parts.getPropertyValue(key, at, session);
+            }
+        }
+        return null;
     }
 
-    private Object next(Sequence numbers) {
-        return type == String.class ? numbers.nextString() : numbers.nextLong();
+    /** Implements {@link GeneratedId} on a field beside the key. */
+    public static final class BesideKey extends IdgenGenerator {
+        private static final long serialVersionUID = 1;
+
+        /** Without this, Hibernate 7 would leave the column out of updates. Version 6.6 lacks the method. */
+        public boolean allowMutation() {
+            return true;
+        }
+
+        @Override
+        Object preset(SharedSessionContractImplementor session, Object entity, Object value) {
+            return value;
+        }
     }
 }

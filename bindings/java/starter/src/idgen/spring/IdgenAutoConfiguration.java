@@ -4,6 +4,7 @@ import com.baomidou.mybatisplus.core.incrementer.IdentifierGenerator;
 import idgen.Ids;
 import idgen.hibernate.Handles;
 import io.micrometer.core.instrument.binder.MeterBinder;
+import java.io.IOException;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -14,6 +15,7 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.data.jdbc.core.mapping.JdbcMappingContext;
 import org.springframework.orm.jpa.AbstractEntityManagerFactoryBean;
 
 /** Opens the application's handles, and passes them to the frameworks that it has. */
@@ -21,7 +23,7 @@ import org.springframework.orm.jpa.AbstractEntityManagerFactoryBean;
 @EnableConfigurationProperties(IdgenProperties.class)
 public class IdgenAutoConfiguration {
     @Bean
-    Opener idgenOpener(IdgenProperties properties, ApplicationContext context) {
+    Opener idgenOpener(IdgenProperties properties, ApplicationContext context) throws IOException {
         return new Opener(properties, context);
     }
 
@@ -51,6 +53,15 @@ public class IdgenAutoConfiguration {
                     return bean;
                 }
             };
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(JdbcMappingContext.class)
+    static class DataJdbc {
+        @Bean
+        DataJdbcIds idgenForDataJdbc(Generators generators, ObjectProvider<JdbcMappingContext> mappings) {
+            return new DataJdbcIds(generators, mappings);
         }
     }
 

@@ -4,9 +4,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.net.URLDecoder;
 import java.net.URLEncoder;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -20,6 +23,7 @@ import org.springframework.context.ApplicationContext;
 final class JdbcAddress {
     private static final String OWN = "datasource";
     private static final Pattern SERVER = Pattern.compile("jdbc:(postgresql|mysql|mariadb)://([^?]*)\\??(.*)");
+    private static final Pattern IN_MEMORY = Pattern.compile("jdbc:(h2:mem|hsqldb:mem|derby:memory):.*");
     /** The options that mean the same to idgen. Most others only tune the driver. */
     private static final Pattern KEPT = Pattern.compile("idgen|durable|fleet|place|nodes|datacenter|outage|reserve"
         + "|window|take-over|password-file|options(\\[.*])?|ssl(mode|rootcert|ca|cert|key|-.*)"
@@ -28,9 +32,21 @@ final class JdbcAddress {
     private JdbcAddress() {
     }
 
+    /**
+     * Whether the store is the application's database, and that is in this JVM's memory. A test slice puts
+     * such a database in place of the one in Spring's settings.
+     */
+    static boolean isInMemory(String store, ApplicationContext context) {
+        if (!isOwn(store)) {
+            return false;
+        }
+        String url = ofPool(context, "jdbcUrl", "url").orElseGet(() -> ofConnection(context));
+        return IN_MEMORY.matcher(url).matches();
+    }
+
     /** Returns any other store as it is. */
     static String resolve(String store, ApplicationContext context) {
-        boolean isOwn = store.equals(OWN) || store.startsWith(OWN + "?");
+        boolean isOwn = isOwn(store);
         if (!isOwn && !store.startsWith("jdbc:")) {
             return store;
         }
@@ -89,10 +105,29 @@ final class JdbcAddress {
 
     /** Reads the first of these properties that the pool has, or else the last from Spring's settings. */
     private static String setting(ApplicationContext context, String... names) {
+        return ofPool(context, names)
+            .orElseGet(() -> context.getEnvironment().getProperty("spring.datasource." + names[names.length - 1], ""));
+    }
+
+    private static Optional<String> ofPool(ApplicationContext context, String... names) {
         var pool = Stream.ofNullable(context.getBeanProvider(DataSource.class).getIfUnique()).map(BeanWrapperImpl::new);
         return pool.flatMap(it -> Stream.of(names).filter(it::isReadableProperty).map(it::getPropertyValue))
-            .filter(Objects::nonNull).map(String::valueOf).findFirst()
-            .orElseGet(() -> context.getEnvironment().getProperty("spring.datasource." + names[names.length - 1], ""));
+            .filter(Objects::nonNull).map(String::valueOf).findFirst();
+    }
+
+    /** Returns the address behind a data source that does not name it, or else an empty text. */
+    private static String ofConnection(ApplicationContext context) {
+        DataSource source = context.getBeanProvider(DataSource.class).getIfUnique();
+        try (Connection connection = source == null ? null : source.getConnection()) {
+            return connection == null ? "" : String.valueOf(connection.getMetaData().getURL());
+        } catch (SQLException | RuntimeException unreachable) {
+            // A data source that routes by tenant has no connection outside a request.
+            return "";
+        }
+    }
+
+    private static boolean isOwn(String store) {
+        return store.equals(OWN) || store.startsWith(OWN + "?");
     }
 
     private static String encoded(String text) {

@@ -10,17 +10,28 @@ import java.nio.file.Path;
 import java.util.Optional;
 import org.springframework.context.ApplicationContext;
 import org.springframework.util.ClassUtils;
+import org.springframework.util.FileSystemUtils;
 
 /** Opens handles in the application's store. */
-final class Opener {
+final class Opener implements AutoCloseable {
     private final IdgenProperties properties;
     private final ApplicationContext context;
     private final Optional<String> store;
+    /** The store of a database in memory, which ends with the application too. Otherwise null. */
+    private final Path temporary;
 
-    Opener(IdgenProperties properties, ApplicationContext context) {
+    Opener(IdgenProperties properties, ApplicationContext context) throws IOException {
         this.properties = properties;
         this.context = context;
-        this.store = Optional.ofNullable(properties.store()).map(text -> JdbcAddress.resolve(text, context));
+        if (properties.store() != null && JdbcAddress.isInMemory(properties.store(), context)) {
+            temporary = Files.createTempDirectory("idgen").toAbsolutePath();
+            store = Optional.of(temporary.toString());
+            System.getLogger("idgen").log(System.Logger.Level.WARNING,
+                "the data source is a database in memory, so ids and sequences are unique only until it ends");
+            return;
+        }
+        temporary = null;
+        store = Optional.ofNullable(properties.store()).map(text -> JdbcAddress.resolve(text, context));
         if (store.isEmpty() && System.getenv("IDGEN_STORE") == null) {
             System.getLogger("idgen").log(System.Logger.Level.INFO,
                 "idgen.store is not set, so node ids and sequences are unique only on this machine");
@@ -49,8 +60,16 @@ final class Opener {
     Sequence sequence(String name) {
         Sequence.Builder builder = Sequence.builder(name);
         store.ifPresent(builder::store);
+        if (temporary != null) {
+            builder.createAt(1);
+        }
         Optional.ofNullable(properties.sequences().get(name)).map(it -> it.createAt()).ifPresent(builder::createAt);
         return builder.open();
+    }
+
+    @Override
+    public void close() throws IOException {
+        FileSystemUtils.deleteRecursively(temporary);
     }
 
     private Ids ids(String scheme, IdgenProperties.Generator settings) {

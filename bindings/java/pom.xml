@@ -55,4 +55,27 @@
       </plugin>
     </plugins>
   </build>
+  <profiles>
+    <!-- Projects that name an earlier release get today's jar. -->
+    <profile>
+      <id>released</id>
+      <activation><file><exists>${basedir}/released.xml</exists></file></activation>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-install-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>released</id><phase>install</phase><goals><goal>install-file</goal></goals>
+                <configuration>
+                  <file>${project.build.directory}/${project.build.finalName}.jar</file>
+                  <pomFile>released.xml</pomFile>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -10,14 +10,29 @@
     <plugins>
       <plugin>
         <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.6.3</version>
-        <executions><execution><phase>process-classes</phase><goals><goal>exec</goal></goals></execution></executions>
-        <configuration>
-          <executable>bash</executable>
-          <arguments>
-            <argument>../add-libraries</argument>
-            <argument>${project.build.outputDirectory}</argument>
-          </arguments>
-        </configuration>
+        <executions>
+          <execution>
+            <phase>process-classes</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <executable>bash</executable>
+              <arguments>
+                <argument>../add-libraries</argument>
+                <argument>${project.build.outputDirectory}</argument>
+              </arguments>
+            </configuration>
+          </execution>
+          <!-- A released install line names this file. -->
+          <execution>
+            <id>released</id><phase>package</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <executable>cp</executable>
+              <arguments>
+                <argument>${project.build.directory}/${project.build.finalName}.jar</argument>
+                <argument>${project.build.directory}/${project.artifactId}-0.1.1.jar</argument>
+              </arguments>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
     </plugins>
   </build>

@@ -1,34 +1,55 @@
-# The steps `java`, `spring` and `javas`, which test the jars outside the checkout. Sourced by scripts/test.
+# The steps `java`, `spring` and `javas`, which test the jars outside the checkout, and Java's part of the steps
+# `released` and `engines`. Sourced by scripts/test.
 
 step_java() {
-    local jar libraries
-    need_debian junit5 /usr/share/java/junit-jupiter-api.jar
-    need_debian libjackson2-databind-java /usr/share/java/jackson-databind.jar
+    local jar
     need_debian checkstyle checkstyle
     start_redis
     build_jar
     first_block java docs/guides/java.md >"$scratch/First.java"
     (cd "$scratch" && run java -cp "$jar" First.java) | grep -E '[0-9]{18}' ||
         fail "the program of the manual printed no id"
-    run checkstyle -c bindings/java/checkstyle.xml bindings/java/{src/idgen,test,bench,{hibernate,starter,shop}/src} \
-        bindings/fleet/*.java
-    libraries=$(printf '/usr/share/java/%s.jar:' jackson-{annotations,core,databind} picocli \
-        junit-jupiter-{api,engine} junit-platform-{commons,console,engine,launcher,reporting} \
-        opentest4j apiguardian-api)$jar
-    compile_java "$libraries" bindings/java/test/idgen/*.java
-    # -Xcheck:jni checks that the native library keeps the rules of JNI.
-    IDGEN_TEST_VECTORS=$PWD/bindings/vectors.json run timeout --foreground 600 java -Xcheck:jni \
-        -cp "$libraries:$scratch/classes" org.junit.platform.console.ConsoleLauncher \
-        --disable-banner --disable-ansi-colors --fail-if-no-tests --scan-classpath "$scratch/classes" \
-        --config junit.jupiter.execution.parallel.enabled=true \
-        --config junit.jupiter.execution.parallel.mode.classes.default=concurrent
+    run checkstyle -c bindings/java/checkstyle.xml bindings/java/{src/idgen,test,bench,{hibernate,starter}/src} \
+        bindings/java/{shop,spark}/{src,test} bindings/fleet/*.java
+    java_tests .
     ((!thorough)) || java_benchmark
 }
 
-# build_jar: builds the jar in $scratch, and sets `jar` to its path.
+# Runs the tests of the releases against today's jar.
+released_java() {
+    local jar release
+    start_redis
+    build_jar
+    for release in ec6ade7 5182362f; do
+        unpack_release "$release" "$scratch/java-release"
+        java_tests "$scratch/java-release"
+    done
+}
+
+# java_tests CHECKOUT: runs the tests of that checkout against $jar.
+java_tests() {
+    local libraries
+    need_debian junit5 /usr/share/java/junit-jupiter-api.jar
+    need_debian libjackson2-databind-java /usr/share/java/jackson-databind.jar
+    rm -rf "$scratch/classes"
+    libraries=$(printf '/usr/share/java/%s.jar:' jackson-{annotations,core,databind} picocli \
+        junit-jupiter-{api,engine} junit-platform-{commons,console,engine,launcher,reporting} \
+        opentest4j apiguardian-api)$jar
+    compile_java "$libraries" "$1"/bindings/java/test/idgen/*.java
+    # -Xcheck:jni checks that the native library keeps the rules of JNI.
+    IDGEN_TEST_VECTORS=$(realpath "$1/bindings/vectors.json") run timeout --foreground 600 java -Xcheck:jni \
+        -cp "$libraries:$scratch/classes" org.junit.platform.console.ConsoleLauncher \
+        --disable-banner --disable-ansi-colors --fail-if-no-tests --scan-classpath "$scratch/classes" \
+        --config junit.jupiter.execution.parallel.enabled=true \
+        --config junit.jupiter.execution.parallel.mode.classes.default=concurrent \
+        --config junit.jupiter.execution.parallel.config.strategy=fixed \
+        --config junit.jupiter.execution.parallel.config.fixed.parallelism=6
+}
+
+# build_jar [EARLIER_VERSION...]: builds the jar in $scratch, and sets `jar` to its path.
 build_jar() {
     need_debian default-jdk-headless javac
-    jar=$(run bindings/java/package "$scratch")
+    jar=$(run bindings/java/package "$scratch" "$@")
 }
 
 # compile_java CLASS_PATH FILE...: compiles into $scratch/classes, with warnings denied. The manifests
@@ -62,20 +83,42 @@ step_spring() {
         rm -rf "$shop"
         cp -r bindings/java/shop "$shop"
         cp bindings/roomy.toml "$shop/resources"
-        [[ $boot == 4.* ]] ||
-            sed -i -E "s/>4\.2\.1</>$boot</; s/boot4(-starter.*<version>)[0-9.]+/boot3\13.5.18/" "$shop/pom.xml"
-        maven -f "$shop" package
+        [[ $boot == 4.* ]] || shop_on_boot3
         local -x SHOP_DATABASE=${IDGEN_TEST_POSTGRES%/*}/shop${boot::1}
+        local -x SPRING_DATASOURCE_URL=jdbc:postgresql://${SHOP_DATABASE#*@} SPRING_DATASOURCE_USERNAME=idgen
         psql -qd "$IDGEN_TEST_POSTGRES" -c "CREATE DATABASE shop${boot::1}"
+        # This also runs the tests of slices, which must leave the new database alone.
+        maven -f "$shop" package
         psql -qd "$SHOP_DATABASE" -f "$shop/schema.sql"
-        SPRING_DATASOURCE_URL=jdbc:postgresql://${SHOP_DATABASE#*@} SPRING_DATASOURCE_USERNAME=idgen \
-            run python "$shop/replicas.py" "$shop/target/shop-1.jar" "$target_dir/debug/idgen" "$redis"
+        run python "$shop/replicas.py" "$shop/target/shop-1.jar" "$target_dir/debug/idgen" "$redis"
     done
-    # The guide's line for a jar from a release.
-    build_jar
-    rm -rf "$target_dir/maven/idgen"
-    (cd "$scratch" && maven $(grep -oP 'mvn \K\S+install-file' "$OLDPWD/docs/guides/java.md") -Dfile="$jar")
-    run cmp "$jar" "$target_dir"/maven/idgen/idgen-rs/*/*.jar
+    java_install_lines
+}
+
+# Changes the copy in $shop to the version $boot. It also names the starter as the release 0.1.1 did.
+shop_on_boot3() {
+    sed -i -E -e "s/>4\.2\.1</>$boot</; s/boot4(-starter.*<version>)[0-9.]+/boot3\13.5.18/" \
+        -e 's/starter-data-jpa-test/starter-test/; s/boot-starter-data-jdbc-test/boot-test-autoconfigure/' \
+        -e 's/(idgen-spring-boot-starter.*<version>)[0-9.]+/\10.1.1/' "$shop/pom.xml"
+    sed -i -e 's/boot.data.jpa.test.autoconfigure/boot.test.autoconfigure.orm.jpa/' \
+        -e 's/boot.data.jdbc.test.autoconfigure/boot.test.autoconfigure.data.jdbc/' "$shop"/test/slices/*/*.java
+}
+
+# The guide's lines for a built jar, and those of the releases.
+java_install_lines() {
+    local jar file version install installed=$target_dir/maven/idgen
+    for file in core/target/idgen-rs-0.1.1.jar "$installed"/idgen-{rs,hibernate,spring-boot-starter}/0.1.1/*.jar; do
+        (cd bindings/java && [[ -s $file ]]) || fail "Maven has not made $file"
+    done
+    install=$(grep -oP 'mvn \K\S+install-file' docs/guides/java.md)
+    build_jar 0.1.0 0.1.1
+    for file in "$jar" "$scratch"/idgen-rs-0.1.{0,1}.jar; do
+        version=$(basename "${file##*-}" .jar)
+        rm -rf "$installed"
+        (cd "$scratch" && maven "$install" -Dfile="$file")
+        run cmp "$file" "$installed/idgen-rs/$version/idgen-rs-$version.jar"
+    done
+    maven -f bindings/java install -pl '!core' -Dmaven.javadoc.skip
 }
 
 step_javas() {
@@ -97,4 +140,30 @@ java_benchmark() {
     run java -cp "$libraries:$scratch/bench" org.openjdk.jmh.Main -foe true -v SILENT -rf json -rff "$scratch/times"
     need_debian jq jq
     jq -r '.[] | "\(.benchmark): median \(.primaryMetric.scorePercentiles["50.0"] * 10 | round / 10) ns"' "$scratch/times"
+}
+
+# Tests and measures the function for Spark. It needs SPARK_HOME, and a server in IDGEN_STORE.
+engines_in_java() {
+    local version built=$target_dir/maven/idgen
+    maven -f bindings/java install -pl core -am
+    maven -f bindings/java/spark install
+    version=$(sed -n 's/^version = "\([^"]*\)".*/\1/p' Cargo.toml)
+    spark_programs "$built"/idgen-rs/"$version"/*"$version".jar "$built"/idgen-spark/"$version"/*"$version".jar
+}
+
+# spark_programs JAR JAR
+spark_programs() {
+    local submit
+    local -x SPARK_LOCAL_IP=127.0.0.1 SPARK_SCALA_VERSION=2.13
+    rm -rf "$scratch/classes"
+    run javac -proc:none -Xlint:all,-path,-classfile -Werror -d "$scratch/classes" -cp "$1:$2:$SPARK_HOME/jars/*" \
+        bindings/java/spark/test/idgen/spark/*.java
+    jar --create --file "$scratch/spark-tests.jar" -C "$scratch/classes" .
+    submit=(timeout --foreground 1800 "$SPARK_HOME/bin/spark-submit" --jars "$1,$2" --conf spark.ui.enabled=false
+        --conf spark.driver.host=127.0.0.1 --conf spark.log.level=ERROR --conf spark.sql.shuffle.partitions=2
+        --conf "spark.sql.warehouse.dir=$scratch/warehouse")
+    run "${submit[@]}" --master 'local-cluster[2,1,1024]' \
+        --conf spark.executor.extraJavaOptions=-XX:TieredStopAtLevel=1 \
+        --class idgen.spark.Cluster "$scratch/spark-tests.jar" "$(mktemp -d)"
+    run "${submit[@]}" --master 'local[1]' --class idgen.spark.Cost "$scratch/spark-tests.jar" "$(mktemp -d)"
 }

@@ -111,12 +111,19 @@ def test_equal_pickles_share_a_lease_until_the_last_is_closed(redis):
             assert again.generate()
 
 
-def test_the_lease_outlasts_a_task_that_drops_its_copy(redis):
+def test_the_lease_outlasts_a_task_that_drops_its_copy(redis, python):
+    program = """
+        import pickle, sys, idgen, pytest
+        with idgen.Ids("snowflake", sys.argv[1], max_wait=20) as ids:
+            pickle.loads(pickle.dumps(ids)).generate()
+            with pytest.raises(idgen.UnavailableError):
+                idgen.Ids("snowflake", sys.argv[1])
+    """
     address = f"{redis.address}&idgen=tasks&nodes=0-1"
-    with idgen.Ids("snowflake", address, max_wait=20) as ids:
-        pickle.loads(pickle.dumps(ids)).generate()
-        with pytest.raises(idgen.UnavailableError):
-            idgen.Ids("snowflake", address)
+    python(program, address)
+    # The exit has given back both node ids.
+    with idgen.Ids("snowflake", address), idgen.Ids("snowflake", address):
+        pass
 
 
 def test_equal_pickles_share_the_numbers_of_a_sequence(tmp_path):

@@ -1,6 +1,6 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.1.1</version>
+  <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.1.2</version>
   <packaging>pom</packaging>
   <licenses>
     <license><name>MIT</name></license>
@@ -55,4 +55,27 @@
       </plugin>
     </plugins>
   </build>
+  <profiles>
+    <!-- Projects that name an earlier release get today's jar. -->
+    <profile>
+      <id>released</id>
+      <activation><file><exists>${basedir}/released.xml</exists></file></activation>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-install-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>released</id><phase>install</phase><goals><goal>install-file</goal></goals>
+                <configuration>
+                  <file>${project.build.directory}/${project.build.finalName}.jar</file>
+                  <pomFile>released.xml</pomFile>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -1,7 +1,7 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>
-    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.1.1</version>
+    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.1.2</version>
   </parent>
   <artifactId>idgen-rs</artifactId>
   <description>Snowflakes, UUIDs, ULIDs and sequences that never repeat</description>
@@ -10,14 +10,29 @@
     <plugins>
       <plugin>
         <groupId>org.codehaus.mojo</groupId><artifactId>exec-maven-plugin</artifactId><version>3.6.3</version>
-        <executions><execution><phase>process-classes</phase><goals><goal>exec</goal></goals></execution></executions>
-        <configuration>
-          <executable>bash</executable>
-          <arguments>
-            <argument>../add-libraries</argument>
-            <argument>${project.build.outputDirectory}</argument>
-          </arguments>
-        </configuration>
+        <executions>
+          <execution>
+            <phase>process-classes</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <executable>bash</executable>
+              <arguments>
+                <argument>../add-libraries</argument>
+                <argument>${project.build.outputDirectory}</argument>
+              </arguments>
+            </configuration>
+          </execution>
+          <!-- A released install line names this file. -->
+          <execution>
+            <id>released</id><phase>package</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <executable>cp</executable>
+              <arguments>
+                <argument>${project.build.directory}/${project.build.finalName}.jar</argument>
+                <argument>${project.build.directory}/${project.artifactId}-0.1.1.jar</argument>
+              </arguments>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
     </plugins>
   </build>

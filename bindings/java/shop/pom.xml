@@ -8,7 +8,7 @@
   <groupId>example</groupId><artifactId>shop</artifactId><version>1</version>
   <dependencies>
     <dependency>
-      <groupId>idgen</groupId><artifactId>idgen-spring-boot-starter</artifactId><version>0.1.1</version>
+      <groupId>idgen</groupId><artifactId>idgen-spring-boot-starter</artifactId><version>0.1.2</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-actuator</artifactId>
@@ -28,9 +28,22 @@
     <dependency>
       <groupId>org.postgresql</groupId><artifactId>postgresql</artifactId>
     </dependency>
+    <dependency>
+      <groupId>com.h2database</groupId><artifactId>h2</artifactId><scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-data-jdbc</artifactId><scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-data-jpa-test</artifactId><scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-data-jdbc-test</artifactId><scope>test</scope>
+    </dependency>
   </dependencies>
   <build>
     <sourceDirectory>src</sourceDirectory>
+    <testSourceDirectory>test</testSourceDirectory>
     <resources><resource><directory>resources</directory></resource></resources>
     <plugins>
       <plugin>

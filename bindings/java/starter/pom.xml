@@ -1,7 +1,7 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>
-    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.1.1</version>
+    <groupId>idgen</groupId><artifactId>idgen-parent</artifactId><version>0.1.2</version>
   </parent>
   <artifactId>idgen-spring-boot-starter</artifactId>
   <description>idgen for Spring Boot 3 and 4</description>
@@ -27,6 +27,10 @@
     </dependency>
     <dependency>
       <groupId>org.springframework</groupId><artifactId>spring-orm</artifactId><version>6.2.12</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.data</groupId><artifactId>spring-data-jdbc</artifactId><version>3.5.5</version>
       <scope>provided</scope>
     </dependency>
     <dependency>

@@ -11,36 +11,16 @@ use idgen::succession::Succession;
 use idgen::{AnyIds, GenerateError, Place, Recipe, lease};
 
 use crate::exit::{Close, Listed};
-use crate::{Error, Pending, SLICE, Scheme, TextBuf, log};
+use crate::options::widened;
+use crate::origin::{self, Home};
+use crate::sharers::Sharers;
+use crate::{Error, Health, Options, Pending, SLICE, Scheme, State, TextBuf, log};
 
 /// How many ids [`Ids::fill`] makes at a time. They fit into the processor's first cache.
 const CHUNK: usize = 1_024;
 
 /// The pause between two attempts of [`Ids::generate_without_store`].
 const CLOCK_POLL: Duration = Duration::from_micros(100);
-
-/// What to open.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Options {
-    /// The name of a scheme, or the path of a configuration file.
-    pub scheme: String,
-    /// The address of a server, or a folder whose path is absolute or begins with a dot. The default
-    /// is `IDGEN_STORE`, or else the state folder.
-    pub store: Option<String>,
-    /// The node id to lease. The default is any free one, or `IDGEN_NODE` if `store` is `None`.
-    pub node: Option<u64>,
-    /// How long a call may wait for an id. The default is 1 s.
-    pub max_wait: Option<Duration>,
-    /// Whether to make `id % n` even at low rates.
-    pub spread: bool,
-}
-
-impl Options {
-    /// This scheme, with the defaults.
-    pub fn of(scheme: impl Into<String>) -> Self {
-        Self { scheme: scheme.into(), ..Self::default() }
-    }
-}
 
 /// Makes ids of one scheme.
 #[derive(Clone, Debug)]
@@ -56,6 +36,9 @@ struct Shared {
     /// The predecessor in the configuration file.
     succession: Option<Succession>,
     measured: Option<(Metrics, Metered<AnyIds>)>,
+    /// `None` if the scheme needs no store.
+    home: Option<Arc<Home>>,
+    sharers: Arc<Sharers>,
 }
 
 impl Ids {
@@ -71,13 +54,22 @@ impl Ids {
         Self::opening(options, Some(Metrics::new()))
     }
 
-    fn opening(options: Options, metrics: Option<Metrics>) -> Pending<Self> {
+    fn opening(mut options: Options, metrics: Option<Metrics>) -> Pending<Self> {
         Pending::new(async move {
             log::subscribe();
             let mut recipe = Recipe::load(&options.scheme)?;
             recipe.settings.node = options.node.or(recipe.settings.node);
             recipe.settings.max_wait = options.max_wait.or(recipe.settings.max_wait);
             recipe.settings.spread |= options.spread;
+            if let Some(origin) = options.origin.take() {
+                let environment = crate::Environment::current();
+                let finding = Pending::blocking(move || origin::store_of(&origin));
+                options.store = finding.within(environment).await?;
+            }
+            let home = recipe.needs_node().then(|| Home::new(options.store.as_deref()));
+            if matches!(&home, Some(Ok(home)) if !home.assigns_node()) {
+                recipe = widened(recipe, options.block_bits);
+            }
             let place = match (&options.store, options.node) {
                 (Some(store), _) => Some(Place::at(store)?),
                 // The argument wins over IDGEN_NODE.
@@ -87,8 +79,11 @@ impl Ids {
             let scheme = &recipe.scheme;
             let meter = metrics.as_ref().map(|all| all.meter(scheme.name.as_str(), scheme));
             let watched = |lease| meter.clone().into_iter().fold(lease, lease::Lease::watch);
-            let ids = AnyIds::open_adjusted(recipe, place, watched).await?;
-            Ok(Self::new(ids, recipe.succession, metrics.zip(meter)))
+            let adjusted = |lease: lease::Lease| {
+                watched(if options.declines_reserve { lease.without_reserve() } else { lease })
+            };
+            let ids = AnyIds::open_adjusted(recipe, place, adjusted).await?;
+            Ok(Self::new(ids, recipe.succession, metrics.zip(meter), home.transpose()?))
         })
     }
 
@@ -97,16 +92,66 @@ impl Ids {
     /// # Errors
     /// If the scheme is unknown.
     pub fn for_test(scheme: &str, seed: u64) -> Result<Self, Error> {
-        Ok(Self::new(AnyIds::for_test(scheme, seed)?, None, None))
+        Ok(Self::new(AnyIds::for_test(scheme, seed)?, None, None, None))
     }
 
-    fn new(ids: AnyIds, succession: Option<Succession>, meter: Option<(Metrics, Meter)>) -> Self {
+    fn new(
+        ids: AnyIds,
+        succession: Option<Succession>,
+        meter: Option<(Metrics, Meter)>,
+        home: Option<Home>,
+    ) -> Self {
         let measured = meter.map(|(all, meter)| (all, Metered::new(ids.clone(), meter)));
-        let (bits, listed) = (ids.scheme().layout.width(), Listed::default());
-        let shared =
-            Arc::new(Shared { ids, is_closed: false.into(), listed, bits, succession, measured });
+        Self::listed(Shared {
+            bits: ids.scheme().layout.width(),
+            ids,
+            is_closed: false.into(),
+            listed: Listed::default(),
+            succession,
+            measured,
+            home: home.map(Arc::new),
+            sharers: Arc::new(Sharers::one()),
+        })
+    }
+
+    fn listed(shared: Shared) -> Self {
+        let shared = Arc::new(shared);
         shared.listed.ensure(&shared);
         Self(shared)
+    }
+
+    /// A text for [`Options::origin`], with which another process reaches the same fleet or refuses.
+    /// `None` if the scheme needs no store. The first call may ask a server on this machine.
+    ///
+    /// Without the password, the other process uses its own `IDGEN_STORE` if that is the same fleet.
+    pub fn origin(&self, with_password: bool) -> Pending<Option<String>> {
+        let home = self.0.home.clone();
+        Pending::blocking(move || home.map(|home| home.origin(with_password)).transpose())
+    }
+
+    /// Whether the records are in a folder or a file, which other machines cannot use.
+    #[must_use]
+    pub fn is_local(&self) -> bool {
+        self.0.home.as_ref().is_some_and(|home| home.path().is_some())
+    }
+
+    /// Another handle on the same lease, without metrics. Each is closed by itself, and the last
+    /// [`close`](Self::close) gives back the node id. After that, the call returns `None`.
+    #[must_use]
+    pub fn share(&self) -> Option<Self> {
+        // The new handle may be gone when a forked child exits.
+        self.0.listed.ensure(&self.0);
+        self.0.sharers.join().then(|| {
+            Self::listed(Shared {
+                ids: self.0.ids.clone(),
+                is_closed: false.into(),
+                listed: Listed::default(),
+                measured: None,
+                home: self.0.home.clone(),
+                sharers: Arc::clone(&self.0.sharers),
+                ..*self.0
+            })
+        })
     }
 
     /// The next id, if there is one now. After `None`, call [`generate`](Self::generate).
@@ -272,7 +317,8 @@ impl Ids {
     /// # Errors
     /// Only after a panic.
     pub fn close(&self) -> Result<(), Error> {
-        crate::guard(|| self.0.close())
+        let is_last = !self.0.is_closed.swap(true, Ordering::Relaxed) && self.0.sharers.leave();
+        if is_last { crate::guard(|| self.0.close()) } else { Ok(()) }
     }
 
     /// Whether the handle was closed.
@@ -347,43 +393,8 @@ impl Ids {
 impl Close for Shared {
     fn close(&self) -> Result<(), Error> {
         self.is_closed.store(true, Ordering::Relaxed);
+        self.sharers.end();
         self.ids.close();
         Ok(())
-    }
-}
-
-/// The state of a handle's lease.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Health {
-    /// Whether the store renews the lease.
-    pub state: State,
-    /// The same in words, with the store's error if there is one.
-    pub message: String,
-    /// The node id; `None` if the scheme needs none, or the process has none at the moment.
-    pub node: Option<u64>,
-    /// How long ids can go on from the reserve; `None` if the store has no reserve.
-    pub reserve: Option<Duration>,
-}
-
-/// Whether the store renews a lease.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum State {
-    /// It does, or the scheme needs no lease.
-    Good,
-    /// The time in ids is wrong, or a renewal failed and ids end with the window and the reserve.
-    Degraded,
-    /// The process has no node id, and keeps trying to get one.
-    Homeless,
-}
-
-impl State {
-    /// The state's name in lower case, such as `good`.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Good => "good",
-            Self::Degraded => "degraded",
-            Self::Homeless => "homeless",
-        }
     }
 }

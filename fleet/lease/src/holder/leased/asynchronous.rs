@@ -136,7 +136,8 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
                 let error = GenerateError::from_stall(self.scheme().name, stall, waited);
                 return Err(self.give_up(error));
             }
-            let sleep = match place.is_first() {
+            // A new window wakes all tasks, so none of them depends on the first.
+            let sleep = match place.is_first() || stall.retry_tick().is_none() {
                 true => self.next_sleep(stall),
                 false => Place::LONGEST_SLEEP,
             };
@@ -154,7 +155,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         }
     }
 
-    /// How long the first task of the queue sleeps before its next attempt, unless the lease wakes it.
+    /// How long a task sleeps for the generator, unless the lease wakes it.
     fn next_sleep(&self, stall: Stall) -> Duration {
         let tenancy = self.tenancy();
         let (Some(retry), Some(base)) = (stall.retry_tick(), self.scheme().timebase) else {

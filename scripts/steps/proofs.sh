@@ -71,6 +71,7 @@ step_bench() {
     on_benches bench -- --test
     run cargo bench --locked -- --test
     run "$programs/literal" --quick
+    run "$programs/waits" --quick
     run "$programs/strategies" --quick
     run "$programs/freshness" --quick
     run "$programs/rates" --quick

@@ -188,7 +188,11 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Laned<S, T, O> {
     #[inline(always)]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
         self.generate_or(|stall| {
-            self.shared.engine.one_after(stall, || self.try_generate(), Id::dressed)
+            let given = |word| {
+                self.forget_lane();
+                Id::dressed(word)
+            };
+            self.shared.engine.one_after(stall, || self.try_generate(), given)
         })
     }
 
@@ -217,9 +221,10 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Laned<S, T, O> {
 }
 
 impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
-    /// Discards this thread's reserved range. Call this before making a batch of ids.
+    /// Discards this thread's reserved range. Call this before making a batch of ids, and after
+    /// another thread has made an id for this one.
     ///
-    /// The batch comes from the shared counter, so its ids are greater than those left in the
+    /// Those ids come from the shared counter, so they are greater than those left in the
     /// range. If the thread went on with the range afterwards, its ids would be out of order.
     pub(super) fn forget_lane(&self) {
         let _ = LANES.try_with(|lanes| lanes[self.slot % SLOTS].take_out(self.number));

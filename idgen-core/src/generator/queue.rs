@@ -5,6 +5,9 @@
 //! serve one for each tick. Instead, only the first caller waits for the clock. When ids are
 //! available again, it also makes one for each of the next callers that want a single id.
 //!
+//! The first caller also gets most of the tick, and stalls before the others have run. It would be
+//! the first again in each tick. So it leaves the last caller in the queue, to take that part next.
+//!
 //! **Invariant:** the queue decides only the order. Every id comes from the generator, after its
 //! caller has joined. If the first caller is not running, another one takes its part after
 //! [`Place::LONGEST_SLEEP`].
@@ -216,11 +219,11 @@ impl Place<'_> {
         // A batch would leave nothing for the others, so they come first, but only once.
         let is_single_at_front = self.is_first() && self.wants == Wants::One;
         if !is_single_at_front && !self.has_served_others {
-            self.has_served_others = self.serve_others(&words);
+            self.has_served_others = self.serve_others(&words, 0);
         }
         let made = own();
         if made.is_ok() && is_single_at_front {
-            self.serve_others(&words);
+            self.serve_others(&words, 1);
         }
         if made.is_ok() && is_stuck {
             // The first caller has left ids unused. It joins again when it runs.
@@ -246,13 +249,19 @@ impl Place<'_> {
         None
     }
 
-    /// Makes an id for each of the next callers that want one. Returns whether it has made any.
-    fn serve_others(&self, words: impl Fn(&mut [u128]) -> Result<usize, Stall>) -> bool {
+    /// Makes an id for each of the next callers that want one, but leaves at least `staying` other
+    /// callers in the queue. Returns whether it has made any.
+    fn serve_others(
+        &self,
+        words: impl Fn(&mut [u128]) -> Result<usize, Stall>,
+        staying: usize,
+    ) -> bool {
         let tickets: Vec<u64> = {
             let callers = &self.queue.lock().callers;
             let singles = callers.iter().filter(|(_, caller)| caller.wants == Wants::One);
             let others = singles.map(|(&ticket, _)| ticket).filter(|&it| it != self.ticket);
-            others.take(LEAST_SERVED.max(callers.len() / 8)).collect()
+            let most = LEAST_SERVED.max(callers.len() / 8);
+            others.take(most.min(callers.len().saturating_sub(1 + staying))).collect()
         };
         if tickets.is_empty() {
             return false;

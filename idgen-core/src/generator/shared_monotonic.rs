@@ -6,6 +6,7 @@ use core::time::Duration;
 
 use super::monotonic::{Last, Monotonic, Source, id_of};
 use super::patience::Patience;
+use super::queue::{Queue, Served, Wants};
 use super::{DefaultTicks, ErasedGenerator, Generator};
 use crate::clock::Ticks;
 use crate::random::{RandomSource, SystemRandom};
@@ -51,6 +52,7 @@ pub struct SharedMonotonic<S, T = DefaultTicks, R = SystemRandom> {
     ticks: T,
     random: R,
     max_wait: Duration,
+    queue: Queue,
     /// A spin lock that protects the fields below: 1 if locked, 0 if free. A thread locks with
     /// acquire ordering and unlocks with release ordering, so it sees what the previous holder
     /// wrote.
@@ -87,6 +89,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
             ticks,
             random,
             max_wait: MAX_WAIT,
+            queue: Queue::new(),
             held: ForkCell::new(0),
             own,
             after: AtomicU64::new(0),
@@ -141,9 +144,34 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
         Ok(len)
     }
 
-    fn patience(&self) -> Patience<'_, T> {
-        let scheme = const { Name::new(S::NAME) };
-        Patience::new(&self.ticks, self.max_wait, scheme)
+    fn fill_as<I>(&self, out: &mut [I], wrap: impl Fn(Id<S>) -> I) -> Result<(), FillError> {
+        let (mut filled, asked) = (0, out.len());
+        while filled < asked {
+            let rest = &mut out[filled..];
+            filled += self
+                .try_fill_as(rest, &wrap)
+                .or_else(|stall| {
+                    let wants = Wants::of(rest.len());
+                    let served = self.wait(wants, stall, || self.try_fill_as(rest, &wrap))?;
+                    Ok(served.fill(rest, |word| wrap(id_of(word))))
+                })
+                .map_err(|error| FillError::new(filled, asked, error))?;
+        }
+        Ok(())
+    }
+
+    /// Waits in the queue. Only a scheme with few random bits has ticks that fill up often.
+    #[cold]
+    fn wait<X>(
+        &self,
+        wants: Wants,
+        stall: Stall,
+        mut attempt: impl FnMut() -> Result<X, Stall>,
+    ) -> Result<Served<X>, GenerateError> {
+        let patience = Patience::new(&self.ticks, self.max_wait, const { Name::new(S::NAME) });
+        patience.in_turn(&mut self.queue.join(wants), stall, |place, is_last| {
+            place.attempt(is_last, |words| self.try_fill_as(words, Into::into), &mut attempt)
+        })
     }
 }
 
@@ -184,7 +212,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Generator for SharedMonotonic<S, T,
     fn generate(&self) -> Result<Id<S>, GenerateError> {
         match self.try_generate() {
             Ok(id) => Ok(id),
-            Err(stall) => self.patience().until(stall, || self.try_generate()),
+            Err(stall) => Ok(self.wait(Wants::One, stall, || self.try_generate())?.or_given(id_of)),
         }
     }
 
@@ -193,7 +221,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Generator for SharedMonotonic<S, T,
     }
 
     fn fill(&self, out: &mut [Id<S>]) -> Result<(), FillError> {
-        self.patience().fill(out, |rest| self.try_fill_as(rest, |id| id))
+        self.fill_as(out, |id| id)
     }
 }
 
@@ -211,7 +239,7 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> ErasedGenerator for SharedMonotonic
     }
 
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
-        self.patience().fill(out, |rest| self.try_fill_as(rest, Into::into))
+        self.fill_as(out, Into::into)
     }
 
     fn try_generate_word(&self) -> Result<u128, Stall> {

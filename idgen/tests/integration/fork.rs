@@ -4,9 +4,11 @@ use std::collections::HashMap;
 use std::io::{Read, Write, pipe};
 use std::sync::Barrier;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::task::Waker;
 
 use fork::{Fork, fork, waitpid};
 use idgen::clock::ScriptedClock;
+use idgen::generator::queue::{Queue, Served, Wants};
 use idgen::generator::{
     Builder, ErasedGenerator, Generator, Lane, Lazy, Monotonic, Shared, Tailed,
 };
@@ -109,6 +111,24 @@ fn ids_in_one_call_differ_in_a_child() {
     check_parent_and_children(UuidV6::generate);
     check_parent_and_children(UuidV7::generate);
     check_parent_and_children(Ulid::generate);
+}
+
+/// The parent's waiting callers do not exist in the child, so a caller there must not queue behind
+/// them. That holds also for a waiting future that the child has inherited.
+#[test]
+fn a_child_waits_for_no_caller_of_its_parent() {
+    let queue = Queue::new();
+    let _of_another_thread = queue.join(Wants::One);
+    let mut inherited = queue.join(Wants::One);
+    let are_first = in_child(|| {
+        let is_new_one_first = queue.join(Wants::One).is_first();
+        let is_woken = inherited.has_news(Waker::noop());
+        let served = inherited.attempt(false, |_| Ok(0), || Ok(7));
+        assert_eq!((is_woken, served), (true, Some(Ok(Served::Own(7)))));
+        vec![is_new_one_first.into(), inherited.is_first().into()]
+    });
+    assert_eq!(are_first, [1, 1]);
+    assert!(!inherited.is_first() && !inherited.has_news(Waker::noop()));
 }
 
 /// A process forks while one of its threads is initialising a `Lazy` static. That thread does not

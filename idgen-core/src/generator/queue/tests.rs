@@ -47,7 +47,7 @@ fn callers_are_served_in_turn_although_the_first_takes_the_rest_of_each_tick() {
     let (line, queue) = (Full::on(&clock), Queue::new());
     let mut places: Vec<_> = (0..40).map(|_| Some(queue.join(Wants::One))).collect();
     let mut ids = [None; 40];
-    for _ in 0..3 {
+    for _ in 0..4 {
         clock.wait(TICK);
         for (place, id) in places.iter_mut().zip(&mut ids) {
             let is_awake = |it: &&mut Place<'_>| it.is_first() || it.has_news(Waker::noop());
@@ -57,8 +57,27 @@ fn callers_are_served_in_turn_although_the_first_takes_the_rest_of_each_tick() {
             }
         }
     }
-    let expected = (64..81).chain(128..145).chain(192..198).map(Some);
+    let expected = (64..81).chain(128..145).chain(192..197).chain([256]).map(Some);
     assert_eq!(ids[..], Vec::from_iter(expected));
+}
+
+#[test]
+fn busy_callers_take_turns_at_getting_the_rest_of_a_tick() {
+    let clock = clock();
+    let (line, queue) = (Full::on(&clock), Queue::new());
+    let mut places = [(); 4].map(|()| queue.join(Wants::One));
+    let firsts = [(); 4].map(|()| {
+        clock.wait(TICK);
+        let first = places.iter().position(Place::is_first).unwrap();
+        for caller in (first..first + 4).map(|it| it % 4) {
+            if line.attempt(&mut places[caller], 1).is_some() {
+                _ = line.0.reserve(64);
+                places[caller] = queue.join(Wants::One);
+            }
+        }
+        first
+    });
+    assert_eq!(firsts, [0, 3, 2, 1]);
 }
 
 #[test]
@@ -92,10 +111,10 @@ fn a_first_caller_that_does_not_run_holds_up_no_other() {
 fn an_id_from_before_a_restore_is_not_handed_out() {
     let clock = clock();
     let (line, queue) = (Full::on(&clock), Queue::new());
-    let [mut first, mut second] = [Wants::One; 2].map(|wants| queue.join(wants));
+    let [mut first, mut second, third] = [Wants::One; 3].map(|wants| queue.join(wants));
     clock.wait(TICK);
     assert_eq!(line.attempt(&mut first, 1), Some(64));
-    drop(first);
+    drop((first, third));
     // A real restore would disturb the other tests of this process.
     queue.lock().given.values_mut().for_each(|(_, made_in)| *made_in += 1);
     assert_eq!(line.attempt(&mut second, 1), Some(66));

@@ -16,7 +16,7 @@ use crate::{Error, Pending, SLICE, Scheme, TextBuf, log};
 /// How many ids [`Ids::fill`] makes at a time. They fit into the processor's first cache.
 const CHUNK: usize = 1_024;
 
-/// The pause between two attempts of [`Ids::generate_without_store`].
+/// The pause of [`Ids::generate_without_store`] after a wait that the handle's `max_wait` has ended.
 const CLOCK_POLL: Duration = Duration::from_micros(100);
 
 /// What to open.
@@ -129,7 +129,7 @@ impl Ids {
     }
 
     /// The next id, for a thread that must not wait for the store. If the ids of this tick are used
-    /// up, the call waits for the clock, for about one [`SLICE`] at most. Call
+    /// up, the call waits in turn for the clock, for about one [`SLICE`] at most. Call
     /// [`never_rest`](Self::never_rest) first.
     ///
     /// # Errors
@@ -161,7 +161,7 @@ impl Ids {
     }
 
     /// Makes `count` ids, and passes them to `write` in order, up to 1,024 at a time. If there is no
-    /// id at the moment, calls `wait`, which can be [`Pending::block`].
+    /// id at the moment, calls `wait` for the next ones. It can be [`Pending::block`].
     ///
     /// # Errors
     /// The first error of `write` or `wait`. Also if the handle is closed.
@@ -170,14 +170,17 @@ impl Ids {
         &self,
         count: usize,
         mut write: impl FnMut(&[u128]) -> Result<(), E>,
-        mut wait: impl FnMut(Pending<u128>) -> Result<u128, E>,
+        mut wait: impl FnMut(Pending<Vec<u128>>) -> Result<Vec<u128>, E>,
     ) -> Result<(), E> {
         self.check_open()?;
         let (mut chunk, mut left) = (vec![0; count.min(CHUNK)], count);
         while left > 0 {
-            let mut made = self.try_fill(&mut chunk[..left.min(CHUNK)]);
+            let wanted = left.min(CHUNK);
+            let mut made = self.try_fill(&mut chunk[..wanted]);
             if made == 0 {
-                (chunk[0], made) = (wait(self.generate())?, 1);
+                // Busy threads would take the rest of the tick, so one id for each wait is too few.
+                chunk = wait(self.generate_batch(wanted))?;
+                made = wanted;
             }
             write(&chunk[..made])?;
             left -= made;
@@ -306,6 +309,9 @@ impl Ids {
     #[cold]
     fn wait_for_clock(&self) -> Result<u128, Error> {
         let (ids, begun) = (&self.0.ids, SystemClock.monotonic());
+        // Another thread can be ahead in the queue, and use up one more tick.
+        let tick = ids.scheme().timebase.map_or(Duration::ZERO, |base| base.tick());
+        let limit = SLICE + tick.min(SLICE);
         loop {
             self.check_open()?;
             let waited = SystemClock.monotonic().saturating_sub(begun);
@@ -313,8 +319,12 @@ impl Ids {
                 Ok(id) => return Ok(id),
                 Err(stall) => stall,
             };
-            if stall.retry_tick().is_some() && waited < SLICE {
-                SystemClock.wait(CLOCK_POLL);
+            if stall.retry_tick().is_some() && waited < limit {
+                match self.generate().wait(limit - waited) {
+                    Some(Ok(id)) => return Ok(id),
+                    Some(Err(_)) => SystemClock.wait(CLOCK_POLL),
+                    None => {}
+                }
                 continue;
             }
             let mut error =

@@ -1,9 +1,9 @@
-//! What the packages' own tests cannot reach: panics, and a change of the layout.
+//! What the packages' own tests cannot reach: panics, waits, and a change of the layout.
 
 use std::sync::mpsc;
 use std::time::Duration;
 
-use idgen_binding::{Error, Kind, Pending, Scheme, guard};
+use idgen_binding::{Error, Ids, Kind, Options, Pending, Scheme, guard};
 
 #[test]
 fn a_panic_becomes_an_error_however_the_call_is_driven() {
@@ -49,4 +49,28 @@ fn a_successor_reads_the_ids_of_its_predecessor() {
         assert_eq!((found.scheme.as_str(), found.time), (name, Some(time)));
         assert_eq!(scheme.parse(&found.text, None), Ok(id));
     }
+}
+
+/// Busy threads take the rest of each tick, so a batch that got one id for each wait would crawl.
+#[test]
+fn a_batch_waits_for_many_ids_at_a_time() {
+    let ids = with_four_ids_a_tick();
+    let (mut made, mut waited_for) = (Vec::new(), Vec::new());
+    let write = |words: &[u128]| {
+        made.extend_from_slice(words);
+        Ok::<_, Error>(())
+    };
+    let wait = |call: Pending<Vec<u128>>| call.block().inspect(|it| waited_for.push(it.len()));
+    ids.fill(1_500, write, wait).unwrap();
+    assert!(made.len() == 1_500 && made.is_sorted_by(|id, next| id < next));
+    assert!(waited_for[0] > 1, "{waited_for:?}");
+}
+
+fn with_four_ids_a_tick() -> Ids {
+    let folder = format!("{}/small", env!("CARGO_TARGET_TMPDIR"));
+    let scheme = format!("{folder}.toml");
+    let text = "[scheme]\nname = 'small'\nlayout = '51:10:2'\nepoch = '2025-01-01'\ntick = '1ms'";
+    std::fs::write(&scheme, text).unwrap();
+    let (store, max_wait) = (Some(folder), Some(Duration::from_secs(60)));
+    Ids::open(Options { store, max_wait, ..Options::of(scheme) }).block().unwrap()
 }

@@ -25,6 +25,7 @@ pub(crate) fn back_off() {
 /// If the other threads do some work between their ids, the counter advances too slowly, and the
 /// wait ends at the first check.
 #[cfg(all(feature = "std", not(loom)))]
+#[inline(never)]
 pub(crate) fn give_way(clock: &impl crate::clock::Clock, claimed: u64, next: impl Fn() -> u64) {
     use core::time::Duration;
 

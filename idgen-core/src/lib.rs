@@ -93,6 +93,8 @@ pub mod environment;
 mod error;
 pub mod generator;
 mod held;
+#[doc(hidden)]
+pub mod hint;
 mod id;
 mod lane_run;
 pub mod layout;

@@ -36,6 +36,7 @@
 
 use crate::clock::Ticks;
 use crate::held::Held;
+use crate::hint::{likely, unlikely};
 use crate::layout::Axis;
 use crate::observer::{Observer, Silent};
 use crate::sequencer::{Run, Sequencer};
@@ -305,10 +306,10 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// wait for each other.
     #[inline(always)]
     fn permits(&self, position: u64, now: impl FnOnce() -> u64) -> bool {
-        position < self.held.end()
-            && position < self.fast_limit.load(Ordering::Relaxed)
-            && now() == self.seen.load(Ordering::Acquire)
-            && position >= self.held.floor()
+        likely(position < self.held.end())
+            && likely(position < self.fast_limit.load(Ordering::Relaxed))
+            && likely(now() == self.seen.load(Ordering::Acquire))
+            && likely(position >= self.held.floor())
     }
 
     /// The slow path of `take`, used for example for the first id of a tick. `claimed` is the
@@ -322,7 +323,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     pub(crate) fn take_slowly(&self, claimed: Option<u64>) -> Result<u64, Stall> {
         let is_clock_read_due =
             claimed.is_some_and(|position| position.is_multiple_of(IDS_PER_CLOCK_READ));
-        if is_clock_read_due {
+        if unlikely(is_clock_read_due) {
             self.read_clock();
         }
         let now = self.ticks.now();
@@ -341,7 +342,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
                 self.update_fast_limit(now, position);
                 self.notify_issued(now, Run { start: position, end: position + 1 });
                 #[cfg(all(feature = "std", not(loom)))]
-                if is_clock_read_due {
+                if unlikely(is_clock_read_due) {
                     contention::give_way(&crate::clock::SystemClock, position, || self.next());
                 }
                 Ok(position)
@@ -491,7 +492,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
         // `start..end` has really been granted.
         let start = self.held.start();
         let mut floor = self.axis.first_of(now).saturating_add(self.ticks.skip(now));
-        if self.spread.mask != 0 {
+        if unlikely(self.spread.mask != 0) {
             floor = floor.max(self.spread.floor(self.axis, now, start, self.next()));
         }
         let horizon = end.min(self.axis.first_of(now.saturating_add(self.reach)));

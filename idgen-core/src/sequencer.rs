@@ -5,6 +5,7 @@
 //! position from `next` on has been claimed. `next` never goes back over an issued position.
 //! Uniqueness depends on this one atomic integer, and on nothing else.
 
+use crate::hint::likely;
 use crate::sync::{AtomicU64, Ordering, Padded};
 
 /// A reserved range of positions, from `start` to `end - 1`. They belong to the caller that
@@ -117,7 +118,7 @@ impl Sequencer {
     #[inline]
     pub(crate) fn claim(&self) -> Option<u64> {
         let stalled = self.stalled.load(Ordering::Relaxed) != 0;
-        (!stalled).then(|| self.next.0.fetch_add(1, Ordering::Relaxed))
+        likely(!stalled).then(|| self.next.0.fetch_add(1, Ordering::Relaxed))
     }
 
     /// The slow path of `take`. `claimed` is a position that was out of bounds, or `None` if the

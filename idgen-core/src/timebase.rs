@@ -4,6 +4,7 @@ use core::fmt;
 use core::time::Duration;
 
 use crate::UnixTime;
+use crate::hint::{cold_path, likely};
 
 /// Longest tick, in nanoseconds: one day.
 const MAX_TICK_NANOS: u128 = 86_400 * 1_000_000_000;
@@ -103,13 +104,13 @@ impl Timebase {
             // The fast path: up to 584 years after the epoch, the nanoseconds fit in 64 bits, and
             // one hardware division is enough. The usual lengths of a tick need none, because the
             // compiler turns the division by a constant into a multiplication.
-            return Ok(match self.tick_nanos {
-                1_000_000 => nanos / 1_000_000,
-                1 => nanos,
-                // Without `max`, the compiler would merge the other arms into this one.
-                length => nanos / length.max(2),
-            });
+            if likely(self.tick_nanos == 1_000_000) {
+                return Ok(nanos / 1_000_000);
+            }
+            // Without `max`, the compiler would merge the other cases into this division.
+            return Ok(if self.tick_nanos == 1 { nanos } else { nanos / self.tick_nanos.max(2) });
         }
+        cold_path();
         // Rounded down, so that instants just before the epoch do not belong to tick 0.
         u64::try_from(since.div_euclid(self.tick_nanos.into())).map_err(|_| error)
     }

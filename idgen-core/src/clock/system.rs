@@ -74,8 +74,11 @@ mod host {
 
     #[inline]
     pub(super) fn wall() -> UnixTime {
-        idgen_ntp::wall_nanos()
-            .map_or_else(|| std::time::SystemTime::now().into(), UnixTime::from_nanos)
+        let Some(nanos) = idgen_ntp::wall_nanos() else {
+            crate::hint::cold_path();
+            return std::time::SystemTime::now().into();
+        };
+        UnixTime::from_nanos(nanos)
     }
 
     #[cfg(any(target_os = "linux", target_os = "macos"))]

@@ -32,6 +32,7 @@ use self::shortcut::Shortcut;
 use super::following::Following;
 use super::ticks::wait_for;
 use super::{Clock, OnJump, ProcessClock, SystemClock, Ticks, jump};
+use crate::hint::cold_path;
 use crate::{Timebase, UnixTime};
 
 /// A ticker thread that was woken writes this many ticks, and then falls asleep again. That costs
@@ -312,7 +313,10 @@ impl Ticks for CachedTicks {
     fn now(&self) -> u64 {
         match self.peek() {
             word::ASLEEP => self.cell.read_asleep(),
-            word::FORKED => self.cell.refresh(),
+            word::FORKED => {
+                cold_path();
+                self.cell.refresh()
+            }
             tick => tick,
         }
     }

@@ -5,6 +5,7 @@ use std::boxed::Box;
 
 use super::{Custom, ErasedGenerator};
 use crate::clock::CachedTicks;
+use crate::hint::cold_path;
 use crate::{FillError, GenerateError, Scheme, Stall, Windowed};
 
 /// A generator of a scheme that is chosen at run time. It is faster than a
@@ -100,7 +101,11 @@ impl ErasedGenerator for AnyGenerator {
             Inner::Narrow(Custom { engine, .. }) => {
                 engine.line.take().ok().map(|position| engine.dressing.dress(position).into())
             }
-            Inner::Other(ids) => ids.try_generate_word().ok(),
+            Inner::Other(ids) => {
+                // A jump costs little beside the call.
+                cold_path();
+                ids.try_generate_word().ok()
+            }
         }
     }
 

@@ -11,6 +11,7 @@ use super::patience::Patience;
 #[cfg(feature = "std")]
 use super::queue::{Queue, Served, Wants};
 use crate::clock::Ticks;
+use crate::hint::likely;
 use crate::layout::{Cut, Dressing};
 use crate::observer::Observer;
 use crate::word::Plain;
@@ -81,7 +82,7 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     #[inline(always)]
     pub(super) fn dress<F: ConstCut>(&self, position: u64) -> W {
         match const { F::CUT } {
-            Some(cut) if self.uses_const_cut => self.dressing.dress_by(cut, position),
+            Some(cut) if likely(self.uses_const_cut) => self.dressing.dress_by(cut, position),
             _ => self.dressing.dress(position),
         }
     }
@@ -95,7 +96,7 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     #[inline(always)]
     pub(super) fn count<F: ConstCut>(&self, position: u64) -> W {
         match const { F::CUT } {
-            Some(cut) if self.uses_const_cut => cut.count(position),
+            Some(cut) if likely(self.uses_const_cut) => cut.count(position),
             _ => self.dressing.cut().count(position),
         }
     }

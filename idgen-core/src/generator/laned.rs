@@ -9,6 +9,7 @@ use super::engine::{Engine, OfLine};
 use super::lane::run_length;
 use super::{DefaultTicks, Generator, Shared};
 use crate::clock::Ticks;
+use crate::hint::likely;
 use crate::lane_run::LaneRun;
 use crate::line::Seen;
 use crate::observer::{Observer, Silent};
@@ -58,7 +59,7 @@ impl Slot {
     #[inline(always)]
     fn take(&self, number: u64, seen: Seen) -> Option<(u64, [u64; 2])> {
         let position = self.next.get();
-        if self.number.get() == number && self.run.get().permits(position, seen) {
+        if likely(self.number.get() == number) && self.run.get().permits(position, seen) {
             self.next.set(position + 1);
             return Some((position, self.offset.get()));
         }
@@ -114,8 +115,6 @@ pub struct Laned<S: IdScheme, T = DefaultTicks, O = Silent> {
     pub(super) shared: Shared<S, T, O>,
     /// Identifies this generator among all generators of the process. Never 0.
     number: u64,
-    /// The index of this generator's lane in each thread's `LANES`.
-    slot: usize,
     length: u64,
 }
 
@@ -126,8 +125,13 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         static LAST: AtomicU64 = AtomicU64::new(0);
         let number = LAST.fetch_add(1, Ordering::Relaxed) + 1;
         let length = run_length(shared.engine.dressing.axis());
-        let slot = usize::try_from(number % SLOTS as u64).unwrap_or(0);
-        Self { shared, number, slot, length }
+        Self { shared, number, length }
+    }
+
+    /// The index of this generator's lane in each thread's `LANES`.
+    #[inline(always)]
+    fn slot(&self) -> usize {
+        usize::try_from(self.number % SLOTS as u64).unwrap_or(0)
     }
 
     /// The counter behind this generator. Use it to grant or revoke windows, the ranges of ticks
@@ -141,7 +145,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
     #[inline(always)]
     fn take(&self) -> Option<Id<S>> {
         let seen = self.shared.engine.line.peek();
-        let taken = LANES.try_with(|lanes| lanes[self.slot % SLOTS].take(self.number, seen));
+        let taken = LANES.try_with(|lanes| lanes[self.slot()].take(self.number, seen));
         let (position, offset) = taken.ok().flatten()?;
         let count = self.shared.engine.count::<OfLine<S>>(position);
         Some(Id::dressed(count.plus(S::Word::of_halves(offset))))
@@ -152,7 +156,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
     #[cold]
     #[inline(never)]
     fn refill(&self) -> Result<Id<S>, Stall> {
-        let taken = LANES.try_with(|lanes| lanes[self.slot % SLOTS].take_out(self.number));
+        let taken = LANES.try_with(|lanes| lanes[self.slot()].take_out(self.number));
         // `try_with` fails if the thread is exiting and its thread-locals are already destroyed.
         let mut run = taken.unwrap_or(LaneRun::EMPTY);
         let Engine { line, dressing, .. } = &self.shared.engine;
@@ -166,7 +170,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
             }
             Err(_) => run.stop_at(0),
         }
-        let _ = LANES.try_with(|lanes| lanes[self.slot % SLOTS].put_back(run, offset));
+        let _ = LANES.try_with(|lanes| lanes[self.slot()].put_back(run, offset));
         refilled.map(|_| Id::dressed(word))
     }
 
@@ -227,7 +231,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
     /// Those ids come from the shared counter, so they are greater than those left in the
     /// range. If the thread went on with the range afterwards, its ids would be out of order.
     pub(super) fn forget_lane(&self) {
-        let _ = LANES.try_with(|lanes| lanes[self.slot % SLOTS].take_out(self.number));
+        let _ = LANES.try_with(|lanes| lanes[self.slot()].take_out(self.number));
     }
 }
 

@@ -69,7 +69,12 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Tailed<S, T, O, R> {
     /// The id of a position, with new random bits.
     #[inline(always)]
     fn id_at(&self, position: u64) -> Id<S> {
-        let bits = word_after(self.engine.line.ticks(), &self.random);
+        let ticks = self.engine.line.ticks();
+        let bits = if ticks.looks_for_restore() && self.mask >> 64 == 0 {
+            self.random.half_after_look()
+        } else {
+            word_after(ticks, &self.random)
+        };
         self.with_random_bits(self.engine.dress::<OfLine<S>>(position), bits)
     }
 

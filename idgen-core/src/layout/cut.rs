@@ -9,6 +9,7 @@ use super::axis::Axis;
 use super::field::Role;
 use super::{Layout, LayoutError};
 use crate::Word;
+use crate::hint::likely;
 
 /// Where the bits of a position go in the id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,7 +75,7 @@ impl Cut {
     pub(crate) fn dress<W: Word>(&self, base: W, position: u64) -> W {
         let high = position >> self.split;
         let low = W::place(position & self.low_mask, self.low_to);
-        if self.more_len == 0 {
+        if likely(self.more_len == 0) {
             return base | W::place(high, self.high_to) | low;
         }
         let high = W::place(high & self.high_mask, self.high_to);

@@ -57,6 +57,13 @@ pub trait RandomSource: Send + Sync {
         self.word()
     }
 
+    /// Like `word_after_look`, for a caller that uses only the lower 64 bits.
+    #[doc(hidden)]
+    #[inline(always)]
+    fn half_after_look(&self) -> u128 {
+        self.word_after_look()
+    }
+
     /// 128 random bits.
     #[inline]
     fn word(&self) -> u128 {

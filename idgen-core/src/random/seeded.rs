@@ -40,7 +40,9 @@ impl<T> Seeded<T> {
     }
 }
 
-fn halves(word: u128) -> [u64; 2] {
+/// The upper and the lower 64 bits.
+#[inline(always)]
+pub(super) fn halves(word: u128) -> [u64; 2] {
     let bytes = word.to_be_bytes();
     let (halves, _) = bytes.as_chunks::<8>();
     core::array::from_fn(|i| u64::from_be_bytes(halves[i]))

@@ -12,7 +12,7 @@
 //! # Construction
 //!
 //! Each thread has a key of 128 bits and a buffer of 256 words. A word has 128 bits and serves one
-//! id.
+//! id, or two ids that each need at most 64 bits.
 //!
 //! ```text
 //! seed:   key = key xor 16 bytes from the operating system
@@ -51,7 +51,9 @@ use core::convert::identity;
 use idgen_stream::keystream::{Key, Stamp};
 
 use super::RandomSource;
+use super::seeded::halves;
 use crate::clock::{coarse_wall_millis, wall_nanos};
+use crate::hint::likely;
 use crate::{Id, IdScheme, Word, restore};
 
 /// The number of 128-bit words in a thread's buffer. They take 4 KiB, a small part of the
@@ -118,6 +120,18 @@ impl RandomSource for SystemRandom {
     fn word_after_look(&self) -> u128 {
         BUFFER.with(Buffer::word::<true>)
     }
+
+    #[inline(always)]
+    fn half_after_look(&self) -> u128 {
+        // The compiler does not inline `with` if its closure is large, so each step has its own.
+        let spare = BUFFER.with(Buffer::take_spare);
+        if spare != 0 {
+            return spare.into();
+        }
+        let [high, low] = halves(self.word_after_look());
+        BUFFER.with(|buffer| buffer.spare.set(high));
+        low.into()
+    }
 }
 
 thread_local! {
@@ -140,6 +154,9 @@ struct Buffer {
     _gap: [u8; 64],
     /// Number of 128-bit words that are left. The words from this index on are erased.
     left: Cell<usize>,
+    /// The unused half of a word, or 0. It belongs to `era`, like the
+    /// words. A half that happens to be 0 is skipped.
+    spare: Cell<u64>,
     /// Equal to `era` if the thread is busy, and 0 otherwise. No era is 0, so only a busy thread
     /// takes the fast path.
     busy_era: Cell<u64>,
@@ -157,6 +174,7 @@ impl Buffer {
             words: [const { Cell::new(0) }; WORDS],
             _gap: [0; 64],
             left: Cell::new(0),
+            spare: Cell::new(0),
             busy_era: Cell::new(0),
             era: Cell::new(0),
             refills: Cell::new((0, 0)),
@@ -168,12 +186,18 @@ impl Buffer {
     #[inline(always)]
     fn word<const HAS_LOOKED: bool>(&self) -> u128 {
         let era = if HAS_LOOKED { &self.era } else { &self.busy_era };
-        if era.get() == idgen_fork::era()
+        if likely(era.get() == idgen_fork::era())
             && let Some(word) = self.take_buffered()
         {
             return word;
         }
         self.check_and_take()
+    }
+
+    /// Takes the spare half, or returns 0. The caller has just looked for a restored snapshot.
+    #[inline(always)]
+    fn take_spare(&self) -> u64 {
+        if likely(self.era.get() == idgen_fork::era()) { self.spare.take() } else { 0 }
     }
 
     /// The next 128 random bits, if the buffer is not empty.
@@ -229,6 +253,7 @@ impl Buffer {
     /// Fills the buffer with new words.
     fn refill(&self) {
         self.left.set(0);
+        self.spare.set(0);
         // The era is read before the words are made. If the process is copied in between, the copy
         // discards the words.
         let era = idgen_fork::era();
@@ -323,6 +348,21 @@ mod tests {
         all.extend(threads.into_iter().flat_map(|thread| thread.join().unwrap()));
         let distinct: HashSet<_> = all.iter().collect();
         assert_eq!((distinct.len(), distinct.contains(&0)), (all.len(), false));
+    }
+
+    #[test]
+    fn halves_are_distinct_and_none_outlasts_its_era() {
+        let halves: HashSet<_> = (0..4 * WORDS).map(|_| SystemRandom.half_after_look()).collect();
+        assert_eq!(halves.len(), 4 * WORDS);
+        // A real restore would disturb the other tests of this process.
+        for next in [SystemRandom::half_after_look, SystemRandom::word] {
+            BUFFER.with(|buffer| {
+                buffer.spare.set(7);
+                buffer.era.set(0);
+                buffer.busy_era.set(0);
+            });
+            assert!(next(&SystemRandom) != 7 && SystemRandom.half_after_look() != 7);
+        }
     }
 
     /// Each bit is set about half the time. The test allows 8 standard deviations of a fair coin.

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use idgen_core::clock::Gap;
 use idgen_core::generator::{AnyGenerator, ErasedGenerator};
+use idgen_core::hint::cold_path;
 use idgen_core::succession::Succession;
 use idgen_core::{FillError, GenerateError, ParseIdError, Scheme, Stall};
 use idgen_lease::{Health, Lease, LeaseError, Leased, ReserveHealth};
@@ -304,10 +305,16 @@ impl AnyIds {
     #[must_use]
     #[inline(always)]
     pub fn try_generate_word_now(&self) -> Option<u128> {
-        match &self.engine {
-            Engine::Leased(leased) => leased.try_generate_word_now(),
-            Engine::Unleased { generator, .. } => generator.try_word(),
-        }
+        // One call serves both arms, so that the generator is inlined only once. A jump matters most
+        // to snowflakes, which are the fastest ids and have a lease.
+        let generator = match &self.engine {
+            Engine::Leased(leased) => leased.generator(),
+            Engine::Unleased { generator, .. } => {
+                cold_path();
+                generator
+            }
+        };
+        generator.try_word()
     }
 
     pub(super) fn leased(leased: Leased<AnyGenerator>) -> Self {
@@ -352,7 +359,7 @@ impl AnyIds {
 
     #[cold]
     #[inline(never)]
-    fn wait_for_word(&self) -> Result<u128, GenerateError> {
+    pub(super) fn wait_for_word(&self) -> Result<u128, GenerateError> {
         match &self.engine {
             Engine::Leased(leased) => leased.generate_word(),
             Engine::Unleased { generator, .. } => generator.generate_word(),

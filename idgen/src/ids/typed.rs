@@ -7,6 +7,7 @@ use idgen_core::clock::Gap;
 use idgen_core::generator::{
     AnyGenerator, BuildError, Builder, ErasedGenerator, Generator, Shared,
 };
+use idgen_core::hint::cold_path;
 use idgen_core::{FillError, GenerateError, Id, IdScheme, Scheme, Stall, Word};
 use idgen_lease::{Health, Lease, Leased, ReserveHealth};
 
@@ -128,9 +129,19 @@ impl<S: IdScheme> Ids<S> {
     #[inline(always)]
     #[doc(alias = "next_id")]
     pub fn generate(&self) -> Result<Id<S>, GenerateError> {
-        match &self.0 {
-            Engine::Plain(ids) => ids.generate(),
-            Engine::Other(ids) => ids.generate_word().map(typed),
+        // An `Option` stays in registers. A `Result` that the arms share would pass through memory.
+        let at_once = match &self.0 {
+            Engine::Plain(ids) => ids.generator().try_generate().ok(),
+            // A plain scheme gets here only in tests, so that code stays out of the caller's loop.
+            Engine::Other(_) if const { looks_plain::<S>() } => {
+                cold_path();
+                None
+            }
+            Engine::Other(ids) => ids.try_generate_word_now().map(typed),
+        };
+        match at_once {
+            Some(id) => Ok(id),
+            None => self.wait_for_id(),
         }
     }
 
@@ -250,6 +261,15 @@ impl<S: IdScheme> Ids<S> {
         installed::get()
     }
 
+    #[cold]
+    #[inline(never)]
+    fn wait_for_id(&self) -> Result<Id<S>, GenerateError> {
+        match &self.0 {
+            Engine::Plain(ids) => ids.generate(),
+            Engine::Other(ids) => ids.wait_for_word().map(typed),
+        }
+    }
+
     fn opened(lease: impl FnOnce(Recipe) -> Result<Lease, OpenError>) -> Result<Self, OpenError> {
         Ok(Self(match Self::lease(lease)? {
             None => Engine::Other(AnyIds::unleased(special::<S>(&Settings::default())?, None)),
@@ -301,6 +321,11 @@ fn special<S: IdScheme>(settings: &Settings) -> Result<AnyGenerator, BuildError>
         Box::new(builder.ticked()?)
     };
     Ok(generator.into())
+}
+
+/// Like [`is_plain`] for the usual schemes, and known at compile time. It affects only speed.
+const fn looks_plain<S: IdScheme>() -> bool {
+    S::TIMEBASE.is_some() && S::LAYOUT.width() == 64 && S::LAYOUT.payload_bits() == 0
 }
 
 #[inline]

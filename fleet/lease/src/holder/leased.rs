@@ -209,9 +209,11 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         self.cursor.owner()
     }
 
-    /// The generator that a call tries first.
+    /// The generator that a call tries first. If it stalls, only the calls of this type go on.
+    #[doc(hidden)]
     #[inline(always)]
-    fn generator(&self) -> &G {
+    #[must_use]
+    pub fn generator(&self) -> &G {
         self.cursor.get()
     }
 }

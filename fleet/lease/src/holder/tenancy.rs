@@ -148,6 +148,8 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     /// The scheme of an id, if its layout is not the one of the start.
     #[inline]
     pub(crate) fn later_scheme(&self, word: u128) -> Option<&'static Scheme> {
+        self.layouts.iter().next()?;
+        idgen_core::hint::cold_path();
         self.layouts.iter().filter(|(least, _)| word >= *least).last().map(|(_, scheme)| *scheme)
     }
 

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::UnixTime;
 use crate::clock::{Clock, discipline};
+use crate::hint::unlikely;
 
 /// For how long wall time alone is trusted. A jump that counts as a restore is longer.
 const OPEN_NANOS: u64 = 400_000_000;
@@ -40,10 +41,10 @@ impl Shortcut {
     pub(super) fn take(&self, system: &impl Clock) -> Option<UnixTime> {
         let shown = self.shown.load(Ordering::Relaxed);
         let wall = nanos(system.wall());
-        if wall < shown || wall >= self.closes_at.load(Ordering::Acquire) {
+        if unlikely(wall < shown) || unlikely(wall >= self.closes_at.load(Ordering::Acquire)) {
             return None;
         }
-        if wall >= self.compare_at.load(Ordering::Acquire) {
+        if unlikely(wall >= self.compare_at.load(Ordering::Acquire)) {
             let offset = wall.wrapping_sub(discipline::nanos(system.monotonic()));
             if offset.abs_diff(self.offset.load(Ordering::Acquire)) > AGREE_NANOS {
                 return None;

@@ -1,0 +1,26 @@
+//! Tells the compiler which way a branch usually goes, so that the usual path has no jumps.
+//!
+//! A `#[cold]` slow path is not enough if several conditions lead to it: the compiler then takes each
+//! of them as even. A jump costs a cycle or two in a tight loop, and far more with cold caches.
+//!
+//! This serves idgen's own crates, and may change in any release.
+
+/// Returns `condition`, which is usually true.
+#[inline(always)]
+pub(crate) const fn likely(condition: bool) -> bool {
+    if !condition {
+        cold_path();
+    }
+    condition
+}
+
+/// Returns `condition`, which is usually false.
+#[inline(always)]
+pub(crate) const fn unlikely(condition: bool) -> bool {
+    !likely(!condition)
+}
+
+/// Marks the calling branch as rare. `core::hint::cold_path` needs a later Rust than ours.
+#[cold]
+#[inline]
+pub const fn cold_path() {}

@@ -7,7 +7,7 @@ use std::io::{self, IsTerminal, Write};
 use std::mem;
 
 use clap::Args;
-use idgen::input::{Fault, Options, Reader, Skip, Skipped, Value};
+use idgen::input::{Fault, Options, Reader, Skip, Skipped, Value, escaped};
 use idgen_loops::{Batch, Quick, Row};
 
 use crate::count::grouped;
@@ -207,6 +207,12 @@ impl<'a> Printer<'a> {
             (Output::Column(name), _) if is_row || row.start.is_some() => {
                 let is_header = row.content == Err(Skip::Header);
                 let cell = if is_header { name } else { answer.unwrap_or_default().trim_end() };
+                if is_header && has_column(row, name) {
+                    let name = escaped(name);
+                    note(&format!(
+                        "the table has a column '{name}' already, and now gets a second"
+                    ));
+                }
                 text.extend(row.start.iter().flatten());
                 match cell.contains([',', ';', '\t', '|', '"', '\n']) {
                     true => text.extend(format!("\"{}\"", cell.replace('"', "\"\"")).bytes()),
@@ -250,6 +256,11 @@ impl<'a> Printer<'a> {
     fn result(&self) -> Result<(), Failure> {
         if self.errors == 0 { Ok(()) } else { Err(Failure::Reported) }
     }
+}
+
+fn has_column(header: &Row, name: &str) -> bool {
+    let names = String::from_utf8_lossy(header.start.as_deref().unwrap_or_default());
+    names.split([',', ';', '\t', '|']).any(|it| it.trim_matches([' ', '"']) == name)
 }
 
 fn value(row: &Row) -> Option<&Value> {

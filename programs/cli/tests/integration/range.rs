@@ -197,6 +197,7 @@ fn each_row_of_a_table_gets_an_id_with_its_time() {
         rows.lines().map(|row| row.rsplit(',').next().unwrap().get(..10)).collect();
     let new_year = Some("01HK153X00");
     assert_eq!(starts, [None, new_year, None, new_year, new_year], "{rows}");
+    assert!(generate("--zone UTC --add-column n")[1].contains("has a column 'n' already"));
     let [lines, errors] = generate("");
     assert!(lines.starts_with("\n\n01HK153X00") && errors.contains("--zone"), "{lines}{errors}");
 }

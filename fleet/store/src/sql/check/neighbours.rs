@@ -16,7 +16,8 @@ impl<DB: Engine> Database<'_, DB> {
         let prefix = if is_postgres { prefix.to_ascii_lowercase() } else { prefix.into() };
         let is_new = !tables.contains(&&*format!("{prefix}_namespaces"));
         let may_choose = is_postgres && is_new && named.is_none();
-        let apart = "for a schema of their own, set up with `idgen store setup --schema idgen`";
+        let apart = "for a schema of their own, set up with `idgen store setup --schema idgen` (if \
+            this setup has created them, drop them first, before any process has used them)";
         let Some(neighbour) = tables.iter().find(|table| !is_idgens(table, &tables)) else {
             // Flyway refuses its first migration in a schema that has any table.
             let fact = "they will be in the schema public, where an app's schema tool may drop \

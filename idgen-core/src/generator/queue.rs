@@ -269,7 +269,7 @@ impl Place<'_> {
         // The generator and the wakers may run any code, so the lock is not held for them.
         let made_in = era();
         let mut made = std::vec![0; tickets.len()];
-        let count = words(&mut made).unwrap_or(0);
+        let Ok(count @ 1..) = words(&mut made) else { return false };
         let mut wakers = Vec::new();
         let mut waiting = self.queue.lock();
         for (ticket, &word) in tickets.into_iter().zip(&made[..count]) {
@@ -282,7 +282,7 @@ impl Place<'_> {
         wakers.extend(waiting.waker_of_first().filter(|_| !self.is_first()));
         drop(waiting);
         wakers.into_iter().for_each(Waker::wake);
-        count > 0
+        true
     }
 
     /// Takes a caller out of the queue. If it was the first, wakes the next.

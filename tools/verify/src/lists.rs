@@ -3,7 +3,6 @@
 use crate::locate::MAX_PLACES;
 use crate::options::Options;
 use crate::source::Source;
-use crate::tally::{Refusal, Step};
 
 /// Upper estimates of the bytes that an example needs in the report and in its printed form.
 const ENTRY_BYTES: usize = 400;
@@ -39,11 +38,11 @@ impl Lists {
     }
 
     /// Shortens the lists to one length at which they fit. `duplicates` has each id with its count.
-    pub(crate) fn shorten<W>(
+    pub(crate) fn shorten<W, S, B>(
         &self,
         duplicates: &mut Vec<(W, u64)>,
-        steps: &mut Vec<Step<W>>,
-        bad: &mut Vec<Refusal>,
+        steps: &mut Vec<S>,
+        bad: &mut Vec<B>,
         sources: &[Source],
     ) {
         let place = PLACE_BYTES + 3 * sources.iter().map(|it| it.name.len()).max().unwrap_or(0);

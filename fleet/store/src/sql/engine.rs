@@ -6,8 +6,13 @@ use futures_util::future::BoxFuture;
 use sqlx::Database;
 
 use super::evidence::Testimony;
-use super::leftovers::Backend;
 use crate::client::Pending;
+
+/// An old backend that the server still shows.
+pub(crate) struct Backend {
+    pub(super) tag: u64,
+    pub(super) is_busy: bool,
+}
 
 /// Statements with their values.
 pub(crate) type Batch<'a> = [(&'a str, &'a [Value])];

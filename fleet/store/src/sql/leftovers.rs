@@ -19,12 +19,6 @@ pub(super) const MOST_BACKENDS: usize = 3;
 /// How long an old backend counts if the server neither shows it nor limits its idle time.
 pub(super) const UNSEEN_FOR: Duration = Duration::from_secs(360);
 
-/// An old backend that the server still shows.
-pub(crate) struct Backend {
-    pub(super) tag: u64,
-    pub(super) is_busy: bool,
-}
-
 #[derive(Clone, Copy)]
 struct Leftover {
     tag: u64,

@@ -5,9 +5,8 @@ use core::time::Duration;
 use futures_util::future::BoxFuture;
 use sqlx::{Executor, MySql};
 
-use super::engine::{Batch, Engine, Row, Value, results};
+use super::engine::{Backend, Batch, Engine, Row, Value, results};
 use super::evidence::CANARY_COLUMN;
-use super::leftovers::Backend;
 use crate::client::Refusal;
 
 /// Reads whether the session commits each write, and whether the server logs statements.

@@ -3,8 +3,7 @@
 use futures_util::future::BoxFuture;
 use sqlx::Postgres;
 
-use super::engine::{Batch, Engine, OtherTables, Row, Value, results};
-use super::leftovers::Backend;
+use super::engine::{Backend, Batch, Engine, OtherTables, Row, Value, results};
 use super::schemas::{self, Schemas};
 use crate::client::Pending;
 use crate::request;

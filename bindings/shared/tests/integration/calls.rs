@@ -54,7 +54,7 @@ fn a_successor_reads_the_ids_of_its_predecessor() {
 /// Busy threads take the rest of each tick, so a batch that got one id for each wait would crawl.
 #[test]
 fn a_batch_waits_for_many_ids_at_a_time() {
-    let ids = with_four_ids_a_tick();
+    let ids = with_four_ids_a_tick("batch");
     let (mut made, mut waited_for) = (Vec::new(), Vec::new());
     let write = |words: &[u128]| {
         made.extend_from_slice(words);
@@ -66,8 +66,17 @@ fn a_batch_waits_for_many_ids_at_a_time() {
     assert!(waited_for[0] > 1, "{waited_for:?}");
 }
 
-fn with_four_ids_a_tick() -> Ids {
-    let folder = format!("{}/small", env!("CARGO_TARGET_TMPDIR"));
+#[test]
+fn a_call_that_must_not_wait_for_the_store_waits_for_the_clock() {
+    let ids = with_four_ids_a_tick("clock");
+    ids.never_rest();
+    ids.generate_batch(100).block().unwrap();
+    let made: Vec<_> = (0..40).map(|_| ids.generate_without_store().unwrap()).collect();
+    assert!(made.is_sorted_by(|id, next| id < next));
+}
+
+fn with_four_ids_a_tick(name: &str) -> Ids {
+    let folder = format!("{}/{name}", env!("CARGO_TARGET_TMPDIR"));
     let scheme = format!("{folder}.toml");
     let text = "[scheme]\nname = 'small'\nlayout = '51:10:2'\nepoch = '2025-01-01'\ntick = '1ms'";
     std::fs::write(&scheme, text).unwrap();

@@ -96,5 +96,6 @@ java_benchmark() {
     run javac -processorpath "$libraries" -cp "$libraries" -d "$scratch/bench" bindings/java/bench/Compare.java
     run java -cp "$libraries:$scratch/bench" org.openjdk.jmh.Main -foe true -v SILENT -rf json -rff "$scratch/times"
     need_debian jq jq
-    jq -r '.[] | "\(.benchmark): median \(.primaryMetric.scorePercentiles["50.0"] * 10 | round / 10) ns"' "$scratch/times"
+    jq -r '.[] | .benchmark as $name | .primaryMetric |
+        "\($name): median \(.scorePercentiles["50.0"] * 10 | round / 10) \(.scoreUnit)"' "$scratch/times"
 }

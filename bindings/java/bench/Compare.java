@@ -42,6 +42,7 @@ public class Compare {
 
     private final Ids snowflakes = Ids.open("bindings/roomy.toml");
     private final Ids ulids = Ids.open("ulid");
+    private final Ids uuids = Ids.open("uuid-v7");
     private final Sequence numbers = Sequence.builder("bench").createAt(1).open();
     private final long[] batch = new long[BATCH];
     private final IdGenerator cosId = new MillisecondSnowflakeId(CosId.COSID_EPOCH, 41, 4, 18, 1);
@@ -55,6 +56,35 @@ public class Compare {
         @Override
         public long nextMaxId(long step) {
             return last.addAndGet(step);
+        }
+    }
+
+    /** The usual layout has room for 4,096 ids a millisecond. A call that fails ends the benchmark. */
+    @State(Scope.Benchmark)
+    @BenchmarkMode(Mode.Throughput)
+    @OutputTimeUnit(TimeUnit.MILLISECONDS)
+    @Warmup(iterations = 1, time = 1)
+    @Measurement(iterations = 3, time = 2)
+    @Fork(1)
+    public static class FullLayout {
+        private final Ids ids = Ids.open("snowflake");
+
+        @Benchmark
+        @Threads(8)
+        public long on8Threads() {
+            return ids.nextLong();
+        }
+
+        @Benchmark
+        @Threads(32)
+        public long on32Threads() {
+            return ids.nextLong();
+        }
+
+        @Benchmark
+        @Threads(200)
+        public long on200Threads() {
+            return ids.nextLong();
         }
     }
 
@@ -86,6 +116,21 @@ public class Compare {
     @Benchmark
     public UUID uuid7UuidCreator() {
         return UuidCreator.getTimeOrderedEpochFast();
+    }
+
+    @Benchmark
+    public String uuid7TextIdgen() {
+        return uuids.nextString();
+    }
+
+    @Benchmark
+    public String uuid7ToStringIdgen() {
+        return Uuids.v7().toString();
+    }
+
+    @Benchmark
+    public String uuid7TextJavaUuidGenerator() {
+        return generator.generate().toString();
     }
 
     @Benchmark

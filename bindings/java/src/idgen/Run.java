@@ -4,7 +4,6 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.util.concurrent.atomic.AtomicLong;
 
 /** Numbers of a sequence that Java issues without a native call, for a millisecond at most. */
 final class Run {
@@ -12,13 +11,15 @@ final class Run {
 
     private static final ByteBuffer EPOCH = Native.epoch();
     private static final VarHandle LONGS = MethodHandles.byteBufferViewVarHandle(long[].class, ByteOrder.nativeOrder());
+    /** An {@code AtomicLong} would be one more object to load for each number. */
+    private static final VarHandle TAKEN = takenField();
 
     final long first;
     private final long count;
     private final long step;
     private final long epoch;
     /** The first number belongs to the thread that has made the run. */
-    private final AtomicLong taken = new AtomicLong(1);
+    private volatile long taken = 1;
 
     Run(long[] parts) {
         first = parts[0];
@@ -29,16 +30,27 @@ final class Run {
 
     /** Returns a number, or {@link #NONE}. */
     long next() {
-        long index = (long) LONGS.getAcquire(EPOCH, 0) == epoch ? taken.getAndIncrement() : count;
+        if ((long) LONGS.getAcquire(EPOCH, 0) != epoch) {
+            return NONE;
+        }
+        long index = (long) TAKEN.getAndAdd(this, 1L);
         return index < count ? first + index * step : NONE;
     }
 
     long issued() {
-        return taken.get();
+        return taken;
     }
 
     /** Ends the run, and returns how many of its numbers are unused. */
     long end() {
-        return Math.max(0, count - taken.getAndSet(count));
+        return Math.max(0, count - (long) TAKEN.getAndSet(this, count));
+    }
+
+    private static VarHandle takenField() {
+        try {
+            return MethodHandles.lookup().findVarHandle(Run.class, "taken", long.class);
+        } catch (ReflectiveOperationException error) {
+            throw new AssertionError(error);
+        }
     }
 }

@@ -16,6 +16,7 @@ final class Scratch {
     /** The library writes up to 64 bytes. The rest keeps two slots out of one cache line. */
     private static final int BYTES = 192;
     private static final int LOCK = 64;
+    private static final int TEXT_BYTES = 40;
     private static final ByteBuffer BUFFER = ByteBuffer.allocateDirect(SLOTS * BYTES).order(ByteOrder.nativeOrder());
     private static final long ADDRESS = Native.scratchAddress(BUFFER);
     private static final VarHandle INTS = MethodHandles.byteBufferViewVarHandle(int[].class, ByteOrder.nativeOrder());
@@ -47,8 +48,9 @@ final class Scratch {
 
     @SuppressWarnings("deprecation") // This constructor is right for ASCII, and small enough to be inlined.
     static String text(int slot, int length) {
-        for (int at = slot; at < slot + length; at += Long.BYTES) {
-            LONGS.set(ON_HEAP, at, BUFFER.getLong(at));
+        // A text has at most 39 bytes. A loop of a fixed length is unrolled, and checks its bounds once.
+        for (int at = 0; at < TEXT_BYTES; at += Long.BYTES) {
+            LONGS.set(ON_HEAP, slot + at, BUFFER.getLong(slot + at));
         }
         return new String(ON_HEAP, 0, slot, length);
     }

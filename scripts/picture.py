@@ -8,8 +8,8 @@ from pathlib import Path
 # For each kind of id: the library, its case in the benchmark, and its row in the gauntlet.
 GROUPS = {
     "Snowflake": [
-        ("idgen", "wide/leased-one/shared/idgen-leased", "idgen snowflake"),
-        ("ferroid", "wide/one/1-thread/ferroid-atomic", "ferroid snowflake"),
+        ("idgen, Ids", "wide/leased-one/shared/idgen-ids", "idgen snowflake"),
+        ("ferroid", "wide/leased-one/shared/ferroid-atomic", "ferroid snowflake"),
     ],
     "UUIDv7": [
         ("idgen", "uuid-v7/one/1-thread/idgen", "idgen uuid-v7"),
@@ -52,9 +52,10 @@ def shapes() -> Iterator[str]:
         yield f'<path d="M12 {y}H810" stroke="#d8dee4"/>' + text(12, y + ROW, kind, bold)
         for name, case, row in rows:
             y += ROW
-            colour, length = OURS if name == "idgen" else THEIRS, float(cases[case][1]) * scale
+            is_ours = name.startswith("idgen")
+            colour, length = OURS if is_ours else THEIRS, float(cases[case][1]) * scale
             yield f'<rect x="{BARS}" y="{y - 11}" width="{length:.0f}" height="12" fill="{colour}"/>'
-            yield text(96, y, name, bold if name == "idgen" else "") + text(BARS + length + 6, y, cases[case][1])
+            yield text(96, y, name, bold if is_ours else "") + text(BARS + length + 6, y, cases[case][1])
             for at, fault in enumerate(FAULTS):
                 repeats = re.search("duplicated|reissued", gauntlet[row][gauntlet["generator"].index(fault)])
                 word, style = ("yes", f"{bold}fill:{BAD}") if repeats else ("no", "")

@@ -1,7 +1,7 @@
 //! Measures how fast ids are decoded (as in `idgen inspect`) and compared (as in `idgen verify`).
 //! The ids are binary integers (`words` in the case names) or lines of text.
 //!
-//! The goals are 100 million binary ids and 20 million lines a second on one core.
+//! The baselines are what a programmer would write by hand, and check less.
 
 use std::fs;
 use std::hint::black_box;
@@ -12,8 +12,8 @@ use idgen::layout::Parts;
 use idgen::snowflake::Snowflake;
 use idgen::text::Form;
 use idgen::uuid::UuidV7;
-use idgen::{Id, IdScheme, Scheme};
-use idgen_bench::{Contender, timed};
+use idgen::{Id, IdScheme, Scheme, Word};
+use idgen_bench::{Contender, look, timed};
 use idgen_verify::{Checker, Format, Options};
 use tempfile::TempDir;
 
@@ -37,19 +37,26 @@ pub fn cases() -> Vec<Case> {
     let ids = UuidV7::generator().expect("a generator");
     let uuids: Vec<u128> =
         ids.generate_batch(COUNT).expect("ids").into_iter().map(u128::from).collect();
-    vec![
+    let mut cases = vec![
         words::<Snowflake>("snowflake/inspect/words/idgen", &snowflakes),
         words::<UuidV7>("uuid-v7/inspect/words/idgen", &uuids),
         words_at_run_time::<Snowflake>("snowflake/inspect/words/idgen-run-time", &snowflakes),
         lines::<Snowflake>("snowflake/inspect/lines/idgen", &snowflakes, Form::Decimal),
         lines::<Snowflake>("snowflake/inspect/lines-base32/idgen", &snowflakes, Form::Base32),
         lines::<UuidV7>("uuid-v7/inspect/lines/idgen", &uuids, Form::Uuid),
-        verified("snowflake/verify/words/idgen", Format::U64_LE, IDS_A_TICK),
-        // With only one id per tick, merging the files has to switch to another file after every
-        // id.
-        verified("snowflake/verify/words-sparse/idgen", Format::U64_LE, 1),
-        verified("snowflake/verify/lines/idgen", Format::Text(Form::Decimal), IDS_A_TICK),
-    ]
+        shifts("snowflake/inspect/words/shifts", &snowflakes),
+        parsed("snowflake/inspect/lines/std", &snowflakes, Form::Decimal, |line| {
+            line.parse().expect("a number")
+        }),
+        parsed("uuid-v7/inspect/lines/uuid", &uuids, Form::Uuid, |line| {
+            uuid::Uuid::try_parse(line).expect("a UUID").as_u128()
+        }),
+    ];
+    cases.extend(verified("snowflake/verify/words", Format::U64_LE, IDS_A_TICK));
+    // With only one id per tick, merging the files has to switch to another file after every id.
+    cases.extend(verified("snowflake/verify/words-sparse", Format::U64_LE, 1));
+    cases.extend(verified("snowflake/verify/lines", Format::Text(Form::Decimal), IDS_A_TICK));
+    cases
 }
 
 /// Decodes an id: validates the integer, and reads its tick, node and sequence.
@@ -98,8 +105,7 @@ fn words_at_run_time<S: IdScheme<Word = u64>>(name: &str, words: &[u64]) -> Case
 }
 
 fn lines<S: IdScheme>(name: &str, words: &[S::Word], form: Form) -> Case {
-    let text: String =
-        words.iter().map(|&word| form.encode(word).as_str().to_owned() + "\n").collect();
+    let text = lines_of(words, form);
     let checked = words.to_vec();
     let read = move |text: &str| {
         text.lines()
@@ -117,13 +123,47 @@ fn lines<S: IdScheme>(name: &str, words: &[S::Word], form: Form) -> Case {
     })
 }
 
+fn shifts(name: &str, words: &[u64]) -> Case {
+    let split = |words: &[u64]| {
+        words.iter().fold(0, |all, word| all ^ (word >> 22) ^ (word >> 12 & 1_023) ^ (word & 4_095))
+    };
+    let (own, checked) = (words.to_vec(), words.to_vec());
+    let contender = Contender::timing(name, COUNT as u64, move |calls| {
+        timed(|| (0..calls).for_each(|_| _ = black_box(split(black_box(&own)))))
+    });
+    Case::new(contender, "baseline: splits a binary id, and validates nothing", move || {
+        same(split(&checked), checked.iter().fold(0, |all, &word| all ^ fold::<Snowflake>(word)))
+    })
+}
+
+fn parsed<W: Word>(
+    name: &str,
+    words: &[W],
+    form: Form,
+    parse: impl Fn(&str) -> W + 'static,
+) -> Case {
+    let text = lines_of(words, form);
+    let is_right = text.lines().map(&parse).eq(words.iter().copied());
+    let contender = Contender::timing(name, COUNT as u64, move |calls| {
+        let read = || black_box(&text).lines().for_each(|line| look(&parse(line)));
+        timed(|| (0..calls).for_each(|_| read()))
+    });
+    Case::new(contender, "baseline: only parses a line of text", move || {
+        is_right.then_some(()).ok_or_else(|| "a text was misread".into())
+    })
+}
+
+fn lines_of<W: Word>(words: &[W], form: Form) -> String {
+    words.iter().map(|&word| form.encode(word).as_str().to_owned() + "\n").collect()
+}
+
 fn same(read: u64, expected: u64) -> Result<(), String> {
     if read == expected { Ok(()) } else { Err(format!("{read} was read for {expected}")) }
 }
 
-/// A case that verifies files. It checks that all ids belong to the scheme and are distinct, and
-/// finds their order and gaps.
-fn verified(name: &str, format: Format, ids_a_tick: u64) -> Case {
+/// A case that verifies files, and its baseline. It checks that all ids belong to the scheme and are
+/// distinct, and finds their order and gaps.
+fn verified(group: &str, format: Format, ids_a_tick: u64) -> [Case; 2] {
     fn check(folder: &TempDir, format: Format) -> idgen_verify::Report {
         let mut checker = Checker::new(Scheme::of::<Snowflake>(), Options::default());
         for file in 0..FILES {
@@ -137,16 +177,43 @@ fn verified(name: &str, format: Format, ids_a_tick: u64) -> Case {
         fs::write(folder.path().join(node.to_string()), file_of(node, format, ids_a_tick))
             .expect("a file");
     }
+    let baseline = sorted(&format!("{group}/sort"), Arc::clone(&folder), format);
     let measured = Arc::clone(&folder);
-    let contender = Contender::timing(name, FILES * IDS_A_FILE, move |calls| {
+    let contender = Contender::timing(format!("{group}/idgen"), FILES * IDS_A_FILE, move |calls| {
         timed(|| (0..calls).for_each(|_| _ = black_box(check(&measured, format))))
     });
     let carries = "reads eight files on all processors; checks that the ids are valid and \
         distinct, and reports their order and gaps";
-    Case::new(contender, carries, move || {
+    let ours = Case::new(contender, carries, move || {
         let report = check(&folder, format);
         if report.is_clean() { Ok(()) } else { Err(format!("{report:?}")) }
-    })
+    });
+    [ours, baseline]
+}
+
+fn sorted(name: &str, folder: Arc<TempDir>, format: Format) -> Case {
+    let count_distinct = move || {
+        let mut ids = Vec::<u64>::new();
+        for file in 0..FILES {
+            let bytes = fs::read(folder.path().join(file.to_string())).expect("a file");
+            if let Format::Text(_) = format {
+                let lines = str::from_utf8(&bytes).expect("text").lines();
+                ids.extend(lines.map(|line| line.parse::<u64>().expect("a number")));
+            } else {
+                ids.extend(bytes.as_chunks().0.iter().copied().map(u64::from_le_bytes));
+            }
+        }
+        ids.sort();
+        ids.dedup();
+        ids.len() as u64
+    };
+    let measured = count_distinct.clone();
+    let contender = Contender::timing(name, FILES * IDS_A_FILE, move |calls| {
+        timed(|| (0..calls).for_each(|_| _ = black_box(measured())))
+    });
+    let carries = "baseline: reads eight files on one processor, sorts their ids, and counts the \
+        distinct ones";
+    Case::new(contender, carries, move || same(count_distinct(), FILES * IDS_A_FILE))
 }
 
 /// The ids of one node, in order.

@@ -1,4 +1,5 @@
-//! Our speed goals. Most are ratios to the time of another library, measured side by side.
+//! Our speed goals. Each is a ratio to the time of another library or of a baseline, so that it
+//! means the same on every machine.
 
 /// A goal for one of our implementations.
 pub struct Goal {
@@ -6,11 +7,10 @@ pub struct Goal {
     pub job: &'static str,
     /// The full name of our implementation.
     pub ours: &'static str,
-    /// The name of the implementation to compare with, from the same group. Empty if the goal is an
-    /// absolute time.
+    /// The name of the implementation to compare with, from the same group.
     pub beside: &'static str,
     /// The largest acceptable ratio of our time to the time of `beside`: 0.5 means that we must be
-    /// twice as fast. If `beside` is empty, this is our largest acceptable time, in nanoseconds.
+    /// twice as fast.
     pub at_most: f64,
 }
 
@@ -40,8 +40,9 @@ pub const GOALS: &[Goal] = &[
     goal("lane, one owner", "wide/one/1-thread/idgen-lane", "ferroid-basic", 0.95),
     beside("lane, one owner", "wide/one/1-thread/idgen-lane", "increment"),
     goal("leased, strict order", "wide/leased-one/shared/idgen-leased", "idgen-bare", 1.05),
+    goal("leased, `Ids`", "wide/leased-one/shared/idgen-ids", "ferroid-atomic", 0.85),
     beside("leased, `Ids`", "wide/leased-one/shared/idgen-ids", "idgen-leased"),
-    goal("leased, `AnyIds`", "wide/leased-one/shared/idgen-any-ids", "idgen-leased", 1.3),
+    goal("leased, `AnyIds`", "wide/leased-one/shared/idgen-any-ids", "idgen-leased", 1.2),
     goal("leased, forked child", "wide/leased-one/shared/idgen-forked", "idgen-leased", 1.05),
     goal("leased, order per thread", "wide/leased-one/laned/idgen-leased", "idgen-bare", 1.05),
     goal("leased, fill", "roomy/leased-fill/shared/idgen-leased", "idgen-bare", 1.05),
@@ -50,15 +51,12 @@ pub const GOALS: &[Goal] = &[
     goal("fill", "roomy/fill/8-KiB/idgen", "memset", 2.0),
     goal("fill", "roomy/fill/256-MiB/idgen", "snowflake_me", 0.35),
     goal("fill", "roomy/fill/256-MiB/idgen", "memset", 1.0),
-    goal("41/10/12, block of 32", "snowflake/fill/block-of-32-on-2-threads/idgen", "", 10.0),
-    goal("41/10/12, one worker", "snowflake/fill/one-worker-on-2-threads/idgen", "", 245.0),
-    goal("UUID v4, one", "uuid-v4/one/1-thread/idgen", "", 2.5),
+    goal("41/10/12, block of 32", "snowflake/fill/block-of-32-on-2-threads/idgen", "limit", 1.3),
+    goal("41/10/12, one worker", "snowflake/fill/one-worker-on-2-threads/idgen", "limit", 1.01),
     goal("UUID v4, one", "uuid-v4/one/1-thread/idgen", "uuid", 0.6),
     goal("UUID v4, one call", "uuid-v4/one/1-thread/idgen-generate", "idgen", 1.05),
-    goal("UUID v4, bulk", "uuid-v4/fill/1024/idgen", "", 1.2),
     beside("UUID v4, bulk", "uuid-v4/fill/1024/idgen", "uuid"),
-    beside("UUID v4, bulk", "uuid-v4/fill/1024/idgen", "aes-128-ctr"),
-    goal("UUID v7, monotonic", "uuid-v7/one/1-thread/idgen", "", 4.5),
+    goal("UUID v4, bulk", "uuid-v4/fill/1024/idgen", "aes-128-ctr", 1.0),
     goal("UUID v7, monotonic", "uuid-v7/one/1-thread/idgen", "fast-uuid-v7", 0.8),
     beside("UUID v7, monotonic", "uuid-v7/one/1-thread/idgen", "uuid"),
     goal("UUID v7, one call", "uuid-v7/one/1-thread/idgen-generate", "idgen", 1.05),
@@ -85,10 +83,12 @@ pub const GOALS: &[Goal] = &[
     goal("ULID text, read", "ulid/read/text/idgen", "ferroid", 0.4),
     goal("decimal, write", "decimal/write/64-bit/idgen", "itoa", 1.05),
     beside("decimal, read", "decimal/read/64-bit/idgen", "std"),
-    goal("inspect words", "snowflake/inspect/words/idgen", "", 10.0),
-    goal("inspect lines, decimal", "snowflake/inspect/lines/idgen", "", 50.0),
-    goal("inspect lines, UUID", "uuid-v7/inspect/lines/idgen", "", 50.0),
-    goal("verify words", "snowflake/verify/words/idgen", "", 10.0),
-    beside("verify words, one id a tick", "snowflake/verify/words-sparse/idgen", ""),
-    goal("verify lines, decimal", "snowflake/verify/lines/idgen", "", 50.0),
+    beside("public text, write", "public/write/text/idgen", "sqids"),
+    beside("public text, read", "public/read/text/idgen", "sqids"),
+    goal("inspect words", "snowflake/inspect/words/idgen", "shifts", 5.0),
+    goal("inspect lines, decimal", "snowflake/inspect/lines/idgen", "std", 1.0),
+    goal("inspect lines, UUID", "uuid-v7/inspect/lines/idgen", "uuid", 1.0),
+    goal("verify words", "snowflake/verify/words/idgen", "sort", 1.0),
+    beside("verify words, one id a tick", "snowflake/verify/words-sparse/idgen", "sort"),
+    goal("verify lines, decimal", "snowflake/verify/lines/idgen", "sort", 1.0),
 ];

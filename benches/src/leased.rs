@@ -19,7 +19,7 @@ use idgen_bench::{Contender, look, timed};
 
 use crate::case::{Case, Made, SAMPLE, millis};
 use crate::child::Child;
-use crate::snowflake::{Roomy, Wide};
+use crate::snowflake::{Roomy, Wide, ferroid_atomic};
 
 const BARE: &str =
     "like `idgen-leased`, but without a lease: it has one time window that never ends";
@@ -72,6 +72,7 @@ pub fn cases() -> Vec<Case> {
         }),
         any_ids("wide/leased-one/shared/idgen-any-ids"),
         forked("wide/leased-one/shared/idgen-forked"),
+        ferroid_atomic("wide/leased-one/shared/ferroid-atomic"),
     ];
     leased_ones.into_iter().chain(bare_ones).chain(handles).collect()
 }

@@ -84,7 +84,7 @@ pub fn cases() -> Vec<Case> {
     if !cfg!(debug_assertions) {
         cases.extend(fill("256-MiB", 1 << 25));
     }
-    cases.extend([block_of_32(), one_worker()]);
+    cases.extend([block_of_32(), one_worker()].into_iter().flatten());
     cases
 }
 
@@ -103,6 +103,13 @@ fn yielding(_: u64) {
 
 fn spinning(_: u64) {
     std::hint::spin_loop();
+}
+
+/// The generator of ferroid that threads can share, on one thread.
+pub(crate) fn ferroid_atomic(name: &str) -> Case {
+    let ids = Arc::new(AtomicSnowflakeGenerator::<FerroidWide, _>::new(0, clock()));
+    let ordered = Made::Ordered(millis::<Wide>);
+    Case::one(name, FERROID, ordered, move || ids.next_id(yielding), |id| id.to_raw().into())
 }
 
 /// One id at a time, on one thread.
@@ -138,15 +145,7 @@ fn one() -> Vec<Case> {
         },
         |id| id.into(),
     ));
-    let atomic: Arc<AtomicSnowflakeGenerator<FerroidWide, _>> =
-        Arc::new(AtomicSnowflakeGenerator::new(0, clock()));
-    cases.push(Case::one(
-        &name("ferroid-atomic"),
-        FERROID,
-        ordered,
-        move || atomic.next_id(yielding),
-        |id| id.to_raw().into(),
-    ));
+    cases.push(ferroid_atomic(&name("ferroid-atomic")));
     cases.push(Case::owned(
         &name("ferroid-basic"),
         FERROID,
@@ -328,13 +327,22 @@ pub fn room<S: IdScheme<Word = u64>>(len: usize) -> Vec<Id<S>> {
 
 /// The usual 41/10/12 layout, with one generator that owns a block of 32 node ids (32 to 63). The
 /// block allows at most 131 million ids a second.
-fn block_of_32() -> Case {
-    literal("snowflake/fill/block-of-32-on-2-threads/idgen", 5)
+fn block_of_32() -> [Case; 2] {
+    let group = "snowflake/fill/block-of-32-on-2-threads";
+    [literal(&format!("{group}/idgen"), 5), limit(group, 5)]
 }
 
 /// The usual 41/10/12 with one worker id. Its limit is 4.096 million ids a second.
-fn one_worker() -> Case {
-    literal("snowflake/fill/one-worker-on-2-threads/idgen", 0)
+fn one_worker() -> [Case; 2] {
+    let group = "snowflake/fill/one-worker-on-2-threads";
+    [literal(&format!("{group}/idgen"), 0), limit(group, 0)]
+}
+
+/// The least time that the layout allows. A call stands for all ids of one tick.
+fn limit(group: &str, block_bits: u32) -> Case {
+    let ids_a_tick = 1 << (Snowflake::LAYOUT.sequence_bits() + block_bits);
+    let contender = Contender::timing(format!("{group}/limit"), ids_a_tick, Duration::from_millis);
+    Case::new(contender, "baseline that is computed, not measured: every tick is full", || Ok(()))
 }
 
 fn literal(name: &str, block_bits: u32) -> Case {

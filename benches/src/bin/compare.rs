@@ -89,25 +89,20 @@ impl Results {
     }
 
     fn row(&self, goal: &Goal) -> Option<String> {
-        let ours = self.nanos(goal.ours)?;
+        let ours = digits(self.nanos(goal.ours)?);
         let (group, _) = goal.ours.rsplit_once('/')?;
         let other = format!("{group}/{}", goal.beside);
-        let (beside, reached, aim) = if goal.beside.is_empty() {
-            (" | | |".into(), ours, format!("{} ns", goal.at_most))
-        } else {
-            let pair = (goal.ours.to_owned(), other.clone());
-            let ratio = median(self.ratios.get(&pair)?.clone());
-            let beside =
-                format!("{} | {} | {ratio:.2} |", goal.beside, digits(self.nanos(&other)?));
-            (beside, ratio, format!("{:.2}", goal.at_most))
-        };
-        let (aim, verdict) = if goal.at_most.is_infinite() {
+        let theirs = digits(self.nanos(&other)?);
+        let ratio = median(self.ratios.get(&(goal.ours.to_owned(), other))?.clone());
+        let Goal { job, ours: name, beside, at_most } = goal;
+        let (aim, verdict) = if at_most.is_infinite() {
             (String::new(), "")
         } else {
-            (aim, if reached <= goal.at_most { "met" } else { "missed" })
+            (format!("{at_most:.2}"), if ratio <= *at_most { "met" } else { "missed" })
         };
-        let Goal { job, ours: name, .. } = goal;
-        Some(format!("| {job} | `{name}` | {} | {beside} {aim} | {verdict} |", digits(ours)))
+        Some(format!(
+            "| {job} | `{name}` | {ours} | {beside} | {theirs} | {ratio:.2} | {aim} | {verdict} |"
+        ))
     }
 
     fn print_all(&self) {
@@ -139,6 +134,7 @@ fn versions() -> String {
         "ulid",
         "nulid",
         "itoa",
+        "sqids",
     ];
     packages.map(|package| format!("{package} {}", version(package))).join(", ")
 }

@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use ferroid::generator::{AtomicSnowflakeGenerator, thread_local::Ulid as FerroidUlid};
 use ferroid::time::{MonotonicClock, UNIX_EPOCH};
+use idgen::Ids;
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::{Builder, Generator};
 use idgen::lease::{FileStore, Lease};
@@ -27,6 +28,12 @@ use idgen_benches::snowflake::{FerroidWide, Wide};
 
 /// Ids a second, and the length of a measurement in milliseconds.
 const RATES: [(u64, u64); 4] = [(10, 6_000), (1_000, 3_000), (100_000, 3_000), (10_000_000, 400)];
+
+/// Our goals: a rate, our subject, its peer, and the greatest acceptable ratio of their costs.
+const GOALS: [(u64, &str, &str, f64); 2] = [
+    (100_000, "uuid-v7/idgen", "uuid-v7/fast-uuid-v7", 1.3),
+    (1_000, "snowflake/idgen", "snowflake/snowflaked", 1.1),
+];
 
 /// The greatest rate of a snowflake with 12 bits of sequence.
 const TWELVE_BITS: u64 = 4_096_000;
@@ -72,11 +79,10 @@ const SUBJECTS: &[Subject] = &[
         let ids = Builder::<Wide>::new().node(0).shared().expect("a generator");
         pace.measure(SNOWFLAKE, || ids.generate().expect("an id").into())
     }),
-    ("snowflake/idgen-leased", u64::MAX, |pace| {
+    ("snowflake/idgen-ids", u64::MAX, |pace| {
         let folder = tempfile::tempdir().expect("a folder");
         let lease = Lease::of::<Wide>(FileStore::new(folder.path()));
-        let ids = lease.start(|settings| Builder::<Wide>::new().settings(settings).shared());
-        let ids = ids.expect("a lease");
+        let ids = Ids::<Wide>::start(lease).expect("a lease");
         pace.measure(SNOWFLAKE, || ids.generate().expect("an id").into())
     }),
     ("snowflake/ferroid", u64::MAX, |pace| {
@@ -140,6 +146,15 @@ fn report(rounds: usize, shorten: u64) {
     for (row, (name, ..)) in SUBJECTS.iter().enumerate().skip(1) {
         let cell = |costs: &Vec<Option<f64>>| costs[row].map_or("".into(), |ns| digits(ns.max(0.)));
         println!("| `{name}` | {} |", columns.each_ref().map(cell).join(" | "));
+    }
+    println!("\n| ids a second | ours | compared with | ratio | goal |\n|---:|---|---|---:|---:|");
+    for (rate, ours, peer, goal) in GOALS {
+        let cost = |name| {
+            let column = RATES.iter().position(|&(a_second, _)| a_second == rate)?;
+            columns[column][SUBJECTS.iter().position(|it| it.0 == name)?]
+        };
+        let ratio = cost(ours).expect("our cost") / cost(peer).expect("the peer's cost");
+        println!("| {rate} | `{ours}` | `{peer}` | {ratio:.2} | {goal:.2} |");
     }
 }
 

@@ -2,6 +2,7 @@
 
 use idgen_core::text::Form;
 
+use crate::error::MAX_ID_BYTES;
 use crate::number::is_digits;
 use crate::words::is_word_char;
 
@@ -22,7 +23,7 @@ use crate::words::is_word_char;
 #[must_use]
 pub fn prefixed(text: &str) -> Option<(&str, &str, Form)> {
     const UUID_BYTES: usize = 36;
-    if !text.starts_with(|first: char| first.is_ascii_alphabetic()) {
+    if text.len() > MAX_ID_BYTES || !text.starts_with(|first: char| first.is_ascii_alphabetic()) {
         return None;
     }
     let is_valid = |form: Form, id: &str| form.decode::<u128>(id).is_ok();

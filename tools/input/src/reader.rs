@@ -145,12 +145,17 @@ impl<'a> Reader<'a> {
         let (searched, mut start) = (self.searched, 0);
         let complete = memchr::memrchr(b'\n', &held[searched..]).map_or(0, |at| searched + at);
         // Validating UTF-8 for all lines at once is faster than line by line.
-        let text = str::from_utf8(&held[..complete]).unwrap_or_default();
+        let text = match &self.structure {
+            Structure::Lines(lines) if !lines.has_rows => {
+                str::from_utf8(&held[..complete]).unwrap_or_default()
+            }
+            _ => "", // no fast path
+        };
         for end in memchr::memchr_iter(b'\n', &held[searched..]) {
             let end = searched + end;
             self.number += 1;
             let id = match &self.structure {
-                Structure::Lines(lines) if !self.is_skipping && !lines.has_rows => {
+                Structure::Lines(lines) if !self.is_skipping => {
                     text.get(start..end).and_then(|line| lines.likely_id(line))
                 }
                 _ => None,

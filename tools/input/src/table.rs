@@ -182,6 +182,15 @@ impl Table {
 
     /// Reports a line that is no row with a value, and returns whether it was one.
     fn skips(&mut self, number: u64, line: &[u8], sink: &mut dyn Sink) -> bool {
+        // A fast path: the only decoration that begins with a letter or digit is a count of rows.
+        let Column { start, header, .. } = &self.column;
+        if number > *start
+            && line.first().is_some_and(u8::is_ascii_alphanumeric)
+            && line.iter().find(|byte| !byte.is_ascii_digit()) != Some(&b' ')
+            && header.as_ref().is_none_or(|(_, header)| header.as_bytes().first() != line.first())
+        {
+            return false;
+        }
         let text = lenient(line);
         let Some(skip) = self.skip(number, &text) else { return false };
         let is_guess =

@@ -69,7 +69,9 @@ pub(crate) fn locate<W: Record>(
     words.sort_unstable();
     words.dedup();
     let undressing = expected.undressing;
-    let nodes = words.iter().map(|&word| (undressing.node(word), History::default())).collect();
+    // `collect` would first build a vector with an entry for each word.
+    let mut nodes = BTreeMap::new();
+    nodes.extend(words.iter().map(|&word| (undressing.node(word), History::default())));
     let mut found = Found { copies: vec![Copies::default(); words.len()], words, nodes };
     if found.words.is_empty() {
         return Ok(found);

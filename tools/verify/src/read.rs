@@ -132,8 +132,6 @@ struct Texts<'a, W> {
     form: Form,
     /// The prefix of the last id, such as `order_` in `order_01h4…`. Empty if that id had none.
     prefix: String,
-    /// Whether the last id stood behind a prefix of another kind, as in `req-018f…`.
-    is_prefixed: bool,
     skipped: Skipped,
     /// A sample of the ids as they are written.
     written: Option<&'a mut Sampler<String>>,
@@ -149,15 +147,45 @@ impl<W: Word> Texts<'_, W> {
     #[inline]
     fn push(&mut self, number: u64, id: W, text: &str) {
         self.batch.push(number, id);
-        if let Some(written) = &mut self.written {
-            written.see(1, |_| text.into());
-        }
         if !self.quoted.is_empty() && self.quoted.binary_search(&id).is_ok() {
             let mut hash = DefaultHasher::new();
             hash.write(&self.row);
             let row = (!self.row.is_empty()).then(|| hash.finish());
             self.quotes.push(Quote { id, text: text.into(), row });
         }
+    }
+
+    fn sample(&mut self, text: &str) {
+        if let Some(written) = &mut self.written {
+            written.see(1, |_| text.into());
+        }
+    }
+
+    /// [`Sink::take_plain`] for ids with a notation.
+    #[inline(never)]
+    fn take_written(&mut self, number: u64, text: &str, form: Option<Form>) -> bool {
+        if self.expected.except.is_some() {
+            return self.is_skipped(text, form);
+        }
+        let notation = self.expected.notation.as_ref().filter(|_| is_plain(text));
+        let word = notation.and_then(|notation| W::from_u128(notation.word(text)?));
+        let is_taken = self.take(number, word, text);
+        if is_taken {
+            self.sample(text);
+        }
+        is_taken
+    }
+
+    /// [`Sink::take_plain`] for ids such as `req-018f…`.
+    #[inline(never)]
+    fn take_prefixed(&mut self, number: u64, text: &str) -> bool {
+        self.take(number, prefixed(text).and_then(|(_, id, form)| form.decode(id).ok()), text)
+    }
+
+    #[inline]
+    fn take(&mut self, number: u64, word: Option<W>, text: &str) -> bool {
+        let id = word.filter(|&word| self.expected.undressing.is_id(word));
+        id.map(|id| self.push(number, id, text)).is_some()
     }
 
     /// Whether the text is plainly an id to skip.
@@ -181,15 +209,14 @@ impl<W: Word> Texts<'_, W> {
 impl<W: Word> Sink for Texts<'_, W> {
     #[inline]
     fn take_plain(&mut self, number: u64, text: &str, form: Option<Form>) -> bool {
+        if self.expected.notation.is_some() {
+            return self.take_written(number, text, form);
+        }
         let prefix = if form.is_none() { &*self.prefix } else { "" };
-        let word = match &self.expected.notation {
-            None if self.is_prefixed => prefixed(text).and_then(|(_, id, it)| it.decode(id).ok()),
-            None => plain_word(text, form.unwrap_or(self.form), prefix),
-            Some(_) if self.expected.except.is_some() => return self.is_skipped(text, form),
-            Some(notation) => is_plain(text).then(|| W::from_u128(notation.word(text)?)).flatten(),
-        };
-        let id = word.filter(|&word| self.expected.undressing.is_id(word));
-        id.map(|id| self.push(number, id, text)).is_some()
+        match plain_word(text, form.unwrap_or(self.form), prefix) {
+            None => self.take_prefixed(number, text),
+            word => self.take(number, word, text),
+        }
     }
 
     fn row(&mut self, row: &[u8]) {
@@ -216,8 +243,9 @@ impl<W: Word> Sink for Texts<'_, W> {
         }
         match self.word(&value, scheme, notation.as_deref()) {
             Ok(word) => {
-                self.is_prefixed = prefixed(&value.text).is_some();
-                typed_parts(&value.text).unwrap_or_default().0.clone_into(&mut self.prefix);
+                let typed = typed_parts(&value.text).filter(|_| prefixed(&value.text).is_none());
+                typed.unwrap_or_default().0.clone_into(&mut self.prefix);
+                self.sample(&value.text);
                 // Cannot fail: the id passed the check of its layout.
                 self.push(number, W::from_u128(word).unwrap_or_default(), &value.text);
             }
@@ -300,7 +328,6 @@ fn each_text<W: Word, S>(
         expected,
         form,
         prefix: String::new(),
-        is_prefixed: false,
         skipped: Skipped::default(),
         written,
         batch: Batch::default(),

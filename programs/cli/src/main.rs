@@ -43,6 +43,7 @@ mod stdout;
 #[cfg(feature = "stores")]
 mod store;
 mod table;
+#[cfg(feature = "stores")]
 mod terminal;
 #[cfg(unix)]
 mod torture;

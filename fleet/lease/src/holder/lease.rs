@@ -173,7 +173,6 @@ impl Lease {
 
     /// Takes no node id of the store's reserve, so ids stop with the usual window if the store is
     /// away. Use this in a batch job: a killed process blocks that node id as long as the reserve lasts.
-    #[must_use]
     pub fn without_reserve(mut self) -> Self {
         self.takes_reserve = false;
         self

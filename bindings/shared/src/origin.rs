@@ -4,12 +4,12 @@
 //! loopback address does not, so the origin also says what the first handle found there.
 
 use std::path::Path;
-use std::sync::OnceLock;
 use std::time::UNIX_EPOCH;
 
 use idgen::environment::Environment;
 use idgen::lease::password::{passwords, without_password};
 use idgen::{NODE_VARIABLE, OpenError, Place, STORE_VARIABLE};
+use once_cell::race::OnceBox;
 use serde::{Deserialize, Serialize};
 
 use crate::{Error, Kind};
@@ -25,7 +25,7 @@ pub(crate) struct Home {
     is_from_environment: bool,
     /// `IDGEN_NODE`, if it has chosen the node id.
     assigned: Option<String>,
-    witness: OnceLock<Option<String>>,
+    witness: OnceBox<Option<String>>,
 }
 
 impl Home {
@@ -48,7 +48,7 @@ impl Home {
             place,
             is_from_environment: store.is_none(),
             assigned: environment.text(NODE_VARIABLE).filter(|_| store.is_none()),
-            witness: OnceLock::new(),
+            witness: OnceBox::new(),
         })
     }
 
@@ -98,7 +98,7 @@ impl Home {
             }
             None => None,
         };
-        Ok(self.witness.get_or_init(|| found).clone())
+        Ok(self.witness.get_or_init(|| Box::new(found)).clone())
     }
 }
 

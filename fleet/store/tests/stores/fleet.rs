@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::{env, process, thread};
 
+use idgen_core::catalog::Settings;
 use idgen_core::clock::SystemClock;
 use idgen_core::generator::{Builder, Generator};
 use idgen_core::layout::{Field, Kind, Layout};
@@ -249,16 +250,27 @@ fn be_a_member(address: &str) -> ! {
     };
     let store = RemoteStore::connect(address).unwrap().margins(MARGINS);
     let store = store.time_to_live(Duration::from_millis(TIME_TO_LIVE_MILLIS));
+    // A waiting call checks for a window in every millisecond. If fifty processes did that all the
+    // time, a busy machine would have no time left for the server.
+    let mut settings = Settings::default();
+    settings.max_wait = Some(Duration::from_millis(10));
+    let lease = || Lease::of::<Few>(store.clone()).settings(settings);
     let build = |settings: &_| Builder::<Few>::on(SystemClock).settings(settings).shared();
     let generator = loop {
         // Retry, because the server may be unreachable.
-        match Lease::of::<Few>(store.clone()).when_idle(Idle::Renew).start(build) {
+        match lease().when_idle(Idle::Renew).start(build) {
             Ok(generator) => break generator,
             Err(error) => report(error.to_string()),
         }
     };
     while generator.reserve().is_none_or(|reserve| reserve.left.is_zero()) {
-        report(generator.generate().map_or_else(|error| error.to_string(), |id| id.to_string()));
+        match generator.generate() {
+            Ok(id) => report(id.to_string()),
+            Err(error) => {
+                report(error.to_string());
+                pause(2 * TICK_MILLIS);
+            }
+        }
     }
     report(HAS_RESERVE.into());
     loop {

@@ -147,7 +147,7 @@ fn every_command_reads_the_addresses_of_postgres() {
     }
 }
 
-/// Starts a MariaDB with the user `app`, and the user `iam`, who sends the password itself.
+/// Starts a MariaDB with the users `app` and `iam`. A login as `iam` sends its password in the clear.
 fn mariadb(folder: &Path, settings: &str) -> Listening {
     let users = "CREATE USER IF NOT EXISTS app IDENTIFIED BY 's3cret@/', iam IDENTIFIED VIA pam;\n\
         GRANT ALL ON *.* TO app, iam;";

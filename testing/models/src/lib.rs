@@ -21,12 +21,16 @@
 //!   model can switch off each [`Rule`].
 //! - [`Vote`]: no tick is issued twice when a namespace changes its configuration, through aborts,
 //!   restarts and losses. The model can switch off each [`Safeguard`].
+//! - [`Lending`]: no tick is granted twice when replicas without state lend node ids, even if
+//!   requests are repeated, borrowers are cloned and the store loses writes. The model can switch off
+//!   each [`Precaution`].
 //!
 //! `cargo test` shows which models hold, and a shortest counterexample for each model that does
 //! not.
 
 mod fleet;
 mod lease;
+mod lending;
 mod remote;
 mod reserve;
 mod verdict;
@@ -35,6 +39,7 @@ mod windows;
 
 pub use fleet::{Change, Fleet, Guard, Loss};
 pub use lease::Lease;
+pub use lending::{Lending, Precaution};
 pub use remote::{Part, Remote};
 pub use reserve::{Reserve, Rule};
 pub use verdict::{Verdict, check};

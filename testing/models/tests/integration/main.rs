@@ -1,6 +1,7 @@
 //! The integration tests of this crate. They form one program, so that they are linked once.
 
 mod fleet;
+mod lending;
 mod reserve;
 mod verdicts;
 mod vote;

@@ -47,6 +47,12 @@ impl Connection {
         Self { place: address.place(), address, connect, shared: PerProcess::new() }
     }
 
+    /// A further connection to the same server, which no other handle shares.
+    pub(crate) fn spare(&self) -> Self {
+        let spare = Self::new(self.address.clone(), Arc::clone(&self.connect));
+        Self { shared: PerProcess::of(Arc::default()), ..spare }
+    }
+
     /// Sends a request to the server, and waits for the answer.
     pub(crate) fn ask<T: Send + 'static>(
         &self,

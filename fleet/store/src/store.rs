@@ -4,17 +4,20 @@ use core::fmt;
 use core::time::Duration;
 use std::sync::Arc;
 
-use idgen_connect::Address;
+use idgen_connect::{Address, Kind};
 use idgen_core::UnixTime;
 use idgen_core::clock::OnJump;
 use idgen_lease::fleet::{FleetId, FleetTerms, Nodes, Records, Reserve};
-use idgen_lease::remote::{self, Initialised, Margins, Server, Terms};
+use idgen_lease::remote::{self, Initialised, Lending, Margins, Server, Terms};
 use idgen_lease::shell::with_options;
 use idgen_lease::{Block, Event, Hold, NodeState, Realm, ReserveStore, Store, StoreError, Wanted};
 use idgen_range::{Options, SequenceStore, Sequences, moving};
 
 use crate::client::{Client, Fault};
 use crate::connection::{Connection, settings};
+
+/// How many connections [`RemoteStore::lending`] uses at most.
+const LENDING_CONNECTIONS: usize = 8;
 
 /// A store on a server that all machines of a fleet share.
 ///
@@ -190,6 +193,16 @@ impl RemoteStore {
     #[must_use]
     pub fn records(&self) -> &dyn Records {
         &self.client
+    }
+
+    /// Lends this store's node ids to other processes, as `idgen serve` does. On PostgreSQL, MariaDB
+    /// and MySQL, where a connection runs one request at a time, it opens up to eight.
+    #[must_use]
+    pub fn lending(&self) -> Lending {
+        let is_serial =
+            matches!(self.connection.address.kind(), Some(Kind::Postgres | Kind::MySql));
+        let count = if is_serial && self.simulated.is_none() { LENDING_CONNECTIONS } else { 1 };
+        Lending::new(&self.client, (1..count).map(|_| Arc::new(self.connection.spare()) as _))
     }
 
     /// Gives the server an identity, and prepares the namespace of `realm`, as `idgen store init`

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use idgen::clock::{Clock, SystemClock};
 use idgen::input::excerpt;
 use subtle::ConstantTimeEq;
+use tokio::sync::Semaphore;
 
 use crate::rate::Rate;
 use crate::refusal::{Reason, Refusal};
@@ -57,6 +58,8 @@ pub(crate) struct Caller {
     pub(crate) may_monitor: bool,
     /// Whether the caller may set sequences and reload the configuration.
     pub(crate) is_admin: bool,
+    /// `None` if the caller may not borrow node ids.
+    pub(crate) lease: Option<LeaseRight>,
     /// Why the caller lacks a right that other clients without a token have.
     pub(crate) doubt: Option<&'static str>,
     /// A copy of `limits.max-range`, which saves each `INCR` a look at the configuration.
@@ -64,6 +67,16 @@ pub(crate) struct Caller {
     pub(crate) rate: Option<Rate>,
     /// `None` if the server has no tokens, because the totals then say the same.
     pub(crate) usage: Option<Arc<Usage>>,
+}
+
+/// The right to borrow node ids. Each token waits in its own queues, so that it cannot delay another.
+#[derive(Clone, Debug)]
+pub(crate) struct LeaseRight {
+    /// The most node ids in one namespace. `None` means half of all.
+    pub(crate) cap: Option<u64>,
+    /// First requests run one at a time, so that each counts the node ids of the one before.
+    pub(crate) first_requests: Arc<Semaphore>,
+    pub(crate) later_requests: Arc<Semaphore>,
 }
 
 /// What a request has cost of its caller's rate. Unless the request is served, it costs only as much
@@ -173,6 +186,12 @@ impl Caller {
         self.check_right(self.is_admin, "admin")
     }
 
+    pub(crate) fn check_lease(&self) -> Result<&LeaseRight, Refusal> {
+        let why =
+            "this needs a token with lease = N, where N is the most node ids that it may have";
+        self.lease.as_ref().ok_or_else(|| Reason::Forbidden.because(why))
+    }
+
     /// Checks the namespace, the size and the rate of a request for numbers.
     pub(crate) fn admit_range(&self, name: &str, count: u64) -> Result<Charge<'_>, Refusal> {
         self.check_range(name, count)?;
@@ -236,7 +255,25 @@ impl Caller {
     }
 }
 
+impl LeaseRight {
+    /// How many requests with a ticket a token may have running at once.
+    const RUNNING: usize = 8;
+
+    /// A right that takes over the queues of the one before a reload.
+    pub(crate) fn new(cap: Option<u64>, old: Option<&Self>) -> Self {
+        let queue = |running| Arc::new(Semaphore::new(running));
+        let new = || Self { cap, first_requests: queue(1), later_requests: queue(Self::RUNNING) };
+        old.map_or_else(new, |old| Self { cap, ..old.clone() })
+    }
+}
+
 impl Charge<'_> {
+    /// Counts a request that was served, but has taken no id.
+    pub(crate) fn served_nothing(mut self) {
+        self.count = 0;
+        self.served();
+    }
+
     /// Counts a request that has got its ids or numbers.
     pub(crate) fn served(self) {
         if let Some(usage) = &self.caller.usage {

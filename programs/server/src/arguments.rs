@@ -67,6 +67,10 @@ pub struct Arguments {
     /// File with a token that has all rights, like that of $IDGEN_TOKEN
     #[arg(long, value_name = "FILE", env = "IDGEN_TOKEN_FILE")]
     pub(crate) token_file: Option<PathBuf>,
+    /// Lend node ids to clients whose token has the right lease. The file has a secret of 32 or more
+    /// characters, the same on all replicas
+    #[arg(long, value_name = "FILE", env = "IDGEN_LEND_KEY_FILE")]
+    pub(crate) lend_key_file: Option<PathBuf>,
     /// Host names under which clients without a token may reach the server, separated by commas.
     /// Addresses and localhost always work [default: any name gets ids]
     #[arg(long = "allow-host", value_name = "NAMES", value_delimiter = ',', value_parser = host)]

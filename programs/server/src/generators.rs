@@ -66,7 +66,8 @@ impl Generators {
             required: values.len().max(1),
             place,
             metrics,
-            always_renew: arguments.always_renew,
+            // Only a lease that renews notices that the store has lost a borrower's window.
+            always_renew: arguments.always_renew || arguments.lend_key_file.is_some(),
         };
         let with_node = |mut recipe: Recipe| {
             recipe.settings.node =

@@ -49,8 +49,14 @@ pub(crate) enum Reason {
     /// an operator steps in.
     Stopped,
     Unavailable,
-    /// A cycle or a dated sequence has free numbers again after this time.
+    /// A cycle, a dated sequence or a namespace may have something free after this time.
     NoneFree(Duration),
+    /// A borrower must ask again without its ticket.
+    TicketRefused,
+    /// A vote has replaced a borrower's layout.
+    Replaced,
+    /// The token has as many node ids as it may.
+    TooManyNodes,
 }
 
 impl Refusal {
@@ -117,6 +123,9 @@ impl Reason {
             Self::Stopped => (409, "stopped"),
             Self::Unavailable => (503, "unavailable"),
             Self::NoneFree(_) => (503, "none_free"),
+            Self::TicketRefused => (409, "ticket_refused"),
+            Self::Replaced => (410, "replaced"),
+            Self::TooManyNodes => (429, "too_many_nodes"),
         }
     }
 
@@ -132,7 +141,7 @@ impl Reason {
     pub(crate) const fn retry_after(self) -> Option<u64> {
         match self {
             Self::RateLimited(wait) | Self::NoneFree(wait) => Some(wait.as_secs() + 1),
-            Self::Busy | Self::Unavailable => Some(1),
+            Self::Busy | Self::Unavailable | Self::TooManyNodes => Some(1),
             _ => None,
         }
     }

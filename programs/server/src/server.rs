@@ -132,6 +132,9 @@ fn listen(arguments: &Arguments, service: &Arc<Service>) -> Result<Connections, 
         let next = next.next_store().records().place();
         info!("if the fleet has moved, or when it does, its store is {next}");
     }
+    if config.ticket_key.is_some() {
+        info!("lending node ids: borrowers need IDGEN_STORE={url} and IDGEN_TOKEN");
+    }
     let has_tokens = !config.access.tokens.is_empty();
     if arguments.public_address().is_some() && has_tokens && config.tls.is_none() {
         warn!("tokens cross the network unencrypted; add [tls] to the configuration");

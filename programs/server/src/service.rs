@@ -22,6 +22,7 @@ use crate::config::{Config, Limits};
 use crate::error::Error;
 use crate::generators::Generators;
 use crate::leftovers::{Leftovers, earlier_folder};
+use crate::lender::Lender;
 use crate::memory::{Buffer, Memory, Reservation};
 use crate::numbers::{Answer, Numbers, Subject};
 use crate::refusal::{Reason, Refusal};
@@ -39,6 +40,7 @@ pub(crate) struct Service {
     pub(crate) place: Place,
     pub(crate) gossip: Option<Gossip>,
     pub(crate) numbers: Numbers,
+    pub(crate) lender: Lender,
     pub(crate) leftovers: Leftovers,
     pub(crate) troubles: Arc<Troubles>,
     pub(crate) occupancy: Occupancy,
@@ -54,6 +56,12 @@ impl Service {
         let config = Config::read(arguments, None)?;
         config.certificate_problem().inspect(|problem| warn!("{problem}"));
         let (place, metrics) = (place(arguments)?, Metrics::new());
+        if config.ticket_key.is_some() && place.remote().is_none() {
+            return Err(Error::usage(
+                "--lend-key-file needs --store, because a state folder cannot lend node ids; on a \
+                 single machine, use --store 'sqlite:ids.db?mode=rwc'",
+            ));
+        }
         let (store, options) = (place.sequence_store(), config.sequences.options()?);
         let sequences = match earlier_folder(&place) {
             Some(folder) => Sequences::after_folder(folder, store, options),
@@ -66,6 +74,7 @@ impl Service {
             generators: Generators::new(arguments, place.clone(), metrics.clone())?,
             gossip,
             metrics,
+            lender: Lender::default(),
             leftovers: Leftovers::new(&place, &sequences),
             troubles: Arc::new(Troubles::new(place.clone())),
             started: Instant::now(),

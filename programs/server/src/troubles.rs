@@ -1,4 +1,4 @@
-//! Logs why clients get no numbers. Requests and health reports notice the same trouble many
+//! Logs why clients get no numbers or node ids. Requests and health reports notice the same trouble many
 //! times a second, so each subject gets one line a minute at most.
 
 use std::collections::HashMap;
@@ -29,6 +29,7 @@ enum Subject {
     Store,
     Expiry,
     Connections,
+    Borrowers(String),
     Sequence(String),
 }
 
@@ -55,6 +56,12 @@ impl Troubles {
     pub(crate) fn note_outage(&self, cause: &str) {
         if self.is_due(Subject::Store) {
             warn!("sequences cannot use the store: {cause}");
+        }
+    }
+
+    pub(crate) fn note_borrowers(&self, token: &str, cause: &str) {
+        if self.is_due(Subject::Borrowers(token.into())) {
+            warn!("borrowers with the token {token} get no window: {cause}");
         }
     }
 

@@ -35,16 +35,7 @@ pub(crate) fn guarded(
     if realm.scheme().timebase.is_none() {
         return take();
     }
-    let mut fences = Fences {
-        store: Arc::new(store),
-        realm: *realm,
-        namespace,
-        origins: Vec::new(),
-        begins: 0,
-        end: None,
-        is_shut: false,
-        looked: UnixTime::EPOCH,
-    };
+    let mut fences = Fences::new(Arc::new(store), realm, namespace);
     // A process that cannot follow asks again and again. It need not bother the store.
     fences.check_not_over(
         fences.store.known().next(namespace).filter(|it| it.stage == Stage::Final),
@@ -52,9 +43,7 @@ pub(crate) fn guarded(
     fences.look()?;
     fences.check_not_over(fences.end.clone())?;
     let hold = take()?;
-    // The namespace may have been created only now, so the next look judges its record again.
-    fences.is_shut = false;
-    fences.origins.retain(|origin| origin.restored == 0);
+    fences.judge_again();
     Ok(Box::new(Guard { hold, fences, rechecks, unchecked: None }))
 }
 
@@ -68,8 +57,8 @@ struct Guard {
 }
 
 /// The changes around a namespace, as they were last read.
-#[derive(Debug)]
-struct Fences {
+#[derive(Clone, Debug)]
+pub(crate) struct Fences {
     store: Arc<dyn Records>,
     realm: Realm,
     namespace: Name,
@@ -85,7 +74,40 @@ struct Fences {
 }
 
 impl Fences {
-    fn look(&mut self) -> Result<(), StoreError> {
+    /// Fences that have not been read yet.
+    pub(crate) fn new(store: Arc<dyn Records>, realm: &Realm, namespace: Name) -> Self {
+        Self {
+            store,
+            realm: *realm,
+            namespace,
+            origins: Vec::new(),
+            begins: 0,
+            end: None,
+            is_shut: false,
+            looked: UnixTime::EPOCH,
+        }
+    }
+
+    /// The same fences, to be read through another connection to their store.
+    pub(crate) fn through(&self, store: Arc<dyn Records>) -> Self {
+        Self { store, ..self.clone() }
+    }
+
+    pub(crate) const fn begins(&self) -> u64 {
+        self.begins
+    }
+
+    pub(crate) const fn end(&self) -> Option<&Change> {
+        self.end.as_ref()
+    }
+
+    /// Makes the next look judge the namespace's record again, which may have been created only now.
+    pub(crate) fn judge_again(&mut self) {
+        self.is_shut = false;
+        self.origins.retain(|origin| origin.restored == 0);
+    }
+
+    pub(crate) fn look(&mut self) -> Result<(), StoreError> {
         let store = &*self.store;
         self.looked = store.wall();
         let (mut origins, mut namespace) = (Vec::new(), self.namespace);
@@ -141,14 +163,14 @@ impl Fences {
     }
 
     /// How many ticks from `from` on lie before the fence. Fails if there is none.
-    fn ticks_left(&self, from: u64) -> Result<u64, StoreError> {
+    pub(crate) fn ticks_left(&self, from: u64) -> Result<u64, StoreError> {
         let Some(end) = &self.end else { return Ok(u64::MAX) };
         let left = end.configuration.fence(&self.realm).saturating_sub(from);
         if left == 0 { Err(end.replaced()) } else { Ok(left) }
     }
 
     /// The part of a window that lies between the fences.
-    fn cut(&self, window: Window, block: Block) -> Result<Window, StoreError> {
+    pub(crate) fn cut(&self, window: Window, block: Block) -> Result<Window, StoreError> {
         let nodes = self.origins.first().and_then(|it| it.configuration.nodes.as_ref());
         if let Some(nodes) =
             nodes.filter(|it| !it.contains(&block.first()) || !it.contains(&block.last()))

@@ -15,6 +15,7 @@ use toml::de::{DeTable, DeValue};
 use crate::access::Access;
 use crate::arguments::Arguments;
 use crate::error::Error;
+use crate::ticket::TicketKey;
 use sequences::SequenceSettings;
 use tokens::Context;
 
@@ -26,6 +27,8 @@ pub(crate) struct Config {
     pub(crate) access: Access,
     pub(crate) tls: Option<tls::Identity>,
     pub(crate) sequences: SequenceSettings,
+    /// `None` if the server does not lend node ids.
+    pub(crate) ticket_key: Option<TicketKey>,
 }
 
 #[derive(Default, Deserialize)]
@@ -50,7 +53,9 @@ impl Config {
         let access =
             Context { limits: &limits, arguments, folder, old }.access(tokens, anonymous)?;
         let tls = tls.map(|tls| tls.identity(folder)).transpose()?;
-        Ok(Self { limits, access, tls, sequences })
+        let key_file = arguments.lend_key_file.as_deref();
+        let ticket_key = key_file.map(|path| read_ticket_key(path, &access)).transpose()?;
+        Ok(Self { limits, access, tls, sequences, ticket_key })
     }
 
     pub(crate) fn certificate_problem(&self) -> Option<&'static str> {
@@ -78,6 +83,24 @@ impl Config {
         }
         Ok(())
     }
+}
+
+fn read_ticket_key(path: &Path, access: &Access) -> Result<TicketKey, Error> {
+    let fault = |message: &str| Error::data(format!("--lend-key-file: {message}"));
+    let text = text::read_unnamed(path).map_err(|error| fault(&error))?;
+    let secret = text.trim();
+    if access.tokens.is_empty() {
+        return Err(Error::usage(
+            "--lend-key-file needs a token, because the server lends nothing to anonymous clients; \
+             set IDGEN_TOKEN, or give a token lease = N in --config",
+        ));
+    }
+    if access.tokens.iter().any(|(token, _)| token == secret) {
+        return Err(fault("the key is also a token, so its clients could forge tickets"));
+    }
+    TicketKey::new(secret).ok_or_else(|| {
+        fault("a key needs 32 or more characters; `idgen generate uuid-v4` prints a good key")
+    })
 }
 
 /// Checks the keys and values in a file for `--config`. It reads no secret and no certificate.

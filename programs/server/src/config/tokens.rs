@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use super::limits::Limits;
 use super::text::{read, read_unnamed};
-use crate::access::{Access, Anonymous, Caller};
+use crate::access::{Access, Anonymous, Caller, LeaseRight};
 use crate::arguments::Arguments;
 use crate::error::Error;
 use crate::rate::Rate;
@@ -33,6 +33,10 @@ pub(super) struct Rights {
     rate: Option<NonZeroU64>,
     monitor: bool,
     admin: bool,
+    lease: Option<NonZeroU64>,
+    /// Whether the token may borrow node ids without a cap of its own.
+    #[serde(skip)]
+    leases_half: bool,
 }
 
 /// What the access rules depend on, besides the file's tables.
@@ -52,7 +56,7 @@ impl Context<'_> {
         mut named: BTreeMap<String, Rights>,
         anonymous: Option<Rights>,
     ) -> Result<Access, Error> {
-        let with_all = |secret| Rights { secret: Some(secret), ..Rights::all() };
+        let with_all = |secret| Rights { secret: Some(secret), leases_half: true, ..Rights::all() };
         if let Some(secret) = std::env::var_os(TOKEN_VARIABLE).filter(|secret| !secret.is_empty()) {
             named.insert(format!("${TOKEN_VARIABLE}"), with_all(secret.to_string_lossy().into()));
         }
@@ -104,13 +108,16 @@ impl Context<'_> {
         if rights.secret.is_some() || rights.secret_file.is_some() {
             return Err(fault("a secret belongs in a table [tokens.NAME]".into()));
         }
+        if rights.lease.is_some() {
+            return Err(fault("only a token can have lease; move it to [tokens.NAME]".into()));
+        }
         let caller = self.caller(ANONYMOUS, rights).map_err(fault)?;
         let usage = caller.usage.filter(|_| has_tokens);
         Ok(Some(finish(Caller { has_token: false, usage, ..caller })))
     }
 
     fn caller(&self, name: &str, rights: Rights) -> Result<Caller, String> {
-        let Rights { namespaces, rate, monitor, admin, .. } = rights;
+        let Rights { namespaces, rate, monitor, admin, lease, leases_half, .. } = rights;
         if namespaces.is_empty() && !monitor && !admin {
             return Err("it has no rights; add namespaces = [\"*\"], or a list of names".into());
         }
@@ -120,12 +127,15 @@ impl Context<'_> {
         }
         let old = self.old.and_then(|old| old.callers().find(|caller| caller.name == name));
         let old_rate = old.and_then(|old| old.rate.as_ref());
+        let old_lease = old.and_then(|old| old.lease.as_ref());
+        let may_lease = leases_half || lease.is_some();
         Ok(Caller {
             name: name.into(),
             has_token: true,
             namespaces,
             may_monitor: monitor,
             is_admin: admin,
+            lease: may_lease.then(|| LeaseRight::new(lease.map(u64::from), old_lease)),
             doubt: None,
             max_range: self.limits.max_range,
             rate: rate.or(self.limits.rate).map(|rate| Rate::new(rate, old_rate)),

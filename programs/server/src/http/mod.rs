@@ -5,6 +5,7 @@ mod call;
 mod ids;
 mod inspect;
 mod leaf;
+mod leases;
 mod monitoring;
 mod operation;
 mod recovery;
@@ -56,6 +57,8 @@ pub(crate) struct Http {
     service: Arc<Service>,
     router: Router,
     requests: Requests,
+    /// The requests of borrowers, if the server lends node ids.
+    lease_requests: Option<Requests>,
 }
 
 impl Http {
@@ -69,6 +72,8 @@ impl Http {
             .route("/v1/sequences/{name}", get(sequences::show).put(sequences::set))
             .route("/v1/sequences/{name}/numbers", get(sequences::take).post(sequences::take))
             .route("/v1/sequences/{name}/next", get(sequences::next).post(sequences::next))
+            .route("/v1/leases/{namespace}", post(leases::lend))
+            .route("/v1/leases/{namespace}/release", post(leases::release))
             .route("/v1/inspect", get(inspect::inspect))
             .route("/v1/reload", post(operation::reload))
             .route("/v1/resume", post(recovery::resume))
@@ -85,7 +90,10 @@ impl Http {
             .with_state(Arc::clone(service))
             .method_not_allowed_fallback(wrong_method)
             .fallback(no_route);
-        Self { service: Arc::clone(service), router, requests: service.metrics.requests("http") }
+        let requests = service.metrics.requests("http");
+        let lends = service.arguments.lend_key_file.is_some();
+        let lease_requests = lends.then(|| service.metrics.requests("leases"));
+        Self { service: Arc::clone(service), router, requests, lease_requests }
     }
 
     async fn answer(
@@ -94,7 +102,7 @@ impl Http {
         peer: SocketAddr,
         stream: &Shared<'_>,
     ) -> io::Result<Response> {
-        let is_counted = asks_for_ids(request.uri().path());
+        let recorder = self.recorder_for(request.uri().path());
         let line = self.service.arguments.access_log.then(|| request_line(&request));
         let request = call::read_body(request.map(Body::new), &self.service).await;
         let (request, token) = match request {
@@ -104,7 +112,7 @@ impl Http {
         let began = Instant::now();
         let mut response = match request {
             // An operator's change goes on even if its client leaves.
-            Ok(request) if !is_counted => self.route(request).await,
+            Ok(request) if recorder.is_none() => self.route(request).await,
             Ok(request) => {
                 departure::unless(pin!(self.route(request)), || stream.departure_of_http()).await?
             }
@@ -117,13 +125,21 @@ impl Http {
             let micros = u64::try_from(began.elapsed().as_micros()).unwrap_or(u64::MAX);
             info!(target: ACCESS, %peer, token, method, path, status, error, micros, "http");
         }
-        if is_counted {
-            self.requests.record(refused.map_or(Outcome::Ok, Reason::outcome), began.elapsed());
+        if let Some(recorder) = recorder {
+            recorder.record(refused.map_or(Outcome::Ok, Reason::outcome), began.elapsed());
         }
         if self.service.is_draining() {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         Ok(response)
+    }
+
+    /// Where the metrics count a request for this path, if they do.
+    fn recorder_for(&self, path: &str) -> Option<&Requests> {
+        match path.starts_with("/v1/leases/") {
+            true => self.lease_requests.as_ref(),
+            false => asks_for_ids(path).then_some(&self.requests),
+        }
     }
 
     async fn route(&self, request: Request<Body>) -> Response {

@@ -134,6 +134,11 @@ impl Client {
         Self { terms, namespaces: Namespaces(server), leases: None, shared: Arc::default() }
     }
 
+    /// The same client on another connection to its server.
+    pub(crate) fn through(&self, server: Arc<dyn Server>) -> Self {
+        Self { namespaces: Namespaces(server), ..self.clone() }
+    }
+
     pub(crate) fn server(&self) -> &dyn Server {
         &*self.namespaces.0
     }

@@ -55,6 +55,18 @@ impl Holding {
         acquisition: &Acquisition,
     ) -> Self {
         let Acquisition { block, stamp, mark, .. } = *acquisition;
+        Self::of(realm, margins, incarnation, block, stamp, mark)
+    }
+
+    /// The state of a holder whose record has this stamp and this mark.
+    pub(super) const fn of(
+        realm: Realm,
+        margins: Margins,
+        incarnation: Incarnation,
+        block: Block,
+        stamp: u64,
+        mark: u64,
+    ) -> Self {
         let (first, asked, granted_end, is_paced) = (mark, None, 0, true);
         Self {
             realm,
@@ -234,8 +246,13 @@ impl Holding {
 }
 
 /// The part of a stamp that identifies the holder, and stays the same across renewals.
-const fn holder(stamp: u64) -> u64 {
+pub(super) const fn holder(stamp: u64) -> u64 {
     stamp & HOLDER
+}
+
+/// `stamp`, but with the holder of `other`.
+pub(super) const fn with_holder(stamp: u64, other: u64) -> u64 {
+    stamp & !HOLDER | holder(other)
 }
 
 /// The stamp for the holder's next window, derived from the time of the request.

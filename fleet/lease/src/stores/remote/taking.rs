@@ -127,7 +127,7 @@ impl Client {
                 }
                 events(Event::NewStore { begins });
             }
-            let block = self.choose(realm, &opened, wanted, lost)?;
+            let block = self.choose(realm, &opened, wanted, lost, &|| self.server().random())?;
             if let Some(hold) = self.take(realm, &opened, block)? {
                 events(Event::Acquired { block, term: hold.term() });
                 return Ok(hold);
@@ -172,28 +172,29 @@ impl Client {
     /// It is random, so that clients that start together rarely choose the same block. But it lies
     /// in an aligned stretch around the present holders, so that large blocks stay free. The stretch
     /// grows with the number of holders, and with each attempt that was lost to another client.
-    fn first_to_try(&self, opened: &Opened, bits: u32, lost: u32) -> Result<u64, StoreError> {
-        let (random, nodes) = (self.server().random()?, &opened.granted.nodes);
+    fn first_to_try(&self, opened: &Opened, bits: u32, lost: u32, random: u64) -> u64 {
+        let nodes = &opened.granted.nodes;
         let held = opened.nodes.iter().filter(|node| self.is_held(opened, node));
         let blocks = (2 * held.clone().count() as u64).max(SMALLEST_STRETCH).next_power_of_two();
         let stretch = blocks.saturating_mul(1 << (bits + lost).min(63));
         let last = nodes.end() - nodes.start();
         if stretch > last {
-            return Ok(random);
+            return random;
         }
         // Without a holder, all clients agree on a place by the namespace's random token.
         let by_token = nodes.start() + opened.incarnation.token % last;
         let anchor = held.map(|node| node.first).min().unwrap_or(by_token);
-        Ok(anchor - anchor % stretch + random % stretch)
+        anchor - anchor % stretch + random % stretch
     }
 
     /// Chooses the block to take, after `lost` attempts that other clients have won.
-    fn choose(
+    pub(super) fn choose(
         &self,
         realm: &Realm,
         opened: &Opened,
         wanted: Wanted,
         lost: u32,
+        random: &dyn Fn() -> Result<u64, StoreError>,
     ) -> Result<Block, StoreError> {
         let (namespace, place) = (realm.namespace(), self.server().place());
         match wanted {
@@ -217,7 +218,7 @@ impl Client {
                     // A window of the reserve is too long to wait for.
                     Some(mark).filter(|&mark| mark <= due || self.leases.is_none())
                 };
-                let first = self.first_to_try(opened, bits, lost)?;
+                let first = self.first_to_try(opened, bits, lost, random()?);
                 let order = Order::within(realm, bits, first, &opened.granted.nodes);
                 let search = |is_in_the_way: &dyn Fn(&Node) -> bool| {
                     take_any(order.clone(), due, mark, |block| {

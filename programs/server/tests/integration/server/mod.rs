@@ -3,6 +3,8 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test fails by a panic")]
 
 mod access;
+#[cfg(feature = "stores")]
+mod lending;
 mod life;
 mod limits;
 mod logs;

@@ -13,7 +13,8 @@ fn every_described_operation_answers_as_described() {
     let document = server.get("/openapi.json").json();
     let paths = document["paths"].as_object().unwrap();
     assert!(paths.len() >= 19);
-    for (path, methods) in paths {
+    // These routes need a ticket, so the module `lending` checks them.
+    for (path, methods) in paths.iter().filter(|(path, _)| !path.starts_with("/v1/leases/")) {
         for (method, operation) in methods.as_object().unwrap() {
             let line = format!("{} {}", method.to_uppercase(), example(path, operation, &document));
             let reply = server.request(&line, "", "");
@@ -22,9 +23,7 @@ fn every_described_operation_answers_as_described() {
             let response = resolved(&operation["responses"]["200"], &document);
             let content = response["content"].get(kind).expect(&line);
             if kind == "application/json" {
-                let mut schema = content["schema"].clone();
-                schema["components"] = document["components"].clone();
-                jsonschema::validate(&schema, &reply.json()).expect(&line);
+                check_schema(&content["schema"], &document, &reply.json()).expect(&line);
             }
         }
     }
@@ -54,6 +53,13 @@ fn the_schemas_of_the_raw_formats_accept_a_text_and_repeat_the_fields_of_json() 
         raw["components"] = document["components"].clone();
         jsonschema::validate(&raw, &"1\n2\n".into()).unwrap();
     }
+}
+
+/// Checks a value against a schema that may refer to other parts of the document.
+pub(super) fn check_schema(schema: &Value, document: &Value, value: &Value) -> Result<(), String> {
+    let mut schema = schema.clone();
+    schema["components"] = document["components"].clone();
+    jsonschema::validate(&schema, value).map_err(|error| error.to_string())
 }
 
 fn resolved<'a>(value: &'a Value, document: &'a Value) -> &'a Value {

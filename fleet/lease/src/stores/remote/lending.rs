@@ -1,0 +1,147 @@
+//! Holds node ids on behalf of other processes, which are called borrowers.
+//!
+//! A borrower keeps its own state, a [`Loan`], and sends it with each request. So any process that
+//! uses the store can answer the next request. Its writes are those of every other holder: see
+//! [the parent module](super). `docs/reference/lending.md` has the borrower's side.
+//!
+//! A request may arrive twice, and two clones of a borrower may send the same loan. To tell these
+//! cases apart, each write puts a digest of its request into the record's stamp. Only a request with
+//! that digest gets the window again.
+//!
+//! **Invariant:** a borrower cannot stop the fleet. Its release lowers no mark, its loan proves no
+//! loss, and its cap limits its node ids.
+
+mod book;
+mod first;
+mod loan;
+mod renewal;
+
+use core::time::Duration;
+use std::sync::Arc;
+
+use idgen_core::{Scheme, UnixTime};
+
+pub use self::loan::{Borrower, LendError, LentWindow, Loan};
+
+use self::book::{Book, Books};
+use super::{Client, Server};
+use crate::Realm;
+use crate::rules::configuration::Stage;
+use crate::rules::margins::before;
+use crate::stores::notes;
+
+/// The limits of [`Lent::again`]. The longest pause leaves time for retries before a node id counts
+/// as free, and for a ballot before a vote ends.
+const AGAIN: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(15));
+
+/// Lends the usual node ids of a store, one to each borrower.
+///
+/// The process must also hold a lease of its own in each namespace, because only a holder notices
+/// that the store has silently lost writes.
+#[derive(Debug)]
+pub struct Lending {
+    /// A client for each connection. Each running request holds a clone of the second value.
+    clients: Vec<(Arc<Client>, Arc<()>)>,
+    books: Books,
+}
+
+/// The answer to a borrower's request.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Lent {
+    /// The borrower's new state, with its windows.
+    pub loan: Loan,
+    /// The scheme of the windows.
+    pub scheme: Scheme,
+    /// The store's time.
+    pub now: UnixTime,
+    /// How far ahead of the clock a window can end.
+    pub window: Duration,
+    /// When the borrower should ask again.
+    pub again: Duration,
+}
+
+impl Lending {
+    /// Lends through `client`. While that is busy, it also uses the `spare` connections to the same
+    /// server. Sends nothing yet.
+    pub fn new(client: &Client, spare: impl IntoIterator<Item = Arc<dyn Server>>) -> Self {
+        let clients = spare.into_iter().map(|server| client.through(server));
+        let clients = [client.clone()].into_iter().chain(clients);
+        let clients = clients.map(|client| (Arc::new(client), Arc::new(())));
+        Self { clients: clients.collect(), books: Books::default() }
+    }
+
+    /// Extends the windows of `loan`, or without one takes a free node id. The namespace may be one
+    /// that has replaced `realm` by a vote. The caller must have checked that the loan is genuine.
+    ///
+    /// # Errors
+    /// If the loan is outdated, no node id is available, or the store fails.
+    pub fn lend(
+        &self,
+        realm: &Realm,
+        borrower: &Borrower<'_>,
+        loan: Option<&Loan>,
+    ) -> Result<Lent, LendError> {
+        if realm.scheme().timebase.is_none() {
+            return Err(LendError::NoTime);
+        }
+        let (client, _in_use) = self.least_busy();
+        let (book, mut loan) = match loan {
+            Some(loan) => self.renew(client, &realm_of(client, realm, loan)?, borrower, loan)?,
+            None => self.begin(client, realm, borrower)?,
+        };
+        book.vote(&mut loan);
+        loan.forget_before(book.now_tick());
+        let (scheme, now, window) = (*book.realm.scheme(), book.now(), book.window());
+        let again = again(&book, &loan);
+        self.books.keep(book);
+        Ok(Lent { loan, scheme, now, window, again })
+    }
+
+    /// Frees the node id of a loan. The next holder begins after the loan's windows.
+    ///
+    /// # Errors
+    /// If the loan is outdated, or the store fails.
+    pub fn release(&self, realm: &Realm, loan: &Loan) -> Result<(), LendError> {
+        let (client, _in_use) = self.least_busy();
+        let realm = realm_of(client, realm, loan)?;
+        let (mut book, _) = self.books.open(client, &realm, Some(loan.block()))?;
+        book.check_fleet(loan)?;
+        if book.release(loan)? { Ok(()) } else { Err(LendError::Outdated) }
+    }
+
+    /// The first of the clients with the fewest running requests.
+    fn least_busy(&self) -> (&Arc<Client>, Arc<()>) {
+        let chosen = self.clients.iter().min_by_key(|(_, requests)| Arc::strong_count(requests));
+        let (client, requests) = chosen.unwrap_or(&self.clients[0]);
+        (client, Arc::clone(requests))
+    }
+}
+
+/// The realm of a loan: `first`, or one that has followed it.
+fn realm_of(client: &Client, first: &Realm, loan: &Loan) -> Result<Realm, LendError> {
+    let mut realm = *first;
+    while realm.namespace().as_str() != loan.namespace {
+        let known = client.shared.known.next(realm.namespace());
+        let change = match known.filter(|change| change.stage == Stage::Final) {
+            Some(change) => change,
+            None => notes::next(client, realm.namespace())?.ok_or(LendError::Outdated)?,
+        };
+        realm = change.configuration.realm(&realm);
+    }
+    Ok(realm)
+}
+
+/// The pause until half of the window is left, or until the borrower has to attend to a fence.
+fn again(book: &Book, loan: &Loan) -> Duration {
+    let end = book.time_of(loan.mark.max(book.begins()));
+    let due = match book.fences.end().map(|change| &change.configuration) {
+        Some(next) if end >= next.at && next.ids.is_none() => {
+            before(next.at, book.lead_to(next) / 2)
+        }
+        Some(next) if end >= next.at => next.at,
+        _ => before(end, book.window() / 2),
+    };
+    let left = u64::try_from(due.as_nanos() - book.now().as_nanos()).unwrap_or(0);
+    Duration::from_nanos(left).clamp(AGAIN.0, AGAIN.1)
+}

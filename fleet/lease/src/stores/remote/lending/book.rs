@@ -1,0 +1,213 @@
+//! What a lender has read of a namespace, and the writes that it bases on that.
+//!
+//! A book is only a cache. Each write names the incarnation in the book, so the store refuses the
+//! write if the book is outdated.
+
+use core::time::Duration;
+use std::sync::{Arc, Mutex};
+
+use idgen_core::{UnixTime, Window};
+
+use super::loan::{LendError, Loan};
+use crate::rules::configuration::{Ballot, Changes, Configuration, Stage};
+use crate::rules::grant::Reach;
+use crate::rules::process::lock;
+use crate::stores::guard::Fences;
+use crate::stores::remote::client::Opened;
+use crate::stores::remote::{Client, Holding, Node, ServerClock, Update};
+use crate::{Ask, Block, Realm, StoreError};
+
+/// The latest book of each namespace.
+#[derive(Debug, Default)]
+pub(super) struct Books(Mutex<Vec<Book>>);
+
+#[derive(Clone, Debug)]
+pub(super) struct Book {
+    pub(super) client: Arc<Client>,
+    pub(super) realm: Realm,
+    /// Has no records of node ids.
+    pub(super) opened: Opened,
+    pub(super) fences: Fences,
+    clock: ServerClock,
+}
+
+impl Books {
+    /// The kept book of a namespace. Its requests go through `client`.
+    pub(super) fn kept(&self, client: &Arc<Client>, realm: &Realm) -> Option<Book> {
+        let book = lock(&self.0).iter().find(|book| book.realm == *realm).cloned()?;
+        let fences = book.fences.through(Arc::clone(client) as _);
+        Some(Book { client: Arc::clone(client), fences, ..book })
+    }
+
+    pub(super) fn keep(&self, book: Book) {
+        let mut books = lock(&self.0);
+        books.retain(|kept| kept.realm != book.realm);
+        books.push(book);
+    }
+
+    /// Reads a namespace, and the records that overlap `block` (all if `None`).
+    pub(super) fn open(
+        &self,
+        client: &Arc<Client>,
+        realm: &Realm,
+        block: Option<Block>,
+    ) -> Result<(Book, Vec<Node>), StoreError> {
+        let kept = self.kept(client, realm);
+        let token = kept.as_ref().map(|book| book.opened.incarnation.token);
+        let new = || Fences::new(Arc::clone(client) as _, realm, realm.namespace());
+        let mut fences = kept.map_or_else(new, |book| book.fences);
+        // The node ids and the margins depend on the configuration, so the look comes first.
+        fences.look()?;
+        let mut opened = client.open(realm, block)?;
+        if token != Some(opened.incarnation.token) {
+            fences.judge_again();
+        }
+        let clock = ServerClock::new(opened.now, client.server().clock());
+        let nodes = core::mem::take(&mut opened.nodes);
+        let book = Book { client: Arc::clone(client), realm: *realm, opened, fences, clock };
+        self.keep(book.clone());
+        Ok((book, nodes))
+    }
+
+    /// Gives a repeated request the window that its first copy was granted. The window ends at the
+    /// loan's mark, which the caller has just read, and begins at the tick `from` or later.
+    ///
+    /// The record does not say where the window began. If the store had lost writes by then, it began
+    /// only after the forgotten windows. So this call reads the incarnation again, after the record.
+    pub(super) fn repeat(
+        &self,
+        book: &Book,
+        loan: Loan,
+        from: u64,
+    ) -> Result<(Book, Loan), StoreError> {
+        let (mut book, _) = self.open(&book.client, &book.realm, Some(loan.block()))?;
+        let loan = book.with_window(loan, from)?;
+        Ok((book, loan))
+    }
+}
+
+impl Book {
+    /// The store's time, as far as this process knows.
+    pub(super) fn now(&self) -> UnixTime {
+        self.clock.now(self.client.server().clock())
+    }
+
+    pub(super) fn now_tick(&self) -> u64 {
+        self.realm.tick_at(self.now()).unwrap_or(0)
+    }
+
+    pub(super) fn time_of(&self, tick: u64) -> UnixTime {
+        self.realm.dated(tick).time.unwrap_or(UnixTime::EPOCH)
+    }
+
+    pub(super) const fn window(&self) -> Duration {
+        self.opened.margins.longest_window
+    }
+
+    /// The first tick after all windows that the store may have forgotten.
+    pub(super) fn begins(&self) -> u64 {
+        self.opened.incarnation.begins(&self.realm, &self.opened.margins)
+    }
+
+    /// How long before the fence a borrower may take a node id in the next configuration.
+    pub(super) fn lead_to(&self, next: &Configuration) -> Duration {
+        self.window().min(next.window) * 2 / 3
+    }
+
+    /// Whether a borrower with this mark has been silent for so long that its loan is void. A
+    /// failover delays the borrowers that still run by less than that.
+    pub(super) fn is_abandoned(&self, mark: u64) -> bool {
+        let silence = self.realm.duration(self.now_tick().saturating_sub(mark));
+        silence >= self.opened.margins.wait()
+    }
+
+    pub(super) fn fleet(&self) -> Option<String> {
+        self.client.memory().fleet.id.map(|id| id.to_string())
+    }
+
+    pub(super) fn check_fleet(&self, loan: &Loan) -> Result<(), LendError> {
+        let is_ours = loan.fleet.is_none() || loan.fleet == self.fleet();
+        if is_ours { Ok(()) } else { Err(LendError::OtherFleet) }
+    }
+
+    /// Gives the record of a loan this stamp, and raises its mark to one window ahead of the clock if
+    /// that is allowed. The window begins at the tick `from` or later.
+    ///
+    /// Returns the new loan, or `None` if the store refuses the write.
+    pub(super) fn extend(
+        &mut self,
+        loan: &Loan,
+        stamp: u64,
+        from: u64,
+    ) -> Result<Option<Loan>, StoreError> {
+        let mut holding = self.holding(loan);
+        let from = from.max(holding.begins());
+        let reach = Reach::of(self.realm.scheme().timebase, self.window());
+        let layout_end = 1_u64.checked_shl(self.realm.scheme().layout.tick_bits());
+        let until = reach.end(self.now_tick()).min(layout_end.unwrap_or(u64::MAX));
+        let length = until.saturating_sub(from).min(self.fences.ticks_left(from).unwrap_or(0));
+        let update = match length {
+            0 => holding.stay(),
+            _ => holding
+                .ask(Ask { from, length }, self.now())
+                .map_err(|refusal| StoreError::refused(&self.realm, loan.block(), refusal))?,
+        };
+        let mark = update.write.1;
+        if !self.write(Update { write: (stamp, mark), ..update })? {
+            return Ok(None);
+        }
+        self.with_window(Loan { stamp, mark, ..loan.clone() }, from).map(Some)
+    }
+
+    /// Adds the ticks from `from` to the loan's mark to its windows. The store has granted them.
+    fn with_window(&mut self, mut loan: Loan, from: u64) -> Result<Loan, StoreError> {
+        self.fences.look()?;
+        if let Ok(window) = Window::new(from.max(self.begins()), loan.mark)
+            && let Ok(window) = self.fences.cut(window, loan.block())
+        {
+            loan.add(window);
+        }
+        Ok(loan)
+    }
+
+    /// Frees the loan's node id, and leaves its mark. Returns `false` if the store refuses.
+    pub(super) fn release(&mut self, loan: &Loan) -> Result<bool, StoreError> {
+        self.write(self.holding(loan).release(u64::MAX))
+    }
+
+    /// Casts the borrower's ballot about the latest change, unless the loan shows it. If that fails,
+    /// the next request tries again.
+    pub(super) fn vote(&self, loan: &mut Loan) {
+        let (known, namespace) = (self.client.known(), self.realm.namespace());
+        let change = known.next(namespace).filter(|change| change.stage != Stage::Aborted);
+        let Some(about) = change.clone().or_else(|| known.origin(namespace)) else { return };
+        let subject = [about.serial, about.restored, loan.term].map(u64::to_le_bytes);
+        let checksum = crc32fast::hash(subject.as_flattened());
+        if loan.ballot == checksum {
+            return;
+        }
+        let (is_yes, reason) = match change.map(|change| change.configuration.ids) {
+            Some(Some(_)) => (false, "it borrows from a server, and keeps its layout"),
+            Some(None) => (true, "it borrows from a server, and takes a free node id"),
+            None => (true, "it borrows from a server, which has the settings"),
+        };
+        let ballot = Ballot { is_yes, reason: reason.into(), about: (about.serial, loan.term) };
+        if self.client.cast(namespace, loan.block(), &ballot).is_ok() {
+            loan.ballot = checksum;
+        }
+    }
+
+    fn holding(&self, loan: &Loan) -> Holding {
+        let Opened { margins, incarnation, .. } = &self.opened;
+        Holding::of(self.realm, *margins, incarnation.clone(), loan.block(), loan.stamp, loan.mark)
+    }
+
+    fn write(&mut self, update: Update) -> Result<bool, StoreError> {
+        let server = self.client.server();
+        let written = server.update(self.realm.namespace(), update)?;
+        if let Some(now) = written {
+            self.clock = ServerClock::new(now, server.clock());
+        }
+        Ok(written.is_some())
+    }
+}

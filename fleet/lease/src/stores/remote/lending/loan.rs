@@ -1,0 +1,130 @@
+//! What a borrower sends with a request, and why a request fails.
+
+use idgen_core::Window;
+use serde::{Deserialize, Serialize};
+
+use crate::stores::host::Holder;
+use crate::{Block, StoreError};
+
+/// A loan keeps at most this many windows, so that its text stays short.
+const MOST_WINDOWS: usize = 4;
+
+/// The longest name of an account that is recorded, in characters.
+const MAX_ACCOUNT: usize = 100;
+
+/// The sender of one request.
+#[derive(Clone, Copy, Debug)]
+pub struct Borrower<'a> {
+    /// The borrower's own name, such as `web-1:4711`. It must be short, and contain no space.
+    pub holder: &'a str,
+    /// The name of the group of borrowers that share the cap.
+    pub account: &'a str,
+    /// How many node ids the account may have in a namespace. `None` means half of all.
+    pub cap: Option<u64>,
+    /// A hash of the request with its nonce and its loan. A borrower must be unable to predict it.
+    pub digest: u64,
+}
+
+/// A borrower's state between two requests. The lender must protect it from forgery.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Loan {
+    /// The fleet's identity, if the store had one.
+    pub(super) fleet: Option<String>,
+    pub(super) namespace: String,
+    pub(super) node: u64,
+    /// The stamp, the mark and the term that the node id's record had after the last request.
+    pub(super) stamp: u64,
+    pub(super) mark: u64,
+    pub(super) term: u64,
+    /// A checksum of what the borrower has last voted on, or 0.
+    pub(super) ballot: u32,
+    pub(super) windows: Vec<LentWindow>,
+}
+
+/// A window, with the node id that it belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct LentWindow {
+    /// The node id.
+    pub node: u64,
+    /// The first tick.
+    pub from: u64,
+    /// The first tick after the window.
+    pub until: u64,
+}
+
+/// Why a borrower gets no window.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum LendError {
+    /// The record no longer matches the loan. The borrower has to ask without one.
+    #[error("the ticket is outdated, or its node id has another holder; ask without a ticket")]
+    Outdated,
+    /// The loan comes from the store of another fleet.
+    #[error("the ticket belongs to another fleet; ask without a ticket")]
+    OtherFleet,
+    /// The account has this many node ids already.
+    #[error("the token has {0} node ids, and may have no more; raise its `lease`")]
+    Cap(u64),
+    /// No window can begin yet.
+    #[error("no node id has a window yet, because {0}; try again")]
+    NotYet(&'static str),
+    /// A vote has replaced the borrower's layout.
+    #[error("the fleet has changed its layout, which a borrower cannot follow: {0}")]
+    Replaced(StoreError),
+    /// The scheme's windows do not expire, so a borrower would not know when to ask again.
+    #[error("only node ids of a scheme with a time can be lent")]
+    NoTime,
+    /// The store refuses, or does not answer.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+impl Borrower<'_> {
+    /// The holder in a record, such as `web-1 (lent to shop):4711`.
+    pub(super) fn recorded(&self) -> String {
+        let Holder { host, process } = Holder::read(self.holder);
+        Holder { host: host + &self.tag(), process }.to_string()
+    }
+
+    /// The end of the host's name in all records of this account.
+    pub(super) fn tag(&self) -> String {
+        let account = self.account.escape_default().take(MAX_ACCOUNT);
+        format!(" (lent to {})", account.collect::<String>())
+    }
+
+    /// The digest as a stamp: 63 bits, of which those for the holder are not all zero.
+    pub(super) const fn stamp(&self) -> u64 {
+        self.digest >> 1 | 1
+    }
+}
+
+impl Loan {
+    /// The windows that have not ended, in rising order.
+    #[must_use]
+    pub fn windows(&self) -> &[LentWindow] {
+        &self.windows
+    }
+
+    pub(super) const fn block(&self) -> Block {
+        Block::containing(self.node, 0)
+    }
+
+    /// Adds a window of the loan's node id.
+    pub(super) fn add(&mut self, window: Window) {
+        let (node, until) = (self.node, window.end());
+        match self.windows.last_mut() {
+            Some(last) if last.node == node && last.until == window.start() => last.until = until,
+            last => {
+                // After a vote, a window of the old node id can reach past the fence.
+                let from = window.start().max(last.map_or(0, |last| last.until));
+                self.windows.extend((from < until).then_some(LentWindow { node, from, until }));
+            }
+        }
+    }
+
+    pub(super) fn forget_before(&mut self, now: u64) {
+        self.windows.retain(|window| window.until > now);
+        self.windows.drain(..self.windows.len().saturating_sub(MOST_WINDOWS));
+    }
+}

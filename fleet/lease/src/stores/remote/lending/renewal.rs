@@ -1,0 +1,119 @@
+//! Extends the windows of a loan, and takes it through a vote.
+
+use std::sync::Arc;
+
+use super::Lending;
+use super::book::Book;
+use super::loan::{Borrower, LendError, Loan};
+use crate::Realm;
+use crate::rules::configuration::Change;
+use crate::rules::margins::before;
+use crate::stores::remote::holding::{holder, with_holder};
+use crate::stores::remote::{Client, Record, TRIES};
+
+/// What a record says about a request whose write was refused.
+enum Finding {
+    /// The record is the borrower's, and the request has not changed it.
+    Held(Record),
+    /// An earlier copy of the request has written the record.
+    Repeated(Record),
+}
+
+impl Lending {
+    /// Answers a request with a loan. Usually that takes one write, and one look at the fences.
+    pub(super) fn renew(
+        &self,
+        client: &Arc<Client>,
+        realm: &Realm,
+        borrower: &Borrower<'_>,
+        loan: &Loan,
+    ) -> Result<(Book, Loan), LendError> {
+        let block = loan.block();
+        let stamp = with_holder(borrower.stamp(), loan.stamp);
+        let mut book = match self.books.kept(client, realm) {
+            Some(book) if book.fences.end().is_none() && book.check_fleet(loan).is_ok() => book,
+            // An operator may have aborted the change since.
+            _ => self.books.open(client, realm, Some(block))?.0,
+        };
+        book.check_fleet(loan)?;
+        if let Some(next) = realm_to_follow(&book, loan)? {
+            let followed = self.take(client, &next, borrower, &loan.windows)?;
+            // If this fails, the old node id becomes free after its time to live.
+            let _ = book.release(loan);
+            return Ok(followed);
+        }
+        let mut held = loan.clone();
+        for _ in 0..TRIES {
+            if may_go_on(&book, loan)
+                && let Some(extended) = book.extend(&held, stamp, 0)?
+            {
+                return Ok((book, extended));
+            }
+            let (opened, nodes) = self.books.open(client, realm, Some(block))?;
+            book = opened;
+            let record = nodes.iter().find(|node| node.block() == block).map(|node| node.record);
+            match examine(&book, loan, stamp, record)? {
+                Finding::Held(Record { stamp, mark, .. }) => held = Loan { stamp, mark, ..held },
+                Finding::Repeated(Record { mark, .. }) => {
+                    return Ok(self.books.repeat(
+                        &book,
+                        Loan { stamp, mark, ..held },
+                        loan.mark,
+                    )?);
+                }
+            }
+            if !may_go_on(&book, loan) {
+                book.release(&held)?;
+                return Err(LendError::Outdated);
+            }
+        }
+        Err(client.namespaces.contended().into())
+    }
+}
+
+/// Whether the store still grants the node id, and the cap still counts it.
+fn may_go_on(book: &Book, loan: &Loan) -> bool {
+    book.opened.granted.contains(loan.block()) && !book.is_abandoned(loan.mark)
+}
+
+/// The realm of the next configuration, if it is time for the borrower to take a node id there.
+fn realm_to_follow(book: &Book, loan: &Loan) -> Result<Option<Realm>, LendError> {
+    let Some(change @ Change { configuration: next, .. }) = book.fences.end() else {
+        return Ok(None);
+    };
+    let (now, keeps_layout) = (book.now(), next.ids.is_none());
+    if now >= next.at {
+        return Err(match keeps_layout {
+            true => LendError::Outdated,
+            false => LendError::Replaced(change.replaced()),
+        });
+    }
+    let is_due = loan.mark >= next.fence(&book.realm) && now >= before(next.at, book.lead_to(next));
+    Ok((keeps_layout && is_due).then(|| next.realm(&book.realm)))
+}
+
+/// Compares a record with the loan. `stamp` is the one that this request writes.
+fn examine(
+    book: &Book,
+    loan: &Loan,
+    stamp: u64,
+    record: Option<Record>,
+) -> Result<Finding, LendError> {
+    // The store has lost a window without noticing. Until the lender's own lease has recorded that
+    // loss, other node ids are no safer than this one.
+    let shown = record.map_or(0, |record| record.mark).max(book.begins());
+    if shown.max(book.now_tick()) < loan.mark {
+        return Err(LendError::NotYet("the store seems to have lost writes"));
+    }
+    let is_own = |it: &Record| holder(it.stamp) == holder(loan.stamp) && it.term == loan.term;
+    let record = record.filter(is_own).ok_or(LendError::Outdated)?;
+    // After a recorded loss, the record can show an earlier request of this borrower.
+    let is_set_back = record.mark < loan.mark && loan.mark <= book.begins();
+    if record.stamp == stamp {
+        Ok(Finding::Repeated(record))
+    } else if (record.stamp, record.mark) == (loan.stamp, loan.mark) || is_set_back {
+        Ok(Finding::Held(record))
+    } else {
+        Err(LendError::Outdated)
+    }
+}

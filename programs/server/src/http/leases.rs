@@ -1,0 +1,82 @@
+//! The routes under `/v1/leases`. `docs/reference/lending.md` specifies them.
+
+use std::ops::RangeInclusive;
+
+use idgen::Scheme;
+use idgen::layout::Parts;
+use idgen::lease::remote::{Lent, LentWindow};
+use serde_json::{Value, json};
+
+use super::answer::{self, Answer};
+use super::call::{Call, Name};
+use crate::lender::{Admitted, LeaseRequest};
+use crate::refusal::{Reason, Refusal};
+
+pub(super) async fn lend(Name(namespace): Name, call: Call) -> Answer {
+    let caller = call.caller()?;
+    let lend = async {
+        let admitted = Admitted::new(&call.service, &caller, &namespace)?;
+        let [holder, nonce, ticket] = call.parameters(["holder", "nonce", "ticket"])?;
+        let holder = required(holder.as_deref(), 1..=100, u8::is_ascii_graphic)
+            .ok_or_else(|| bad("holder needs 1 to 100 ASCII characters without a space"))?;
+        let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-_".contains(byte);
+        let nonce = required(nonce.as_deref(), 16..=64, is_plain)
+            .ok_or_else(|| bad("nonce needs 16 to 64 ASCII letters, digits, - and _"))?;
+        let ticket = ticket.as_deref().filter(|ticket| !ticket.is_empty());
+        admitted.lend(&LeaseRequest { holder, nonce, ticket }).await
+    };
+    let (lent, ticket) = lend.await.map_err(|refusal| caller.refused(refusal))?;
+    Ok(answer::json(&description(&lent, &ticket)))
+}
+
+pub(super) async fn release(Name(namespace): Name, call: Call) -> Answer {
+    let caller = call.caller()?;
+    let release = async {
+        let admitted = Admitted::new(&call.service, &caller, &namespace)?;
+        let [ticket] = call.parameters(["ticket"])?;
+        admitted.release(&ticket.ok_or_else(|| bad("give the ticket of the last answer"))?).await
+    };
+    release.await.map_err(|refusal| caller.refused(refusal))?;
+    Ok(answer::json(&json!({ "status": "released" })))
+}
+
+fn required(
+    text: Option<&str>,
+    lengths: RangeInclusive<usize>,
+    is_allowed: impl Fn(&u8) -> bool,
+) -> Option<&str> {
+    text.filter(|text| lengths.contains(&text.len()) && text.as_bytes().iter().all(is_allowed))
+}
+
+fn bad(message: &str) -> Refusal {
+    Reason::BadRequest.because(message)
+}
+
+fn description(lent: &Lent, ticket: &str) -> Value {
+    let window = |LentWindow { node, from, until, .. }: &LentWindow| json!({ "node": node.to_string(), "from": from.to_string(), "until": until.to_string() });
+    json!({
+        "ticket": ticket,
+        "layout": layout(&lent.scheme),
+        "now": lent.now.as_nanos().to_string(),
+        "window_ms": lent.window.as_millis(),
+        "again_ms": lent.again.as_millis(),
+        "windows": lent.loan.windows().iter().map(window).collect::<Value>(),
+    })
+}
+
+fn layout(Scheme { layout, timebase, .. }: &Scheme) -> Value {
+    let zero = Parts::default();
+    let constant = layout.pack(zero).unwrap_or(0);
+    let mask = |parts| format!("{:x}", layout.pack(parts).unwrap_or(0) ^ constant);
+    let Parts { tick, node, sequence, .. } = layout.unpack(u128::MAX);
+    json!({
+        "bits": layout.width(),
+        "fields": layout.to_string(),
+        "epoch_unix_nanos": timebase.map(|base| base.epoch().as_nanos().to_string()),
+        "tick_nanos": timebase.map(|base| base.tick_nanos()),
+        "tick_mask": mask(Parts { tick, ..zero }),
+        "node_mask": mask(Parts { node, ..zero }),
+        "sequence_mask": mask(Parts { sequence, ..zero }),
+        "constant": format!("{constant:x}"),
+    })
+}

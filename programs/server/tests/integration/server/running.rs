@@ -34,8 +34,18 @@ impl Server {
     }
 
     pub(crate) fn start_in(folder: TempDir, config: &str, flags: &[&str]) -> Self {
+        Self::start_with(folder, config, flags, &[])
+    }
+
+    pub(crate) fn start_with(
+        folder: TempDir,
+        config: &str,
+        flags: &[&str],
+        variables: &[(&str, &str)],
+    ) -> Self {
         write_config(folder.path(), config);
-        let command = usual_command(folder.path(), flags);
+        let mut command = usual_command(folder.path(), flags);
+        command.envs(variables.iter().copied());
         Self::run(folder, command)
     }
 

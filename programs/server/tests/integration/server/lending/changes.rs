@@ -1,12 +1,14 @@
-//! Borrowers follow a new range, and count in a vote as `Ids<S>` does.
+//! Borrowers follow a new range and a move, and count in a vote as `Ids<S>` does.
 
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
 use idgen::lease::change::{Proposal, Stage, Vote};
 use idgen::lease::fleet::set_range;
+use idgen::store::{RemoteStore, Source};
 use idgen_testkit::{Deadline, eventually};
 use serde_json::Value;
+use tempfile::TempDir;
 
 use super::super::peer::Reply;
 use super::{Fleet, ROUTE, after, first, only_window, realm, windows};
@@ -45,22 +47,41 @@ fn a_borrower_outside_a_new_range_takes_another_node_id() {
 }
 
 #[test]
+fn a_borrower_gets_its_next_windows_from_the_store_that_its_fleet_has_moved_to() {
+    let folder = TempDir::new().unwrap();
+    let address = format!("sqlite:{}/next.db?mode=rwc&window=2s", folder.path().display());
+    let fleet = Fleet::start_with("window=2s", &[("IDGEN_NEXT_STORE", &address)]);
+    let (next, mut answer) = (RemoteStore::connect(&address).unwrap(), Value::Null);
+    eventually(|| ask(&fleet, &mut answer).status == 200);
+    next.move_from(&Source::Server(fleet.store.clone())).unwrap();
+    let left = fleet.records();
+    let ends_later = |&(.., until): &_| left.iter().all(|(_, record)| until > record.mark);
+    eventually(|| {
+        ask(&fleet, &mut answer).status == 200 && windows(&answer).iter().any(ends_later)
+    });
+    let (node, _, until) = windows(&answer).pop().unwrap();
+    let moved = next.records().contents(realm().namespace()).unwrap().unwrap();
+    assert!(moved.nodes.iter().any(|it| (it.first, it.record.mark) == (node, until)), "{moved:?}");
+    assert_eq!(fleet.records(), left);
+}
+
+#[test]
 #[ignore = "waits for a fence: scripts/test serve"]
 fn a_borrower_follows_a_vote_on_the_range_without_a_gap() {
-    let fleet = Fleet::start("window=4s");
+    let fleet = Fleet::start("window=6s");
     let mut proposal = Proposal::default();
     proposal.nodes = Some("100-199".parse().unwrap());
     let (vote, mut answer) = vote(&fleet, proposal);
     assert_eq!((vote.in_favour(), vote.voters().len()), (3, 3));
     assert_eq!(vote.decide(fleet.store.records(), false).unwrap(), Stage::Committed);
     let (fence, deadline) = (realm().tick_at(vote.configuration().at).unwrap(), Deadline::start());
-    let mut before = windows(&answer);
-    while before.last().is_none_or(|&(.., until)| until <= fence) {
+    let mut lent = windows(&answer);
+    while lent.last().is_none_or(|&(.., until)| until <= fence) {
         deadline.check();
         assert_eq!(ask(&fleet, &mut answer).status, 200);
-        before = windows(&answer);
+        lent = windows(&answer);
     }
-    match before[..] {
+    match lent[..] {
         [(.., end), (100..=199, start, _)] => assert_eq!((end, start), (fence, fence)),
         [(100..=199, ..)] => {} // The old node id was in the range, and was taken again.
         _ => panic!("{answer}"),

@@ -51,6 +51,10 @@ type Window = (u64, u64, u64);
 impl Fleet {
     /// `options` are those of the store's address.
     fn start(options: &str) -> Self {
+        Self::start_with(options, &[])
+    }
+
+    fn start_with(options: &str, variables: &[(&str, &str)]) -> Self {
         let folder = TempDir::new().unwrap();
         let address = format!("sqlite:{}/ids.db?mode=rwc&{options}", folder.path().display());
         let store = RemoteStore::connect(&address).unwrap();
@@ -58,7 +62,8 @@ impl Fleet {
         let replicas = [(); 2].map(|()| {
             let folder = TempDir::new().unwrap();
             fs::write(folder.path().join("key"), KEY).unwrap();
-            Server::start_in(folder, TOKENS, &["--store", &address, "--lend-key-file", "key"])
+            let flags = ["--store", &address, "--lend-key-file", "key"];
+            Server::start_with(folder, TOKENS, &flags, variables)
         });
         for replica in &replicas {
             eventually(|| replica.get("/health/ready").status == 200);

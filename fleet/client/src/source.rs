@@ -14,7 +14,7 @@ use crate::fallback::Fallback;
 use crate::transport::{Failure, Transport};
 
 /// The characters that are percent-encoded when a name is put into a URL path.
-const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_');
+pub(crate) const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_');
 
 type ReadIds = fn(&[u8], usize) -> Option<(Batch, u64)>;
 

@@ -8,10 +8,10 @@ use idgen_core::clock::{Clock, SystemClock};
 use idgen_lease::PerProcess;
 use idgen_lease::password::without_password;
 use serde_json::Value;
-use ureq::Agent;
 use ureq::config::Config;
-use ureq::http::header::{AUTHORIZATION, RETRY_AFTER};
+use ureq::http::header::{AUTHORIZATION, CONTENT_TYPE, RETRY_AFTER};
 use ureq::http::{HeaderValue, Method, Request, Response, Uri};
+use ureq::{Agent, Body};
 
 use crate::breaker::Breaker;
 use crate::error::{Error, printable};
@@ -145,8 +145,23 @@ impl Transport {
             Method::POST => agent.run(request.body("")?),
             _ => agent.run(request.body(())?),
         };
-        let (head, mut body) = answer?.into_parts();
-        Ok(Response::from_parts(head, body.with_config().limit(max_bytes as u64).read_to_vec()?))
+        read_whole(answer?, max_bytes)
+    }
+
+    /// Sends a request with its own token and a body in JSON, and returns any answer. The timeout
+    /// covers the whole request. The circuit breakers are left out.
+    pub(crate) fn send_json(
+        &self,
+        (method, url): (&Method, &str),
+        authorization: &HeaderValue,
+        json: &str,
+    ) -> Result<Response<Vec<u8>>, ureq::Error> {
+        let request = Request::builder().method(method).uri(url);
+        let request = request.header(AUTHORIZATION, authorization);
+        let request = request.header(CONTENT_TYPE, "application/json").body(json)?;
+        let agent = &self.connections().agent;
+        let request = agent.configure_request(request).timeout_global(Some(self.timeout)).build();
+        read_whole(agent.run(request)?, TEXT_BYTES)
     }
 
     fn connections(&self) -> &Connections {
@@ -156,6 +171,11 @@ impl Transport {
         });
         connections
     }
+}
+
+fn read_whole(answer: Response<Body>, max_bytes: usize) -> Result<Response<Vec<u8>>, ureq::Error> {
+    let (head, mut body) = answer.into_parts();
+    Ok(Response::from_parts(head, body.with_config().limit(max_bytes as u64).read_to_vec()?))
 }
 
 fn successful_body(address: &str, answer: Response<Vec<u8>>) -> Result<Vec<u8>, Failure> {
@@ -204,7 +224,7 @@ fn has_host_and_valid_port(uri: &Uri) -> bool {
     })
 }
 
-fn bearer(token: &str) -> Result<HeaderValue, Error> {
+pub(crate) fn bearer(token: &str) -> Result<HeaderValue, Error> {
     let token = token.trim();
     let value = HeaderValue::try_from(format!("Bearer {token}")).ok().filter(|_| !token.is_empty());
     let mut value = value

@@ -1,0 +1,154 @@
+//! Sends a request to the replicas of a lender in turn.
+
+use core::fmt;
+use core::time::Duration;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use serde_json::Value;
+use ureq::http::Method;
+
+use super::address::Address;
+use super::token::Token;
+use crate::error::{Error, printable};
+use crate::transport::{Credentials, Transport};
+
+/// How long a replica may take for a whole request.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) struct Replicas {
+    /// The addresses, for messages.
+    pub(crate) place: String,
+    transport: Transport,
+    token: Token,
+    /// The index of the replica that answered last. It guards no other memory.
+    preferred: AtomicUsize,
+}
+
+/// Why a replica gave no usable answer.
+#[derive(Clone, Debug)]
+pub(crate) struct Miss {
+    pub(crate) replica: String,
+    /// `None` if the replica did not answer.
+    pub(crate) status: Option<u16>,
+    /// The server's name for the error. It is empty if the answer had none.
+    pub(crate) code: String,
+    /// The server's kind of the error, or empty.
+    pub(crate) kind: String,
+    /// Safe to print.
+    pub(crate) message: String,
+}
+
+impl Replicas {
+    pub(super) fn new(address: &Address, token: Token) -> Result<Self, Error> {
+        let transport = Transport::new(&address.replicas, &credentials(address)?, TIMEOUT)?;
+        // A random start spreads the borrowers over the replicas.
+        let preferred = getrandom::u32().unwrap_or(0) as usize % transport.addresses.len();
+        let place = transport.addresses.join(",");
+        Ok(Self { place, transport, token, preferred: AtomicUsize::new(preferred) })
+    }
+
+    pub(super) fn addresses(&self) -> &[String] {
+        &self.transport.addresses
+    }
+
+    /// Sends a request to each replica at most once, first to the one that answered last. The round
+    /// ends with an answer of status 200 that `read` accepts, or with a miss that `is_final` accepts.
+    ///
+    /// The error has the misses in their order, so a final one is the last.
+    pub(crate) fn round<T>(
+        &self,
+        (method, path): (&Method, &str),
+        body: Option<&Value>,
+        read: impl Fn(&Value) -> Option<T>,
+        is_final: impl Fn(&Miss) -> bool,
+    ) -> Result<T, Vec<Miss>> {
+        let body = body.map(Value::to_string).unwrap_or_default();
+        let (first, count) = (self.preferred.load(Ordering::Relaxed), self.addresses().len());
+        let mut misses = Vec::new();
+        for index in (first..first + count).map(|index| index % count) {
+            let replica = &self.addresses()[index];
+            let answer = self.send(replica, (method, path), &body).and_then(|json| {
+                read(&json)
+                    .ok_or_else(|| Miss::new(replica, Some(200), "the answer cannot be read"))
+            });
+            match answer {
+                Err(miss) if !is_final(&miss) => misses.push(miss),
+                answer => {
+                    self.preferred.store(index, Ordering::Relaxed);
+                    return answer.map_err(|miss| misses.into_iter().chain([miss]).collect());
+                }
+            }
+        }
+        Err(misses)
+    }
+
+    fn send(
+        &self,
+        replica: &str,
+        (method, path): (&Method, &str),
+        body: &str,
+    ) -> Result<Value, Miss> {
+        let url = format!("{replica}{path}");
+        let answer = self.transport.send_json((method, &url), &self.token.header(), body);
+        let answer = answer.map_err(|error| Miss::new(replica, None, &error.to_string()))?;
+        let json = serde_json::from_slice(answer.body()).unwrap_or_default();
+        match answer.status().as_u16() {
+            200 => Ok(json),
+            status => {
+                if status == 401 {
+                    self.token.reload();
+                }
+                Err(Miss::of_answer(replica, status, &json))
+            }
+        }
+    }
+}
+
+impl Miss {
+    pub(super) fn new(replica: &str, status: Option<u16>, message: &str) -> Self {
+        let message = printable(message);
+        Self { replica: replica.into(), status, code: String::new(), kind: String::new(), message }
+    }
+
+    pub(super) fn of_answer(replica: &str, status: u16, body: &Value) -> Self {
+        let field = |name| body["error"][name].as_str().map(printable);
+        Self {
+            replica: replica.into(),
+            status: Some(status),
+            code: field("code").unwrap_or_default(),
+            kind: field("kind").unwrap_or_default(),
+            message: field("message").unwrap_or_else(|| format!("status {status}")),
+        }
+    }
+
+    /// Whether the replica would refuse the same request again, until an operator acts.
+    pub(crate) const fn is_refusal(&self) -> bool {
+        matches!(self.status, Some(400 | 401 | 403 | 404 | 409 | 410 | 413))
+    }
+}
+
+impl fmt::Display for Miss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.replica, self.message)
+    }
+}
+
+#[cfg(feature = "tls")]
+fn credentials(address: &Address) -> Result<Credentials, Error> {
+    let read = |file: &std::path::Path| {
+        std::fs::read(file).map_err(|error| {
+            Error::Setting(format!("cannot read ssl-ca={}: {error}", file.display()))
+        })
+    };
+    let roots_pem = address.authority_file.as_deref().map(read).transpose()?;
+    Ok(Credentials { token: None, roots_pem })
+}
+
+#[cfg(not(feature = "tls"))]
+fn credentials(address: &Address) -> Result<Credentials, Error> {
+    if address.replicas.iter().any(|replica| replica.starts_with("https://")) {
+        let need = "https:// needs the feature store-tls of idgen, or tls of idgen-client";
+        return Err(Error::Setting(need.into()));
+    }
+    Ok(Credentials::default())
+}

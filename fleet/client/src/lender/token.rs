@@ -1,0 +1,63 @@
+//! The token that a borrower sends, and where it comes from.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+use idgen_core::environment::variable;
+use idgen_lease::PerProcess;
+use ureq::http::HeaderValue;
+
+use crate::error::Error;
+use crate::transport::bearer;
+
+pub(super) struct Token {
+    first: HeaderValue,
+    file: Option<PathBuf>,
+    /// What the file contained when it was read again.
+    latest: PerProcess<Mutex<Option<HeaderValue>>>,
+}
+
+impl Token {
+    pub(super) fn new(token: &str) -> Result<Self, Error> {
+        Ok(Self { first: bearer(token)?, file: None, latest: PerProcess::new() })
+    }
+
+    pub(super) fn in_file(file: PathBuf) -> Result<Self, Error> {
+        Ok(Self { first: read(&file)?, file: Some(file), latest: PerProcess::new() })
+    }
+
+    pub(super) fn from_env() -> Result<Self, Error> {
+        let value = |name| variable(name).filter(|value| !value.is_empty());
+        match (value("IDGEN_TOKEN"), value("IDGEN_TOKEN_FILE")) {
+            (Some(token), None) => Self::new(&token.to_string_lossy()),
+            (None, Some(file)) => Self::in_file(file.into()),
+            (Some(_), Some(_)) => Err(Error::Setting(
+                "IDGEN_TOKEN and IDGEN_TOKEN_FILE are both set; remove one of them".into(),
+            )),
+            (None, None) => Err(Error::Setting(
+                "a lender needs a token; set IDGEN_TOKEN or IDGEN_TOKEN_FILE".into(),
+            )),
+        }
+    }
+
+    /// The value of the header `Authorization`.
+    pub(super) fn header(&self) -> HeaderValue {
+        let latest = self.latest.here().lock().unwrap_or_else(PoisonError::into_inner);
+        latest.as_ref().unwrap_or(&self.first).clone()
+    }
+
+    /// Reads the file again, because an operator may have replaced the token.
+    pub(super) fn reload(&self) {
+        if let Some(Ok(header)) = self.file.as_deref().map(read) {
+            *self.latest.here().lock().unwrap_or_else(PoisonError::into_inner) = Some(header);
+        }
+    }
+}
+
+fn read(file: &Path) -> Result<HeaderValue, Error> {
+    let failed = |why: &dyn core::fmt::Display| {
+        Error::Setting(format!("cannot read the token in {}: {why}", file.display()))
+    };
+    let text = std::fs::read_to_string(file).map_err(|error| failed(&error))?;
+    bearer(&text).map_err(|error| failed(&error))
+}

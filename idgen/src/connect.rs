@@ -6,8 +6,6 @@ use idgen_core::catalog::Settings;
 use idgen_core::generator::{BuildError, Builder, Shared};
 use idgen_core::{IdScheme, Scheme};
 use idgen_lease::{Idle, Lease, LeaseError, Leased};
-#[cfg(feature = "store")]
-use idgen_store::RemoteStore;
 
 use crate::{Place, Recipe};
 
@@ -61,8 +59,8 @@ pub fn leased_in<S: IdScheme>(folder: impl AsRef<Path>) -> Result<Leased<Shared<
 
 /// Makes a generator with a node id that no other client of this server has.
 ///
-/// The server can be PostgreSQL, MariaDB, MySQL, SQLite, Redis, Valkey, etcd, ZooKeeper or
-/// Kubernetes. Enable the Cargo feature for the one that you use.
+/// The server can be PostgreSQL, MariaDB, MySQL, SQLite, Redis, Valkey, etcd, ZooKeeper,
+/// Kubernetes, or an `idgen serve` that lends node ids. Enable the Cargo feature for the one that you use.
 ///
 /// Ids are made in memory. The generator asks the server for a node id at the start. After that, it
 /// asks every few seconds for the next window of time in which it may make ids.
@@ -94,7 +92,7 @@ pub fn leased_in<S: IdScheme>(folder: impl AsRef<Path>) -> Result<Leased<Shared<
 /// ```
 #[cfg(feature = "store")]
 pub fn connect<S: IdScheme>(address: &str) -> Result<Leased<Shared<S>>, LeaseError> {
-    lease::<S>(RemoteStore::connect(address)?.into())?.start(shared::<S>)
+    lease::<S>(Place::connect(address)?)?.start(shared::<S>)
 }
 
 /// [`connect`] for asynchronous programs, in any runtime.
@@ -103,7 +101,7 @@ pub fn connect<S: IdScheme>(address: &str) -> Result<Leased<Shared<S>>, LeaseErr
 /// The same errors as for [`connect`].
 #[cfg(feature = "store")]
 pub async fn connect_async<S: IdScheme>(address: &str) -> Result<Leased<Shared<S>>, LeaseError> {
-    lease::<S>(RemoteStore::connect(address)?.into())?.start_async(shared::<S>).await
+    lease::<S>(Place::connect(address)?)?.start_async(shared::<S>).await
 }
 
 fn lease<S: IdScheme>(place: Place) -> Result<Lease, LeaseError> {

@@ -149,7 +149,8 @@
 //! ```
 //!
 //! `store-postgres`, `store-mysql`, `store-sqlite`, `store-redis`, `store-etcd`, `store-zookeeper`
-//! and `store-kubernetes`: node ids from a server that all machines share.
+//! and `store-kubernetes`: node ids from a server that all machines share. With `store-idgen`, that
+//! server can be `idgen serve`.
 //! ```no_run
 //! # #[cfg(all(feature = "store-postgres", feature = "snowflake"))] {
 //! use idgen::prelude::*;
@@ -333,6 +334,10 @@ pub use idgen_sonyflake as sonyflake;
 #[cfg(feature = "store")]
 #[doc(inline)]
 pub use idgen_store as store;
+
+#[cfg(feature = "store-idgen")]
+#[doc(inline)]
+pub use idgen_client::Lender;
 #[cfg(feature = "uuid")]
 #[doc(inline)]
 pub use idgen_uuid as uuid;

@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+#[cfg(feature = "store-idgen")]
+use idgen_client::Lender;
 use idgen_core::environment::variable;
 use idgen_lease::fleet::Records;
 use idgen_lease::{FileStore, Idle, Lease, Realm, Store, StoreError};
@@ -45,6 +47,9 @@ enum First {
     Folder(FileStore),
     #[cfg(feature = "store")]
     Server(RemoteStore),
+    /// A lender, and a stand-in for its store that refuses every request.
+    #[cfg(feature = "store-idgen")]
+    Lender(Lender, RemoteStore),
 }
 
 impl Place {
@@ -96,16 +101,14 @@ impl Place {
         FileStore::new(path.into()).random_first_node().into()
     }
 
-    /// The server at this address.
+    /// The server at this address. With `http://` or `https://`, it is an `idgen serve` that lends
+    /// node ids, and its token comes from `IDGEN_TOKEN` or `IDGEN_TOKEN_FILE`.
     ///
     /// # Errors
     /// If the address cannot be read, or the Cargo feature for that kind of server is off.
     pub fn server(address: &str) -> Result<Self, OpenError> {
         #[cfg(feature = "store")]
-        return match RemoteStore::connect(address) {
-            Ok(store) => Ok(store.into()),
-            Err(error) => Err(OpenError::Setting(error.to_string())),
-        };
+        return Self::connect(address).map_err(|error| OpenError::Setting(error.to_string()));
         #[cfg(not(feature = "store"))]
         {
             let _ = address; // It may contain a password.
@@ -118,15 +121,39 @@ impl Place {
     }
 
     /// Makes the place follow its fleet to the server in `IDGEN_NEXT_STORE` when an operator runs
-    /// `idgen store move`. Does nothing without that variable, or without a `store-*` feature.
+    /// `idgen store move`. Does nothing without that variable, or without a `store-*` feature. A
+    /// lender follows its fleet by itself.
     ///
     /// # Errors
     /// If the variable's address cannot be read.
     pub fn following(self) -> Result<Self, StoreError> {
         #[cfg(feature = "store")]
-        return Ok(Self { following: Following::from_env(&self.present())?, ..self });
-        #[cfg(not(feature = "store"))]
+        if !self.is_lender() {
+            return Ok(Self { following: Following::from_env(&self.present())?, ..self });
+        }
         Ok(self)
+    }
+
+    /// Whether the place is an `idgen serve` that lends node ids. It then shows no
+    /// [records](Self::records).
+    #[must_use]
+    pub const fn is_lender(&self) -> bool {
+        #[cfg(feature = "store-idgen")]
+        return self.lender().is_some();
+        #[cfg(not(feature = "store-idgen"))]
+        false
+    }
+
+    /// Returns the place if it shows its [records](Self::records), as an operator's tools need.
+    ///
+    /// # Errors
+    /// If the place is a lender.
+    pub fn real_store(self) -> Result<Self, StoreError> {
+        if self.is_lender() {
+            Err(StoreError::needs_real_store(&self.to_string()))
+        } else {
+            Ok(self)
+        }
     }
 
     /// Sets the folder's [longest window](FileStore::longest_window). Call it before
@@ -135,6 +162,10 @@ impl Place {
     /// # Errors
     /// If the place is a server, which takes the window from its address.
     pub fn with_window(self, window: Duration) -> Result<Self, OpenError> {
+        if self.is_lender() {
+            let why = "a lender takes its window from the address of its store; add window= there";
+            return Err(OpenError::Setting(why.into()));
+        }
         let folder = self.folder().ok_or_else(|| {
             OpenError::Setting(
                 "a server takes its window from its address; add window= there".into(),
@@ -155,7 +186,7 @@ impl Place {
             _ if self.moved_to().is_some() => None,
             First::Folder(store) => Some(store),
             #[cfg(feature = "store")]
-            First::Server(_) => None,
+            _ => None,
         }
     }
 
@@ -189,6 +220,8 @@ impl Place {
             First::Folder(store) => store.into_shared(),
             #[cfg(feature = "store")]
             First::Server(store) => Arc::new(store),
+            #[cfg(feature = "store-idgen")]
+            First::Lender(lender, _) => Arc::new(lender),
         }
     }
 
@@ -204,10 +237,13 @@ impl Place {
             First::Folder(store) => Arc::new(idgen_range::FileSequences::new(store.folder())),
             #[cfg(feature = "store")]
             First::Server(store) => Arc::new(store.clone()),
+            #[cfg(feature = "store-idgen")]
+            First::Lender(_, store) => Arc::new(store.clone()),
         }
     }
 
-    /// The records of the fleet and of its namespaces.
+    /// The records of the fleet and of its namespaces. For a [lender](Self::is_lender), each request
+    /// fails, and says that it needs the real store.
     #[must_use]
     pub fn records(&self) -> &dyn Records {
         #[cfg(feature = "store")]
@@ -218,6 +254,8 @@ impl Place {
             First::Folder(store) => store.as_records(),
             #[cfg(feature = "store")]
             First::Server(store) => store.records(),
+            #[cfg(feature = "store-idgen")]
+            First::Lender(_, store) => store.records(),
         }
     }
 
@@ -228,6 +266,10 @@ impl Place {
         #[cfg(feature = "store")]
         if let Some(store) = self.remote() {
             return store.warnings();
+        }
+        #[cfg(feature = "store-idgen")]
+        if let Some(lender) = self.lender() {
+            return lender.warnings();
         }
         Vec::new()
     }
@@ -245,21 +287,39 @@ impl Place {
 
 #[cfg(feature = "store")]
 impl Place {
-    /// The store that has the records now, as far as this process knows.
+    /// Like [`server`](Self::server), with the store's own error.
+    pub(crate) fn connect(address: &str) -> Result<Self, StoreError> {
+        if !RemoteStore::is_lender(address) {
+            return RemoteStore::connect(address).map(Self::from);
+        }
+        let unsupported = |why: &dyn fmt::Display| StoreError::Unsupported { why: why.to_string() };
+        #[cfg(feature = "store-idgen")]
+        return Lender::at(address).map_err(|error| unsupported(&error))?.try_into();
+        #[cfg(not(feature = "store-idgen"))]
+        Err(unsupported(
+            &"this is the address of a lender, and this program needs the real store; to borrow \
+              node ids, a program needs the feature store-idgen of idgen",
+        ))
+    }
+
+    /// The store that has the records now, as far as this process knows. For a
+    /// [lender](Self::is_lender), it is a server that refuses each request, as [`records`](Self::records) does.
     #[must_use]
     pub fn present(&self) -> Source {
         match (self.moved_to(), &self.first) {
             (Some(store), _) | (None, First::Server(store)) => Source::Server(store.clone()),
             (None, First::Folder(store)) => Source::Folder(store.clone()),
+            #[cfg(feature = "store-idgen")]
+            (None, First::Lender(_, store)) => Source::Server(store.clone()),
         }
     }
 
-    /// The client of the server, if the records are on a server now.
+    /// The client of the server, if the records are on a server now. A lender is none.
     #[must_use]
     pub fn remote(&self) -> Option<&RemoteStore> {
         self.moved_to().or(match &self.first {
             First::Server(store) => Some(store),
-            First::Folder(_) => None,
+            _ => None,
         })
     }
 
@@ -271,6 +331,28 @@ impl Place {
 
     fn moved_to(&self) -> Option<&RemoteStore> {
         self.next().filter(|it| it.has_moved()).map(Following::next_store)
+    }
+}
+
+#[cfg(feature = "store-idgen")]
+impl Place {
+    /// The lender, if the place is one.
+    #[must_use]
+    pub const fn lender(&self) -> Option<&Lender> {
+        match &self.first {
+            First::Lender(lender, _) => Some(lender),
+            _ => None,
+        }
+    }
+}
+
+#[cfg(feature = "store-idgen")]
+impl TryFrom<Lender> for Place {
+    type Error = StoreError;
+
+    fn try_from(lender: Lender) -> Result<Self, StoreError> {
+        let store = RemoteStore::behind_lender(&lender.to_string())?;
+        Ok(Self::of(First::Lender(lender, store)))
     }
 }
 
@@ -290,6 +372,10 @@ impl From<RemoteStore> for Place {
 /// The path of the folder, or the address of the server without its password.
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        #[cfg(feature = "store-idgen")]
+        if let Some(lender) = self.lender() {
+            return lender.fmt(f);
+        }
         f.write_str(&self.records().place())
     }
 }

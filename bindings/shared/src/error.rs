@@ -128,7 +128,9 @@ const fn former_kind(error: &StoreError) -> Kind {
         | StoreError::NoneFree { .. }
         | StoreError::NotStarted { .. }
         | StoreError::Lost { .. }
+        | StoreError::Reassigned { .. }
         | StoreError::Server { .. } => Kind::Unavailable,
+        StoreError::Unsupported { .. } => Kind::Invalid,
         _ => Kind::Refused,
     }
 }

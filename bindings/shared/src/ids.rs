@@ -67,7 +67,7 @@ impl Ids {
                 options.store = finding.within(environment).await?;
             }
             let home = recipe.needs_node().then(|| Home::new(options.store.as_deref()));
-            if matches!(&home, Some(Ok(home)) if !home.assigns_node()) {
+            if matches!(&home, Some(Ok(home)) if home.may_grant_block()) {
                 recipe = widened(recipe, options.block_bits);
             }
             let place = match (&options.store, options.node) {

@@ -52,9 +52,9 @@ impl Home {
         })
     }
 
-    /// Whether `IDGEN_NODE` chooses the node id.
-    pub(crate) const fn assigns_node(&self) -> bool {
-        self.assigned.is_some()
+    /// Whether the handle can get a block: `IDGEN_NODE` chooses one node id, and a lender lends one.
+    pub(crate) const fn may_grant_block(&self) -> bool {
+        self.assigned.is_none() && !self.place.is_lender()
     }
 
     /// The folder or the file of SQLite, if the records are in one.
@@ -90,15 +90,23 @@ impl Home {
         if let Some(known) = self.witness.get() {
             return Ok(known.clone());
         }
-        let records = self.place.records();
         let found = match self.path() {
             Some(path) => Some(stamp(path).unwrap_or_default()),
-            None if self.fleet().is_none() && is_loopback(&records.label()) => {
-                Some(records.identity().map_err(OpenError::from)?)
+            None if self.fleet().is_none() && is_loopback(&self.place.records().label()) => {
+                Some(self.identity()?)
             }
             None => None,
         };
         Ok(self.witness.get_or_init(|| Box::new(found)).clone())
+    }
+
+    /// What tells this server from one at the same loopback address elsewhere. A lender does not
+    /// show the identity of its store, so the name of this machine stands for it.
+    fn identity(&self) -> Result<String, Error> {
+        if self.place.is_lender() {
+            return Ok(idgen::lease::remote::host_name());
+        }
+        Ok(self.place.records().identity().map_err(OpenError::from)?)
     }
 }
 
@@ -143,9 +151,7 @@ impl Origin {
             Some(theirs) if home.path().is_some() => {
                 Ok(home.path().and_then(stamp).as_ref() == Some(theirs))
             }
-            Some(theirs) => {
-                Ok(home.place.records().identity().map_err(OpenError::from)? == *theirs)
-            }
+            Some(theirs) => Ok(home.identity()? == *theirs),
         }
     }
 }
@@ -170,6 +176,9 @@ pub(crate) fn store_of(origin: &str) -> Result<Option<String>, Error> {
     }
     let way_out = match home.path() {
         Some(_) => "open it on a server that all workers reach, for example with IDGEN_STORE",
+        None if home.place.is_lender() => {
+            "open it with a name of the lender that all workers reach"
+        }
         None => "open it with the address that `idgen store setup` prints, which names the fleet",
     };
     let place = &home.place;

@@ -1,21 +1,56 @@
 //! `Lender`: the replicas of `idgen serve` as a store.
+//!
+//! | module | job |
+//! |---|---|
+//! | `address`, `token`, `replicas` | where requests go, and how they are sent |
+//! | `answer`, `borrower` | the protocol, without sockets, threads or clocks |
+//! | `loan` | runs a borrower on the system's clock and on the replicas |
+//! | `hold`, `node_ids` | give a loan's windows to a lease |
 
 mod address;
+mod answer;
+mod borrower;
+mod hold;
+mod loan;
+mod node_ids;
 mod replicas;
 mod token;
 
 use core::fmt;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
-use self::address::Address;
+use self::address::{Address, is_exposed};
+use self::hold::Spare;
 use self::replicas::Replicas;
 use self::token::Token;
 use crate::error::Error;
 
-/// The replicas of an `idgen serve` that lends node ids. Clones share their connections.
+/// The longest window of a store whose address names none.
+const USUAL_WINDOW_MILLIS: u64 = 10_000;
+
+/// The replicas of an `idgen serve` that lends node ids, as a [`Store`](idgen_lease::Store). Ids are
+/// made in this process, which needs no connection to the real store. Clones share their connections.
+///
+/// A lender has no reserve, and lends no fixed node ids and no blocks. Its schemes must have a time.
+///
+/// # Example
+/// ```no_run
+/// use idgen_core::generator::{Builder, Generator};
+/// use idgen_snowflake::Snowflake;
+///
+/// let lender = idgen_client::Lender::at("https://ids-1:7474,ids-2:7474")?;
+/// let ids = idgen_lease::Lease::of::<Snowflake>(lender)
+///     .start(|settings| Builder::<Snowflake>::new().settings(settings).shared())?;
+/// println!("{}", ids.generate()?);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Clone)]
 pub struct Lender {
     replicas: Arc<Replicas>,
+    spare: Arc<Spare>,
+    /// The longest window when a node id was last borrowed. It guards no other memory.
+    window_millis: Arc<AtomicU64>,
 }
 
 impl Lender {
@@ -41,8 +76,20 @@ impl Lender {
         Self::of(&Address::parse(address)?, Token::new(token)?)
     }
 
+    /// What an operator should know about the address. The call sends no request.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        let exposed = self.replicas.addresses().iter().filter(|replica| is_exposed(replica));
+        let warning = |replica| format!("the token goes to {replica} unencrypted; use https://");
+        exposed.map(warning).collect()
+    }
+
     fn of(address: &Address, token: Token) -> Result<Self, Error> {
-        Ok(Self { replicas: Arc::new(Replicas::new(address, token)?) })
+        Ok(Self {
+            replicas: Arc::new(Replicas::new(address, token)?),
+            spare: Arc::default(),
+            window_millis: Arc::new(AtomicU64::new(USUAL_WINDOW_MILLIS)),
+        })
     }
 }
 

@@ -13,6 +13,8 @@
 //! A [`Client`] knows the servers. [`Ids`] buffers the ids of one namespace, and [`Sequence`] the
 //! numbers of one sequence. Each method that can wait has an `_async` form for any runtime.
 //!
+//! A [`Lender`] is the other way to use the servers: it borrows a node id, and ids are made here.
+//!
 //! # How an id reaches the caller
 //!
 //! | module | job |
@@ -23,7 +25,7 @@
 //! | `rotation` | chooses a server; each has a circuit `breaker` and a `ceiling` on batch size |
 //! | `source`, `transport` | the requests, and the checks of their answers |
 //!
-//! Architecture invariant: only the fetcher thread sends requests to the servers, and it does not
+//! Architecture invariant: only the fetcher thread sends a buffer's requests, and it does not
 //! hold the buffer's lock during a request. So a slow server cannot block the buffered ids.
 //!
 //! Architecture invariant: a forked child process uses no id, lock or connection of its parent.

@@ -21,6 +21,9 @@ impl RemoteStore {
     /// ```
     pub fn connect(address: &str) -> Result<Self, StoreError> {
         let scheme = address.split(':').next().unwrap_or_default();
+        if Self::is_lender(address) {
+            return Err(StoreError::needs_real_store(&format!("{}:…", scheme.trim())));
+        }
         let store = Address::read(address).map_err(Fault::from);
         store.and_then(Self::of_address).map_err(|source| {
             // Keep passwords out of the error. For a URL, show only the scheme. If the text is not
@@ -30,6 +33,23 @@ impl RemoteStore {
             let place = if is_url { format!("{scheme}:…") } else { "this address".into() };
             StoreError::Server { doing: "use the store", place, source }
         })
+    }
+
+    /// Whether this is the address of an `idgen serve` that lends node ids.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_lender(address: &str) -> bool {
+        let scheme = address.trim_start().split_once("://").map_or("", |(scheme, _)| scheme);
+        scheme.eq_ignore_ascii_case("http") || scheme.eq_ignore_ascii_case("https")
+    }
+
+    /// Stands for the store behind the lender at `place`. Each request fails, and says that it needs
+    /// the real store.
+    #[doc(hidden)]
+    pub fn behind_lender(place: &str) -> Result<Self, StoreError> {
+        let address = Address::read(place).map_err(|why| StoreError::Unsupported { why })?;
+        let place = place.to_owned();
+        Ok(Self::new(address, move |_| Err(StoreError::needs_real_store(&place).into())))
     }
 
     fn of_address(address: Address) -> Result<Self, Fault> {

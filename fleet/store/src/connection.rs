@@ -111,6 +111,9 @@ impl Connection {
     }
 
     pub(crate) fn failed(&self, doing: &'static str, fault: Fault) -> StoreError {
+        if let Some(StoreError::Unsupported { why }) = fault.downcast_ref() {
+            return StoreError::Unsupported { why: why.clone() };
+        }
         let source = self.without_password(fault);
         StoreError::Server { doing, place: self.place.clone(), source }
     }

@@ -25,8 +25,9 @@ pub(crate) fn realm(
     let Some(known) = known.map(Realm::of) else { return Ok(own) };
     // Earlier versions named the namespace after the layout here too. Their processes may still
     // run, and may have reserved ticks that only these records show.
-    let earlier = state.place()?.records().contents(own.namespace());
-    if earlier.map_err(|error| failure(&error))?.is_none() {
+    let place = state.place()?;
+    let earlier = || place.records().contents(own.namespace()).map_err(|error| failure(&error));
+    if place.is_lender() || earlier()?.is_none() {
         return Ok(known);
     }
     let (own_name, known_name) = (own.namespace(), known.namespace());

@@ -86,7 +86,7 @@ impl NodeIds {
 
     /// The realm that is in force, after all changes by vote.
     fn present(&self) -> Result<Realm, Failure> {
-        let (realm, place) = (self.realm()?, self.state.place()?);
+        let (realm, place) = (self.realm()?, self.state.real_store()?);
         change::present(place.records(), &realm).map_err(|error| state::failure(&error))
     }
 
@@ -263,7 +263,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 impl Selection {
     fn nodes(&self) -> Result<Vec<NodeRecord>, Failure> {
         let realm = self.ids.present()?;
-        let (place, failed) = (self.ids.state.place()?, |error| state::failure(&error));
+        let (place, failed) = (self.ids.state.real_store()?, |error| state::failure(&error));
         let states = place.node_store().nodes(&realm).map_err(failed)?;
         let fleet = place.records().fleet().map_err(failed)?;
         let reserve = fleet.reserve().map(|it| realm.named(it.namespace(realm.namespace())));
@@ -286,7 +286,8 @@ fn list(selection: &Selection) -> Result<(), Failure> {
         return print(&format!("{}\n", serde_json::to_string_pretty(&nodes).unwrap_or_default()));
     }
     if nodes.is_empty() {
-        let (place, namespace) = (selection.ids.state.place()?, selection.ids.realm()?.namespace());
+        let (place, namespace) =
+            (selection.ids.state.real_store()?, selection.ids.realm()?.namespace());
         let place_of = if place.folder().is_some() { "in" } else { "on" };
         return print(&format!(
             "no process has taken a node id of {namespace} {place_of} {place} yet\n"
@@ -344,7 +345,7 @@ fn release(arguments: &Release) -> Result<(), Failure> {
             one.node
         )));
     }
-    let (place, node) = (one.selection.ids.state.place()?, one.node);
+    let (place, node) = (one.selection.ids.state.real_store()?, one.node);
     let was_held = match (place.folder(), *forget) {
         (Some(store), true) => store.forget(&realm, block).map(|()| true),
         (Some(store), false) => store.reset(&realm, block).map(|()| true),

@@ -48,6 +48,17 @@ pub(crate) fn server(address: &str) -> Result<Place, Failure> {
     Place::server(address).map_err(|error| Failure::Usage(error.to_string()))
 }
 
+/// Like `server`, but refuses a lender, also if there is no token for it.
+pub(crate) fn real_server(address: &str) -> Result<Place, Failure> {
+    #[cfg(feature = "stores")]
+    return match idgen::store::RemoteStore::connect(address) {
+        Ok(store) => Ok(store.into()),
+        Err(error) => Err(Failure::Usage(error.to_string())),
+    };
+    #[cfg(not(feature = "stores"))]
+    server(address)
+}
+
 /// Makes the place follow its fleet to `$IDGEN_NEXT_STORE`, if that variable is set.
 pub(crate) fn following(place: Place) -> Result<Place, Failure> {
     place.following().map_err(|error| Failure::Usage(error.to_string()))
@@ -62,6 +73,14 @@ impl State {
     /// The server of `--store`, the folder of `--state`, or the default store.
     pub(crate) fn place(&self) -> Result<Place, Failure> {
         self.place_or("")
+    }
+
+    /// Like `place`, for a command that reads or changes the records. A lender does not show them.
+    pub(crate) fn real_store(&self) -> Result<Place, Failure> {
+        match self.address() {
+            Some(address) if !address.trim().is_empty() => real_server(&address),
+            _ => self.place(),
+        }
     }
 
     /// Like `place`. If there is no default folder, the error ends with `alternative`.
@@ -145,7 +164,7 @@ impl State {
         let ids = AnyIds::start(recipe, lease.watch(move |event: &Event| notes.print(event)));
         let ids = ids.map_err(|error| failed_start(&recipe.scheme, error))?;
         place.warnings().iter().for_each(|warning| note(warning));
-        if self.namespace.is_none() {
+        if self.namespace.is_none() && !place.is_lender() {
             // The lease has started, so a store that cannot list its namespaces is no reason to fail.
             let found = overlaps(place.records(), Some(realm.namespace()), &is_built_in);
             found.unwrap_or_default().iter().for_each(|warning| note(warning));

@@ -57,7 +57,7 @@ impl Leases {
             return Ok(Self::Unnamed);
         };
         let read = || {
-            let place = state::server(&address)?;
+            let place = state::real_server(&address)?;
             Grants::read(place.records()).map_err(|error| state::failure(&error))
         };
         // A store's client blocks, which the thread of an async caller must not do.

@@ -62,24 +62,40 @@ impl Replicas {
         read: impl Fn(&Value) -> Option<T>,
         is_final: impl Fn(&Miss) -> bool,
     ) -> Result<T, Vec<Miss>> {
-        let body = body.map(Value::to_string).unwrap_or_default();
-        let (first, count) = (self.preferred.load(Ordering::Relaxed), self.addresses().len());
+        let (first, count) = (self.preferred(), self.addresses().len());
         let mut misses = Vec::new();
         for index in (first..first + count).map(|index| index % count) {
-            let replica = &self.addresses()[index];
-            let answer = self.send(replica, (method, path), &body).and_then(|json| {
-                read(&json)
-                    .ok_or_else(|| Miss::new(replica, Some(200), "the answer cannot be read"))
-            });
-            match answer {
-                Err(miss) if !is_final(&miss) => misses.push(miss),
-                answer => {
-                    self.preferred.store(index, Ordering::Relaxed);
-                    return answer.map_err(|miss| misses.into_iter().chain([miss]).collect());
-                }
+            match self.ask(index, (method, path), body, &read) {
+                Ok(answer) => return Ok(answer),
+                Err(miss) => misses.push(miss),
+            }
+            if misses.last().is_some_and(&is_final) {
+                self.preferred.store(index, Ordering::Relaxed);
+                break;
             }
         }
         Err(misses)
+    }
+
+    /// The index of the replica that answered last.
+    pub(super) fn preferred(&self) -> usize {
+        self.preferred.load(Ordering::Relaxed)
+    }
+
+    /// Sends a request to the replica with this index.
+    pub(super) fn ask<T>(
+        &self,
+        index: usize,
+        route: (&Method, &str),
+        body: Option<&Value>,
+        read: impl Fn(&Value) -> Option<T>,
+    ) -> Result<T, Miss> {
+        let replica = &self.addresses()[index];
+        let json = self.send(replica, route, &body.map(Value::to_string).unwrap_or_default())?;
+        let unreadable = || Miss::new(replica, Some(200), "the answer cannot be read");
+        let answer = read(&json).ok_or_else(unreadable)?;
+        self.preferred.store(index, Ordering::Relaxed);
+        Ok(answer)
     }
 
     fn send(

@@ -85,8 +85,13 @@ impl<G: ErasedGenerator> Lines<G> {
         (store, realm): (&dyn Store, &Realm),
         events: &dyn Fn(Event),
     ) -> Result<Box<dyn Hold>, LeaseError> {
+        let any = || Ok(store.acquire(realm, lease.wanted()?, events)?);
         if lease.settings.node.is_none() && self.own(lease).count() >= MANY {
-            let nodes = store.nodes(realm)?;
+            let nodes = match store.nodes(realm) {
+                // A lender lists no node ids, and lets no holder choose.
+                Err(StoreError::Unsupported { .. }) => return any(),
+                nodes => nodes?,
+            };
             for (index, built) in self.own(lease) {
                 let now = realm.scheme().timebase.map_or(u64::MAX, |_| built.line().now());
                 let mut records = nodes.iter().filter(|it| it.block.overlaps(built.block));
@@ -98,7 +103,7 @@ impl<G: ErasedGenerator> Lines<G> {
                 }
             }
         }
-        Ok(store.acquire(realm, lease.wanted()?, events)?)
+        any()
     }
 }
 

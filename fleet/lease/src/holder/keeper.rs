@@ -111,6 +111,9 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
                 self.has_new_window();
             }
             Err(error) if error.is_replaced() && self.expects_ids(lease) => self.report_healthy(),
+            Err(error) if matches!(*error, StoreError::Reassigned { .. }) => {
+                self.replace_link(period);
+            }
             Err(error) if error.is_lost() => {
                 lease.report(&Event::Lost { error: Arc::clone(&error) });
                 self.set_health(Health::Homeless { error });

@@ -232,6 +232,9 @@ impl Link {
         let _ = self.asked_in.compare_exchange(0, era, Ordering::Relaxed, Ordering::Relaxed);
         let window = hold.grant(ask)?;
         let era = self.asked_in.swap(0, Ordering::Relaxed);
+        if window.end() <= end {
+            return Ok(None); // the store has nothing new yet
+        }
         if is_dropped {
             catch_up_with_store(line, &**hold, self.reach);
         } else if interval < self.longest && (reached >= end || line.now() >= window.end()) {

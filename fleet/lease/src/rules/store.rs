@@ -159,6 +159,9 @@ pub trait Hold: Send + fmt::Debug {
     /// and has `ask.length` ticks. If that is too far ahead of the store's clock, the store may
     /// grant an earlier or a shorter window. It never starts before `begins`.
     ///
+    /// A store that sets the pace itself may have nothing new yet. After the first window, it can
+    /// then return the last one again. The lease keeps its window, and soon asks again.
+    ///
     /// # Errors
     /// If the block was lost ([`StoreError::is_lost`]), the clock is too far behind, or the store
     /// cannot be reached. If it could not be reached, the caller may ask again.

@@ -16,8 +16,7 @@ const MAX_HOST: usize = 200;
 impl Holder {
     /// This process.
     pub(crate) fn here() -> Self {
-        let host = host().unwrap_or_else(|| "unknown".into());
-        Self { host: host.chars().take(MAX_HOST).collect(), process: Some(std::process::id()) }
+        Self { host: host_name(), process: Some(std::process::id()) }
     }
 
     pub(crate) fn read(text: &str) -> Self {
@@ -35,6 +34,13 @@ impl fmt::Display for Holder {
         f.write_str(&self.host)?;
         self.process.map_or(Ok(()), |process| write!(f, ":{process}"))
     }
+}
+
+/// The name of this machine, as records show it.
+#[doc(hidden)]
+#[must_use]
+pub fn host_name() -> String {
+    host().map_or_else(|| "unknown".into(), |host| host.chars().take(MAX_HOST).collect())
 }
 
 #[cfg(unix)]

@@ -97,6 +97,8 @@ pub(crate) use taking::{LOOK_EVERY, LOOKS_AT_START};
 pub use crate::rules::margins::Margins;
 pub(crate) use crate::rules::margins::after;
 pub use crate::rules::node::{Node, Record};
+#[doc(hidden)]
+pub use crate::stores::host::host_name;
 
 /// A period in which a store loses no acknowledged write. A new incarnation begins whenever the
 /// server may have lost writes, such as after a failover.

@@ -60,7 +60,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Action::Propose(arguments) => propose::run(arguments),
         Action::Status { ids, write, json } => {
             ids.state.refuse_blank_variable()?;
-            let (place, realm) = (ids.state.place()?, ids.realm()?);
+            let (place, realm) = (ids.state.real_store()?, ids.realm()?);
             let status = change::status(place.records(), &realm).map_err(|it| failure(&it))?;
             if status.contents.is_none() && status.configuration.is_none() {
                 return Err(Failure::Data(format!(
@@ -75,7 +75,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Action::Abort(ids) => {
             ids.state.refuse_blank_variable()?;
-            let (place, realm) = (ids.state.place()?, ids.realm()?);
+            let (place, realm) = (ids.state.real_store()?, ids.realm()?);
             let aborted = change::abort(place.records(), &realm).map_err(|it| failure(&it))?;
             let (number, old) = (aborted.configuration.number, aborted.configuration.replaces);
             print(&format!("configuration {number} is aborted; {old} goes on as it is\n"))

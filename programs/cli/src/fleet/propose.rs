@@ -74,7 +74,7 @@ impl Arguments {
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let ids = &arguments.ids;
     ids.state.refuse_blank_variable()?;
-    let (place, realm, proposal) = (ids.state.place()?, ids.realm()?, arguments.proposal());
+    let (place, realm, proposal) = (ids.state.real_store()?, ids.realm()?, arguments.proposal());
     let store = place.records();
     if proposal.layout.is_some() || proposal.tick.is_some() {
         check_room(&ids.recipe()?, store)?;

@@ -31,7 +31,7 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let store = arguments.state.place()?;
+    let store = arguments.state.real_store()?;
     let (place, mut findings) = match &store.present() {
         Source::Server(store) => (store.address().to_owned(), store.check()),
         Source::Folder(store) => (store.folder().display().to_string(), check::folder(store)),

@@ -128,7 +128,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 }
 
 fn server(ids: &NodeIds) -> Result<RemoteStore, Failure> {
-    ids.state.place()?.remote().cloned().ok_or_else(|| {
+    ids.state.real_store()?.remote().cloned().ok_or_else(|| {
         let way = "name a server with --store URL or IDGEN_STORE";
         Failure::Usage(format!("a folder needs no preparation; {way}"))
     })

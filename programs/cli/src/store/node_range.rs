@@ -36,7 +36,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let (store, state, replica) = (store.clone(), state.clone(), replica.clone());
     let state = State { store, state, replica, namespace: None };
     state.refuse_blank_variable()?;
-    let place = state.place()?;
+    let place = state.real_store()?;
     let (records, failed) = (place.records(), |error| state::failure(&error));
     let Some(nodes) = *nodes else {
         let present = records.fleet().map_err(failed)?.nodes.unwrap_or(Nodes::All);

@@ -60,6 +60,7 @@ pub(super) struct Arguments {
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let (place, mut answers) = (arguments.location.place(|_| false)?, arguments.answers()?);
+    let place = place.real_store().map_err(|error| crate::state::failure(&error))?;
     let (site, server) = (Site::new(&place), place.remote());
     let role = match (arguments.new_fleet, arguments.moved_here) {
         (false, false) => Role::Same,

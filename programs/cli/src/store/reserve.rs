@@ -42,7 +42,7 @@ fn parse_outage(text: &str) -> Result<Outage, String> {
 
 pub(super) fn run(Arguments { outage, percent, yes, store }: &Arguments) -> Result<(), Failure> {
     let state = State { store: store.clone(), state: None, replica: None, namespace: None };
-    let store = state.place()?.remote().cloned().ok_or_else(|| {
+    let store = state.real_store()?.remote().cloned().ok_or_else(|| {
         Failure::Usage(
             "a folder needs no reserve; name a server with --store URL or IDGEN_STORE".into(),
         )

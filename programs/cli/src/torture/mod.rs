@@ -97,7 +97,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         )));
     }
     if let Some(address) = &arguments.server() {
-        crate::state::server(address)?;
+        crate::state::real_server(address)?;
     }
     let temporary;
     let folder = match &arguments.keep {

@@ -39,6 +39,7 @@ impl StoreError {
         match self {
             Self::Io { .. } | Self::Server { .. } | Self::NotStarted { .. } => Some(Remedy::Wait),
             Self::Held { .. } | Self::NoneFree { .. } | Self::Lost { .. } => Some(Remedy::Wait),
+            Self::Reassigned { .. } => Some(Remedy::Wait),
             Self::Moved { .. } | Self::Replaced { .. } => Some(Remedy::Redeploy),
             Self::Fleet { place, why } => {
                 lock(REMEDIES.here()).iter().find_map(|it| it.get(&key(place, why)).cloned())
@@ -51,7 +52,7 @@ impl StoreError {
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
         match (self, self.way_out()) {
-            (Self::SameFolder { .. }, _) => ErrorKind::Invalid,
+            (Self::SameFolder { .. } | Self::Unsupported { .. }, _) => ErrorKind::Invalid,
             (_, Some(Remedy::Wait | Remedy::FinishMove)) => ErrorKind::Unavailable,
             _ => ErrorKind::Refused,
         }

@@ -200,6 +200,29 @@ pub enum StoreError {
         /// The time of the change.
         at: UnixTime,
     },
+    /// The store goes on with another node id, as planned. The lease takes that one, and reports
+    /// no failure.
+    #[error("the store has given this process another node id in place of {what}")]
+    Reassigned {
+        /// The node id.
+        what: String,
+    },
+    /// A lender refuses this process until an operator acts.
+    #[error("{place} lends no node id: {why}")]
+    Declined {
+        /// The lender's address.
+        place: String,
+        /// The lender's reason.
+        why: String,
+        /// The text for [`in_short`](Self::in_short).
+        in_short: &'static str,
+    },
+    /// The store cannot serve this kind of request, or a setting for it is wrong.
+    #[error("{why}")]
+    Unsupported {
+        /// What is wrong, and what to do.
+        why: String,
+    },
 }
 
 impl StoreError {
@@ -210,10 +233,21 @@ impl StoreError {
         Self::Fleet { place: place.into(), why: why.into() }
     }
 
+    /// The error for a request that needs the records behind the lender at `place`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn needs_real_store(place: &str) -> Self {
+        let why = format!(
+            "{place} is a lender, but this needs the real store; give the address that the \
+             lender's `idgen serve` has"
+        );
+        Self::Unsupported { why }
+    }
+
     /// Whether the node id is lost for good, so that the process has to take another.
     #[must_use]
     pub const fn is_lost(&self) -> bool {
-        matches!(self, Self::Lost { .. })
+        matches!(self, Self::Lost { .. } | Self::Reassigned { .. })
     }
 
     pub(crate) const fn is_replaced(&self) -> bool {
@@ -295,6 +329,11 @@ impl StoreError {
             Self::Moved { .. } | Self::Replaced { .. } => interned(&self.to_string()),
             Self::Fleet { .. } => {
                 "the store is in a move, or does not match this fleet; see the health of the lease"
+            }
+            Self::Reassigned { .. } => "the process is changing to another node id",
+            Self::Declined { in_short, .. } => in_short,
+            Self::Unsupported { .. } => {
+                "the store refuses this process's settings; see the health of the lease"
             }
             Self::Foreign { .. } => "the namespace belongs to another scheme",
             Self::SameFolder { .. } => "the second folder is the same as the first",

@@ -1,0 +1,211 @@
+//! A borrower's side of the protocol in `docs/reference/lending.md`, without sockets, threads or
+//! clocks. It decides which request is due, and which windows are valid.
+//!
+//! It keeps the rules 1, 2, 5 and 6. The generator keeps rule 4, and has its own clock.
+
+use core::time::Duration;
+
+use idgen_core::UnixTime;
+
+use super::answer::{Answer, LentWindow, Shape};
+use super::replicas::Miss;
+
+/// The pause after a round in which all replicas have failed. It doubles, up to the longest one.
+const FIRST_PAUSE: Duration = Duration::from_millis(50);
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+
+/// The least time between an answer and the next request, whatever the answer says.
+const LEAST_AGAIN: Duration = Duration::from_millis(10);
+
+/// A reading of the monotonic clock, and the [era](idgen_core::restore::era) at that time.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Moment {
+    pub(super) monotonic: Duration,
+    pub(super) era: u64,
+}
+
+pub(super) struct Request {
+    /// The index of the replica.
+    pub(super) replica: usize,
+    pub(super) nonce: String,
+    pub(super) ticket: Option<String>,
+}
+
+/// Why the last round brought no answer. Each variant has the misses of that round.
+#[derive(Clone, Debug)]
+pub(super) enum Trouble {
+    /// No replica could be reached.
+    Silent(Vec<Miss>),
+    /// A retry may help.
+    Unavailable(Vec<Miss>),
+    /// All replicas refuse the request.
+    Refused(Vec<Miss>),
+    /// The time of the borrower's layout is over. This lasts until an answer comes.
+    Replaced(Vec<Miss>),
+    /// An answer had this other layout, so the borrower has stopped for good.
+    OtherLayout(Shape),
+}
+
+pub(super) struct Borrower {
+    replicas: usize,
+    /// The replica that gets the next request.
+    replica: usize,
+    /// What all answers must have. Without one, the first answer decides.
+    shape: Option<Shape>,
+    is_stopped: bool,
+    /// The era that `session` belongs to.
+    era: u64,
+    session: Session,
+    is_in_flight: bool,
+    trouble: Option<Trouble>,
+}
+
+/// What a restored or forked copy must drop.
+#[derive(Default)]
+struct Session {
+    ticket: Option<String>,
+    /// The last answer, and the monotonic time of its arrival.
+    answer: Option<(Answer, Duration)>,
+    /// The nonce of the request that is being repeated.
+    nonce: Option<String>,
+    /// The monotonic time of the next request.
+    due: Duration,
+    /// The misses of the present round.
+    misses: Vec<Miss>,
+    failed_rounds: u32,
+}
+
+impl Borrower {
+    /// A borrower that knows this many replicas, and asks the one with the index `first` first.
+    pub(super) fn new(replicas: usize, first: usize, shape: Option<Shape>, now: Moment) -> Self {
+        Self {
+            replicas,
+            replica: first,
+            shape,
+            is_stopped: false,
+            era: now.era,
+            session: Session::default(),
+            is_in_flight: false,
+            trouble: None,
+        }
+    }
+
+    /// The request that is due, if any. The caller must pass its outcome to
+    /// [`receive`](Self::receive).
+    pub(super) fn request(
+        &mut self,
+        now: Moment,
+        fresh_nonce: impl FnOnce() -> String,
+    ) -> Option<Request> {
+        self.notice_restore(now);
+        if self.is_stopped || self.is_in_flight || now.monotonic < self.session.due {
+            return None;
+        }
+        self.is_in_flight = true;
+        let nonce = self.session.nonce.get_or_insert_with(fresh_nonce).clone();
+        Some(Request { replica: self.replica, nonce, ticket: self.session.ticket.clone() })
+    }
+
+    pub(super) fn receive(&mut self, now: Moment, outcome: Result<Answer, Miss>) {
+        self.notice_restore(now);
+        self.is_in_flight = false;
+        let session = &mut self.session;
+        if session.nonce.is_none() {
+            return; // a restore has dropped the request
+        }
+        match outcome {
+            Ok(answer) => self.accept(answer, now.monotonic),
+            Err(miss) if miss.code == "ticket_refused" && session.ticket.is_some() => {
+                *session = Session { answer: session.answer.take(), ..Session::default() };
+            }
+            Err(miss) => self.fail(miss, now.monotonic),
+        }
+    }
+
+    /// The windows of the last answer.
+    pub(super) fn windows(&mut self, now: Moment) -> &[LentWindow] {
+        self.notice_restore(now);
+        self.session.answer.as_ref().map_or(&[], |(answer, _)| &answer.windows)
+    }
+
+    /// The store's time, as far as the last answer shows it.
+    pub(super) fn store_time(&self, now: Moment) -> Option<UnixTime> {
+        let (answer, arrival) = self.session.answer.as_ref()?;
+        let since = i128::try_from(now.monotonic.saturating_sub(*arrival).as_nanos()).ok()?;
+        Some(UnixTime::from_nanos(answer.now.as_nanos() + since))
+    }
+
+    pub(super) fn longest_window(&self) -> Option<Duration> {
+        self.session.answer.as_ref().map(|(answer, _)| answer.longest_window)
+    }
+
+    pub(super) const fn trouble(&self) -> Option<&Trouble> {
+        self.trouble.as_ref()
+    }
+
+    /// How long it is until the next request is due.
+    pub(super) const fn pause(&self, now: Moment) -> Duration {
+        self.session.due.saturating_sub(now.monotonic)
+    }
+
+    /// Brings the next request forward, for a clock that is ahead of the store's by `lead`. Such a
+    /// clock reaches the end of a window early. Requests come at most ten times as often.
+    pub(super) fn hurry(&mut self, lead: Duration) {
+        if let Session { answer: Some((answer, arrival)), nonce: None, due, .. } = &mut self.session
+        {
+            let again = answer.again.saturating_sub(lead).max(answer.again / 10).max(LEAST_AGAIN);
+            *due = (*due).min(*arrival + again);
+        }
+    }
+
+    /// Stops the borrower for good, and returns the ticket to release.
+    pub(super) fn close(&mut self, now: Moment) -> Option<String> {
+        self.notice_restore(now);
+        self.is_stopped = true;
+        core::mem::take(&mut self.session).ticket
+    }
+
+    fn notice_restore(&mut self, now: Moment) {
+        if self.era != now.era {
+            self.era = now.era;
+            self.session = Session::default();
+        }
+    }
+
+    fn accept(&mut self, answer: Answer, arrival: Duration) {
+        self.session = Session { ticket: Some(answer.ticket.clone()), ..Session::default() };
+        if self.shape.get_or_insert_with(|| answer.shape.clone()).has_same_ids(&answer.shape) {
+            self.trouble = None;
+            self.session.due = arrival + answer.again.max(LEAST_AGAIN);
+            self.session.answer = Some((answer, arrival));
+        } else {
+            self.trouble = Some(Trouble::OtherLayout(answer.shape));
+            self.is_stopped = true;
+        }
+    }
+
+    fn fail(&mut self, miss: Miss, now: Duration) {
+        let session = &mut self.session;
+        self.replica = (self.replica + 1) % self.replicas;
+        session.misses.push(miss);
+        if session.misses.len() < self.replicas {
+            return;
+        }
+        session.due = now + LONGEST_PAUSE.min(FIRST_PAUSE * (1 << session.failed_rounds.min(5)));
+        session.failed_rounds = session.failed_rounds.saturating_add(1);
+        let misses = core::mem::take(&mut session.misses);
+        let is_replaced = |miss: &Miss| miss.code == "replaced";
+        self.trouble = Some(match self.trouble.take() {
+            _ if misses.iter().any(is_replaced) => {
+                Trouble::Replaced(misses.into_iter().filter(is_replaced).collect())
+            }
+            Some(replaced @ Trouble::Replaced(_)) => replaced,
+            _ if misses.iter().all(Miss::is_refusal) => Trouble::Refused(misses),
+            _ if misses.iter().all(|miss| miss.status.is_none()) => Trouble::Silent(misses),
+            _ => Trouble::Unavailable(misses),
+        });
+    }
+}
+
+#[cfg(test)]
+mod exchanges;

@@ -1,0 +1,222 @@
+//! One borrowed node id, as a lease sees it.
+//!
+//! The lender decides when windows come, and the lease decides when it wants them. So a hold gathers
+//! windows, and hands them out on demand. A generator drops its window when it gets one after a gap,
+//! or another node id. The hold therefore keeps those back until they have begun.
+
+use core::fmt;
+use core::time::Duration;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use idgen_core::{Timebase, Window, restore};
+use idgen_lease::grant::{Reach, Refusal};
+use idgen_lease::{Ask, Block, Hold, PerProcess, Realm, StoreError};
+
+use super::answer::LentWindow;
+use super::loan::Loan;
+
+/// A shorter wait for the next window is no failure, because a call outlasts it.
+const SHORT_GAP: Duration = Duration::from_millis(500);
+
+/// The loans that have no hold at the moment. The next start in their realm goes on with them: it
+/// repeats their unanswered request, keeps their pause, or uses their next node id without a request.
+#[derive(Default)]
+pub(super) struct Spare(PerProcess<Mutex<Vec<Loan>>>);
+
+impl Spare {
+    pub(super) fn put(&self, loan: Loan) {
+        self.loans().push(loan);
+    }
+
+    pub(super) fn take(&self, realm: &Realm) -> Option<Loan> {
+        let mut loans = self.loans();
+        let index = loans.iter().rposition(|loan| loan.realm == *realm)?;
+        Some(loans.remove(index))
+    }
+
+    fn loans(&self) -> MutexGuard<'_, Vec<Loan>> {
+        self.0.here().lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+pub(super) struct LentHold {
+    /// It is `None` only while the hold is being dropped.
+    loan: Option<Loan>,
+    spare: Arc<Spare>,
+    block: Block,
+    /// The first tick that the lender has granted to this hold.
+    first: u64,
+    /// The window that the lease got last.
+    last: Option<Window>,
+    longest_window: Duration,
+    /// The era in which the node id was borrowed.
+    era: u64,
+    /// Whether the loan goes on with another node id.
+    is_reassigned: bool,
+}
+
+impl LentHold {
+    /// A hold for a window that the loan had in this era.
+    pub(super) fn new(loan: Loan, spare: Arc<Spare>, block: Block, first: u64, era: u64) -> Self {
+        let longest_window = loan.borrower.longest_window().unwrap_or_default();
+        let loan = Some(loan);
+        Self { loan, spare, block, first, last: None, longest_window, era, is_reassigned: false }
+    }
+
+    fn loan(&mut self) -> &mut Loan {
+        self.loan.as_mut().unwrap_or_else(|| unreachable!("only `drop` takes the loan"))
+    }
+
+    /// A tick that the generator's clock has reached. A lease asks from that clock's tick once its
+    /// window has ended, and never for more than its reach.
+    fn clock_of(&mut self, ask: Ask) -> u64 {
+        let reach = Reach::of(Some(self.loan().timebase), self.longest_window);
+        let least = reach.shown(ask.from.saturating_add(ask.length));
+        if ask.from > self.begins() { ask.from } else { least }
+    }
+
+    /// The ticks that the generator can take now, out of those that have been gathered.
+    fn hand_out(&mut self, ask: Ask, now: u64) -> Result<Option<Window>, StoreError> {
+        let (next, end) = (self.loan().next_window(now), self.begins());
+        if self.era != restore::era() {
+            return Err(self.reassigned());
+        }
+        let Some(LentWindow { node, from, until }) = next else { return Ok(None) };
+        let is_own = node == self.block.first();
+        if from > now && self.last.is_some() && !(is_own && from == end) {
+            return Ok(None);
+        }
+        if !is_own {
+            self.loan().skip_to(from);
+            return Err(self.reassigned());
+        }
+        let start = from.max(ask.from);
+        let window = Window::new(start, until.min(start.saturating_add(ask.length))).ok();
+        if let Some(window) = window {
+            self.loan().spend(node, window.end());
+            self.last = Some(window);
+        }
+        Ok(window)
+    }
+
+    fn reassigned(&mut self) -> StoreError {
+        self.is_reassigned = true;
+        StoreError::Reassigned { what: self.block.to_string() }
+    }
+
+    /// Explains why the generator has no window at its tick `now`, although the lender answers.
+    fn starved(&mut self, now: u64) -> Option<StoreError> {
+        let (what, is_starting) = (self.block.to_string(), self.last.is_none());
+        let loan = self.loan();
+        let (base, store) = (loan.timebase, loan.store_tick().unwrap_or(now));
+        let seconds = |ticks| duration(ticks, base).as_secs_f64();
+        let is_far = |ticks| ticks > base.ticks_in(SHORT_GAP).max(1);
+        let lead = now.saturating_sub(store);
+        let why = match loan.next_window(now) {
+            Some(next) if !is_starting && !is_far(next.from.saturating_sub(now)) => return None,
+            Some(next) => {
+                format!("its next window begins in {:.1} s", seconds(next.from.saturating_sub(now)))
+            }
+            // After this error, the lease can correct its clock.
+            None if is_far(lead) && is_starting => {
+                let refusal = Refusal::TooFarAhead { start: now, now: store };
+                let times = Some((base.time_of(now), base.time_of(store)));
+                return Some(StoreError::Refused { what, refusal, times });
+            }
+            None if is_far(lead) => format!(
+                "this process's clock is {:.1} s ahead of the store's; check the clock (date -u)",
+                seconds(lead)
+            ),
+            None => "it has no window for this process at the moment".into(),
+        };
+        Some(loan.unavailable(why))
+    }
+}
+
+impl Hold for LentHold {
+    fn block(&self) -> Block {
+        self.block
+    }
+
+    /// The protocol has no term, but each holder of a node id begins at a later tick.
+    fn term(&self) -> u64 {
+        self.first
+    }
+
+    fn begins(&self) -> u64 {
+        self.last.map_or(self.first, |window| window.end())
+    }
+
+    fn shown(&self, _from: u64) -> Result<Option<u64>, StoreError> {
+        Ok(self.loan.as_ref().and_then(Loan::store_tick))
+    }
+
+    fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
+        let now = self.clock_of(ask);
+        if let Some(window) = self.hand_out(ask, now)? {
+            return Ok(window);
+        }
+        let is_starting = self.last.is_none();
+        let loan = self.loan();
+        let lead = loan.store_tick().map_or(0, |store| now.saturating_sub(store));
+        loan.borrower.hurry(duration(lead, loan.timebase));
+        while !loan.ask() && is_starting {}
+        if let Some(window) = self.hand_out(ask, now)? {
+            return Ok(window);
+        }
+        self.loan().check()?;
+        match self.last {
+            Some(last) if now < last.end() => Ok(last),
+            Some(last) => self.starved(now).map_or(Ok(last), Err),
+            None => Err(self.starved(now).unwrap_or_else(|| self.reassigned())),
+        }
+    }
+
+    fn keep(&mut self) -> Result<(), StoreError> {
+        // A restored copy asks afresh only when its lease wants a window. So a clock that keeps
+        // jumping does not use up the node ids.
+        if self.era == restore::era() {
+            self.loan().ask();
+        }
+        self.loan().check()
+    }
+
+    fn keep_period(&self) -> Duration {
+        (self.longest_window / 10).min(Duration::from_secs(1))
+    }
+
+    /// A lender takes no ticks back.
+    fn release(mut self: Box<Self>, _reached: u64) -> Result<(), StoreError> {
+        let loan = self.loan();
+        let released = match loan.release() {
+            true => Ok(()),
+            false => Err(loan.unavailable("it has not confirmed the release".into())),
+        };
+        self.loan = None;
+        released
+    }
+}
+
+impl Drop for LentHold {
+    fn drop(&mut self) {
+        // A lease that fails before its first window tries again at once. With a new loan each time,
+        // it would use up the node ids. A spare loan is released when the `Lender` is dropped.
+        let goes_on = self.is_reassigned || self.last.is_none();
+        if let Some(loan) = self.loan.take().filter(|_| goes_on) {
+            self.spare.put(loan);
+        }
+    }
+}
+
+impl fmt::Debug for LentHold {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("LentHold").field("block", &self.block).finish_non_exhaustive()
+    }
+}
+
+fn duration(ticks: u64, timebase: Timebase) -> Duration {
+    Duration::from_nanos(ticks.saturating_mul(timebase.tick_nanos()))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,196 @@
+//! Runs a [`Borrower`] on the system's clock and on real replicas.
+
+use core::time::Duration;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use idgen_core::clock::{Clock, SystemClock};
+use idgen_core::{Timebase, restore};
+use idgen_lease::{Realm, StoreError};
+use percent_encoding::utf8_percent_encode;
+use serde_json::json;
+use ureq::http::Method;
+
+use super::answer::{Answer, LentWindow, Shape};
+use super::borrower::{Borrower, Moment, Request, Trouble};
+use super::replicas::{Miss, Replicas};
+use crate::source::ESCAPED;
+
+/// After this time, a call tries no further replica. So the lease can fetch the ticks that have
+/// been gathered before it waits for the next replica that hangs.
+const ASK_FOR: Duration = Duration::from_secs(1);
+
+/// The longest name of a holder that a lender accepts.
+const MAX_HOLDER: usize = 100;
+
+/// One borrower of one namespace. It can serve several node ids, one after the other. Dropping it
+/// releases its ticket, so no generator may use its windows by then.
+pub(super) struct Loan {
+    pub(super) realm: Realm,
+    pub(super) timebase: Timebase,
+    pub(super) borrower: Borrower,
+    replicas: Arc<Replicas>,
+    /// For each node id, the first tick that has not been handed to a generator or skipped.
+    spent: BTreeMap<u64, u64>,
+}
+
+impl Loan {
+    pub(super) fn new(replicas: Arc<Replicas>, realm: Realm, timebase: Timebase) -> Self {
+        let shape = Shape::of(&realm.scheme().layout, timebase);
+        let borrower =
+            Borrower::new(replicas.addresses().len(), replicas.preferred(), Some(shape), moment());
+        Self { realm, timebase, borrower, replicas, spent: BTreeMap::new() }
+    }
+
+    /// Sends the requests that are due. Returns whether that was all of them.
+    pub(super) fn ask(&mut self) -> bool {
+        let until = SystemClock.monotonic() + ASK_FOR;
+        let is_failing = |it: &Borrower| it.trouble().is_some() && !it.pause(moment()).is_zero();
+        while let Some(Request { replica, nonce, ticket }) = self.borrower.request(moment(), nonce)
+        {
+            let mut body = json!({ "holder": holder(), "nonce": nonce });
+            if let Some(ticket) = ticket {
+                body["ticket"] = ticket.into();
+            }
+            let route = (&Method::POST, &*self.path(""));
+            let outcome = self.replicas.ask(replica, route, Some(&body), Answer::read);
+            let is_answered = outcome.is_ok();
+            self.borrower.receive(moment(), outcome);
+            if let Some(Trouble::OtherLayout(_)) = self.borrower.trouble() {
+                // The lender never lowers a mark, so a generator may use up what it has got.
+                self.release();
+            }
+            if is_answered || is_failing(&self.borrower) {
+                break;
+            }
+            if SystemClock.monotonic() >= until {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// The unspent part of the first window that has unspent ticks at or after `tick`.
+    pub(super) fn next_window(&mut self, tick: u64) -> Option<LentWindow> {
+        self.borrower.windows(moment()).iter().find_map(|&window| {
+            let from = window.from.max(self.spent.get(&window.node).copied().unwrap_or(0));
+            (window.until > from.max(tick)).then_some(LentWindow { from, ..window })
+        })
+    }
+
+    /// Makes sure that no generator gets a tick of this node id before `until` any more.
+    pub(super) fn spend(&mut self, node: u64, until: u64) {
+        let spent = self.spent.entry(node).or_default();
+        *spent = until.max(*spent);
+    }
+
+    /// Spends all windows that end at or before `tick`.
+    pub(super) fn skip_to(&mut self, tick: u64) {
+        while let Some(window) = self.next_window(0).filter(|window| window.until <= tick) {
+            self.spend(window.node, window.until);
+        }
+    }
+
+    /// The tick of the store's clock, if an answer has shown that clock.
+    pub(super) fn store_tick(&self) -> Option<u64> {
+        self.borrower.store_time(moment()).map(|time| self.timebase.nearest_tick(time))
+    }
+
+    /// The error for the borrower's trouble, if it has any.
+    pub(super) fn check(&self) -> Result<(), StoreError> {
+        let declined = |misses, in_short| StoreError::Declined {
+            place: self.replicas.place.clone(),
+            why: reasons(misses),
+            in_short,
+        };
+        Err(match self.borrower.trouble() {
+            None => return Ok(()),
+            Some(Trouble::Silent(misses) | Trouble::Unavailable(misses)) => {
+                self.unavailable(reasons(misses))
+            }
+            Some(Trouble::Refused(misses)) if misses.iter().all(is_wrong_request) => {
+                let place = &self.replicas.place;
+                let why = format!("{place} lends no node id: {}", reasons(misses));
+                StoreError::Unsupported { why }
+            }
+            Some(Trouble::Refused(misses)) => declined(misses, REFUSED),
+            Some(Trouble::Replaced(misses)) => declined(misses, REPLACED),
+            Some(Trouble::OtherLayout(theirs)) if self.spent.is_empty() => StoreError::Foreign {
+                namespace: self.realm.namespace(),
+                theirs: theirs.to_string(),
+                ours: self.realm.describe(),
+                path: self.replicas.place.as_str().into(),
+            },
+            Some(Trouble::OtherLayout(theirs)) => StoreError::Declined {
+                place: self.replicas.place.clone(),
+                why: format!("{} now has {theirs}; {REPLACED}", self.realm.namespace()),
+                in_short: REPLACED,
+            },
+        })
+    }
+
+    /// An error that a retry may cure.
+    pub(super) fn unavailable(&self, why: String) -> StoreError {
+        let place = self.replicas.place.clone();
+        StoreError::Server { doing: "borrow a node id", place, source: why.into() }
+    }
+
+    /// Stops the borrower, and releases its ticket. Returns whether the lender has confirmed that.
+    pub(super) fn release(&mut self) -> bool {
+        self.borrower.close(moment()).is_some_and(|ticket| {
+            let (route, body) =
+                ((&Method::POST, &*self.path("/release")), json!({ "ticket": ticket }));
+            let is_final = |miss: &Miss| miss.code == "ticket_refused";
+            self.replicas.round(route, Some(&body), |_| Some(()), is_final).is_ok()
+        })
+    }
+
+    fn path(&self, end: &str) -> String {
+        let namespace = self.realm.namespace();
+        format!("/v1/leases/{}{end}", utf8_percent_encode(namespace.as_str(), ESCAPED))
+    }
+}
+
+impl Drop for Loan {
+    fn drop(&mut self) {
+        // If this fails, the node id becomes free a minute later.
+        self.release();
+    }
+}
+
+const REFUSED: &str = "the lender refuses this process; see the health of the lease";
+
+const REPLACED: &str = "the fleet has replaced this layout by vote; start the process with the \
+    settings that `idgen fleet status` shows";
+
+pub(super) fn moment() -> Moment {
+    Moment { monotonic: SystemClock.monotonic(), era: restore::era() }
+}
+
+/// Whether the process's own settings are at fault: its token, its namespace or its scheme.
+fn is_wrong_request(miss: &Miss) -> bool {
+    miss.kind == "invalid"
+}
+
+/// The messages of a round. Equal ones are given once.
+fn reasons(misses: &[Miss]) -> String {
+    match misses {
+        [first, rest @ ..] if rest.iter().all(|it| it.message == first.message) => {
+            first.message.clone()
+        }
+        _ => misses.iter().map(Miss::to_string).collect::<Vec<_>>().join("; "),
+    }
+}
+
+/// The time tells the copies of a cloned machine apart, whose random bits can be equal.
+fn nonce() -> String {
+    let (random, time) = (getrandom::u64().unwrap_or(0), SystemClock.wall().as_nanos());
+    format!("{random:016x}-{:x}-{:x}", time.unsigned_abs(), std::process::id())
+}
+
+fn holder() -> String {
+    let process = format!(":{}", std::process::id());
+    let host = idgen_lease::remote::host_name();
+    let host = host.chars().map(|it| if it.is_ascii_graphic() { it } else { '_' });
+    host.take(MAX_HOLDER - process.len()).chain(process.chars()).collect()
+}

@@ -1,0 +1,105 @@
+//! A lender as a store of node ids.
+
+use core::time::Duration;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use idgen_core::clock::{Clock, SystemClock};
+use idgen_core::restore;
+use idgen_lease::{Event, Hold, NodeState, Realm, Store, StoreError, Wanted};
+
+use super::Lender;
+use super::answer::LentWindow;
+use super::borrower::Trouble;
+use super::hold::LentHold;
+use super::loan::{Loan, moment};
+
+/// A new store, or one that may have lost writes, grants nothing for a window and 2 s. This much
+/// longer than a window, a start waits.
+const START_MARGIN: Duration = Duration::from_secs(5);
+
+impl Store for Lender {
+    fn acquire(
+        &self,
+        realm: &Realm,
+        wanted: Wanted,
+        events: &dyn Fn(Event),
+    ) -> Result<Box<dyn Hold>, StoreError> {
+        let refuse = |what| Err(StoreError::Unsupported { why: format!("{self} lends {what}") });
+        let timebase = match (wanted, realm.scheme().timebase) {
+            (Wanted::Any { bits: 0 }, Some(timebase)) => timebase,
+            (Wanted::This(block), _) if block.bits() == 0 => {
+                return refuse(
+                    "no fixed node id; leave it unset (IDGEN_NODE, --node), or use the real store",
+                );
+            }
+            (_, Some(_)) => {
+                return refuse("no blocks of node ids; take a single one, or use the real store");
+            }
+            (_, None) => {
+                return refuse("node ids only for schemes with a time; use the real store");
+            }
+        };
+        let new = || Loan::new(Arc::clone(&self.replicas), *realm, timebase);
+        let mut loan = self.spare.take(realm).unwrap_or_else(new);
+        let started = self.first_window(&mut loan).and_then(|(window, era)| {
+            let block =
+                realm.block(window.node, 0).map_err(|it| loan.unavailable(it.to_string()))?;
+            Ok((block, window.from, era))
+        });
+        let (block, first, era) = match started {
+            Ok(started) => started,
+            Err(error) => {
+                self.spare.put(loan);
+                return Err(error);
+            }
+        };
+        if let Some(window) = loan.borrower.longest_window() {
+            let millis = u64::try_from(window.as_millis()).unwrap_or(u64::MAX);
+            self.window_millis.store(millis, Ordering::Relaxed);
+        }
+        let hold = LentHold::new(loan, Arc::clone(&self.spare), block, first, era);
+        events(Event::Acquired { block, term: hold.term() });
+        Ok(Box::new(hold))
+    }
+
+    fn nodes(&self, _: &Realm) -> Result<Vec<NodeState>, StoreError> {
+        Err(StoreError::needs_real_store(&self.to_string()))
+    }
+
+    fn longest_window(&self) -> Duration {
+        Duration::from_millis(self.window_millis.load(Ordering::Relaxed))
+    }
+
+    fn longest_start(&self) -> Duration {
+        self.longest_window() + START_MARGIN
+    }
+}
+
+impl Lender {
+    /// Asks until the loan has a window that has not ended. Returns it with the era before it.
+    fn first_window(&self, loan: &mut Loan) -> Result<(LentWindow, u64), StoreError> {
+        let began = SystemClock.monotonic();
+        // The trouble of a spare loan is old, so it gets a round of its own.
+        let mut has_asked = false;
+        loop {
+            let (era, now) = (restore::era(), loan.store_tick().unwrap_or(0));
+            if let Some(window) = loan.next_window(now) {
+                return Ok((window, era));
+            }
+            let longest = loan.borrower.longest_window().unwrap_or_else(|| self.longest_window());
+            let left = (began + longest + START_MARGIN).saturating_sub(SystemClock.monotonic());
+            let may_pass = matches!(loan.borrower.trouble(), None | Some(Trouble::Unavailable(_)));
+            if has_asked && (!may_pass || left.is_zero()) {
+                loan.check()?;
+                return Err(loan.unavailable("it has no window for this process yet".into()));
+            }
+            let until = SystemClock.monotonic() + loan.borrower.pause(moment()).min(left);
+            while let Some(pause) = until.checked_sub(SystemClock.monotonic()) {
+                SystemClock.wait(pause);
+            }
+            while !loan.ask() {}
+            has_asked = true;
+        }
+    }
+}

@@ -2,6 +2,8 @@
 
 mod address;
 mod replicas;
+#[cfg(feature = "sequence")]
+mod sequences;
 mod token;
 
 use core::fmt;
@@ -16,6 +18,8 @@ use crate::error::Error;
 #[derive(Clone)]
 pub struct Lender {
     replicas: Arc<Replicas>,
+    #[cfg(feature = "sequence")]
+    ranges: Arc<sequences::RangeCeiling>,
 }
 
 impl Lender {
@@ -42,7 +46,11 @@ impl Lender {
     }
 
     fn of(address: &Address, token: Token) -> Result<Self, Error> {
-        Ok(Self { replicas: Arc::new(Replicas::new(address, token)?) })
+        Ok(Self {
+            replicas: Arc::new(Replicas::new(address, token)?),
+            #[cfg(feature = "sequence")]
+            ranges: Arc::default(),
+        })
     }
 }
 

@@ -19,6 +19,9 @@ use crate::error::{Error, printable};
 /// The size limit for an answer in JSON, or for the error page of a proxy.
 const TEXT_BYTES: usize = 64 * 1024;
 
+/// The size limit for an answer of a lender. The longest is a batch of a dated sequence's texts.
+const LENDER_BYTES: usize = 128 * 1024 * 1024;
+
 /// All buffers of a client share one transport.
 pub(crate) struct Transport {
     /// Each address has a URL scheme and a host, and no slash at its end.
@@ -161,7 +164,7 @@ impl Transport {
         let request = request.header(CONTENT_TYPE, "application/json").body(json)?;
         let agent = &self.connections().agent;
         let request = agent.configure_request(request).timeout_global(Some(self.timeout)).build();
-        read_whole(agent.run(request)?, TEXT_BYTES)
+        read_whole(agent.run(request)?, LENDER_BYTES)
     }
 
     fn connections(&self) -> &Connections {
@@ -191,11 +194,16 @@ fn successful_body(address: &str, answer: Response<Vec<u8>>) -> Result<Vec<u8>, 
         let code = field("code").unwrap_or_default();
         return Err(Error::Refused { server: address.into(), status, code, message }.into());
     }
-    let seconds = answer.headers().get(RETRY_AFTER).and_then(|s| s.to_str().ok()?.parse().ok());
     Err(Failure::Answered {
         error: Error::Unavailable(format!("{address}: status {status}: {message}")),
-        retry_after: Duration::from_secs(seconds.unwrap_or(0)),
+        retry_after: retry_after(&answer),
     })
+}
+
+/// The pause that an answer asks for, or zero.
+pub(crate) fn retry_after(answer: &Response<Vec<u8>>) -> Duration {
+    let seconds = answer.headers().get(RETRY_AFTER).and_then(|s| s.to_str().ok()?.parse().ok());
+    Duration::from_secs(seconds.unwrap_or(0))
 }
 
 fn base_url(address: &str) -> Result<String, Error> {

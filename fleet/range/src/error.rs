@@ -126,6 +126,13 @@ pub enum Error {
         /// How long that is from now.
         wait: Duration,
     },
+    /// The store is an idgen server, and the call needs the real store, or a right that the token
+    /// lacks. The server's other refusals have this form too, if no other variant fits.
+    #[error("{why}")]
+    Refused {
+        /// The cause, and the way out.
+        why: String,
+    },
 }
 
 /// How the commands in a message name the store.
@@ -158,6 +165,10 @@ impl Error {
             Self::Exists { name } => {
                 format!("the sequence '{name}' exists already; move it with {}", set(name, ""))
             }
+            Self::Stopped { name, loss: loss @ Loss::Reported } => format!(
+                "the sequence '{name}' is stopped, because {loss}; run {} on the server's own store",
+                Remedy::Recover.text("")
+            ),
             Self::Stopped { name, loss } => {
                 format!("the sequence '{name}' is stopped, because {loss}; run {recover}")
             }
@@ -219,6 +230,9 @@ pub enum Loss {
     /// The store was declared durable, and its server has come back with settings that can lose
     /// writes.
     UnsafeSettings,
+    /// The store is an idgen server, which has stopped the sequence for one of the other signs, or
+    /// because its own store has moved.
+    Reported,
 }
 
 impl Loss {
@@ -253,6 +267,9 @@ impl fmt::Display for Loss {
             Self::PossiblyForgotten => "the store has no record of it and may have lost records",
             Self::Restored => "the store was restored or copied and may lack the latest numbers",
             Self::UnsafeSettings => "the store has come back with settings that can lose writes",
+            Self::Reported => {
+                "the server reports that its store may have lost writes, or has moved"
+            }
         })
     }
 }

@@ -1,6 +1,7 @@
 //! The kinds of sequences, and the settings that each accepts.
 
 use core::fmt;
+use core::str::FromStr;
 use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -157,6 +158,72 @@ impl fmt::Display for Kind {
                 let order = if *is_ordered { ", ordered" } else { "" };
                 write!(f, " {format}, per {period} in {zone}{order}")
             }
+        }
+    }
+}
+
+/// Reads what [`Display`](fmt::Display) writes, such as `cycle 1..9999, reuse after 12h`.
+impl FromStr for Kind {
+    type Err = Error;
+
+    fn from_str(text: &str) -> Result<Self, Error> {
+        let kind = match text.split_once(' ').unwrap_or((text, "")) {
+            ("plain", "") => Some(Self::Plain),
+            ("ordered", "") => Some(Self::Ordered),
+            ("cycle", settings) => read_cycle(settings),
+            ("dated", settings) => read_dated(settings),
+            _ => None,
+        };
+        kind.filter(|kind| kind.check().is_ok()).ok_or_else(|| Error::BadValue {
+            why: format!(
+                "'{}' is no kind of sequence that this program knows",
+                text.escape_debug()
+            ),
+        })
+    }
+}
+
+fn read_cycle(settings: &str) -> Option<Kind> {
+    let (numbers, wait) = settings.split_once(", reuse after ")?;
+    let in_seconds = |(length, unit): (u64, char)| {
+        wait.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(length)
+    };
+    let seconds = [(3_600, 'h'), (60, 'm'), (1, 's')].into_iter().find_map(in_seconds)?;
+    Kind::cycle(numbers, Duration::from_secs(seconds)).ok()
+}
+
+/// A format can contain any words, so this reads from the end.
+fn read_dated(settings: &str) -> Option<Kind> {
+    let (format, rest) = settings.rsplit_once(", per ")?;
+    let (period, rest) = rest.split_once(" in ")?;
+    let zone = rest.strip_suffix(", ordered");
+    Some(Kind::Dated {
+        format: format.into(),
+        period: period.parse().ok()?,
+        zone: zone.unwrap_or(rest).into(),
+        is_ordered: zone.is_some(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_kind_is_read_from_its_text() {
+        let cycle = |seconds| Kind::cycle("0..99", Duration::from_secs(seconds)).unwrap();
+        let dated = |is_ordered| {
+            let (format, zone) = ("{n}, per day in {date}, ordered".into(), "Asia/Tokyo".into());
+            Kind::Dated { format, period: Period::Month, zone, is_ordered }
+        };
+        let cycles = [7_200, 120, 61].map(cycle);
+        for kind in
+            cycles.into_iter().chain([Kind::Plain, Kind::Ordered, dated(true), dated(false)])
+        {
+            assert_eq!(kind.to_string().parse::<Kind>().unwrap(), kind);
+        }
+        for text in ["", "random", "cycle 9..1, reuse after 1s", "dated {n}, per day in UTC"] {
+            assert!(text.parse::<Kind>().is_err(), "{text}");
         }
     }
 }

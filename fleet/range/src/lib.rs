@@ -28,7 +28,7 @@
 //! Architecture invariant: a range is durable in the store before its first number is issued. A
 //! store only provides compare-and-swap on a text that it does not interpret. All decisions are
 //! made in the modules `ledger`, `stopping` and [`moving`], from the verdict of
-//! [`idgen_lease::verdict`].
+//! [`idgen_lease::verdict`]. If the store is an idgen server, that server makes the decisions.
 
 /// The crate's README, whose example is a test.
 #[cfg(doctest)]
@@ -56,6 +56,8 @@ mod rehearsal;
 mod run;
 mod sequence;
 mod sequences;
+#[doc(hidden)]
+pub mod served;
 mod status;
 mod stopping;
 mod store;

@@ -71,6 +71,7 @@ impl Status {
         let free_at = kind.as_cycle().map(|it| it.free_at(one, record.first, &record.granted));
         let free_at = free_at.filter(|&time| time > 0 && state != State::Stopped);
         let free_at = free_at.map(|time| UnixTime::from_nanos(i128::from(time) * 1_000_000_000));
+        let free_at = free_at.or(record.told.free_at);
         Self { state, next, limit, stride, remaining, buffered, kind, period, free_at, ..blank }
     }
 

@@ -6,6 +6,7 @@ use core::fmt;
 use idgen_core::UnixTime;
 
 use crate::error::Error;
+use crate::served::Server;
 
 /// A place for the records of sequences.
 ///
@@ -62,6 +63,12 @@ pub trait SequenceStore: Send + Sync + fmt::Debug {
     /// called.
     fn may_come_back_empty(&self) -> bool {
         false
+    }
+
+    /// The server to ask for numbers, if the store is one and does not show its records.
+    #[doc(hidden)]
+    fn server(&self) -> Option<&dyn Server> {
+        None
     }
 }
 

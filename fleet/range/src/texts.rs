@@ -124,6 +124,30 @@ impl<'a> Format<'a> {
         };
         Texts { before: filled(self.before), run, width: self.width, after: filled(self.after) }
     }
+
+    /// The date and the count at their places in a text. It does not check the rest of the text.
+    pub(crate) fn read(&self, text: &str) -> Option<(u64, u64)> {
+        // Each date has the same width, so two texts differ only in the digits of their dates.
+        let run = Run { first: 0, count: 1, step: 1 };
+        let around = |date| {
+            let Texts { before, after, .. } = self.texts(date, run);
+            (before.len(), before + &after)
+        };
+        let (start, blank) = around(0);
+        let end = text.len().checked_sub(blank.len() - start)?;
+        let count = text.get(start..end)?.parse().ok()?;
+        let rest = [&text[..start], &text[end..]].concat();
+        let mut date = 0;
+        for place in (0..8).map(|power| 10_u64.pow(power)) {
+            let marked = around(place).1;
+            // A month has no digits of a day.
+            if let Some(at) = marked.bytes().zip(blank.bytes()).position(|(one, zero)| one != zero)
+            {
+                date += place * rest.get(at..=at)?.parse::<u64>().ok()?;
+            }
+        }
+        Some((date, count))
+    }
 }
 
 /// The text before the first count, the count's least width, and the text after it.
@@ -135,4 +159,27 @@ fn split_at_count(text: &str) -> Option<(&str, usize, &str)> {
         _ => padding.strip_prefix(":0")?.parse().ok().filter(|width| (1..=19).contains(width))?,
     };
     Some((before, width, after))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_shows_its_date_and_its_count() {
+        for (format, period, date) in [
+            ("INV-{date}-{n:05}", Period::Day, 20_261_231),
+            ("é0{day}{n}1{month}{year}", Period::Day, 20_270_102),
+            ("{n:03}{date}{year}", Period::Month, 20_261_100),
+            ("{year}{n}", Period::Year, 20_260_000),
+        ] {
+            let format = Format::new(format, period).unwrap();
+            for first in [7, 1_234_567] {
+                let text: String =
+                    format.texts(date, Run { first, count: 1, step: 1 }).iter().collect();
+                assert_eq!(format.read(&text), Some((date, first)), "{text}");
+            }
+            assert_eq!([format.read(""), format.read("éééééééééééé")], [None; 2]);
+        }
+    }
 }

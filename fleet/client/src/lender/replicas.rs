@@ -10,7 +10,7 @@ use ureq::http::Method;
 use super::address::Address;
 use super::token::Token;
 use crate::error::{Error, printable};
-use crate::transport::{Credentials, Transport};
+use crate::transport::{Credentials, Transport, retry_after};
 
 /// How long a replica may take for a whole request.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -36,6 +36,9 @@ pub(crate) struct Miss {
     pub(crate) kind: String,
     /// Safe to print.
     pub(crate) message: String,
+    /// The pause that the replica has asked for, or zero.
+    #[cfg_attr(not(feature = "sequence"), expect(dead_code, reason = "only sequences report it"))]
+    pub(crate) retry_after: Duration,
 }
 
 impl Replicas {
@@ -98,7 +101,10 @@ impl Replicas {
                 if status == 401 {
                     self.token.reload();
                 }
-                Err(Miss::of_answer(replica, status, &json))
+                Err(Miss {
+                    retry_after: retry_after(&answer),
+                    ..Miss::of_answer(replica, status, &json)
+                })
             }
         }
     }
@@ -107,7 +113,14 @@ impl Replicas {
 impl Miss {
     pub(super) fn new(replica: &str, status: Option<u16>, message: &str) -> Self {
         let message = printable(message);
-        Self { replica: replica.into(), status, code: String::new(), kind: String::new(), message }
+        Self {
+            replica: replica.into(),
+            status,
+            code: String::new(),
+            kind: String::new(),
+            message,
+            retry_after: Duration::ZERO,
+        }
     }
 
     pub(super) fn of_answer(replica: &str, status: u16, body: &Value) -> Self {
@@ -118,6 +131,7 @@ impl Miss {
             code: field("code").unwrap_or_default(),
             kind: field("kind").unwrap_or_default(),
             message: field("message").unwrap_or_else(|| format!("status {status}")),
+            retry_after: Duration::ZERO,
         }
     }
 

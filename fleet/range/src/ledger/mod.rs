@@ -10,6 +10,7 @@ mod folder;
 mod kinds;
 mod own;
 mod reserving;
+mod served;
 mod setting;
 
 use core::num::NonZeroU64;
@@ -26,9 +27,13 @@ use crate::name::key;
 use crate::options::Options;
 use crate::record::{Decoded, History, Record, STORE_KEY, Seal, decode, encode};
 use crate::run::{MAX_NUMBER, Run};
+use crate::served::Told;
 use crate::store::{Entry, SequenceStore};
 use crate::stride::Stride;
 use crate::update::{Decision, update};
+
+/// A record, and the reason why this process must not reserve from it, if there is one.
+pub(crate) type Read = Result<(Record, Option<Error>), Error>;
 
 pub(crate) struct Ledger {
     pub(crate) store: Arc<dyn SequenceStore>,
@@ -91,8 +96,20 @@ impl Ledger {
 
     /// Reads the record of a sequence. If this process must not reserve from the sequence, for
     /// example because it is stopped, the reason is returned along with the record.
-    pub(crate) fn read(&self, name: &str) -> Result<(Record, Option<Error>), Error> {
-        self.examine(name, &self.store.read(&key(name))?)
+    pub(crate) fn read(&self, name: &str) -> Read {
+        match self.served() {
+            Some(served) => served.read(name),
+            None => self.examine(name, &self.store.read(&key(name))?),
+        }
+    }
+
+    /// Reads the records of all sequences, and returns each with its key.
+    pub(crate) fn read_all(&self) -> Result<Vec<(String, Read)>, Error> {
+        let keyed = |entry: Entry| (entry.key.clone(), self.examine(&entry.key, &entry));
+        match self.served() {
+            Some(served) => served.read_all(),
+            None => Ok(self.entries()?.map(keyed).collect()),
+        }
     }
 
     /// The entries of all sequences.
@@ -171,6 +188,9 @@ impl Ledger {
     /// Another process reserves 50..100, so `next` is 100 again. A retry of the first write would
     /// now give back numbers that the other process is using.
     pub(crate) fn give_back(&self, known: &Record, unused: Run) -> Result<Record, Error> {
+        if self.served().is_some() {
+            return Ok(known.clone());
+        }
         self.update(&key(&known.name), |entry| match self.examine(&known.name, entry) {
             Ok((record, None)) if record == *known && record.next == unused.end() => {
                 let history = record.history.continued(entry)?;
@@ -211,6 +231,7 @@ impl Ledger {
                 granted: Vec::new(),
                 undo: None,
                 history,
+                told: Told::default(),
             });
         };
         Err(Error::BadValue { why })

@@ -12,7 +12,7 @@ impl Ledger {
     /// Makes sure that this process has read the record under `STORE_KEY` at least once. The
     /// process can then detect data loss if the record disappears later.
     pub(crate) fn remember_store(&self) -> Result<(), Error> {
-        if self.store_term.load(Ordering::Relaxed) == 0 {
+        if self.store_term.load(Ordering::Relaxed) == 0 && self.served().is_none() {
             self.is_complete()?;
         }
         Ok(())
@@ -77,6 +77,10 @@ impl Ledger {
 
     /// Fails if `name`, which the store does not have, may belong to a sequence that it has lost.
     pub(crate) fn check_never_lost(&self, name: &str) -> Result<(), Error> {
+        // A server makes this check when it creates the sequence.
+        if self.served().is_some() {
+            return Ok(());
+        }
         let entry = self.store.read(STORE_KEY)?;
         let is_new_store = entry.text.is_none()
             && !entry.was_removed

@@ -81,6 +81,9 @@ impl Ledger {
         &self,
         request: &Request,
     ) -> Result<(Record, Result<Grant, Error>), Error> {
+        if let Some(served) = self.served() {
+            return served.reserve(request);
+        }
         let Request { known, floor, .. } = request;
         let run = Run { first: known.next, count: 0, step: known.step.get() };
         let blank = Grant { run, date: 0, era: restore::era(), expires: self.clock.monotonic() };

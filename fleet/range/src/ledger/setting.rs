@@ -20,6 +20,9 @@ impl Ledger {
         kind: Option<&Kind>,
         may_widen: bool,
     ) -> Result<Record, Error> {
+        if let Some(served) = self.served() {
+            return served.set(name, next, kind, may_widen);
+        }
         let record = self.update(&key(name), |entry| {
             let old = match self.examine(name, entry) {
                 Ok((_, Some(error @ Error::Moved))) => return Err(error),

@@ -86,6 +86,21 @@ impl History {
         })
     }
 
+    /// The fields for a record whose history a server keeps to itself.
+    pub(crate) const fn unknown() -> Self {
+        Self {
+            term: 1,
+            by_operator: true,
+            stopped: false,
+            incarnation: String::new(),
+            restore: None,
+            stamp: 1,
+            seal: None,
+            origin: None,
+            noticed: None,
+        }
+    }
+
     /// The store's own record, if the store has none. A restored backup can be older than all
     /// sequences, so after a restore the record counts as written before it.
     pub(crate) fn of_blank_store(entry: &Entry) -> Result<Self, Error> {

@@ -11,6 +11,7 @@ use crate::calendar::SPAN;
 use crate::cycle::SLICES;
 use crate::error::Error;
 use crate::kind::Kind;
+use crate::served::Told;
 use crate::store::Entry;
 use crate::stride::Stride;
 pub(crate) use history::{History, Seal};
@@ -61,6 +62,9 @@ pub(crate) struct Record {
     pub(crate) undo: Option<Undo>,
     #[serde(flatten)]
     pub(crate) history: History,
+    /// Empty, unless the record stands in for one that a server has described.
+    #[serde(skip)]
+    pub(crate) told: Told,
 }
 
 /// What an operator can still take back of the last step, because nothing was issued since.
@@ -164,7 +168,9 @@ impl Record {
 
     /// How many numbers are not yet reserved, in this lap or period if the kind has any.
     pub(crate) fn remaining(&self) -> u64 {
-        self.limit.checked_sub(self.next_number()).map_or(0, |room| room / self.step + 1)
+        let left =
+            self.limit.checked_sub(self.next_number()).map_or(0, |room| room / self.step + 1);
+        left.saturating_add(self.told.buffered)
     }
 
     /// The number just before `next`, which is the greatest that may have been issued. Returns
@@ -287,6 +293,7 @@ mod tests {
             granted,
             undo: None,
             history,
+            told: Told::default(),
         }
     }
 

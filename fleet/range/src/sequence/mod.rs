@@ -14,6 +14,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use idgen_lease::PerProcess;
 
 use crate::error::Error;
+use crate::grant::Grant;
 use crate::kind::Kind;
 use crate::ledger::{Ledger, Request};
 use crate::local::{Local, now};
@@ -160,8 +161,19 @@ impl Sequence {
     /// # Errors
     /// If the store is unavailable. Numbers that were not given back become a gap.
     pub fn close(&self) -> Result<(), Error> {
-        self.checked_status(None)?;
+        if self.0.ledger.served().is_none() {
+            self.checked_status(None)?;
+        }
         self.give_back()
+    }
+
+    /// Buffers the number that a server has handed out when it created the sequence.
+    pub(crate) fn begin_with(&self, Grant { run, era, .. }: Grant) {
+        let mut local = self.lock();
+        if local.update_era() == era && local.pace.issued == 0 {
+            local.buffer.push(run);
+            local.last = None;
+        }
     }
 
     /// Returns the status, given a record that the caller has just read from the store. `usable` is
@@ -272,11 +284,17 @@ impl Sequence {
             local.note_record(record);
             range
         });
-        let range = range.inspect_err(|error| local.note_failure(error))?;
+        let is_served = self.0.ledger.served().is_some();
+        let range = range.inspect_err(|error| match error {
+            // A server refuses a request above its limit. That stops no other caller.
+            Error::BadValue { .. } if is_served && needed > 1 => {}
+            _ => local.note_failure(error),
+        })?;
         // A snapshot that was taken during the request may contain the answer.
         if range.run.count > 0 && local.update_era() == era {
             local.buffer.push(range.run);
-            local.pace.note_refill(now(), size);
+            // If a server limits its ranges, the next refill is due at half of what it has sent.
+            local.pace.note_refill(now(), if is_served { size.min(range.run.count) } else { size });
         }
         local.note_success();
         Ok(local)

@@ -260,14 +260,12 @@ impl Sequences {
         let mut open_by_key: HashMap<_, _> =
             self.in_use().into_iter().map(|open| (key(open.name()), open)).collect();
         let mut all = Vec::new();
-        for entry in self.ledger.entries()? {
-            all.push(
-                match (open_by_key.remove(&entry.key), self.ledger.examine(&entry.key, &entry)) {
-                    (Some(open), read) => open.checked_status(usable(read).as_ref())?,
-                    (None, Ok((record, refusal))) => Status::new(&record, 0, refusal),
-                    (None, Err(error)) => Status::without_record(&entry.key, Some(error)),
-                },
-            );
+        for (key, read) in self.ledger.read_all()? {
+            all.push(match (open_by_key.remove(&key), read) {
+                (Some(open), read) => open.checked_status(usable(read).as_ref())?,
+                (None, Ok((record, refusal))) => Status::new(&record, 0, refusal),
+                (None, Err(error)) => Status::without_record(&key, Some(error)),
+            });
         }
         for forgotten in open_by_key.values() {
             all.push(forgotten.checked_status(None)?);
@@ -285,12 +283,16 @@ impl Sequences {
     /// First, the store is compared with all that this process has reserved and not given back. If
     /// the store has lost writes, the loss is recorded there, and the sequences stop.
     ///
-    /// Call `close` before the process ends: dropping `Sequences` does neither.
+    /// Call `close` before the process ends: dropping `Sequences` does neither. If the store is an
+    /// idgen server, the call only empties the buffers.
     ///
     /// # Errors
     /// If the store is unavailable, or [`Options::timeout`] passes. Numbers that were not given
     /// back become gaps.
     pub fn close(&self) -> Result<(), Error> {
+        if self.ledger.served().is_some() {
+            return self.in_use().iter().try_for_each(Sequence::give_back);
+        }
         let (begun, timeout) = (SystemClock.monotonic(), self.ledger.options.timeout);
         let in_time = || match SystemClock.monotonic().saturating_sub(begun) > timeout {
             true => Err(Error::unavailable(format!(
@@ -383,7 +385,13 @@ impl Sequences {
             return Err(Error::Exists { name: name.into() });
         }
         self.recall(name)?;
-        Ok(self.keep(self.ledger.create(name, kind, first, creator)?, None))
+        let Some(served) = self.ledger.served() else {
+            return Ok(self.keep(self.ledger.create(name, kind, first, creator)?, None));
+        };
+        let (record, taken) = served.create(name, kind, first, creator)?;
+        let sequence = self.keep(record, None);
+        taken.into_iter().for_each(|grant| sequence.begin_with(grant));
+        Ok(sequence)
     }
 
     /// Adds a sequence to the open sequences, unless another thread has just done so.

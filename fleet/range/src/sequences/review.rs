@@ -89,14 +89,11 @@ impl Review {
         if !has_changed || failing.len().max(sound.len()) <= SAMPLE {
             return Ok(());
         }
-        let entries: HashMap<_, _> =
-            ledger.entries()?.map(|entry| (entry.key.clone(), entry)).collect();
+        let mut reads: HashMap<_, _> = ledger.read_all()?.into_iter().collect();
         for sequence in failing.iter().chain(&sound) {
             let name = sequence.name();
-            sequence.review(match entries.get(&key(name)) {
-                Some(entry) => ledger.examine(name, entry),
-                None => Err(Error::Unknown { name: name.into() }),
-            })?;
+            let unknown = || Err(Error::Unknown { name: name.into() });
+            sequence.review(reads.remove(&key(name)).unwrap_or_else(unknown))?;
         }
         Ok(())
     }

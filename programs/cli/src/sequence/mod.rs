@@ -156,6 +156,15 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         _ => site.sequences(Options::new(), false),
     };
     match &arguments.action {
+        Action::Confirm { .. } | Action::Resume { .. } | Action::TakeOver(_)
+            if site.is_lender() =>
+        {
+            Err(Failure::Data(format!(
+                "this command needs the real store, but {} is an idgen server; give --store the \
+                 address that the server has as its store",
+                site.place
+            )))
+        }
         Action::List { json } => list(site, &site.checked(sequences.list())?, *json),
         Action::Show { name, json } => show(site, sequences, name, *json),
         Action::Create { name, first, shape, kind } => {
@@ -214,8 +223,12 @@ fn explain(site: &Site, status: &Status) {
     }
 }
 
-/// Whether the store may have lost whole sequences. This only reads.
+/// Whether the store may have lost whole sequences. This only reads. A lender does not tell, and
+/// refuses to create a sequence in that case.
 fn may_lack_sequences(site: &Site) -> Result<bool, Failure> {
+    if site.is_lender() {
+        return Ok(false);
+    }
     let survey = site.checked(moving::survey(&*site.store))?;
     let may_lack = survey.loss.is_some() || (survey.is_blank && site.store.may_come_back_empty());
     Ok(may_lack && !survey.is_sealed)

@@ -22,6 +22,11 @@ pub(crate) struct Site {
 
 impl Site {
     pub(crate) fn new(place: &Place) -> Self {
+        let store = place.sequence_store();
+        if store.server().is_some() {
+            let folder = idgen::state_folder();
+            return Self { store, flag: "--store", place: place.to_string(), folder };
+        }
         match place.present() {
             Source::Folder(store) => {
                 let folder = path::absolute(store.folder()).unwrap_or(store.folder().into());
@@ -35,6 +40,11 @@ impl Site {
                 folder: idgen::state_folder(),
             },
         }
+    }
+
+    /// Whether the store is an idgen server, which does not show the records of its own store.
+    pub(crate) fn is_lender(&self) -> bool {
+        self.store.server().is_some()
     }
 
     /// The store's sequences. `is_unrelated` skips the look into the machine's state folder.

@@ -214,8 +214,8 @@ impl Served<'_> {
             return Err(Error::Exhausted { name: name.clone(), limit: record.limit });
         }
         // The last numbers of a sequence may be enough together with the end of the buffer.
-        let completes_tail = left.saturating_add(tail.map_or(0, |tail| tail.count)) >= needed;
-        let least = if completes_tail { needed.min(left).max(1) } else { needed };
+        let buffered = tail.filter(|_| left < needed).map_or(0, |tail| tail.count);
+        let least = needed.saturating_sub(buffered).max(1);
         let size = if record.kind.is_plain() { request.size.max(needed) } else { needed };
         let (begun, timeout) = (SystemClock.monotonic(), self.ledger.options.timeout);
         let mut most = size;

@@ -6,6 +6,7 @@ mod busy;
 mod client;
 mod failover;
 mod faults;
+mod lent_sequences;
 mod load;
 mod process;
 mod sequences;

@@ -238,7 +238,7 @@ impl Place {
             #[cfg(feature = "store")]
             First::Server(store) => Arc::new(store.clone()),
             #[cfg(feature = "store-idgen")]
-            First::Lender(_, store) => Arc::new(store.clone()),
+            First::Lender(lender, _) => Arc::new(lender.clone()),
         }
     }
 

@@ -6,6 +6,7 @@
 //! | `answer`, `borrower` | the protocol, without sockets, threads or clocks |
 //! | `loan` | runs a borrower on the system's clock and on the replicas |
 //! | `hold`, `node_ids` | give a loan's windows to a lease |
+//! | `sequences` | numbers from the replicas' routes for sequences |
 
 mod address;
 mod answer;
@@ -14,6 +15,8 @@ mod hold;
 mod loan;
 mod node_ids;
 mod replicas;
+#[cfg(feature = "sequence")]
+mod sequences;
 mod token;
 
 use core::fmt;
@@ -51,6 +54,8 @@ pub struct Lender {
     spare: Arc<Spare>,
     /// The longest window when a node id was last borrowed. It guards no other memory.
     window_millis: Arc<AtomicU64>,
+    #[cfg(feature = "sequence")]
+    ranges: Arc<sequences::RangeCeiling>,
 }
 
 impl Lender {
@@ -89,6 +94,8 @@ impl Lender {
             replicas: Arc::new(Replicas::new(address, token)?),
             spare: Arc::default(),
             window_millis: Arc::new(AtomicU64::new(USUAL_WINDOW_MILLIS)),
+            #[cfg(feature = "sequence")]
+            ranges: Arc::default(),
         })
     }
 }

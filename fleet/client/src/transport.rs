@@ -8,16 +8,19 @@ use idgen_core::clock::{Clock, SystemClock};
 use idgen_lease::PerProcess;
 use idgen_lease::password::without_password;
 use serde_json::Value;
-use ureq::Agent;
 use ureq::config::Config;
-use ureq::http::header::{AUTHORIZATION, RETRY_AFTER};
+use ureq::http::header::{AUTHORIZATION, CONTENT_TYPE, RETRY_AFTER};
 use ureq::http::{HeaderValue, Method, Request, Response, Uri};
+use ureq::{Agent, Body};
 
 use crate::breaker::Breaker;
 use crate::error::{Error, printable};
 
 /// The size limit for an answer in JSON, or for the error page of a proxy.
 const TEXT_BYTES: usize = 64 * 1024;
+
+/// The size limit for an answer of a lender. The longest is a batch of a dated sequence's texts.
+const LENDER_BYTES: usize = 128 * 1024 * 1024;
 
 /// All buffers of a client share one transport.
 pub(crate) struct Transport {
@@ -145,8 +148,23 @@ impl Transport {
             Method::POST => agent.run(request.body("")?),
             _ => agent.run(request.body(())?),
         };
-        let (head, mut body) = answer?.into_parts();
-        Ok(Response::from_parts(head, body.with_config().limit(max_bytes as u64).read_to_vec()?))
+        read_whole(answer?, max_bytes)
+    }
+
+    /// Sends a request with its own token and a body in JSON, and returns any answer. The timeout
+    /// covers the whole request. The circuit breakers are left out.
+    pub(crate) fn send_json(
+        &self,
+        (method, url): (&Method, &str),
+        authorization: &HeaderValue,
+        json: &str,
+    ) -> Result<Response<Vec<u8>>, ureq::Error> {
+        let request = Request::builder().method(method).uri(url);
+        let request = request.header(AUTHORIZATION, authorization);
+        let request = request.header(CONTENT_TYPE, "application/json").body(json)?;
+        let agent = &self.connections().agent;
+        let request = agent.configure_request(request).timeout_global(Some(self.timeout)).build();
+        read_whole(agent.run(request)?, LENDER_BYTES)
     }
 
     fn connections(&self) -> &Connections {
@@ -156,6 +174,11 @@ impl Transport {
         });
         connections
     }
+}
+
+fn read_whole(answer: Response<Body>, max_bytes: usize) -> Result<Response<Vec<u8>>, ureq::Error> {
+    let (head, mut body) = answer.into_parts();
+    Ok(Response::from_parts(head, body.with_config().limit(max_bytes as u64).read_to_vec()?))
 }
 
 fn successful_body(address: &str, answer: Response<Vec<u8>>) -> Result<Vec<u8>, Failure> {
@@ -171,11 +194,16 @@ fn successful_body(address: &str, answer: Response<Vec<u8>>) -> Result<Vec<u8>, 
         let code = field("code").unwrap_or_default();
         return Err(Error::Refused { server: address.into(), status, code, message }.into());
     }
-    let seconds = answer.headers().get(RETRY_AFTER).and_then(|s| s.to_str().ok()?.parse().ok());
     Err(Failure::Answered {
         error: Error::Unavailable(format!("{address}: status {status}: {message}")),
-        retry_after: Duration::from_secs(seconds.unwrap_or(0)),
+        retry_after: retry_after(&answer),
     })
+}
+
+/// The pause that an answer asks for, or zero.
+pub(crate) fn retry_after(answer: &Response<Vec<u8>>) -> Duration {
+    let seconds = answer.headers().get(RETRY_AFTER).and_then(|s| s.to_str().ok()?.parse().ok());
+    Duration::from_secs(seconds.unwrap_or(0))
 }
 
 fn base_url(address: &str) -> Result<String, Error> {
@@ -204,7 +232,7 @@ fn has_host_and_valid_port(uri: &Uri) -> bool {
     })
 }
 
-fn bearer(token: &str) -> Result<HeaderValue, Error> {
+pub(crate) fn bearer(token: &str) -> Result<HeaderValue, Error> {
     let token = token.trim();
     let value = HeaderValue::try_from(format!("Bearer {token}")).ok().filter(|_| !token.is_empty());
     let mut value = value

@@ -5,6 +5,7 @@
 
 #[cfg(feature = "migrate")]
 mod addresses;
+mod borrowers;
 mod clocks;
 mod combined;
 mod distance;

@@ -1,6 +1,5 @@
 """A member of the mixed fleet: see fleet.py. It forks after its first id."""
 
-import contextlib
 import os
 import time
 
@@ -10,8 +9,10 @@ ids = idgen.Ids("snowflake")
 
 
 def print_id() -> None:
-    with contextlib.suppress(idgen.UnavailableError):
+    try:
         os.write(1, f"{os.getpid()} {ids.generate()}\n".encode())
+    except idgen.UnavailableError as error:
+        os.write(2, f"error: {error}\n".encode())
 
 
 print_id()

@@ -1,4 +1,5 @@
-//! A member of the mixed fleet: see `fleet.py`. It forks after its first id.
+//! A member of the mixed fleet: see `fleet.py`. It forks after its first id, unless it gets the flag
+//! `--no-fork`.
 
 use std::io::Write as _;
 use std::time::Duration;
@@ -11,11 +12,14 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let print =
         |id| std::io::stdout().write_all(format!("{} {id}\n", std::process::id()).as_bytes());
     print(ids.generate()?)?;
-    // SAFETY: the only other threads are idgen's, and idgen is made for a fork.
-    assert!(unsafe { libc::fork() } >= 0);
+    if !std::env::args().any(|argument| argument == "--no-fork") {
+        // SAFETY: the only other threads are idgen's, and idgen is made for a fork.
+        assert!(unsafe { libc::fork() } >= 0);
+    }
     loop {
-        if let Ok(id) = ids.generate() {
-            print(id)?;
+        match ids.generate() {
+            Ok(id) => print(id)?,
+            Err(error) => std::io::stderr().write_all(format!("error: {error}\n").as_bytes())?,
         }
         SystemClock.wait(Duration::from_millis(1));
     }

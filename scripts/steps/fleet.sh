@@ -1,10 +1,17 @@
 # The step `fleet`: processes of five languages on one Redis. Sourced by scripts/test.
 
-step_fleet() {
-    local jar members=$scratch/members
+# Puts redis-server into PATH.
+enter_redis() {
     # The binary acts as a server, or as a Sentinel, if it is called by the name redis-server.
     need_debian redis-tools redis-check-rdb
-    ln -s "$(command -v redis-check-rdb)" "$scratch/redis-server"
+    mkdir "$scratch/redis"
+    ln -s "$(command -v redis-check-rdb)" "$scratch/redis/redis-server"
+    PATH=$scratch/redis:$PATH
+}
+
+step_fleet() {
+    local jar members=$scratch/members
+    enter_redis
     mkdir "$members"
     cp bindings/fleet/member.{mjs,py} "$members"
 
@@ -22,7 +29,7 @@ step_fleet() {
     run ruff check --no-cache --line-length 120 bindings/fleet
     run mypy --strict --cache-dir /dev/null bindings/fleet
 
-    run python3 -B bindings/fleet/fleet.py "$scratch/redis-server" "$scratch" "$(form 2 10)" \
+    run python3 -B bindings/fleet/fleet.py "$scratch" "$(form 2 10)" \
         "rust=$(printf %q "$target_dir/debug/idgen-fleet-member")" \
         "python=python $members/member.py" \
         "node=node $members/member.mjs" \

@@ -1,0 +1,172 @@
+"""Replicas of `idgen serve` that lend node ids, their stores, and a proxy that disturbs their requests."""
+
+import http.client
+import json
+import os
+import random
+import shutil
+import signal
+import subprocess
+import threading
+import time
+from collections import Counter
+from contextlib import suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+from processes import Process, Redis, free_port, wait_until
+
+TOKEN = "token-of-the-test-0123456789abcdef"
+
+# The cap and the connections never limit a test.
+SETTINGS = """
+[limits]
+max-connections = 16384
+
+[tokens.test]
+secret-file = "token"
+namespaces = ["*"]
+lease = 16384
+"""
+
+# PostgreSQL refuses to run as root.
+AS_SERVER = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] if os.geteuid() == 0 else []
+
+
+def output_of(*command: str) -> str:
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, f"{command} has failed:\n{done.stdout}{done.stderr}"
+    return done.stdout
+
+
+def wrong_clock(offset: str) -> dict[str, str]:
+    """The variables that shift a process's wall clock. The process must not fork, or its child can hang."""
+    library = output_of("faketime", "-m", "now", "printenv", "LD_PRELOAD").strip()
+    return {"LD_PRELOAD": library, "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+
+
+class RedisStore(Redis):
+    def __init__(self) -> None:
+        super().__init__("store", 'save ""')
+        self.address = f"redis://127.0.0.1:{self.port}"
+
+    def back_up(self) -> None:
+        assert "OK" in self.ask("SAVE")
+
+    def restore(self) -> None:
+        self.kill()
+        self.start()
+
+
+class PostgresStore(Process):
+    def __init__(self) -> None:
+        port = str(free_port())
+        self.address = f"postgres://idgen@127.0.0.1:{port}/postgres"
+        Path("store").mkdir()
+        if AS_SERVER:
+            shutil.chown("store", "nobody")
+        output_of(*AS_SERVER, "initdb", "-D", "store/data", "-U", "idgen", "-A", "trust", "--no-sync")
+        options = ["-D", "store/data", "-k", "", "-h", "127.0.0.1", "-p", port, "-c", "fsync=off"]
+        super().__init__("store", [*AS_SERVER, "postgres", *options])
+
+    def start(self) -> None:
+        super().start()
+        is_ready = ["pg_isready", "-q", "-d", self.address]
+        wait_until("PostgreSQL answers", lambda: subprocess.call(is_ready) == 0)
+
+    def kill(self) -> None:
+        # After SIGKILL, the server's children and its shared memory would stay.
+        self.popen.send_signal(signal.SIGQUIT)
+        self.popen.wait()
+
+    def back_up(self) -> None:
+        output_of(*AS_SERVER, "pg_basebackup", "-D", "store/backup", "-d", self.address, "-c", "fast", "--no-sync")
+
+    def restore(self) -> None:
+        self.kill()
+        shutil.rmtree("store/data")
+        Path("store/backup").rename("store/data")
+        self.start()
+
+
+def set_up(address: str, *flags: str) -> str:
+    """Prepares the store and the replicas' files. Returns the address to deploy."""
+    Path("token").write_text(TOKEN)
+    Path("lend.key").write_text("key-of-the-test-0123456789abcdef0123")
+    Path("server.toml").write_text(SETTINGS)
+    return str(json.loads(output_of("idgen", "store", "setup", address, "--no-reserve", "--json", *flags))["address"])
+
+
+class Replica(Process):
+    def __init__(self, store: str, *flags: str, clock: str = "") -> None:
+        self.port = free_port()
+        files = ["--config", "server.toml", "--lend-key-file", "lend.key"]
+        command = ["idgen", "serve", "--listen", str(self.port), "--store", store, *files, *flags]
+        super().__init__(f"replica-{self.port}", command, wrong_clock(clock) if clock else {})
+
+    def start(self) -> None:
+        super().start()
+        wait_until("a replica is ready", self.is_ready)
+
+    def is_ready(self) -> bool:
+        assert not self.has_ended(), f"a replica has ended:\n{self.log.read_text()[-2000:]}"
+        answer = exchange(self.port, "GET", "/health/ready")
+        return answer is not None and answer[0] == 200
+
+
+def exchange(port: int, method: str, path: str, body: bytes | None = None) -> tuple[int, bytes] | None:
+    """Returns the status and the body of a replica's answer, if it gives one."""
+    headers = {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"}
+    link = http.client.HTTPConnection("127.0.0.1", port, timeout=10)
+    try:
+        link.request(method, path, body, headers)
+        answer = link.getresponse()
+        return answer.status, answer.read()
+    except (OSError, http.client.HTTPException):
+        return None
+    finally:
+        link.close()
+
+
+class Network:
+    """A proxy for each replica. The proxies lose answers, and send copies of requests to any replica."""
+
+    def __init__(self, replicas: list[Replica]) -> None:
+        self.replicas = replicas
+        self.is_cut = False
+        self.faults: Counter[str] = Counter()
+        self.ports = [self.listen(replica) for replica in replicas]
+
+    def listen(self, replica: Replica) -> int:
+        forward = self.forward
+
+        class Handler(BaseHTTPRequestHandler):
+            def do_POST(self) -> None:
+                body = self.rfile.read(int(self.headers["Content-Length"]))
+                if answer := forward(replica, self.path, body):
+                    with suppress(ConnectionError):
+                        self.send_response_only(answer[0])
+                        self.send_header("Content-Length", str(len(answer[1])))
+                        self.end_headers()
+                        self.wfile.write(answer[1])
+
+        server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        return server.server_port
+
+    def forward(self, replica: Replica, path: str, body: bytes) -> tuple[int, bytes] | None:
+        if self.is_cut:
+            return None
+        if random.random() < 0.3:
+            self.faults["repeated requests"] += 1
+            threading.Thread(target=self.repeat, args=(path, body), daemon=True).start()
+        answer = exchange(replica.port, "POST", path, body)
+        if random.random() < 0.2:
+            self.faults["lost answers"] += 1
+            return None
+        return answer
+
+    def repeat(self, path: str, body: bytes) -> None:
+        """The copy races with the request, follows it, or arrives after later requests."""
+        time.sleep(random.choice([0, 0.1, 5]))
+        exchange(random.choice(self.replicas).port, "POST", path, body)

@@ -1,0 +1,216 @@
+"""Runs Go, Rust and Python borrowers through three replicas of a lender, under faults.
+
+usage: lending.py SCRATCH_FOLDER SCENARIO STORE [GO_FLAG...]
+
+STORE is postgres or redis. PATH must have idgen, idgen-fleet-member, go-borrower, the store's programs
+and a python with the package. A *team* is a group of borrowers in all three languages.
+"""
+
+import re
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+from lenders import TOKEN, Network, PostgresStore, RedisStore, Replica, output_of, set_up, wrong_clock
+from processes import Member, check_ids, kill, made, node_of, report, running_in, see_working, send, wait_until
+
+Store = PostgresStore | RedisStore
+
+GO = ["go-borrower", "-batch", "1", *sys.argv[4:]]
+RUST = ["idgen-fleet-member"]
+PYTHON = ["python", str(Path(__file__).absolute().with_name("member.py"))]
+
+WINDOW_SECONDS = 3
+# Three replicas, three direct holders, and two teams of seven. So a third team must reuse node ids.
+NODE_IDS = 3 + 3 + 2 * 7
+SNOWFLAKE_EPOCH = 1_577_836_800
+
+
+def borrowing(ports: list[int]) -> dict[str, str]:
+    return {"IDGEN_STORE": "http://" + ",".join(f"127.0.0.1:{port}" for port in ports), "IDGEN_TOKEN": TOKEN}
+
+
+def new_team(name: str, ports: list[int]) -> list[Member]:
+    """Starts seven processes, of which three have a wrong clock."""
+    variables = borrowing(ports)
+    return started(
+        Member(f"{name}-go-ahead", [*GO, "-wall-offset", "1h"], variables, 1),
+        Member(f"{name}-go-behind", [*GO, "-wall-offset", "-1h"], variables, 1),
+        Member(f"{name}-rust", RUST, variables, 2),
+        Member(f"{name}-rust-behind", [*RUST, "--no-fork"], variables | wrong_clock("-0.6"), 1),
+        Member(f"{name}-python", PYTHON, variables, 2),
+    )
+
+
+def started(*members: Member) -> list[Member]:
+    """Waits for each member's first id. Like a supervisor, restarts a member that found no free node id."""
+
+    def has_started(member: Member) -> bool:
+        if not member.pids and member.has_ended():
+            member.kill()
+            member.start()
+        return bool(member.pids)
+
+    wait_until("all members have a first id", lambda: sum(map(has_started, members)) == len(members))
+    return list(members)
+
+
+def see_renewing(step: str, members: list[Member], window_seconds: int = WINDOW_SECONDS) -> None:
+    """Sees the members work after all their present windows have ended."""
+    time.sleep(window_seconds + 1)
+    see_working(step, members)
+
+
+def faults(store: Store) -> None:
+    """No id comes twice, whatever fails."""
+    address = set_up(f"{store.address}?window={WINDOW_SECONDS}s&nodes=0-{NODE_IDS - 1}")
+    replicas = [Replica(address), Replica(address, clock="+0.4"), Replica(address, clock="-0.4")]
+    network, weak_network = Network(replicas), Network(replicas)
+    direct = started(
+        Member("direct-rust", [*RUST, "--no-fork"], {"IDGEN_STORE": address}, 1),
+        Member("direct-python", PYTHON, {"IDGEN_STORE": address}, 2),
+    )
+    paused, cut_off = new_team("paused", network.ports), new_team("cut-off", weak_network.ports)
+    see_working("two teams borrow beside direct holders", direct + paused + cut_off)
+
+    send(signal.SIGSTOP, paused)
+    weak_network.is_cut = True
+    store.back_up()
+    time.sleep(WINDOW_SECONDS)
+    killed, forgotten = new_team("killed", network.ports), new_team("forgotten", network.ports[::-1])
+    see_working("two more teams have the node ids of a paused and a cut-off one", killed + forgotten)
+    send(signal.SIGCONT, paused)
+    see_renewing("the paused team wakes up, and finds no free node id", direct + killed + forgotten)
+    kill(killed + cut_off)
+    see_working("it takes the node ids of a killed team", paused)
+
+    replicas[0].kill()
+    replicas[2].signal(signal.SIGSTOP)
+    see_renewing("one replica is killed, and one is paused", direct + paused + forgotten)
+    replicas[2].signal(signal.SIGCONT)
+    replicas[0].start()
+    replicas[1].kill()
+    replicas[1].start()
+    for member in paused[:2]:
+        assert member.popen.stdin
+        member.popen.stdin.write(b"shift 1m\n")
+        member.popen.stdin.flush()
+    see_renewing("the replicas are back, and the clocks of two borrowers jump", direct + paused + forgotten)
+
+    kill(paused)
+    store.restore()
+    newcomers = new_team("new", network.ports)
+    everyone = direct + forgotten + newcomers
+    see_renewing("the store has lost writes, and a new team starts", everyone)
+
+    vote_for_other_node_ids(address, everyone)
+    kill(everyone)
+    check_reuse(check_ids())
+    assert len(network.faults) == 2, network.faults
+    print(", ".join(f"{count} {fault}" for fault, count in (network.faults + weak_network.faults).items()))
+
+
+def vote_for_other_node_ids(address: str, members: list[Member]) -> None:
+    output_of("idgen", "store", "range", "all", "--yes", "--store", address)
+    # A late copy of a request can take a node id, which then has no voter.
+    output_of("idgen", "fleet", "propose", "--nodes", "512-1023", "--leave-behind", "--in", "45s", "--store", address)
+
+    def have_followed() -> bool:
+        return all(node_of(made[member.name, pid][-1]) >= 512 for member in members for pid in member.counts())
+
+    wait_until("all processes use the new node ids", have_followed)
+    see_renewing("all have followed a vote for other node ids", members)
+
+
+def check_reuse(holders: dict[int, set[str]]) -> None:
+    teams = [{name.split("-")[0] for name in names} for node, names in holders.items() if node < NODE_IDS]
+    reused = sum(len(names) > 1 for names in teams)
+    assert reused >= 14, f"only {reused} node ids have passed from one team to another"
+    print(f"{reused} of {NODE_IDS} node ids served several teams")
+
+
+def steady_team(replicas: list[Replica]) -> list[Member]:
+    """Starts borrowers whose calls fail if they have to wait for a second."""
+    variables = borrowing([replica.port for replica in replicas])
+    team = [
+        Member("go", [*GO, "-wait", "1s"], variables, 1),
+        Member("rust", RUST, variables, 2),
+        Member("python", PYTHON, variables, 2),
+    ]
+    see_working("the borrowers have started", team)
+    return team
+
+
+def check_no_failure(team: list[Member]) -> None:
+    kill(team)
+    for member in team:
+        assert not member.errors(), f"a call of the {member.name} borrower has failed: {member.errors()[0]}"
+    check_ids()
+    print("no call has failed")
+
+
+def one_left(store: Store) -> None:
+    """No call fails while one replica is left."""
+    address = set_up(store.address)
+    first, second, third = replicas = [Replica(address) for _ in range(3)]
+    team = steady_team(replicas)
+    first.signal(signal.SIGSTOP)
+    second.kill()
+    see_renewing("only the third replica is left", team, 10)
+    second.start()
+    third.kill()
+    see_renewing("only the second replica is left", team, 10)
+    first.signal(signal.SIGCONT)
+    second.signal(signal.SIGSTOP)
+    see_renewing("only the first replica is left", team, 10)
+    check_no_failure(team)
+
+
+def outage(store: Store) -> None:
+    """With a window of 60 s, no call fails while all replicas are away for 20 s."""
+    address = set_up(f"{store.address}?window=60s")
+    replicas = [Replica(address) for _ in range(3)]
+    team = steady_team(replicas)
+    kill(replicas)
+    time.sleep(20)
+    see_working("all replicas have been away for 20 s", team)
+    for replica in replicas:
+        replica.start()
+    see_renewing("the windows from before the outage have ended", team, 40)
+    check_no_failure(team)
+
+
+def layout(store: Store) -> None:
+    """Borrowers vote against a new layout. If they are left behind, they stop at the fence."""
+    address = set_up(f"{store.address}?window={WINDOW_SECONDS}s")
+    variables = borrowing([Replica(address).port for _ in range(3)])
+    borrowers = [Member("go", GO, variables, 1), Member("rust", [*RUST, "--no-fork"], variables, 1)]
+    see_working("the borrowers have started", borrowers)
+
+    propose = ["idgen", "fleet", "propose", "--new-layout", "43:10:10", "--store", address]
+    refused = subprocess.run(propose, capture_output=True, text=True, check=False)
+    votes = refused.stdout + refused.stderr
+    assert refused.returncode != 0 and len(re.findall(r"lent to.* no .*keeps its layout", votes)) == 2, votes
+    see_renewing("the borrowers have voted against a new layout", borrowers)
+
+    fence = int(time.time()) + 20
+    output_of(*propose, "--leave-behind", "--at", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(fence)))
+
+    def has_stopped(member: Member) -> bool:
+        return any("changed its layout" in error for error in member.errors())
+
+    wait_until("the borrowers say why they stop", lambda: all(map(has_stopped, borrowers)))
+    kill(borrowers)
+    for (name, _), ids in made.items():
+        early = fence - SNOWFLAKE_EPOCH - (ids[-1] >> 22) / 1000
+        assert 0 < early < WINDOW_SECONDS, f"the last id of {name} is from {early} s before the fence"
+    report(f"left behind, they stop at the fence: {borrowers[0].errors()[-1]}")
+    check_ids()
+
+
+SCENARIOS = {scenario.__name__: scenario for scenario in (faults, one_left, outage, layout)}
+
+with running_in(sys.argv[1]):
+    SCENARIOS[sys.argv[2]](PostgresStore() if sys.argv[3] == "postgres" else RedisStore())

@@ -151,6 +151,7 @@ class Network:
                         self.wfile.write(answer[1])
 
         server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        server.socket.listen(128)
         threading.Thread(target=server.serve_forever, daemon=True).start()
         return server.server_port
 

@@ -82,9 +82,9 @@ def faults(store: Store) -> None:
     killed, forgotten = new_team("killed", network.ports), new_team("forgotten", network.ports[::-1])
     see_working("two more teams have the node ids of a paused and a cut-off one", killed + forgotten)
     send(signal.SIGCONT, paused)
-    see_renewing("the paused team wakes up, and finds no free node id", direct + killed + forgotten)
+    time.sleep(WINDOW_SECONDS)
     kill(killed + cut_off)
-    see_working("it takes the node ids of a killed team", paused)
+    see_working("the paused team wakes up, and takes the node ids of a killed team", direct + paused + forgotten)
 
     replicas[0].kill()
     replicas[2].signal(signal.SIGSTOP)
@@ -115,7 +115,9 @@ def faults(store: Store) -> None:
 def vote_for_other_node_ids(address: str, members: list[Member]) -> None:
     output_of("idgen", "store", "range", "all", "--yes", "--store", address)
     # A late copy of a request can take a node id, which then has no voter.
-    output_of("idgen", "fleet", "propose", "--nodes", "512-1023", "--leave-behind", "--in", "45s", "--store", address)
+    flags = ["--leave-behind", "--wait", "10s", "--in", "25s"]
+    votes = output_of("idgen", "fleet", "propose", "--nodes", "512-1023", *flags, "--store", address)
+    assert re.search(r"lent to.* yes ", votes) and not re.search(r"lent to.* no ", votes), votes
 
     def have_followed() -> bool:
         return all(node_of(made[member.name, pid][-1]) >= 512 for member in members for pid in member.counts())
@@ -199,7 +201,7 @@ def layout(store: Store) -> None:
     output_of(*propose, "--leave-behind", "--at", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(fence)))
 
     def has_stopped(member: Member) -> bool:
-        return any("changed its layout" in error for error in member.errors())
+        return any(re.search("fleet has (changed its|replaced this) layout", error) for error in member.errors())
 
     wait_until("the borrowers say why they stop", lambda: all(map(has_stopped, borrowers)))
     kill(borrowers)

@@ -123,10 +123,16 @@ class Member(Process):
         self.reader.start()
 
     def read(self) -> None:
-        for line in self.popen.stdout or ():
-            *_, pid, made_id = self.popen.pid, *map(int, line.split())
-            made[self.name, pid].append(made_id)
-            self.pids.add(pid)
+        assert self.popen.stdout
+        rest = b""
+        while chunk := os.read(self.popen.stdout.fileno(), 1 << 16):
+            *lines, rest = (rest + chunk).split(b"\n")
+            for line in lines:
+                *_, pid, made_id = self.popen.pid, *map(int, line.split())
+                made[self.name, pid].append(made_id)
+                self.pids.add(pid)
+            # Readers that wake up for each line would starve the test's other threads.
+            time.sleep(0.05)
 
     def kill(self) -> None:
         super().kill()

@@ -15,6 +15,7 @@ import statistics
 import sys
 import time
 from collections import Counter
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -27,10 +28,13 @@ BORROWERS, SECONDS = int(sys.argv[2]), int(sys.argv[3])
 STARTING = 8
 MOST_CONNECTIONS = 20
 
+# Up to 1,000 borrowers have the defaults. More need more node ids, and ask only every 15 s.
+LAYOUT, WINDOW = ("41:10:12", "10s") if BORROWERS <= 1000 else ("41:14:8", "60s")
+
 SCHEME = f"""
 [scheme]
 name = "crowd"
-layout = "{"41:10:12" if BORROWERS <= 1000 else "41:14:8"}"
+layout = "{LAYOUT}"
 epoch = "2020-01-01"
 tick = "1ms"
 """
@@ -141,16 +145,17 @@ async def play(store: PostgresStore, replicas: list[Replica]) -> None:
     borrowers = [Borrower(number, [replica.port for replica in replicas]) for number in range(BORROWERS)]
     connections: list[int] = []
     tasks = [asyncio.create_task(count_connections(store, connections))]
-    waiting = iter(borrowers)
 
-    async def start_some() -> None:
+    async def start_some(waiting: Iterator[Borrower]) -> None:
         for borrower in waiting:
             await borrower.ask()
             tasks.append(asyncio.create_task(borrower.keep()))
 
-    phase = Phase(servers)
-    await asyncio.wait_for(asyncio.gather(*(start_some() for _ in range(STARTING))), 900)
-    phase.report(f"{BORROWERS} borrowers start")
+    # A first request reads all records, so it gets slower as the fleet grows.
+    for first in range(0, BORROWERS, 1000):
+        phase, waiting = Phase(servers), iter(borrowers[first : first + 1000])
+        await asyncio.wait_for(asyncio.gather(*(start_some(waiting) for _ in range(STARTING))), 600)
+        phase.report(f"borrowers {first + 1} to {min(first + 1000, BORROWERS)} start")
     phase = Phase(servers)
     ended, _ = await asyncio.wait(tasks, timeout=SECONDS, return_when=asyncio.FIRST_EXCEPTION)
     for task in ended:
@@ -169,7 +174,7 @@ def main() -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
     Path("crowd.toml").write_text(SCHEME)
     store = PostgresStore()
-    address = set_up(store.address, "--for", "--config crowd.toml")
+    address = set_up(f"{store.address}?window={WINDOW}", "--for", "--config crowd.toml")
     asyncio.run(play(store, [Replica(address, "--generator", "crowd.toml") for _ in range(2)]))
 
 

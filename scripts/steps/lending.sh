@@ -4,13 +4,13 @@
 step_lending() {
     local store
     need_debian faketime faketime
-    need_debian golang-go go
     need_debian postgresql '/usr/lib/postgresql/*/bin/initdb'
     enter_redis
+    enter_go
     build_with_tests
     enter_python
     mkdir "$scratch/programs"
-    GOCACHE=$scratch/go-cache run go build -C bindings/go -o "$scratch/programs/go-borrower" ./internal/borrower
+    run go build -C bindings/go -o "$scratch/programs/go-borrower" ./internal/borrower
     PATH=$scratch/programs:$target_dir/debug:$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$PATH
 
     for store in postgres redis; do

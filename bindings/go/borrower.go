@@ -1,0 +1,296 @@
+package idgen
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"idgen.invalid/idgen/internal/clock"
+)
+
+// forever is a wait that only an event can end.
+const forever = time.Duration(1<<63 - 1)
+
+// borrower is the protocol of docs/reference/lending.md, without sockets, goroutines or clocks. The
+// rules in the comments are those of that page.
+type borrower struct {
+	watch    restoreWatch
+	restored int // how many restores the watch has noticed
+
+	// The request. It keeps its nonce until it is answered.
+	ticket   string
+	nonce    string
+	dueAt    time.Duration // monotonic
+	sentAt   time.Duration // monotonic
+	inFlight bool
+
+	// The round of replicas.
+	replicas int
+	replica  int
+	round    failures
+	pause    time.Duration
+
+	layout     *Layout // expected by the program, or from the first answer
+	hasStarted bool
+	windows    []window
+	storeLead  time.Duration // the store's time minus monotonic time
+	hasTime    bool
+
+	last      position
+	node      uint64
+	hasIssued bool
+
+	problem  error // why the last round has failed
+	replaced error // fails the calls until the next answer
+	stopped  error // fails the calls for good
+}
+
+type request struct {
+	replica int
+	ticket  string
+	nonce   string
+}
+
+func newBorrower(replicas int, layout *Layout, now clock.Instant) *borrower {
+	return &borrower{watch: newRestoreWatch(now), dueAt: now.Monotonic, replicas: replicas, layout: layout}
+}
+
+// observe applies rule 6. Each method that gets the time calls it first.
+func (b *borrower) observe(now clock.Instant) {
+	if b.watch.notices(now) {
+		b.restored++
+		b.windows = nil
+		b.hasTime = false
+		b.askAfresh(now)
+	}
+}
+
+func (b *borrower) askAfresh(now clock.Instant) {
+	b.ticket = ""
+	b.endRequest()
+	b.dueAt = now.Monotonic
+}
+
+func (b *borrower) endRequest() {
+	b.nonce = ""
+	b.round = nil
+	b.pause = 0
+}
+
+// request returns the request that is due. If none is, it returns how long to wait.
+func (b *borrower) request(now clock.Instant) (request, time.Duration) {
+	b.observe(now)
+	switch {
+	case b.inFlight || b.stopped != nil:
+		return request{}, forever
+	case now.Monotonic < b.dueAt:
+		return request{}, b.dueAt - now.Monotonic
+	case b.nonce == "":
+		random, _ := entropy.words()
+		b.nonce = fmt.Sprintf("%016x-%016x", random, uint64(now.Wall))
+	}
+	b.inFlight = true
+	b.sentAt = now.Monotonic
+	return request{replica: b.replica, ticket: b.ticket, nonce: b.nonce}, 0
+}
+
+// receive takes the outcome of the request: the answer, unless there is a failure.
+func (b *borrower) receive(now clock.Instant, answer grant, failed *failure) {
+	b.observe(now)
+	b.inFlight = false
+	switch {
+	case b.nonce == "":
+		// A restore has dropped the request, and other copies may get the same answer.
+	case failed == nil:
+		b.accept(now, answer)
+	case errors.Is(failed, errWideLayout):
+		b.ticket = answer.ticket
+		b.stop(fmt.Errorf("%w: %w", ErrRefused, errWideLayout))
+	case failed.code == "ticket_refused" && b.ticket != "":
+		b.askAfresh(now)
+	default:
+		b.retry(now, failed)
+	}
+}
+
+func (b *borrower) accept(now clock.Instant, answer grant) {
+	b.ticket = answer.ticket
+	b.endRequest()
+	if b.layout == nil {
+		b.layout = &answer.layout
+	}
+	if !b.layout.Equal(answer.layout) {
+		advice := "check the namespace, or use OpenAs without a layout"
+		if b.hasStarted {
+			advice = "the fleet has voted for another layout, so deploy a program that expects it"
+		}
+		b.stop(fmt.Errorf("%w: the lender's layout has %v, but this generator's has %v; %s", ErrRefused, answer.layout, b.layout, advice))
+		return
+	}
+	b.hasStarted = true
+	b.windows = answer.windows
+	b.dueAt = now.Monotonic + max(answer.again, firstPause)
+	b.problem = nil
+	b.replaced = nil
+	b.watch.forgetDrift(now)
+
+	// Rule 3. The answer has aged by up to the time that the request took. If the old estimate lies
+	// within that range, keep it. Otherwise a slow answer would set the time back, and stall the ids.
+	lead := answer.now - now.Monotonic
+	if b.hasTime {
+		lead = min(max(b.storeLead, lead), answer.now-b.sentAt)
+	}
+	b.storeLead = lead
+	b.hasTime = true
+}
+
+// retry repeats the request at the next replica, after a pause if all have failed.
+func (b *borrower) retry(now clock.Instant, failed *failure) {
+	if failed.code == "replaced" {
+		b.replaced = fmt.Errorf("%w: %w", ErrRefused, failed)
+	}
+	b.replica = (b.replica + 1) % b.replicas
+	b.round = append(b.round, failed)
+	if len(b.round) < b.replicas {
+		return
+	}
+	if !b.hasStarted && b.round.every(isWrongRequest) {
+		b.stop(fmt.Errorf("%w: %w", ErrRefused, b.round))
+	}
+	b.problem = b.round
+	b.round = nil
+	b.pause = nextPause(b.pause)
+	b.dueAt = now.Monotonic + b.pause
+}
+
+func isWrongRequest(failed *failure) bool {
+	switch failed.status {
+	case http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound,
+		http.StatusConflict, http.StatusRequestEntityTooLarge:
+		return failed.code != ""
+	}
+	return false
+}
+
+// attempt is the result of asking for an id without waiting.
+type attempt struct {
+	id     uint64
+	isMade bool
+	// If the id is made, the time that is left of its tick. Otherwise, when to try again.
+	wait time.Duration
+	err  error
+}
+
+// next applies rule 4.
+func (b *borrower) next(now clock.Instant) attempt {
+	b.observe(now)
+	if err := b.refusal(); err != nil {
+		return attempt{err: err}
+	}
+	if len(b.windows) == 0 {
+		return attempt{wait: forever}
+	}
+	tick, left, ok := b.layout.tickAt(now.Monotonic + b.storeLead)
+	if !ok {
+		return attempt{wait: left}
+	}
+	for _, w := range b.windows {
+		at := b.firstUnused(max(tick, w.from), w.node)
+		switch {
+		case at.tick >= w.until:
+			continue
+		case at.tick > tick:
+			return attempt{wait: left + b.layout.span(at.tick-tick-1)}
+		}
+		b.last = at
+		b.node = w.node
+		b.hasIssued = true
+		return attempt{id: b.layout.build(at, w.node), isMade: true, wait: left}
+	}
+	return attempt{wait: forever}
+}
+
+// firstUnused returns the lowest position in this tick or a later one that follows the last id.
+// Another node id begins a new tick, so that the ids keep rising.
+func (b *borrower) firstUnused(tick, node uint64) position {
+	switch {
+	case !b.hasIssued || tick > b.last.tick:
+		return position{tick: tick}
+	case node == b.node && b.last.sequence < greatest(b.layout.SequenceMask):
+		return position{tick: b.last.tick, sequence: b.last.sequence + 1}
+	default:
+		return position{tick: b.last.tick + 1}
+	}
+}
+
+// usedUpTo records that the caller has counted on from the last id, within its tick.
+func (b *borrower) usedUpTo(id uint64) { b.last.sequence = b.layout.Sequence(AnyID(id)) }
+
+func (b *borrower) refusal() error {
+	if b.stopped != nil {
+		return b.stopped
+	}
+	return b.replaced
+}
+
+func (b *borrower) health(now clock.Instant) Health {
+	b.observe(now)
+	if err := b.refusal(); err != nil {
+		return Health{Err: err}
+	}
+	var health Health
+	if len(b.windows) > 0 {
+		tick, left, ok := b.layout.tickAt(now.Monotonic + b.storeLead)
+		// Ids go on from the current window through those that follow it without a gap.
+		end := tick
+		for _, w := range b.windows {
+			if ok && w.from <= end && end < w.until {
+				if end == tick {
+					health.Node = w.node
+				}
+				end = w.until
+				health.Left = left + b.layout.span(end-tick-1)
+			}
+		}
+	}
+	if b.problem != nil {
+		health.Err = fmt.Errorf("%w: %w", ErrUnavailable, b.problem)
+	} else if health.Left == 0 {
+		health.Err = fmt.Errorf("%w: %w", ErrUnavailable, errNoWindow)
+	}
+	return health
+}
+
+var errNoWindow = errors.New("the lender has granted no window for the present time")
+
+// stop ends the ids and the requests. An answer that is on its way still replaces the ticket.
+func (b *borrower) stop(cause error) {
+	if b.stopped == nil {
+		b.stopped = cause
+	}
+}
+
+// release gives up the ticket, if the borrower has stopped (rule 5) and still has one.
+func (b *borrower) release(now clock.Instant) (ticket string) {
+	b.observe(now)
+	if b.stopped != nil {
+		ticket, b.ticket = b.ticket, ""
+	}
+	return ticket
+}
+
+// hindrance says why a caller has got no id. It is nil if the caller has only waited for the clock.
+func (b *borrower) hindrance(now clock.Instant) error {
+	switch {
+	case b.problem != nil:
+		return b.problem
+	case len(b.round) > 0:
+		return b.round
+	case !b.hasStarted:
+		return errors.New("the lender has not answered yet")
+	case b.health(now).Left == 0:
+		return errNoWindow
+	}
+	return nil
+}

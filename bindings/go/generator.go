@@ -1,0 +1,143 @@
+package idgen
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"idgen.invalid/idgen/internal/clock"
+)
+
+// Integer is a type that can hold a 64-bit id: [ID], [AnyID], int64, uint64, or your own.
+type Integer interface{ ~int64 | ~uint64 }
+
+// Generator makes 64-bit ids. Open one for each namespace, and share it among all goroutines.
+type Generator[T Integer] struct {
+	source source
+	layout Layout
+}
+
+// source is a lease, or the counter of a generator for tests.
+type source interface {
+	next(context.Context) (uint64, error)
+	health() Health
+	close() error
+}
+
+// Health is the state of a generator.
+type Health struct {
+	// Left is how long ids can go on if the lender never answers again. If it is 0, calls wait or fail.
+	Left time.Duration
+	// Node is the node id in use. It has no meaning if Left is 0.
+	Node uint64
+	// Err is nil if all is well. Otherwise it says why there is no window, or why the lender grants
+	// no further one.
+	Err error
+}
+
+// Open borrows a node id in a namespace that has the layout [Snowflake], such as "snowflake". For
+// other layouts, use [OpenAs].
+//
+// It waits until ids can be made, or until the context ends. If the context has no deadline, it waits
+// for 30 s. The context has no effect after Open has returned.
+func Open(ctx context.Context, namespace string, options ...Option) (*Generator[ID], error) {
+	return OpenAs[ID](ctx, namespace, options...)
+}
+
+// OpenAs is [Open] for a namespace of any 64-bit layout, and for ids of any type:
+//
+//	ids, err := idgen.OpenAs[idgen.AnyID](ctx, "sonyflake")
+func OpenAs[T Integer](ctx context.Context, namespace string, options ...Option) (*Generator[T], error) {
+	s := newSettings(options)
+	if s.layout == nil && isID[T]() {
+		s.layout = &snowflake
+	}
+	if s.layout != nil {
+		if err := checkLayout[T](*s.layout); err != nil {
+			return nil, err
+		}
+	}
+	if namespace == "" {
+		return nil, fmt.Errorf("%w: the namespace is empty; the usual one is \"snowflake\"", ErrInvalid)
+	}
+	if !isVisibleASCII(s.holder) || len(s.holder) > 100 {
+		return nil, fmt.Errorf("%w: the holder %q is not 1 to 100 ASCII characters without a space", ErrInvalid, s.holder)
+	}
+	lenders, err := newReplicas(s)
+	if err != nil {
+		return nil, err
+	}
+	if lenders.token.get() == "" {
+		return nil, fmt.Errorf("%w: a lender needs a token; set IDGEN_TOKEN or IDGEN_TOKEN_FILE", ErrInvalid)
+	}
+
+	l := newLease(newBorrower(len(lenders.addresses), s.layout, clock.Now()))
+	k := &keeper{
+		lease:    l,
+		replicas: lenders,
+		path:     "/v1/leases/" + segment(namespace),
+		holder:   s.holder,
+		logger:   s.logger.With("namespace", namespace),
+	}
+	go k.run()
+
+	ctx, cancel := limitWait(ctx, openWait)
+	defer cancel()
+	g := &Generator[T]{source: l}
+	if _, err := g.Generate(ctx); err != nil {
+		l.stop()
+		// The program may exit next, so let the keeper release its ticket first.
+		select {
+		case <-l.done:
+		case <-ctx.Done():
+		}
+		return nil, err
+	}
+	l.update(func(b *borrower, _ clock.Instant) { g.layout = *b.layout })
+	return g, nil
+}
+
+// Generate returns an id that is greater than all earlier ones of this generator, if the layout has
+// the time in its highest bits.
+//
+// It waits only if the ids of this tick are used up, or if the lender has been away for longer than
+// the window lasts. If the context ends during that wait, the error wraps [ErrUnavailable] and the
+// context's error. If the context has no deadline, the wait ends after 10 s.
+func (g *Generator[T]) Generate(ctx context.Context) (T, error) {
+	id, err := g.source.next(ctx)
+	if T(id) < 0 {
+		return 0, fmt.Errorf("%w: the id %d would be negative as %T; use an unsigned type", ErrRefused, id, T(0))
+	}
+	return T(id), err
+}
+
+// Layout returns the layout of the generator's ids.
+func (g *Generator[T]) Layout() Layout { return g.layout }
+
+// Time returns when an id of this generator's layout was made.
+func (g *Generator[T]) Time(id T) time.Time { return g.layout.Time(AnyID(id)) }
+
+// Health returns the state of the generator, without asking the lender.
+func (g *Generator[T]) Health() Health { return g.source.health() }
+
+// Close stops the ids, and gives the node id back. Waiting and later calls get [ErrClosed].
+//
+// It waits for up to 2 s for an open request, and as long for each replica. An error means only that
+// the node id stays taken until it expires.
+func (g *Generator[T]) Close() error { return g.source.close() }
+
+func isID[T Integer]() bool {
+	_, ok := any(T(0)).(ID)
+	return ok
+}
+
+// checkLayout keeps ID.Time from ever reading an id of another layout.
+func checkLayout[T Integer](layout Layout) error {
+	if !layout.isValid() {
+		return fmt.Errorf("%w: a layout needs a tick, and masks that do not overlap: %v", ErrInvalid, layout)
+	}
+	if isID[T]() && !layout.Equal(snowflake) {
+		return fmt.Errorf("%w: the type ID is only for the layout Snowflake; use AnyID", ErrInvalid)
+	}
+	return nil
+}

@@ -1,0 +1,3 @@
+module idgen.invalid/idgen
+
+go 1.22

@@ -1,0 +1,217 @@
+package idgen
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	requestTimeout = 2 * time.Second
+	longestAnswer  = 16 << 20 // bytes
+
+	// The pause after a round in which all replicas have failed doubles between these.
+	firstPause   = 50 * time.Millisecond
+	longestPause = time.Second
+)
+
+func nextPause(last time.Duration) time.Duration { return min(max(2*last, firstPause), longestPause) }
+
+// replicas sends requests to the replicas of a server.
+type replicas struct {
+	addresses     []string
+	client        http.Client
+	ownsTransport bool
+	token         *token
+	preferred     atomic.Int64 // the replica at which a round begins
+}
+
+func newReplicas(s settings) (*replicas, error) {
+	store, err := parseAddress(s.store)
+	if err != nil {
+		return nil, err
+	}
+	r := &replicas{addresses: store.replicas, ownsTransport: s.client == nil}
+	// All processes have the same list, and must not all begin at the same replica.
+	rand.Shuffle(len(r.addresses), func(i, j int) { r.addresses[i], r.addresses[j] = r.addresses[j], r.addresses[i] })
+	if r.token, err = newToken(s.token, store.tokenFile); err != nil {
+		return nil, err
+	}
+	config, err := store.trust(s.tls)
+	switch {
+	case err != nil:
+		return nil, err
+	case s.client == nil:
+		r.client.Transport = &http.Transport{
+			TLSClientConfig:     config,
+			TLSHandshakeTimeout: requestTimeout,
+			IdleConnTimeout:     90 * time.Second,
+			MaxIdleConnsPerHost: 16,
+		}
+	case config == nil:
+		r.client = *s.client
+	default:
+		return nil, fmt.Errorf("%w: WithTLS and ssl-ca= have no effect on your own client; configure its transport", ErrInvalid)
+	}
+	// A redirect could send the token to another host.
+	r.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return r, nil
+}
+
+func (r *replicas) close() {
+	if r.ownsTransport {
+		r.client.CloseIdleConnections()
+	}
+}
+
+// segment escapes a name for a path.
+func segment(name string) string {
+	if name == "." || name == ".." {
+		return strings.Repeat("%2E", len(name))
+	}
+	return url.PathEscape(name)
+}
+
+// failure says why a replica has not given what was asked. It has a code only if the replica itself
+// has refused.
+type failure struct {
+	address string
+	status  int
+	code    string
+	kind    string
+	cause   error
+}
+
+func (f *failure) Error() string { return f.address + ": " + f.cause.Error() }
+func (f *failure) Unwrap() error { return f.cause }
+
+// reader reads the body of an answer with status 200.
+type reader func(body []byte) error
+
+// send asks one replica. The body may be nil.
+func (r *replicas) send(ctx context.Context, replica int, method, path string, body any, read reader) *failure {
+	address := r.addresses[replica]
+	token := r.token.get()
+	status, answer, err := r.exchange(ctx, method, address+path, token, body)
+	failed := &failure{cause: err}
+	if err == nil {
+		if failed = interpret(status, answer, read); failed == nil {
+			return nil
+		}
+	}
+	failed.address = address
+	// A proxy may quote the request in its complaint.
+	if text := failed.cause.Error(); token != "" && strings.Contains(text, token) {
+		failed.cause = errors.New(strings.ReplaceAll(text, token, "[token]"))
+	}
+	if status == http.StatusUnauthorized {
+		_ = r.token.reload() // an operator may have replaced the token
+	}
+	return failed
+}
+
+func (r *replicas) exchange(ctx context.Context, method, address, token string, body any) (int, []byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	var content bytes.Buffer
+	if body != nil {
+		if err := json.NewEncoder(&content).Encode(body); err != nil {
+			return 0, nil, err
+		}
+	}
+	request, err := http.NewRequestWithContext(ctx, method, address, &content)
+	if err != nil {
+		return 0, nil, err
+	}
+	if body != nil {
+		request.Header.Set("Content-Type", "application/json")
+	}
+	if token != "" {
+		request.Header.Set("Authorization", "Bearer "+token)
+	}
+	response, err := r.client.Do(request)
+	if err != nil {
+		if ctx.Err() != nil {
+			return 0, nil, errors.New("no answer in time")
+		}
+		return 0, nil, errors.Unwrap(err) // without the method and the address
+	}
+	defer response.Body.Close()
+	answer, err := io.ReadAll(io.LimitReader(response.Body, longestAnswer))
+	return response.StatusCode, answer, err
+}
+
+// interpret returns nil if the status is 200 and the reader accepts the body.
+func interpret(status int, body []byte, read reader) *failure {
+	if status == http.StatusOK {
+		if err := read(body); err != nil {
+			return &failure{status: status, cause: fmt.Errorf("cannot read the answer: %w", err)}
+		}
+		return nil
+	}
+	var refusal struct {
+		Error struct{ Code, Kind, Message string }
+	}
+	if json.Unmarshal(body, &refusal) != nil || refusal.Error.Code == "" {
+		return &failure{status: status, cause: fmt.Errorf("status %d without an error of idgen", status)}
+	}
+	return &failure{status: status, code: refusal.Error.Code, kind: refusal.Error.Kind, cause: errors.New(refusal.Error.Message)}
+}
+
+// round asks each replica once, until one answers. It returns nil or their failures.
+func (r *replicas) round(ctx context.Context, method, path string, body any, read reader) failures {
+	var all failures
+	first := int(r.preferred.Load())
+	for i := range r.addresses {
+		replica := (first + i) % len(r.addresses)
+		failed := r.send(ctx, replica, method, path, body, read)
+		if failed == nil {
+			r.preferred.Store(int64(replica))
+			return nil
+		}
+		all = append(all, failed)
+		if ctx.Err() != nil {
+			// Callers with short deadlines must not all wait for the same hanging replica.
+			r.preferred.Store(int64((replica + 1) % len(r.addresses)))
+			break
+		}
+	}
+	return all
+}
+
+// failures has one failure for each replica that was asked in a round.
+type failures []*failure
+
+func (all failures) Error() string {
+	texts := make([]string, len(all))
+	for i, failed := range all {
+		texts[i] = failed.Error()
+	}
+	return strings.Join(texts, "; ")
+}
+
+func (all failures) Unwrap() []error {
+	errs := make([]error, len(all))
+	for i, failed := range all {
+		errs[i] = failed
+	}
+	return errs
+}
+
+func (all failures) every(holds func(*failure) bool) bool {
+	for _, failed := range all {
+		if !holds(failed) {
+			return false
+		}
+	}
+	return true
+}

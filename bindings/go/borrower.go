@@ -212,12 +212,12 @@ func (b *borrower) next(now clock.Instant) attempt {
 }
 
 // firstUnused returns the lowest position in this tick or a later one that follows the last id.
-// Another node id begins a new tick, so that the ids keep rising.
+// A lower node id begins a new tick, so that the ids keep rising.
 func (b *borrower) firstUnused(tick, node uint64) position {
 	switch {
 	case !b.hasIssued || tick > b.last.tick:
 		return position{tick: tick}
-	case node == b.node && b.last.sequence < greatest(b.layout.SequenceMask):
+	case node >= b.node && b.last.sequence < greatest(b.layout.SequenceMask):
 		return position{tick: b.last.tick, sequence: b.last.sequence + 1}
 	default:
 		return position{tick: b.last.tick + 1}

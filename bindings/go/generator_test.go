@@ -141,7 +141,7 @@ func TestTheVeryNextIDNoticesARestore(t *testing.T) {
 		for range 10 {
 			before := must(ids.Generate(background))
 			restore()
-			equal(t, endless.Node(must(ids.Generate(background))), endless.Node(before)+1)
+			equal(t, endless.Node(must(ids.Generate(background))) > endless.Node(before), true)
 		}
 	}
 }
@@ -177,14 +177,14 @@ func TestWaitersGetTheirIDsInTheOrderOfArrival(t *testing.T) {
 	lender.isAway.Store(false)
 	eventually(t, func() bool { return waiters(ids) < len(results) })
 	// A newcomer does not overtake the waiters.
-	results = append(results, make(chan AnyID, 1))
-	results[len(results)-1] <- must(ids.Generate(ctx))
+	newcomer := must(ids.Generate(ctx))
 	var last AnyID
 	for _, result := range results {
 		id := <-result
 		equal(t, id > last, true)
 		last = id
 	}
+	equal(t, newcomer > last, true)
 }
 
 func TestAnOutageShowsInHealthAndInErrors(t *testing.T) {

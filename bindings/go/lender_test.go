@@ -107,13 +107,13 @@ func openIn[T Integer](f *fleet, namespace string, options ...Option) *Generator
 func TestRealBorrowersGetUniqueIDs(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, 2, "", "")
-	first := openIn[ID](f, "snowflake", WithHolder("first:1"))
+	first := openIn[ID](f, "snowflake", WithHolder("web-7:4711"))
 	checkUnique(t, 2000, first, openIn[ID](f, "snowflake"), openIn[ID](f, "snowflake"))
 
 	id := must(first.Generate(background))
 	equal(t, time.Since(id.Time()).Abs() < time.Minute, true)
 	equal(t, id.Node(), first.Health().Node)
-	equal(t, strings.Contains(f.run("node", "list"), "first:1"), true)
+	equal(t, strings.Contains(f.run("node", "list"), "web-7"), true)
 	equal(t, first.Close(), nil)
 }
 
@@ -180,6 +180,5 @@ func TestRealRefusalsFailOpen(t *testing.T) {
 	} {
 		_, err := Open(background, wrong[0], f.options(WithToken(wrong[1]))...)
 		wraps(t, err, ErrRefused)
-		t.Log(err)
 	}
 }

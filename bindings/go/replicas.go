@@ -191,12 +191,20 @@ func (r *replicas) round(ctx context.Context, method, path string, body any, rea
 // failures has one failure for each replica that was asked in a round.
 type failures []*failure
 
+// Error gives a cause only once if several replicas in a row have it.
 func (all failures) Error() string {
-	texts := make([]string, len(all))
+	var text strings.Builder
 	for i, failed := range all {
-		texts[i] = failed.Error()
+		switch {
+		case i == len(all)-1:
+			text.WriteString(failed.Error())
+		case failed.cause.Error() == all[i+1].cause.Error():
+			text.WriteString(failed.address + ", ")
+		default:
+			text.WriteString(failed.Error() + "; ")
+		}
 	}
-	return strings.Join(texts, "; ")
+	return text.String()
 }
 
 func (all failures) Unwrap() []error {

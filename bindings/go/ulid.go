@@ -23,7 +23,7 @@ func NewULID() ULID {
 // ParseULID reads the 26 characters of a ULID, in either case. It takes O for 0, and I and L for 1.
 func ParseULID(text string) (ULID, error) {
 	// 26 characters have 130 bits, so the first one must not use its two highest.
-	isValid := len(text) == 26 && text[0] <= '7'
+	isValid := len(text) == 26 && crockfordDigit(text[0]) <= 7
 	var high, low uint64
 	for i := 0; isValid && i < len(text); i++ {
 		digit := crockfordDigit(text[i])

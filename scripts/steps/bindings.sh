@@ -184,4 +184,6 @@ step_figures() {
     (enter_c && c_benchmark)
     node_benchmark
     java_benchmark
+    enter_go
+    go_benchmark
 }

@@ -1,0 +1,13 @@
+module idgen.invalid/idgen/bench
+
+go 1.22
+
+require (
+	github.com/bwmarrin/snowflake v0.3.0
+	github.com/google/uuid v1.6.0
+	github.com/sony/sonyflake v1.2.0
+	github.com/sony/sonyflake/v2 v2.2.0
+	idgen.invalid/idgen v0.0.0
+)
+
+replace idgen.invalid/idgen => ../

@@ -11,7 +11,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use super::super::peer::Reply;
-use super::{Fleet, ROUTE, after, first, only_window, realm, windows};
+use super::{Fleet, ROUTE, Window, after, first, only_window, realm, windows};
 
 /// Asks as a borrower does, but without pauses for whole windows. Keeps the last answer.
 fn ask(fleet: &Fleet, answer: &mut Value) -> Reply {
@@ -55,7 +55,7 @@ fn a_borrower_gets_its_next_windows_from_the_store_that_its_fleet_has_moved_to()
     eventually(|| ask(&fleet, &mut answer).status == 200);
     next.move_from(&Source::Server(fleet.store.clone())).unwrap();
     let left = fleet.records();
-    let ends_later = |&(.., until): &_| left.iter().all(|(_, record)| until > record.mark);
+    let ends_later = |&(.., until): &Window| left.iter().all(|(_, record)| until > record.mark);
     eventually(|| {
         ask(&fleet, &mut answer).status == 200 && windows(&answer).iter().any(ends_later)
     });

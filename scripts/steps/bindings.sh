@@ -55,6 +55,8 @@ step_python() {
     need_debian redis-tools redis-check-rdb
     enter_python
     python_page python
+    build_with_tests
+    export IDGEN_TEST_COMMAND=$target_dir/debug/idgen
     (
         cd bindings/python
         run ruff format --no-cache --diff --config pyproject.toml . ../c

@@ -248,7 +248,8 @@ fn tls_config(roots_pem: Option<&[u8]>) -> Result<ureq::tls::TlsConfig, Error> {
 
     let mut roots = RootCerts::PlatformVerifier;
     if let Some(pem) = roots_pem {
-        let invalid = || Error::Setting("root_certificates needs certificates in PEM".into());
+        let invalid =
+            || Error::Setting("root_certificates and ssl-ca= need certificates in PEM".into());
         let mut certificates = Vec::new();
         for item in parse_pem(pem) {
             if let PemItem::Certificate(certificate) = item.map_err(|_| invalid())? {

@@ -31,11 +31,11 @@ pub(super) struct Request {
     pub(super) ticket: Option<String>,
 }
 
-/// Why the last round brought no answer. Each variant has the misses of that round.
+/// Why the last round brought no answer.
 #[derive(Clone, Debug)]
 pub(super) enum Trouble {
     /// No replica could be reached.
-    Silent(Vec<Miss>),
+    Unreachable(Vec<Miss>),
     /// A retry may help.
     Unavailable(Vec<Miss>),
     /// All replicas refuse the request.
@@ -68,7 +68,7 @@ struct Session {
     answer: Option<(Answer, Duration)>,
     /// The nonce of the request that is being repeated.
     nonce: Option<String>,
-    /// The monotonic time of the next request.
+    /// The monotonic time of the next round, or zero if a fresh request is due at once.
     due: Duration,
     /// The misses of the present round.
     misses: Vec<Miss>,
@@ -143,6 +143,11 @@ impl Borrower {
         self.trouble.as_ref()
     }
 
+    /// Whether an answer, or the failure of all replicas, has ended the last round of requests.
+    pub(super) const fn is_between_rounds(&self) -> bool {
+        self.session.misses.is_empty() && !self.session.due.is_zero()
+    }
+
     /// How long it is until the next request is due.
     pub(super) const fn pause(&self, now: Moment) -> Duration {
         self.session.due.saturating_sub(now.monotonic)
@@ -195,13 +200,14 @@ impl Borrower {
         session.failed_rounds = session.failed_rounds.saturating_add(1);
         let misses = core::mem::take(&mut session.misses);
         let is_replaced = |miss: &Miss| miss.code == "replaced";
+        let is_unreachable = |miss: &Miss| miss.status.is_none() && !miss.is_timeout;
         self.trouble = Some(match self.trouble.take() {
             _ if misses.iter().any(is_replaced) => {
                 Trouble::Replaced(misses.into_iter().filter(is_replaced).collect())
             }
             Some(replaced @ Trouble::Replaced(_)) => replaced,
             _ if misses.iter().all(Miss::is_refusal) => Trouble::Refused(misses),
-            _ if misses.iter().all(|miss| miss.status.is_none()) => Trouble::Silent(misses),
+            _ if misses.iter().all(is_unreachable) => Trouble::Unreachable(misses),
             _ => Trouble::Unavailable(misses),
         });
     }

@@ -15,6 +15,10 @@ use idgen_lease::{Ask, Block, Hold, PerProcess, Realm, StoreError};
 use super::answer::LentWindow;
 use super::loan::Loan;
 
+/// After this time, a running lease's call tries no further replica. So the lease can fetch the ticks
+/// that have been gathered before it waits for the next replica that hangs.
+const PATIENCE: Duration = Duration::from_secs(1);
+
 /// A shorter wait for the next window is no failure, because a call outlasts it.
 const SHORT_GAP: Duration = Duration::from_millis(500);
 
@@ -160,7 +164,7 @@ impl Hold for LentHold {
         let loan = self.loan();
         let lead = loan.store_tick().map_or(0, |store| now.saturating_sub(store));
         loan.borrower.hurry(duration(lead, loan.timebase));
-        while !loan.ask() && is_starting {}
+        loan.ask(if is_starting { Duration::MAX } else { PATIENCE });
         if let Some(window) = self.hand_out(ask, now)? {
             return Ok(window);
         }
@@ -176,7 +180,7 @@ impl Hold for LentHold {
         // A restored copy asks afresh only when its lease wants a window. So a clock that keeps
         // jumping does not use up the node ids.
         if self.era == restore::era() {
-            self.loan().ask();
+            self.loan().ask(PATIENCE);
         }
         self.loan().check()
     }

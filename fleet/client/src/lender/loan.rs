@@ -16,10 +16,6 @@ use super::borrower::{Borrower, Moment, Request, Trouble};
 use super::replicas::{Miss, Replicas};
 use crate::source::ESCAPED;
 
-/// After this time, a call tries no further replica. So the lease can fetch the ticks that have
-/// been gathered before it waits for the next replica that hangs.
-const ASK_FOR: Duration = Duration::from_secs(1);
-
 /// The longest name of a holder that a lender accepts.
 const MAX_HOLDER: usize = 100;
 
@@ -42,10 +38,9 @@ impl Loan {
         Self { realm, timebase, borrower, replicas, spent: BTreeMap::new() }
     }
 
-    /// Sends the requests that are due. Returns whether that was all of them.
-    pub(super) fn ask(&mut self) -> bool {
-        let until = SystemClock.monotonic() + ASK_FOR;
-        let is_failing = |it: &Borrower| it.trouble().is_some() && !it.pause(moment()).is_zero();
+    /// Sends the requests that are due. After the time `patience`, it tries no further replica.
+    pub(super) fn ask(&mut self, patience: Duration) {
+        let began = SystemClock.monotonic();
         while let Some(Request { replica, nonce, ticket }) = self.borrower.request(moment(), nonce)
         {
             let mut body = json!({ "holder": holder(), "nonce": nonce });
@@ -54,20 +49,15 @@ impl Loan {
             }
             let route = (&Method::POST, &*self.path(""));
             let outcome = self.replicas.ask(replica, route, Some(&body), Answer::read);
-            let is_answered = outcome.is_ok();
             self.borrower.receive(moment(), outcome);
             if let Some(Trouble::OtherLayout(_)) = self.borrower.trouble() {
                 // The lender never lowers a mark, so a generator may use up what it has got.
                 self.release();
             }
-            if is_answered || is_failing(&self.borrower) {
-                break;
-            }
-            if SystemClock.monotonic() >= until {
-                return false;
+            if self.borrower.is_between_rounds() || SystemClock.monotonic() - began >= patience {
+                return;
             }
         }
-        true
     }
 
     /// The unspent part of the first window that has unspent ticks at or after `tick`.
@@ -105,7 +95,7 @@ impl Loan {
         };
         Err(match self.borrower.trouble() {
             None => return Ok(()),
-            Some(Trouble::Silent(misses) | Trouble::Unavailable(misses)) => {
+            Some(Trouble::Unreachable(misses) | Trouble::Unavailable(misses)) => {
                 self.unavailable(reasons(misses))
             }
             Some(Trouble::Refused(misses)) if misses.iter().all(is_wrong_request) => {

@@ -98,7 +98,7 @@ impl Lender {
             while let Some(pause) = until.checked_sub(SystemClock.monotonic()) {
                 SystemClock.wait(pause);
             }
-            while !loan.ask() {}
+            loan.ask(Duration::MAX);
             has_asked = true;
         }
     }

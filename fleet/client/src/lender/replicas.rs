@@ -30,6 +30,8 @@ pub(crate) struct Miss {
     pub(crate) replica: String,
     /// `None` if the replica did not answer.
     pub(crate) status: Option<u16>,
+    /// Whether the replica took too long. It may be waiting for its store.
+    pub(crate) is_timeout: bool,
     /// The server's name for the error. It is empty if the answer had none.
     pub(crate) code: String,
     /// The server's kind of the error, or empty.
@@ -109,7 +111,13 @@ impl Replicas {
     ) -> Result<Value, Miss> {
         let url = format!("{replica}{path}");
         let answer = self.transport.send_json((method, &url), &self.token.header(), body);
-        let answer = answer.map_err(|error| Miss::new(replica, None, &error.to_string()))?;
+        let answer = answer.map_err(|error| match error {
+            ureq::Error::Timeout(_) => {
+                let message = format!("no answer within {TIMEOUT:?}");
+                Miss { is_timeout: true, ..Miss::new(replica, None, &message) }
+            }
+            error => Miss::new(replica, None, &error.to_string()),
+        })?;
         let json = serde_json::from_slice(answer.body()).unwrap_or_default();
         match answer.status().as_u16() {
             200 => Ok(json),
@@ -132,6 +140,7 @@ impl Miss {
         Self {
             replica: replica.into(),
             status,
+            is_timeout: false,
             code: String::new(),
             kind: String::new(),
             message,
@@ -144,6 +153,7 @@ impl Miss {
         Self {
             replica: replica.into(),
             status: Some(status),
+            is_timeout: false,
             code: field("code").unwrap_or_default(),
             kind: field("kind").unwrap_or_default(),
             message: field("message").unwrap_or_else(|| format!("status {status}")),

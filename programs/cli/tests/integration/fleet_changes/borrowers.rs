@@ -1,9 +1,9 @@
 //! The library and the command with `idgen serve` as their store. The lenders run on SQLite.
 
+use std::fs;
 use std::process::{Command, Output};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use std::{env, fs, thread};
 
 use idgen::environment::Environment;
 use idgen::generator::Generator;
@@ -11,7 +11,7 @@ use idgen::lease::{ErrorKind, Event, Realm};
 use idgen::snowflake::Snowflake;
 use idgen::sonyflake::Sonyflake;
 use idgen::{AnyIds, Ids, Lender, Name, Place, Recipe};
-use idgen_testkit::in_child;
+use idgen_testkit::{alone, in_child};
 
 use super::machine::{
     Machine, Replica, assert_unique, millis_of, node_of, now, parsed, wait_until,
@@ -112,19 +112,6 @@ fn ids_until(ids: &Ids<Snowflake>, until: i128) -> Vec<u64> {
     made
 }
 
-/// Runs the present test again, alone in a process. A fork or a restore would disturb other tests.
-fn in_own_process(test: impl FnOnce()) {
-    const IS_ALONE: &str = "IDGEN_TEST_IS_ALONE";
-    if env::var_os(IS_ALONE).is_some() {
-        return test();
-    }
-    let mut again = Command::new(env::current_exe().unwrap());
-    again.args(["--exact", thread::current().name().unwrap()]).env(IS_ALONE, "yes");
-    let output = again.output().unwrap();
-    let report = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success() && report.contains("1 passed"), "{report}");
-}
-
 #[test]
 fn every_way_to_open_borrows_a_node_id_of_its_own_and_releases_it() {
     let lenders = Lenders::start("10s");
@@ -147,6 +134,14 @@ fn every_way_to_open_borrows_a_node_id_of_its_own_and_releases_it() {
     assert!(nodes.len() == 4 && leased.reserve().is_none());
     drop((typed, any, leased));
     wait_until("all node ids are released", || lenders.lent() == 0);
+}
+
+#[test]
+fn a_sequence_has_the_same_numbers_as_on_the_real_store() {
+    let lenders = Lenders::start("10s");
+    lenders.machine.ok(&format!("sequence create orders --first 500 --store {}", lenders.store));
+    let output = lenders.run("sequence next orders");
+    assert_eq!(String::from_utf8_lossy(&output.stdout), "500\n", "{output:?}");
 }
 
 #[test]
@@ -192,7 +187,7 @@ fn a_refused_ticket_leads_to_another_node_id_without_a_failure() {
 
 #[test]
 fn a_forked_child_borrows_afresh_and_leaves_its_parents_loan_alone() {
-    in_own_process(|| {
+    alone(|| {
         let lenders = Lenders::start("3s");
         let (ids, _) = lenders.watched();
         let parent = ids.generate().unwrap().node();
@@ -208,7 +203,7 @@ fn a_forked_child_borrows_afresh_and_leaves_its_parents_loan_alone() {
 
 #[test]
 fn a_restored_process_borrows_afresh_and_releases_nothing() {
-    in_own_process(|| {
+    alone(|| {
         let lenders = Lenders::start("2s");
         let (ids, _) = lenders.watched();
         let node = |_| {
@@ -284,4 +279,25 @@ fn a_token_that_leaves_the_machine_unencrypted_gets_a_warning() {
     let open = || Place::at("http://127.0.0.1:1,ids-1.invalid:1,https://ids-2.invalid:1");
     let warnings = with_variables(&[("IDGEN_TOKEN", TOKEN)], open).unwrap().warnings();
     assert_eq!(warnings, ["the token goes to http://ids-1.invalid:1 unencrypted; use https://"]);
+}
+
+#[test]
+#[ignore = "needs openssl: scripts/test stores"]
+fn a_private_authority_is_trusted_only_if_the_address_names_it() {
+    let machine = Machine::new();
+    let request = "req -x509 -newkey ed25519 -nodes -keyout key.pem -out cert.pem -subj /CN=test \
+                   -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE";
+    let made =
+        Command::new("openssl").args(request.split(' ')).current_dir(machine.path("")).output();
+    assert!(made.as_ref().unwrap().status.success(), "{made:?}");
+    let config = "[tls]\ncertificate = 'cert.pem'\nkey = 'key.pem'";
+    fs::write(machine.path("server.toml"), config).unwrap();
+    let store = machine.init(&machine.sqlite("store"));
+    let lenders = Lenders { machine, store, replicas: Vec::new() };
+    let (replica, machine) = (lenders.unready_replica("key"), &lenders.machine);
+    let address = format!("https://{}", replica.address);
+    let trusting = format!("{address}?ssl-ca={}", machine.path("cert.pem").display());
+    let output = run(machine, &trusting, "generate");
+    assert!(output.status.success(), "{output:?}");
+    assert_fails(&run(machine, &address, "generate"), 1, "certificate");
 }

@@ -16,6 +16,10 @@ use crate::refusal::{Reason, Refusal, store_failed};
 use crate::service::Service;
 use crate::ticket::{Scope, TicketKey};
 
+/// How long a request waits for the replica's own generator. A borrower gives up after 2 s, and
+/// should hear the cause before that.
+const START_WAIT: Duration = Duration::from_secs(1);
+
 /// The [`Lending`] of the present store, with that store's address. A move replaces both.
 #[derive(Default)]
 pub(crate) struct Lender(Mutex<Option<(String, Arc<Lending>)>>);
@@ -76,7 +80,7 @@ impl<'a> Admitted<'a> {
         let charge = self.caller.charge(1)?;
         let loan = ticket.map(|ticket| self.key.verify(self.scope, ticket)).transpose()?;
         // Only the replica's own lease notices that the store has silently lost writes.
-        self.service.generators.get(self.scope.namespace, self.max_wait()).await?;
+        self.service.generators.get(self.scope.namespace, self.max_wait().min(START_WAIT)).await?;
         let digest = self.key.digest(self.scope, [holder, nonce, ticket.unwrap_or_default()]);
         let LeaseRight { cap, first_requests, later_requests } = self.right.clone();
         let queue = if loan.is_some() { later_requests } else { first_requests };

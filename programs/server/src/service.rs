@@ -333,6 +333,7 @@ fn place(arguments: &Arguments) -> Result<Place, Error> {
             Place::from_env().map_err(|error| Error::usage(format!("{error} or give --state DIR")))
         }
     };
-    let place = arguments.window.into_iter().try_fold(place?, Place::with_window);
+    let place = place?.real_store().map_err(Error::usage)?;
+    let place = arguments.window.into_iter().try_fold(place, Place::with_window);
     place.map_err(Error::usage)?.following().map_err(Error::usage)
 }

@@ -73,7 +73,8 @@ class Borrower:
         request, pause, begun = self.new_request(), 0.05, time.monotonic()
         while True:
             try:
-                answer = await asyncio.wait_for(self.post(request), 2)
+                async with asyncio.timeout(2):
+                    answer = await self.post(request)
             except (OSError, asyncio.IncompleteReadError) as error:
                 answer = {"error": {"code": type(error).__name__}}
             if "error" not in answer:

@@ -8,8 +8,10 @@ step_lending() {
     enter_redis
     enter_go
     build_with_tests
+    need_idgen
     enter_python
     mkdir "$scratch/programs"
+    ln -s "$IDGEN_TEST_PROGRAM" "$scratch/programs/idgen"
     run go build -C bindings/go -o "$scratch/programs/go-borrower" ./internal/borrower
     PATH=$scratch/programs:$target_dir/debug:$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$PATH
 

@@ -2,7 +2,7 @@
 
 usage: load.py SCRATCH_FOLDER BORROWERS SECONDS
 
-Each borrower has a connection of its own, and keeps the rules of docs/reference/lending.md. The test
+Each borrower has connections of its own, and keeps the rules of docs/reference/lending.md. The test
 fails if a borrower is ever without a window after all have started, or if PostgreSQL sees over 20 connections.
 """
 
@@ -48,14 +48,16 @@ class Borrower:
     def __init__(self, number: int, ports: list[int]) -> None:
         self.holder = f"crowd:{number}"
         self.ports, self.replica = ports, number % len(ports)
-        self.link: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
+        self.links: dict[int, tuple[asyncio.StreamReader, asyncio.StreamWriter]] = {}
         self.answer: dict[str, Any] = {}
         self.node = ""
         # The Unix time at which the last window ends. The store has this machine's clock.
         self.until = 0.0
 
     async def post(self, body: str) -> dict[str, Any]:
-        reader, writer = self.link = self.link or await asyncio.open_connection("127.0.0.1", self.ports[self.replica])
+        if self.replica not in self.links:
+            self.links[self.replica] = await asyncio.open_connection("127.0.0.1", self.ports[self.replica])
+        reader, writer = self.links[self.replica]
         writer.write(
             f"POST /v1/leases/crowd HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {TOKEN}\r\n"
             f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
@@ -77,6 +79,8 @@ class Borrower:
                     answer = await self.post(request)
             except (OSError, asyncio.IncompleteReadError) as error:
                 answer = {"error": {"code": type(error).__name__}}
+                if link := self.links.pop(self.replica, None):
+                    link[1].close()
             if "error" not in answer:
                 latencies.append(time.monotonic() - begun)
                 return self.accept(answer)
@@ -85,9 +89,7 @@ class Borrower:
                 self.answer = {}
                 request = self.new_request()
                 continue
-            if self.link:
-                self.link[1].close()
-            self.link, self.replica = None, (self.replica + 1) % len(self.ports)
+            self.replica = (self.replica + 1) % len(self.ports)
             await asyncio.sleep(pause)
             pause = min(2 * pause, 1)
 

@@ -237,7 +237,7 @@ impl Served<'_> {
     /// numbers may have spent most of their time in the server's buffer already.
     fn take_texts(self, record: &mut Record, count: u64) -> Result<(u64, Run), Error> {
         let texts = self.server.texts(&record.name, count)?;
-        let (date, run) = read_texts(record, &texts).ok_or_else(|| unreadable(&record.name))?;
+        let (date, mut run) = read_texts(record, &texts).ok_or_else(|| unreadable(&record.name))?;
         let is_ordered =
             matches!(record.kind, Kind::Ordered | Kind::Dated { is_ordered: true, .. });
         if is_ordered && date * SPAN + run.first < record.next {
@@ -246,10 +246,9 @@ impl Served<'_> {
         if stride_of(run) != record.stride() {
             // An operator has changed the stride, and a single number does not show its step.
             *record = usable(self.read(&record.name))?;
-            return Ok((
-                date,
-                Run { step: if count == 1 { record.step.get() } else { run.step }, ..run },
-            ));
+            if count == 1 {
+                run.step = record.step.get();
+            }
         }
         Ok((date, run))
     }

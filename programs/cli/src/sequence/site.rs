@@ -22,9 +22,8 @@ pub(crate) struct Site {
 
 impl Site {
     pub(crate) fn new(place: &Place) -> Self {
-        let store = place.sequence_store();
-        if store.server().is_some() {
-            let folder = idgen::state_folder();
+        if place.is_lender() {
+            let (store, folder) = (place.sequence_store(), idgen::state_folder());
             return Self { store, flag: "--store", place: place.to_string(), folder };
         }
         match place.present() {

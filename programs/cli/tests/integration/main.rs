@@ -10,6 +10,8 @@ mod first_start;
 mod fleet_changes;
 mod guesses;
 mod input;
+#[cfg(all(feature = "stores", feature = "serve"))]
+mod lent_sequences;
 #[cfg(feature = "migrate")]
 mod migrate;
 #[cfg(all(feature = "migrate", unix))]

@@ -18,7 +18,7 @@ def lender(tmp_path: Path) -> Iterator[str]:
     command = os.environ.get("IDGEN_TEST_COMMAND", str(Path(__file__).parents[3] / "target/debug/idgen"))
     store, key = f"sqlite:{tmp_path}/ids.db?mode=rwc", tmp_path / "key"
     key.write_text("k" * 32)
-    subprocess.run([command, "store", "setup", store], check=True, capture_output=True)
+    subprocess.run([command, "store", "setup", store, "--no-reserve"], check=True, capture_output=True)
     serve = [command, "serve", "--listen", "0", "--store", store, "--lend-key-file", str(key)]
     with subprocess.Popen(serve, env={**os.environ, "IDGEN_TOKEN": TOKEN}, stdout=subprocess.PIPE, text=True) as server:
         try:

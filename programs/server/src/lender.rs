@@ -16,9 +16,11 @@ use crate::refusal::{Reason, Refusal, store_failed};
 use crate::service::Service;
 use crate::ticket::{Scope, TicketKey};
 
-/// How long a request waits for the replica's own generator. A borrower gives up after 2 s, and
-/// should hear the cause before that.
-const START_WAIT: Duration = Duration::from_secs(1);
+/// How long a request waits for its turn, or for the replica's own generator.
+///
+/// A borrower gives up after 2 s. With a longer queue, each request would be served just as its
+/// borrower leaves. Its repetition costs more than the request did, so the queue would never drain.
+const SHORT_WAIT: Duration = Duration::from_millis(500);
 
 /// The [`Lending`] of the present store, with that store's address. A move replaces both.
 #[derive(Default)]
@@ -80,7 +82,7 @@ impl<'a> Admitted<'a> {
         let charge = self.caller.charge(1)?;
         let loan = ticket.map(|ticket| self.key.verify(self.scope, ticket)).transpose()?;
         // Only the replica's own lease notices that the store has silently lost writes.
-        self.service.generators.get(self.scope.namespace, self.max_wait().min(START_WAIT)).await?;
+        self.service.generators.get(self.scope.namespace, self.max_wait().min(SHORT_WAIT)).await?;
         let digest = self.key.digest(self.scope, [holder, nonce, ticket.unwrap_or_default()]);
         let LeaseRight { cap, first_requests, later_requests } = self.right.clone();
         let queue = if loan.is_some() { later_requests } else { first_requests };
@@ -113,7 +115,7 @@ impl<'a> Admitted<'a> {
     ) -> Result<T, Refusal> {
         let (Service { place, lender, .. }, max_wait) = (self.service, self.max_wait());
         let store = place.remote().ok_or_else(|| store_failed("it is a folder"))?;
-        let Ok(Ok(turn)) = timeout(max_wait, queue.acquire_owned()).await else {
+        let Ok(Ok(turn)) = timeout(max_wait.min(SHORT_WAIT), queue.acquire_owned()).await else {
             return Err(
                 Reason::Busy.because("too many borrowers with this token wait for the store")
             );

@@ -129,7 +129,7 @@ def vote_for_other_node_ids(address: str, members: list[Member]) -> None:
 def check_reuse(holders: dict[int, set[str]]) -> None:
     teams = [{name.split("-")[0] for name in names} for node, names in holders.items() if node < NODE_IDS]
     reused = sum(len(names) > 1 for names in teams)
-    assert reused >= 14, f"only {reused} node ids have passed from one team to another"
+    assert reused >= NODE_IDS // 2, f"only {reused} node ids have passed from one team to another"
     print(f"{reused} of {NODE_IDS} node ids served several teams")
 
 

@@ -149,7 +149,7 @@ fn refusal_for(error: &LendError) -> Refusal {
         LendError::Cap(_) => Reason::TooManyNodes.because(error),
         LendError::NotYet(_) => none_free.because(error),
         LendError::Replaced(_) => Reason::Replaced.because(error),
-        LendError::Store(StoreError::NoneFree { .. }) => {
+        LendError::Store(cause) if matches!(**cause, StoreError::NoneFree { .. }) => {
             none_free.because("all node ids are held").caused_by(error)
         }
         LendError::Store(cause) => store_failed(cause).of_kind(cause.kind()),

@@ -71,13 +71,19 @@ pub enum LendError {
     NotYet(&'static str),
     /// A vote has replaced the borrower's layout.
     #[error("the fleet has changed its layout, which a borrower cannot follow: {0}")]
-    Replaced(StoreError),
+    Replaced(Box<StoreError>),
     /// The scheme's windows do not expire, so a borrower would not know when to ask again.
     #[error("only node ids of a scheme with a time can be lent")]
     NoTime,
     /// The store refuses, or does not answer.
     #[error(transparent)]
-    Store(#[from] StoreError),
+    Store(Box<StoreError>),
+}
+
+impl From<StoreError> for LendError {
+    fn from(error: StoreError) -> Self {
+        Self::Store(error.into())
+    }
 }
 
 impl Borrower<'_> {

@@ -85,7 +85,7 @@ fn realm_to_follow(book: &Book, loan: &Loan) -> Result<Option<Realm>, LendError>
     if now >= next.at {
         return Err(match keeps_layout {
             true => LendError::Outdated,
-            false => LendError::Replaced(change.replaced()),
+            false => LendError::Replaced(change.replaced().into()),
         });
     }
     let is_due = loan.mark >= next.fence(&book.realm) && now >= before(next.at, book.lead_to(next));

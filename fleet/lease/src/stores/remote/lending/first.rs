@@ -11,7 +11,6 @@ use super::book::Book;
 use super::loan::{Borrower, LendError, LentWindow, Loan};
 use crate::rules::configuration::Change;
 use crate::rules::records::Records;
-use crate::stores::host::Holder;
 use crate::stores::remote::client::Opened;
 use crate::stores::remote::holding::holder;
 use crate::stores::remote::{Acquisition, Client, Node, Record, TRIES};
@@ -108,8 +107,7 @@ fn check_cap(book: &Book, nodes: &[Node], borrower: &Borrower<'_>) -> Result<(),
     let is_in_use = |Node { record, .. }: &&Node| {
         record.mark > now || (record.stamp != 0 && !book.is_abandoned(record.mark))
     };
-    let in_use = nodes.iter().filter(is_in_use);
-    let count = in_use.filter(|node| Holder::read(&node.holder).host.ends_with(&tag)).count();
+    let count = nodes.iter().filter(|node| node.holder.contains(&tag)).filter(is_in_use).count();
     if (count as u64) < cap { Ok(()) } else { Err(LendError::Cap(cap)) }
 }
 

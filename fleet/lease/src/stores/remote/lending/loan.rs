@@ -93,7 +93,7 @@ impl Borrower<'_> {
         Holder { host: host + &self.tag(), process }.to_string()
     }
 
-    /// The end of the host's name in all records of this account.
+    /// The text that the holder has in all records of this account, and in no others.
     pub(super) fn tag(&self) -> String {
         let account = self.account.escape_default().take(MAX_ACCOUNT);
         format!(" (lent to {})", account.collect::<String>())

@@ -42,9 +42,14 @@ impl Lending {
             let _ = book.release(loan);
             return Ok(followed);
         }
+        // The cap no longer counts this node id. After an outage, all borrowers can come here at once,
+        // so the refusal must cost the store nothing.
+        if book.is_abandoned(loan.mark) {
+            return Err(LendError::Outdated);
+        }
         let mut held = loan.clone();
         for _ in 0..TRIES {
-            if may_go_on(&book, loan)
+            if book.opened.granted.contains(block)
                 && let Some(extended) = book.extend(&held, stamp, 0)?
             {
                 return Ok((book, extended));
@@ -62,18 +67,13 @@ impl Lending {
                     )?);
                 }
             }
-            if !may_go_on(&book, loan) {
+            if !book.opened.granted.contains(block) {
                 book.release(&held)?;
                 return Err(LendError::Outdated);
             }
         }
         Err(client.namespaces.contended().into())
     }
-}
-
-/// Whether the store still grants the node id, and the cap still counts it.
-fn may_go_on(book: &Book, loan: &Loan) -> bool {
-    book.opened.granted.contains(loan.block()) && !book.is_abandoned(loan.mark)
 }
 
 /// The realm of the next configuration, if it is time for the borrower to take a node id there.

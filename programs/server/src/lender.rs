@@ -1,13 +1,12 @@
 //! Lends node ids, after checking the caller's rights, its limits and its ticket.
 //! [`Lending`] makes all decisions about node ids and windows.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use idgen::lease::change::Configuration;
 use idgen::lease::remote::{Borrower, LendError, Lending, Lent};
 use idgen::lease::{Realm, StoreError};
-use idgen::store::RemoteStore;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -21,10 +20,6 @@ use crate::ticket::{Scope, TicketKey};
 /// A borrower gives up after 2 s. With a longer queue, each request would be served just as its
 /// borrower leaves. Its repetition costs more than the request did, so the queue would never drain.
 const SHORT_WAIT: Duration = Duration::from_millis(500);
-
-/// The [`Lending`] of the present store, with that store's address. A move replaces both.
-#[derive(Default)]
-pub(crate) struct Lender(Mutex<Option<(String, Arc<Lending>)>>);
 
 /// A borrower's request for windows.
 pub(crate) struct LeaseRequest<'a> {
@@ -41,15 +36,6 @@ pub(crate) struct Admitted<'a> {
     key: TicketKey,
     scope: Scope<'a>,
     realm: Realm,
-}
-
-impl Lender {
-    fn of(&self, store: &RemoteStore) -> Arc<Lending> {
-        let place = store.records().place();
-        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        kept.take_if(|(old, _)| *old != place);
-        Arc::clone(&kept.get_or_insert_with(|| (place, store.lending().into())).1)
-    }
 }
 
 impl<'a> Admitted<'a> {
@@ -113,14 +99,14 @@ impl<'a> Admitted<'a> {
         queue: Arc<Semaphore>,
         call: impl FnOnce(&Lending, &Realm) -> Result<T, LendError> + Send + 'static,
     ) -> Result<T, Refusal> {
-        let (Service { place, lender, .. }, max_wait) = (self.service, self.max_wait());
-        let store = place.remote().ok_or_else(|| store_failed("it is a folder"))?;
+        let max_wait = self.max_wait();
+        let lending = self.service.lending().ok_or_else(|| store_failed("it is a folder"))?;
         let Ok(Ok(turn)) = timeout(max_wait.min(SHORT_WAIT), queue.acquire_owned()).await else {
             return Err(
                 Reason::Busy.because("too many borrowers with this token wait for the store")
             );
         };
-        let (lending, realm) = (lender.of(store), self.realm);
+        let realm = self.realm;
         let running = tokio::task::spawn_blocking(move || {
             let _turn = turn;
             call(&lending, &realm)

@@ -4,11 +4,12 @@
 //! [`Service::take`]. Both check the caller's right to the namespace, the size of the request and
 //! the rate limit.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use arc_swap::{ArcSwap, Guard};
 use idgen::gossip::Gossip;
+use idgen::lease::remote::Lending;
 use idgen::{Place, STORE_VARIABLE};
 use idgen_metrics::Metrics;
 use idgen_range::{Sequence, Sequences, Status, Texts};
@@ -22,7 +23,6 @@ use crate::config::{Config, Limits};
 use crate::error::Error;
 use crate::generators::Generators;
 use crate::leftovers::{Leftovers, earlier_folder};
-use crate::lender::Lender;
 use crate::memory::{Buffer, Memory, Reservation};
 use crate::numbers::{Answer, Numbers, Subject};
 use crate::refusal::{Reason, Refusal};
@@ -40,12 +40,13 @@ pub(crate) struct Service {
     pub(crate) place: Place,
     pub(crate) gossip: Option<Gossip>,
     pub(crate) numbers: Numbers,
-    pub(crate) lender: Lender,
     pub(crate) leftovers: Leftovers,
     pub(crate) troubles: Arc<Troubles>,
     pub(crate) occupancy: Occupancy,
     pub(crate) arguments: Arguments,
     pub(crate) started: Instant,
+    /// What lends the node ids of the present store, with that store's address. A move replaces both.
+    lending: Mutex<Option<(String, Arc<Lending>)>>,
     memory: Memory,
     config: ArcSwap<Config>,
     is_draining: AtomicBool,
@@ -74,7 +75,7 @@ impl Service {
             generators: Generators::new(arguments, place.clone(), metrics.clone())?,
             gossip,
             metrics,
-            lender: Lender::default(),
+            lending: Mutex::default(),
             leftovers: Leftovers::new(&place, &sequences),
             troubles: Arc::new(Troubles::new(place.clone())),
             started: Instant::now(),
@@ -229,6 +230,15 @@ impl Service {
     ) -> Result<T, Refusal> {
         let max_wait = self.config().limits.max_wait;
         self.told(caller, Box::pin(self.numbers.ask(subject, max_wait, call)).await)
+    }
+
+    /// What lends the node ids of the present store; `None` if that is a folder.
+    pub(crate) fn lending(&self) -> Option<Arc<Lending>> {
+        let store = self.place.remote()?;
+        let place = store.records().place();
+        let mut kept = self.lending.lock().unwrap_or_else(PoisonError::into_inner);
+        kept.take_if(|(old, _)| *old != place);
+        Some(Arc::clone(&kept.get_or_insert_with(|| (place, store.lending().into())).1))
     }
 
     /// How the errors of sequences name the store for this caller.

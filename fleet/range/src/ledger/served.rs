@@ -16,9 +16,9 @@ use crate::error::{Error, Loss};
 use crate::grant::Grant;
 use crate::kind::Kind;
 use crate::name::key;
-use crate::record::Record;
+use crate::record::{Record, unreadable};
 use crate::run::Run;
-use crate::served::{Change, Description, Server, unreadable};
+use crate::served::{Change, Description, Server};
 use crate::stride::Stride;
 use crate::texts::Format;
 

@@ -1,5 +1,6 @@
 //! The stored records. Each is one line: a JSON object, a space, and the object's CRC-32.
 
+mod described;
 mod history;
 
 use core::num::NonZeroU64;
@@ -11,9 +12,9 @@ use crate::calendar::SPAN;
 use crate::cycle::SLICES;
 use crate::error::Error;
 use crate::kind::Kind;
-use crate::served::Told;
 use crate::store::Entry;
 use crate::stride::Stride;
+pub(crate) use described::{Told, unreadable};
 pub(crate) use history::{History, Seal};
 
 /// The version of the record format. Raise it if an older program would misread new records.

@@ -123,7 +123,7 @@ impl Rows<'_> {
         if is_table && reader.has_mark() {
             printer.print("\u{feff}".as_bytes())?; // Excel needs it to recognise UTF-8
         }
-        let mut batch = Batch::new(self.quick);
+        let mut batch = Batch::of_rows(self.quick);
         batch.number_key = (self.output == Output::Json).then_some(reader.unit());
         let mut has_more = true;
         while has_more {

@@ -39,15 +39,35 @@ pub struct Batch<'a> {
     pub seen: u64,
     /// The quick answers.
     pub text: Vec<u8>,
-    /// The other rows.
+    /// The other rows, in a batch from [`of_rows`](Self::of_rows).
     pub rows: Vec<Row>,
+    /// The other records, in a batch from [`new`](Self::new). Each has the offset in `text` at which
+    /// its answer belongs.
+    pub records: Vec<(usize, Record)>,
+    keeps_rows: bool,
 }
 
 impl<'a> Batch<'a> {
-    /// An empty batch. Without `quick`, it keeps all records.
+    /// An empty batch that keeps no skipped lines. Without `quick`, it keeps all records.
+    #[deprecated(since = "0.1.2", note = "use `Batch::of_rows`, which accounts for every row")]
     #[must_use]
     pub fn new(quick: Option<&'a dyn Quick>) -> Self {
-        Self { quick, start: None, number_key: None, seen: 0, text: Vec::new(), rows: Vec::new() }
+        Self { keeps_rows: false, ..Self::of_rows(quick) }
+    }
+
+    /// An empty batch. Without `quick`, it keeps all rows.
+    #[must_use]
+    pub fn of_rows(quick: Option<&'a dyn Quick>) -> Self {
+        Self {
+            quick,
+            start: None,
+            number_key: None,
+            seen: 0,
+            text: Vec::new(),
+            rows: Vec::new(),
+            records: Vec::new(),
+            keeps_rows: true,
+        }
     }
 
     /// Adds a number to the line of JSON with which `text` ends.
@@ -81,7 +101,10 @@ impl Sink for Batch<'_> {
             self.quick = None;
         }
         self.seen += 1;
-        self.keep(record.number, Ok(record.value));
+        match self.keeps_rows {
+            true => self.keep(record.number, Ok(record.value)),
+            false => self.records.push((self.text.len(), record)),
+        }
     }
 
     fn take_plain(&mut self, number: u64, text: &str, form: Option<Form>) -> bool {
@@ -103,11 +126,13 @@ impl Sink for Batch<'_> {
     }
 
     fn skipped(&mut self, number: u64, skip: Skip) {
-        self.keep(number, Err(skip));
+        if self.keeps_rows {
+            self.keep(number, Err(skip));
+        }
     }
 
     fn row_start(&mut self, text: &[u8]) {
-        self.start = Some(text.into());
+        self.start = self.keeps_rows.then(|| text.into());
     }
 }
 

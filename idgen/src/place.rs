@@ -314,7 +314,7 @@ impl Place {
         }
     }
 
-    /// The client of the server, if the records are on a server now. A lender is none.
+    /// The client of the server, if the records are on a server now. It is `None` for a lender.
     #[must_use]
     pub fn remote(&self) -> Option<&RemoteStore> {
         self.moved_to().or(match &self.first {

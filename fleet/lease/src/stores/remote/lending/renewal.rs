@@ -30,9 +30,9 @@ impl Lending {
     ) -> Result<(Book, Loan), LendError> {
         let block = loan.block();
         let stamp = with_holder(borrower.stamp(), loan.stamp);
+        // A kept book that shows a change is read again, because an operator may have aborted it.
         let mut book = match self.books.kept(client, realm) {
             Some(book) if book.fences.end().is_none() && book.check_fleet(loan).is_ok() => book,
-            // An operator may have aborted the change since.
             _ => self.books.open(client, realm, Some(block))?.0,
         };
         book.check_fleet(loan)?;
@@ -42,8 +42,8 @@ impl Lending {
             let _ = book.release(loan);
             return Ok(followed);
         }
-        // The cap no longer counts this node id. After an outage, all borrowers can come here at once,
-        // so the refusal must cost the store nothing.
+        // The cap no longer counts this node id. After a long outage that is true of all borrowers,
+        // so the refusal must not cost a request to the store.
         if book.is_abandoned(loan.mark) {
             return Err(LendError::Outdated);
         }

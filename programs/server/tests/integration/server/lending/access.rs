@@ -1,4 +1,4 @@
-//! Who may borrow, how much, and what an operator sees of it.
+//! Which tokens may borrow, how many node ids they get, and what an operator sees of that.
 
 use std::fs;
 

@@ -52,7 +52,9 @@ impl<'a> Admitted<'a> {
             generators.recipe(namespace).map_or(Configuration::stem(namespace), |_| namespace);
         caller.check_namespace(name)?;
         let recipe = generators.recipe(name)?;
-        if !recipe.needs_node() || recipe.scheme.timebase.is_none() {
+        // Without node bits there is one node id, and the replica needs that for itself.
+        let has_node_ids = recipe.needs_node() && recipe.scheme.layout.node_bits() > 0;
+        if !has_node_ids || recipe.scheme.timebase.is_none() {
             let why = format!("{name} cannot be lent, because its ids lack a node id or a time");
             return Err(Reason::BadRequest.because(why));
         }

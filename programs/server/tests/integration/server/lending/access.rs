@@ -29,6 +29,7 @@ fn a_wrong_request_is_refused_with_its_cause() {
     let fleet = Fleet::start("window=60s");
     for (namespace, status, words) in [
         ("uuid-v7", 400, "cannot be lent"),
+        ("mastodon", 400, "cannot be lent"),
         ("lamport", 400, "a time"),
         ("orders", 404, "generator"),
     ] {

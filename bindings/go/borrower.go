@@ -16,8 +16,9 @@ const forever = time.Duration(1<<63 - 1)
 // borrower is the protocol of docs/reference/lending.md, without sockets, goroutines or clocks. The
 // rules in the comments are those of that page.
 type borrower struct {
-	watch    restoreWatch
-	restored int // how many restores the watch has noticed
+	watch     restoreWatch
+	restored  int // how many restores the watch has noticed
+	onRestore func()
 
 	// The request. It keeps its nonce until it is answered.
 	ticket   string
@@ -54,7 +55,7 @@ type request struct {
 }
 
 func newBorrower(replicas int, layout *Layout, now clock.Instant) *borrower {
-	return &borrower{watch: newRestoreWatch(now), dueAt: now.Monotonic, replicas: replicas, layout: layout}
+	return &borrower{watch: newRestoreWatch(now), dueAt: now.Monotonic, replicas: replicas, layout: layout, onRestore: func() {}}
 }
 
 // observe applies rule 6. Each method that gets the time calls it first.
@@ -64,6 +65,7 @@ func (b *borrower) observe(now clock.Instant) {
 		b.windows = nil
 		b.hasTime = false
 		b.askAfresh(now)
+		b.onRestore()
 	}
 }
 
@@ -195,17 +197,10 @@ func isWrongRequest(failed *failure) bool {
 	case http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound,
 		http.StatusConflict, http.StatusRequestEntityTooLarge:
 		return failed.code != ""
+	case http.StatusGone:
+		return failed.code == "exhausted"
 	}
 	return errors.Is(failed, errUntrusted)
-}
-
-// attempt is the result of asking for an id without waiting.
-type attempt struct {
-	id     uint64
-	isMade bool
-	// If the id is made, the time that is left of its tick. Otherwise, when to try again.
-	wait time.Duration
-	err  error
 }
 
 // next applies rule 4.
@@ -232,7 +227,7 @@ func (b *borrower) next(now clock.Instant) attempt {
 		b.last = at
 		b.node = w.node
 		b.hasIssued = true
-		return attempt{id: b.layout.build(at, w.node), isMade: true, wait: left}
+		return attempt{id: b.layout.build(at, w.node), isMade: true, wait: left, layout: b.layout, furtherTicks: w.until - 1 - at.tick}
 	}
 	return attempt{wait: forever}
 }
@@ -250,8 +245,7 @@ func (b *borrower) firstUnused(tick, node uint64) position {
 	}
 }
 
-// usedUpTo records that the caller has counted on from the last id, within its tick.
-func (b *borrower) usedUpTo(id uint64) { b.last.sequence = b.layout.Sequence(AnyID(id)) }
+func (b *borrower) usedUpTo(id uint64) { b.last = b.layout.position(id) }
 
 func (b *borrower) refusal() error {
 	if b.stopped != nil {
@@ -309,7 +303,6 @@ func (b *borrower) release(now clock.Instant) (ticket string) {
 	return ticket
 }
 
-// hindrance says why a caller has got no id. It is nil if the caller has only waited for the clock.
 func (b *borrower) hindrance(now clock.Instant) error {
 	switch {
 	case b.problem != nil:

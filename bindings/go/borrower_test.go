@@ -69,12 +69,19 @@ func TestDriftBetweenTheClocksIsNoRestore(t *testing.T) {
 }
 
 func TestAWideLayoutIsRefusedAndReleased(t *testing.T) {
-	p := player{t: t, borrower: newBorrower(1, nil, at(0))}
-	p.borrower.request(at(0))
-	p.reply(200, 0, []byte(`{"ticket": "t", "layout": {"bits": 128}, "again_ms": 1, "windows": []}`))
-	if got := p.borrower.next(at(0)); !errors.Is(got.err, ErrRefused) || p.borrower.release(at(0)) != "t" {
+	b := newBorrower(1, nil, at(0))
+	b.request(at(0))
+	reply(b, at(0), 200, 0, []byte(`{"ticket": "t", "layout": {"bits": 128}, "again_ms": 1, "windows": []}`))
+	if got := b.next(at(0)); !errors.Is(got.err, ErrRefused) || b.release(at(0)) != "t" {
 		t.Errorf("got %+v", got)
 	}
+}
+
+func TestAnEndedLayoutIsRefusedAtOnce(t *testing.T) {
+	b := newBorrower(1, nil, at(0))
+	b.request(at(0))
+	reply(b, at(0), 410, 0, refusalBody("exhausted", "refused", "the layout of baidu has ended"))
+	wraps(t, b.next(at(0)).err, ErrRefused)
 }
 
 func TestARevokedTokenNeedsAnOperator(t *testing.T) {

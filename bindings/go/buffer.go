@@ -144,12 +144,17 @@ func (b *buffer) deliver(pending chan<- batch, count int, pause time.Duration) {
 	sleep(life, pause)
 	numbers, all := fetch(life, b.sequence, count, parseNumber)
 	arrived := batch{count: count, numbers: numbers, failures: all}
+	isNewProblem := false
 	if all == nil {
 		b.problem.Store(nil)
-	} else if b.problem.Swap(&all) == nil && life.Err() == nil && !arrived.isRefused() {
+	} else {
+		isNewProblem = b.problem.Swap(&all) == nil
+	}
+	// A log handler may itself take a number, and wait for this batch.
+	pending <- arrived
+	if isNewProblem && life.Err() == nil && !arrived.isRefused() {
 		b.logger.Warn("idgen: no replica gives numbers; retrying", "error", all)
 	}
-	pending <- arrived
 }
 
 func (b *buffer) collect(arrived batch) {

@@ -1,9 +1,12 @@
+//go:build checkout
+
+// This test reads a file of the repository that a downloaded module lacks: scripts/test go.
+
 package idgen
 
 import (
 	"encoding/json"
 	"errors"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -19,31 +22,6 @@ type exchanges struct {
 		Replicas int
 		Steps    []map[string]json.RawMessage
 	}
-}
-
-func decode[T any](t *testing.T, data []byte) (value T) {
-	t.Helper()
-	if err := json.Unmarshal(data, &value); err != nil {
-		t.Fatal(err)
-	}
-	return value
-}
-
-func encode(value any) []byte {
-	data, err := json.Marshal(value)
-	if err != nil {
-		panic(err)
-	}
-	return data
-}
-
-func readJSON[T any](t *testing.T, path string) T {
-	t.Helper()
-	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return decode[T](t, data)
 }
 
 func TestReferenceExchanges(t *testing.T) {
@@ -94,7 +72,7 @@ func (p *player) play(name string, value json.RawMessage) bool {
 		if string(body["nonce"]) == `"$same"` {
 			body["nonce"] = encode(p.last.nonce)
 		}
-		p.reply(200, 0, encode(body))
+		reply(p.borrower, p.now, 200, 0, encode(body))
 	case "refuse":
 		refusal := decode[struct {
 			Status        int
@@ -102,14 +80,14 @@ func (p *player) play(name string, value json.RawMessage) bool {
 			RetryAfter    time.Duration `json:"retry_after"`
 		}](p.t, value)
 		p.message = refusal.Message
-		p.reply(refusal.Status, refusal.RetryAfter*time.Second, refusalBody(refusal.Code, "", refusal.Message))
+		reply(p.borrower, p.now, refusal.Status, refusal.RetryAfter*time.Second, refusalBody(refusal.Code, "", refusal.Message))
 	case "reply":
-		reply := decode[struct {
+		other := decode[struct {
 			Status     int
 			Text       string
 			RetryAfter time.Duration `json:"retry_after"`
 		}](p.t, value)
-		p.reply(reply.Status, reply.RetryAfter*time.Second, []byte(reply.Text))
+		reply(p.borrower, p.now, other.Status, other.RetryAfter*time.Second, []byte(other.Text))
 	case "silence":
 		p.borrower.receive(p.now, grant{}, &failure{cause: errors.New("no answer")})
 	case "advance":
@@ -160,17 +138,4 @@ func (p *player) expectNoID(why string) bool {
 		return errors.Is(result.err, ErrRefused) && strings.Contains(result.err.Error(), "another layout")
 	}
 	return why == "closed" && errors.Is(result.err, ErrClosed)
-}
-
-func (p *player) reply(status int, retryAfter time.Duration, body []byte) {
-	var answer grant
-	failed := interpret(status, body, func(body []byte) error { return json.Unmarshal(body, &answer) })
-	if failed != nil {
-		failed.retryAfter = retryAfter
-	}
-	p.borrower.receive(p.now, answer, failed)
-}
-
-func refusalBody(code, kind, message string) []byte {
-	return encode(map[string]any{"error": map[string]string{"code": code, "kind": kind, "message": message}})
 }

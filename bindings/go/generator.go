@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"idgen.invalid/idgen/internal/clock"
@@ -12,13 +13,13 @@ import (
 // Integer is a type that can hold a 64-bit id: [ID], [AnyID], int64, uint64, or your own.
 type Integer interface{ ~int64 | ~uint64 }
 
-// Generator makes 64-bit ids. Open one for each namespace, and share it among all goroutines.
+// Generator makes 64-bit ids. Get one from [OpenFixed] or [Open], and share it among all goroutines.
 type Generator[T Integer] struct {
-	source source
 	layout Layout
+	*front // a copy of the generator must share the run
 }
 
-// source is a lease, or the counter of a generator for tests.
+// source makes the ids that the run cannot: a lease, a fixed node id, or the counter of a generator for tests.
 type source interface {
 	next(context.Context) (uint64, error)
 	health() Health
@@ -28,6 +29,7 @@ type source interface {
 // Health is the state of a generator.
 type Health struct {
 	// Left is how long ids can go on if the lender never answers again. If it is 0, calls wait or fail.
+	// A generator without a lender has the greatest Duration here.
 	Left time.Duration
 	// Node is the node id in use. It has no meaning if Left is 0.
 	Node uint64
@@ -37,7 +39,7 @@ type Health struct {
 }
 
 // Open borrows a node id in a namespace that has the layout [Snowflake], such as "snowflake". For
-// other layouts, use [OpenAs].
+// other layouts, use [OpenAs]. Without a lender, use [OpenFixed].
 //
 // It waits until ids can be made, or until the context ends. If the context has no deadline, it waits
 // for 30 s, or for 60 s if the lender is busy. The context has no effect after Open has returned.
@@ -64,6 +66,10 @@ func OpenAs[T Integer](ctx context.Context, namespace string, options ...Option)
 	if !isVisibleASCII(s.holder) || len(s.holder) > 100 {
 		return nil, fmt.Errorf("%w: the holder %q is not 1 to 100 ASCII characters without a space", ErrInvalid, s.holder)
 	}
+	if strings.TrimSpace(s.store) == "" {
+		return nil, fmt.Errorf("%w: IDGEN_STORE is not set; to borrow a node id, set it to the replicas of idgen serve, "+
+			"as in https://ids-1:7474,ids-2:7474; to make ids without a server, call OpenFixed with a node id of your own", ErrInvalid)
+	}
 	lenders, err := newReplicas(s)
 	if err != nil {
 		return nil, err
@@ -72,7 +78,9 @@ func OpenAs[T Integer](ctx context.Context, namespace string, options ...Option)
 		return nil, fmt.Errorf("%w: a lender needs a token; set IDGEN_TOKEN or IDGEN_TOKEN_FILE", ErrInvalid)
 	}
 
-	l := newLease(newBorrower(len(lenders.addresses), s.layout, clock.Now()))
+	g := newGenerator[T](Layout{})
+	l := newLease(newBorrower(len(lenders.addresses), s.layout, clock.Now()), &g.run)
+	g.source = l
 	k := &keeper{
 		lease:    l,
 		replicas: lenders,
@@ -84,13 +92,21 @@ func OpenAs[T Integer](ctx context.Context, namespace string, options ...Option)
 
 	waiting, cancel := limitWait(ctx, openWait)
 	defer cancel()
-	g := &Generator[T]{source: l}
-	_, err = g.Generate(waiting)
+	first, err := g.Generate(waiting)
 	// If a large fleet starts at once, a borrower's turn can come later.
 	if errors.Is(err, ErrUnavailable) && ctx.Err() == nil && l.isQueued() {
 		waiting, cancel = limitWait(ctx, openWait)
 		defer cancel()
-		_, err = g.Generate(waiting)
+		first, err = g.Generate(waiting)
+	}
+	if err == nil {
+		l.update(func(b *borrower, _ clock.Instant) {
+			g.layout = *b.layout
+			// The caller's first id may be from the same tick.
+			if l.spread, err = newSpread(s, g.layout); l.spread != nil {
+				l.usedUpTo(l.spread.apply(uint64(first)))
+			}
+		})
 	}
 	if err != nil {
 		l.stop()
@@ -101,7 +117,6 @@ func OpenAs[T Integer](ctx context.Context, namespace string, options ...Option)
 		}
 		return nil, err
 	}
-	l.update(func(b *borrower, _ clock.Instant) { g.layout = *b.layout })
 	return g, nil
 }
 
@@ -112,10 +127,7 @@ func OpenAs[T Integer](ctx context.Context, namespace string, options ...Option)
 // the window lasts. If the context ends during that wait, the error wraps [ErrUnavailable] and the
 // context's error. If the context has no deadline, the wait ends after 10 s.
 func (g *Generator[T]) Generate(ctx context.Context) (T, error) {
-	id, err := g.source.next(ctx)
-	if T(id) < 0 {
-		return 0, fmt.Errorf("%w: the id %d would be negative as %T; use an unsigned type", ErrRefused, id, T(0))
-	}
+	id, err := g.next(ctx)
 	return T(id), err
 }
 
@@ -130,9 +142,25 @@ func (g *Generator[T]) Health() Health { return g.source.health() }
 
 // Close stops the ids, and gives the node id back. Waiting and later calls get [ErrClosed].
 //
-// It waits for up to 2 s for an open request, and as long for each replica. An error means only that
-// the node id stays taken until it expires.
+// With a lender, it waits for up to 2 s for an open request, and as long for each replica. An error
+// means only that the node id stays taken until it expires.
 func (g *Generator[T]) Close() error { return g.source.close() }
+
+// newGenerator returns a generator that still lacks its source.
+func newGenerator[T Integer](layout Layout) *Generator[T] {
+	// One allocation puts both into the same page of memory.
+	both := new(struct {
+		generator Generator[T]
+		front     front
+	})
+	g := &both.generator
+	*g = Generator[T]{layout: layout, front: &both.front}
+	g.run.close()
+	if ^T(0) < 0 {
+		g.signBit = 1 << 63
+	}
+	return g
+}
 
 func isID[T Integer]() bool {
 	_, ok := any(T(0)).(ID)

@@ -3,6 +3,7 @@ package idgen
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -21,15 +22,16 @@ var background = context.Background()
 
 var quiet = WithLogger(slog.New(slog.NewTextHandler(io.Discard, nil)))
 
-// puppet is a lender whose faults a test controls. The tests with the tag `lender` use real ones.
+// puppet is a lender whose faults a test controls. The tests with the tag `checkout` use real ones.
 // Each first request gets a new node id, which is also its ticket.
 type puppet struct {
 	*httptest.Server
-	layout   Layout
-	again    time.Duration
-	isAway   atomic.Bool
-	nodes    atomic.Uint64
-	released atomic.Value // the last ticket
+	layout    Layout
+	again     time.Duration
+	isAway    atomic.Bool
+	isRevoked atomic.Bool
+	nodes     atomic.Uint64
+	released  atomic.Value // the last ticket
 }
 
 func newPuppet(t *testing.T, layout Layout, again time.Duration) *puppet {
@@ -44,6 +46,11 @@ func (p *puppet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if json.NewDecoder(r.Body).Decode(&asked) != nil || p.isAway.Load() {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		_, _ = w.Write(refusalBody("unavailable", "unavailable", "the store is away"))
+		return
+	}
+	if p.isRevoked.Load() {
+		w.WriteHeader(http.StatusUnauthorized)
+		_, _ = w.Write(refusalBody("unauthorized", "invalid", "the token is unknown"))
 		return
 	}
 	if strings.HasSuffix(r.URL.Path, "/release") {
@@ -148,7 +155,7 @@ func TestTheVeryNextIDNoticesARestore(t *testing.T) {
 
 func TestARunEndsWithItsTick(t *testing.T) {
 	b := startedBorrower(window{7, 0, 10})
-	l := newLease(b)
+	l := newLease(b, new(run))
 	now := at(9)
 	now.Wall += 400 * time.Microsecond
 	now.Monotonic = now.Wall
@@ -159,6 +166,77 @@ func TestARunEndsWithItsTick(t *testing.T) {
 		_, ok := l.run.take(wall)
 		equal(t, ok, false)
 	}
+}
+
+func TestARunGoesThroughTheTicksOfItsWindow(t *testing.T) {
+	b := startedBorrower(window{7, 0, 10}, window{8, 10, 20})
+	l := newLease(b, new(run))
+	l.try(at(5))
+	for _, want := range []position{{5, 1}, {6, 0}, {6, 1}, {9, 0}} {
+		id, _ := l.run.take(at(time.Duration(want.tick)).Wall)
+		equal(t, id, tiny.build(want, 7))
+	}
+	// A caller that has read the clock earlier does not go back.
+	id, _ := l.run.take(at(7).Wall)
+	equal(t, id, tiny.build(position{9, 1}, 7))
+	_, ok := l.run.take(at(10).Wall)
+	equal(t, ok, false)
+
+	l.closeRun()
+	equal(t, l.try(at(9)).id, tiny.build(position{9, 2}, 7))
+}
+
+func TestARunEndsLongBeforeARestoreCouldHideInIt(t *testing.T) {
+	l := newLease(startedBorrower(window{7, 0, 10_000}), new(run))
+	l.try(at(5))
+	_, ok := l.run.take(at(5).Wall + restoreGain/2)
+	equal(t, ok, false)
+}
+
+// idHandler makes an id for each message, as a handler that numbers its lines does.
+type idHandler struct {
+	slog.Handler
+	ids  *atomic.Pointer[Generator[AnyID]]
+	errs chan error
+}
+
+func (h idHandler) WithAttrs([]slog.Attr) slog.Handler { return h }
+
+func (h idHandler) Handle(ctx context.Context, record slog.Record) error {
+	if record.Level == slog.LevelWarn {
+		_, err := h.ids.Load().Generate(ctx)
+		h.errs <- err
+	}
+	return nil
+}
+
+func TestALogHandlerMayMakeIDsAfterARestore(t *testing.T) {
+	handler := idHandler{slog.NewTextHandler(io.Discard, nil), new(atomic.Pointer[Generator[AnyID]]), make(chan error, 100)}
+	ids := newPuppet(t, Snowflake, time.Hour).open(t, WithLogger(slog.New(handler)))
+	handler.ids.Store(ids)
+	AfterRestore()
+	ids.Health()
+	equal(t, <-handler.errs, nil)
+}
+
+func TestARevokedTokenIsRefusedInCallsAndInHealth(t *testing.T) {
+	lender := newPuppet(t, Snowflake, 0)
+	ids := lender.open(t)
+	lender.isRevoked.Store(true)
+	eventually(t, func() bool { return errors.Is(ids.Health().Err, ErrRefused) })
+
+	AfterRestore() // drops the window
+	ctx, cancel := context.WithTimeout(background, 10*time.Millisecond)
+	defer cancel()
+	_, err := ids.Generate(ctx)
+	wraps(t, err, ErrRefused)
+}
+
+func TestOpenWithoutAStoreNamesBothWays(t *testing.T) {
+	t.Setenv("IDGEN_STORE", "")
+	_, err := Open(background, "snowflake")
+	wraps(t, err, ErrInvalid)
+	equal(t, strings.Contains(err.Error(), "idgen serve") && strings.Contains(err.Error(), "OpenFixed"), true)
 }
 
 func TestWaitersGetTheirIDsInTheOrderOfArrival(t *testing.T) {

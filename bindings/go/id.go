@@ -1,22 +1,30 @@
 package idgen
 
 import (
+	"cmp"
 	"database/sql/driver"
 	"fmt"
 	"math"
+	"math/bits"
 	"strconv"
 	"time"
 )
 
 // ID is an id of the layout [Snowflake]. It is a string in JSON, because JavaScript rounds numbers
 // above 2^53, and a BIGINT in SQL. For ids of other layouts, use [AnyID].
+//
+// A type that is defined as `type OrderID idgen.ID` has none of these methods, and is a number in JSON.
+// Embed the ID in a struct instead.
 type ID int64
 
 // ParseID reads the decimal text of an id.
-func ParseID(text string) (ID, error) {
-	number, err := parseDecimal(text, 63)
-	return ID(number), err
+func ParseID(text string) (id ID, err error) {
+	err = id.UnmarshalText([]byte(text))
+	return id, err
 }
+
+// MustParseID is [ParseID] for constants. It panics if the text is invalid.
+func MustParseID(text string) ID { return mustParse(ParseID(text)) }
 
 // Time returns when the id was made, to the millisecond and in UTC.
 func (id ID) Time() time.Time { return snowflake.Time(AnyID(id)) }
@@ -24,45 +32,104 @@ func (id ID) Time() time.Time { return snowflake.Time(AnyID(id)) }
 // Node returns the node id with which the id was made.
 func (id ID) Node() uint64 { return snowflake.Node(AnyID(id)) }
 
+// Int64 returns the id as a plain integer.
+func (id ID) Int64() int64 { return int64(id) }
+
+// IsZero reports whether the id is the zero value.
+func (id ID) IsZero() bool { return id == 0 }
+
+// Compare returns -1, 0 or +1 if the id is less than, equal to or greater than the other.
+func (id ID) Compare(other ID) int { return cmp.Compare(id, other) }
+
 // String returns the id in decimal.
 func (id ID) String() string { return strconv.FormatInt(int64(id), 10) }
 
+// Set reads a decimal id, so that *ID is a [flag.Value].
+func (id *ID) Set(text string) error { return id.UnmarshalText([]byte(text)) }
+
 // MarshalText returns the id in decimal.
-func (id ID) MarshalText() ([]byte, error) { return strconv.AppendInt(nil, int64(id), 10), nil }
+func (id ID) MarshalText() ([]byte, error) {
+	return strconv.AppendInt(make([]byte, 0, 20), int64(id), 10), nil
+}
 
 // UnmarshalText reads a decimal id.
-func (id *ID) UnmarshalText(text []byte) error { return parseInto(id, ParseID, string(text)) }
+func (id *ID) UnmarshalText(text []byte) error {
+	number, err := parseDecimal(text, math.MaxInt64)
+	if err == nil {
+		*id = ID(number)
+	}
+	return err
+}
 
 // UnmarshalJSON reads a string or a number. Null leaves the id unchanged.
-func (id *ID) UnmarshalJSON(data []byte) error { return unmarshalDecimal(id, ParseID, data) }
+func (id *ID) UnmarshalJSON(data []byte) error {
+	if string(data) == "null" {
+		return nil
+	}
+	return id.UnmarshalText(unquote(data))
+}
 
 // Value returns the id as an int64, for database/sql.
 func (id ID) Value() (driver.Value, error) { return int64(id), nil }
 
-// Scan reads an integer or a decimal text. If the column may be NULL, use sql.Null[ID].
-func (id *ID) Scan(source any) error { return scanDecimal(id, ParseID, source) }
+// Scan reads an integer or a decimal text. If the column may be NULL, give the field the type *ID.
+func (id *ID) Scan(source any) error {
+	number, err := scanDecimal(source, math.MaxInt64, "ID")
+	if err == nil {
+		*id = ID(number)
+	}
+	return err
+}
 
 // AnyID is a 64-bit id of any layout. It has the same forms as [ID]. It does not know its layout, so
 // ask [Layout.Time] for its time.
 type AnyID uint64
 
 // ParseAnyID reads the decimal text of an id.
-func ParseAnyID(text string) (AnyID, error) {
-	number, err := parseDecimal(text, 64)
-	return AnyID(number), err
+func ParseAnyID(text string) (id AnyID, err error) {
+	err = id.UnmarshalText([]byte(text))
+	return id, err
 }
+
+// MustParseAnyID is [ParseAnyID] for constants. It panics if the text is invalid.
+func MustParseAnyID(text string) AnyID { return mustParse(ParseAnyID(text)) }
+
+// Uint64 returns the id as a plain integer.
+func (id AnyID) Uint64() uint64 { return uint64(id) }
+
+// IsZero reports whether the id is the zero value.
+func (id AnyID) IsZero() bool { return id == 0 }
+
+// Compare returns -1, 0 or +1 if the id is less than, equal to or greater than the other.
+func (id AnyID) Compare(other AnyID) int { return cmp.Compare(id, other) }
 
 // String returns the id in decimal.
 func (id AnyID) String() string { return strconv.FormatUint(uint64(id), 10) }
 
+// Set reads a decimal id, so that *AnyID is a [flag.Value].
+func (id *AnyID) Set(text string) error { return id.UnmarshalText([]byte(text)) }
+
 // MarshalText returns the id in decimal.
-func (id AnyID) MarshalText() ([]byte, error) { return strconv.AppendUint(nil, uint64(id), 10), nil }
+func (id AnyID) MarshalText() ([]byte, error) {
+	return strconv.AppendUint(make([]byte, 0, 20), uint64(id), 10), nil
+}
 
 // UnmarshalText reads a decimal id.
-func (id *AnyID) UnmarshalText(text []byte) error { return parseInto(id, ParseAnyID, string(text)) }
+func (id *AnyID) UnmarshalText(text []byte) error {
+	number, err := parseDecimal(text, math.MaxUint64)
+	if err == nil {
+		*id = AnyID(number)
+	}
+	return err
+}
 
 // UnmarshalJSON reads a string or a number. Null leaves the id unchanged.
-func (id *AnyID) UnmarshalJSON(data []byte) error { return unmarshalDecimal(id, ParseAnyID, data) }
+func (id *AnyID) UnmarshalJSON(data []byte) error {
+	if string(data) == "null" {
+		return nil
+	}
+	return id.UnmarshalText(unquote(data))
+}
 
 // Value returns the id as an int64, for database/sql. An id of 2^63 or more becomes a decimal text,
 // which an unsigned or numeric column accepts.
@@ -73,57 +140,46 @@ func (id AnyID) Value() (driver.Value, error) {
 	return int64(id), nil
 }
 
-// Scan reads an integer or a decimal text. If the column may be NULL, use sql.Null[AnyID].
-func (id *AnyID) Scan(source any) error { return scanDecimal(id, ParseAnyID, source) }
-
-func parseDecimal(text string, bits int) (uint64, error) {
-	number, err := strconv.ParseUint(text, 10, bits)
-	if err != nil {
-		return 0, fmt.Errorf("%w: %.40q is not a decimal number below 2^%d", ErrInvalid, text, bits)
-	}
-	return number, nil
-}
-
-// parseInto changes the target only if the text is valid.
-func parseInto[T any](target *T, parse func(string) (T, error), text string) error {
-	value, err := parse(text)
+// Scan reads an integer or a decimal text. If the column may be NULL, give the field the type *AnyID.
+func (id *AnyID) Scan(source any) error {
+	number, err := scanDecimal(source, math.MaxUint64, "AnyID")
 	if err == nil {
-		*target = value
+		*id = AnyID(number)
 	}
 	return err
 }
 
-func unmarshalDecimal[T any](target *T, parse func(string) (T, error), data []byte) error {
-	text := string(data)
-	if text == "null" {
-		return nil
+func parseDecimal(text []byte, most uint64) (uint64, error) {
+	number, ok := readDecimal(text)
+	if !ok || number > most {
+		return 0, invalidText(text, "a decimal number below 2^"+strconv.Itoa(bits.Len64(most)))
 	}
-	if len(text) >= 2 && text[0] == '"' && text[len(text)-1] == '"' {
-		text = text[1 : len(text)-1]
-	}
-	return parseInto(target, parse, text)
+	return number, nil
 }
 
-func scanDecimal[T any](target *T, parse func(string) (T, error), source any) error {
-	switch source := source.(type) {
+func scanDecimal(source any, most uint64, target string) (uint64, error) {
+	switch number := source.(type) {
 	case int64:
-		return parseInto(target, parse, strconv.FormatInt(source, 10))
+		if number >= 0 {
+			return uint64(number), nil
+		}
 	case uint64:
-		return parseInto(target, parse, strconv.FormatUint(source, 10))
+		if number <= most {
+			return number, nil
+		}
+	case string:
+		return parseDecimal([]byte(number), most)
+	case []byte:
+		return parseDecimal(number, most)
 	default:
-		return scanText(target, parse, source)
+		return 0, invalidColumn(source, target)
 	}
+	return 0, fmt.Errorf("%w: %d is not in 0 to %d, so it is no idgen.%s", ErrInvalid, source, most, target)
 }
 
-func scanText[T any](target *T, parse func(string) (T, error), source any) error {
-	switch source := source.(type) {
-	case string:
-		return parseInto(target, parse, source)
-	case []byte:
-		return parseInto(target, parse, string(source))
-	case nil:
-		return fmt.Errorf("%w: cannot scan NULL into %T; use sql.Null", ErrInvalid, *target)
-	default:
-		return fmt.Errorf("%w: cannot scan %T into %T", ErrInvalid, source, *target)
+func unquote(data []byte) []byte {
+	if len(data) >= 2 && data[0] == '"' && data[len(data)-1] == '"' {
+		return data[1 : len(data)-1]
 	}
+	return data
 }

@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"encoding/json"
+	"flag"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -20,6 +21,8 @@ func checkForms[T interface {
 	comparable
 	driver.Valuer
 	String() string
+	IsZero() bool
+	Compare(T) int
 }](t *testing.T, id T) {
 	t.Helper()
 	equal(t, string(encode(id)), `"`+id.String()+`"`)
@@ -32,6 +35,13 @@ func checkForms[T interface {
 		equal(t, column.Scan(source), nil)
 		equal(t, column.V, id)
 	}
+	var flagged T
+	equal(t, any(&flagged).(flag.Value).Set(id.String()), nil)
+	equal(t, flagged, id)
+	equal(t, id.IsZero(), false)
+	var zero T
+	equal(t, zero.IsZero(), true)
+	equal(t, [3]int{zero.Compare(id), id.Compare(id), id.Compare(zero)}, [3]int{-1, 0, 1})
 	equal(t, decode[map[T]bool](t, encode(map[T]bool{id: true}))[id], true)
 }
 
@@ -42,6 +52,8 @@ func TestPropEachFormReadsBack(t *testing.T) {
 		checkForms(t, AnyID(random.Uint64()))
 		checkForms(t, UUID(fromWords(random.Uint64(), random.Uint64())))
 		checkForms(t, ULID(fromWords(random.Uint64(), random.Uint64())))
+		checkForms(t, BinaryUUID(fromWords(random.Uint64(), random.Uint64())))
+		checkForms(t, BinaryULID(fromWords(random.Uint64(), random.Uint64())))
 	}
 }
 
@@ -55,7 +67,7 @@ func TestJSONMayHaveANumberOrNull(t *testing.T) {
 }
 
 func TestScanRefusesWhatIsNoID(t *testing.T) {
-	for _, target := range []sql.Scanner{new(ID), new(AnyID), new(UUID), new(ULID)} {
+	for _, target := range []sql.Scanner{new(ID), new(AnyID), new(UUID), new(ULID), new(BinaryUUID), new(BinaryULID)} {
 		for _, source := range []any{nil, int64(-1), 1.0, "", []byte("x"), time.Time{}} {
 			wraps(t, target.Scan(source), ErrInvalid)
 		}
@@ -70,18 +82,6 @@ func TestAULIDScansFromBinaryAndUUIDColumns(t *testing.T) {
 		equal(t, got.Scan(source), nil)
 		equal(t, got, id)
 	}
-}
-
-func TestWrongTextsOf128BitsAreRefused(t *testing.T) {
-	for _, text := range []string{"017f22e2-79b0-7cc3-98c4-dc0c0c07398", "017f22e2-79b0-7cc3-98c4+dc0c0c07398f", "017f22e2-79b0-7cc3-98c4-dc0c0c07398g"} {
-		_, err := ParseUUID(text)
-		wraps(t, err, ErrInvalid)
-	}
-	for _, text := range []string{"01ARZ3NDEKTSV4RRFFQ69G5FA", "01ARZ3NDEKTSV4RRFFQ69G5FAU", "01ARZ3NDEKTSV4RRFFQ69G5Fü"} {
-		_, err := ParseULID(text)
-		wraps(t, err, ErrInvalid)
-	}
-	equal(t, must(ParseULID("Oi0000000000000000000000lo")).String(), "01000000000000000000000010")
 }
 
 func TestAGeneratorForTestsAdvancesWhenATickIsFull(t *testing.T) {
@@ -121,6 +121,37 @@ func TestNewIDsHaveTheirVersionAndTime(t *testing.T) {
 	}
 	equal(t, ones.String(), "ffffffff-ffff-4fff-bfff-ffffffffffff")
 	equal(t, zeros.String(), "ffffffff-ffff-bfff-7fff-ffffffffffff")
+}
+
+func TestIDsForAGivenTimeHaveItAndDiffer(t *testing.T) {
+	for _, at := range []time.Time{time.UnixMilli(0), time.UnixMilli(1645557742123), time.UnixMilli(1<<48 - 1)} {
+		uuid := must(NewUUIDv7At(at.Add(999 * time.Microsecond)))
+		made, _ := uuid.Timestamp()
+		equal(t, made, at.UTC())
+		equal(t, uuid != must(NewUUIDv7At(at)), true)
+		first, last, _ := UUIDv7Range(at, at.Add(1))
+		equal(t, first.Compare(uuid) <= 0 && uuid.Compare(last) <= 0, true)
+
+		ulid := must(NewULIDAt(at))
+		equal(t, ulid.Time(), at.UTC())
+		equal(t, ulid != must(NewULIDAt(at)), true)
+	}
+	for _, at := range []time.Time{{}, time.Unix(0, -1), time.UnixMilli(1 << 48)} {
+		_, err := NewUUIDv7At(at)
+		wraps(t, err, ErrInvalid)
+		_, err = NewULIDAt(at)
+		wraps(t, err, ErrInvalid)
+	}
+}
+
+// RFC 9562, appendices A.1, A.5 and A.6.
+func TestReferenceTimesOfUUIDs(t *testing.T) {
+	for _, text := range []string{"C232AB00-9414-11EC-B3C8-9F6BDECED846", "1EC9414C-232A-6B00-B3C8-9F6BDECED846", "017F22E2-79B0-7CC3-98C4-DC0C0C07398F"} {
+		made, _ := MustParseUUID(text).Timestamp()
+		equal(t, made, time.Date(2022, 2, 22, 19, 22, 22, 0, time.UTC))
+	}
+	_, ok := NewUUIDv4().Timestamp()
+	equal(t, ok, false)
 }
 
 func TestUUIDsAndULIDsRiseOverAllGoroutinesWhileTheClockGoesBack(t *testing.T) {

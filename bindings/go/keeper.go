@@ -11,8 +11,8 @@ import (
 	"idgen.invalid/idgen/internal/clock"
 )
 
-// keeper is the goroutine that sends a lease's requests. It alone logs, and never under the mutex,
-// because a log handler may itself make ids.
+// keeper is the goroutine that sends a lease's requests. Another goroutine writes its log, because a
+// log handler may itself make ids, and so wait for the keeper's next request.
 type keeper struct {
 	lease    *lease
 	replicas *replicas
@@ -20,9 +20,12 @@ type keeper struct {
 	holder   string
 	logger   *slog.Logger
 
-	// What the log has said so far.
-	logged report
+	logged   report      // what the log has said so far
+	messages chan func() // each writes one message
 }
+
+// If a log handler is this many messages behind, the keeper drops further ones.
+const mostMessages = 64
 
 // report is the state of a borrower, as far as the log tells it.
 type report struct {
@@ -36,6 +39,8 @@ type report struct {
 func (k *keeper) run() {
 	defer close(k.lease.done)
 	defer k.replicas.close()
+	flush := k.startLog()
+	defer flush()
 	for {
 		var due request
 		var wait time.Duration
@@ -109,26 +114,49 @@ func reportOf(b *borrower) report {
 	return state
 }
 
+// startLog starts the goroutine that writes the messages. The result ends it, after the last message.
+func (k *keeper) startLog() (flush func()) {
+	k.messages = make(chan func(), mostMessages)
+	written := make(chan struct{})
+	go func() {
+		defer close(written)
+		for write := range k.messages {
+			write()
+		}
+	}()
+	return func() {
+		close(k.messages)
+		<-written
+	}
+}
+
+func (k *keeper) say(level slog.Level, message string, attributes ...any) {
+	select {
+	case k.messages <- func() { k.logger.Log(context.Background(), level, message, attributes...) }:
+	default:
+	}
+}
+
 func (k *keeper) log(state report) {
 	before := k.logged
 	k.logged = state
 	if state.stopped != nil {
 		// If the generator has never had a node id, Open returns the error.
 		if state.stopped != ErrClosed && before.hasNode {
-			k.logger.Error("idgen: the generator has stopped", "error", state.stopped)
+			k.say(slog.LevelError, "idgen: the generator has stopped", "error", state.stopped)
 		}
 		return
 	}
 	if state.restored != before.restored {
-		k.logger.Warn("idgen: the process may be a restored copy, so it borrows another node id")
+		k.say(slog.LevelWarn, "idgen: the process may be a restored copy, so it borrows another node id")
 	}
 	if state.problem != nil && before.problem == nil {
-		k.logger.Warn("idgen: no replica grants a window; retrying", "error", state.problem)
+		k.say(slog.LevelWarn, "idgen: no replica grants a window; retrying", "error", state.problem)
 	}
 	if state.problem == nil && before.problem != nil {
-		k.logger.Info("idgen: the lender answers again")
+		k.say(slog.LevelInfo, "idgen: the lender answers again")
 	}
 	if state.hasNode && (!before.hasNode || state.node != before.node) {
-		k.logger.Info("idgen: borrowed a node id", "node", state.node)
+		k.say(slog.LevelInfo, "idgen: borrowed a node id", "node", state.node)
 	}
 }

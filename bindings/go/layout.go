@@ -78,6 +78,10 @@ func (l Layout) build(at position, node uint64) uint64 {
 	return l.Constant | deposit(at.tick, l.TickMask) | deposit(node, l.NodeMask) | deposit(at.sequence, l.SequenceMask)
 }
 
+func (l Layout) position(id uint64) position {
+	return position{tick: extract(id, l.TickMask), sequence: extract(id, l.SequenceMask)}
+}
+
 // tickAt returns the tick of a time since 1970, and how much of that tick is left. Before the epoch,
 // ok is false and left is the time until the epoch.
 func (l Layout) tickAt(now time.Duration) (tick uint64, left time.Duration, ok bool) {

@@ -1,4 +1,4 @@
-//go:build lender
+//go:build checkout
 
 // These tests start real replicas of the command that IDGEN_TEST_PROGRAM names: scripts/test go.
 
@@ -7,6 +7,7 @@ package idgen
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -55,12 +56,12 @@ func (f *fleet) command(arguments ...string) *exec.Cmd {
 
 func (f *fleet) run(arguments ...string) string {
 	f.t.Helper()
-	var errors strings.Builder
+	var complaints strings.Builder
 	command := f.command(arguments...)
-	command.Stderr = &errors
+	command.Stderr = &complaints
 	output, err := command.Output()
 	if err != nil {
-		f.t.Fatalf("idgen %v: %v: %s", arguments, err, &errors)
+		f.t.Fatalf("idgen %v: %v: %s", arguments, err, &complaints)
 	}
 	return string(output)
 }
@@ -177,8 +178,11 @@ func TestRealRefusalsFailOpen(t *testing.T) {
 		{"uuid-v4", fleetToken},
 		{"nano128", fleetToken},
 		{"twitter", fleetToken},
+		{"mastodon", fleetToken},
+		{"baidu", fleetToken},
 	} {
 		_, err := Open(background, wrong[0], f.options(WithToken(wrong[1]))...)
 		wraps(t, err, ErrRefused)
+		equal(t, errors.Is(err, ErrUnavailable), false) // the call has not waited
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Option is a setting for [Open], [OpenAs] and [OpenSequence].
+// Option is a setting for [Open], [OpenFixed], [OpenSequence] and their variants.
 type Option func(*settings)
 
 // WithStore names the replicas of the server, in place of the variable IDGEN_STORE. An example is
@@ -37,6 +37,12 @@ func WithHolder(name string) Option { return func(s *settings) { s.holder = name
 // WithLayout makes [OpenAs] fail unless the namespace has this layout.
 func WithLayout(layout Layout) Option { return func(s *settings) { s.layout = &layout } }
 
+// WithSpread makes id % n even for every n up to 64, so that you can choose shards by it. Without it,
+// rare ids all have the sequence number 0. Ids stay in order, and a busy generator keeps its capacity.
+//
+// Opening fails unless the ids end in a sequence of at least 7 bits.
+func WithSpread() Option { return func(s *settings) { s.isSpread = true } }
+
 type settings struct {
 	store  string
 	token  string
@@ -45,6 +51,8 @@ type settings struct {
 	logger *slog.Logger
 	holder string
 	layout *Layout
+
+	isSpread bool
 }
 
 func newSettings(options []Option) settings {

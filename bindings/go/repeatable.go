@@ -23,7 +23,9 @@ func ForTestAs[T Integer](layout Layout, seed uint64) *Generator[T] {
 	if first > greatest(layout.TickMask) {
 		first = 0 // the layout has ended before 2026
 	}
-	return &Generator[T]{layout: layout, source: &repeatable{layout: layout, firstTick: first, node: seed & greatest(layout.NodeMask)}}
+	g := newGenerator[T](layout)
+	g.source = &repeatable{layout: layout, firstTick: first, node: seed & greatest(layout.NodeMask)}
+	return g
 }
 
 type repeatable struct {

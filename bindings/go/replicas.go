@@ -16,6 +16,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"idgen.invalid/idgen/internal/clock"
 )
 
 const (
@@ -62,6 +64,8 @@ func newReplicas(s settings) (*replicas, error) {
 			TLSHandshakeTimeout: requestTimeout,
 			IdleConnTimeout:     90 * time.Second,
 			MaxIdleConnsPerHost: 16,
+			// An idle connection would keep the clock of a bubble of testing/synctest from advancing.
+			DisableKeepAlives: clock.Now().IsInBubble,
 		}
 	case config == nil:
 		r.client = *s.client

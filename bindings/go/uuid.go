@@ -1,16 +1,24 @@
 package idgen
 
 import (
+	"bytes"
+	"crypto/sha1"
 	"database/sql/driver"
-	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"time"
 )
 
 // UUID is a UUID of any version (RFC 9562). It converts to the UUID types of other packages that are
-// arrays too, as in uuid.UUID(id).
+// arrays too, as in uuid.UUID(id). For binary columns and encodings, use [BinaryUUID].
 type UUID [16]byte
+
+// The namespaces of RFC 9562, section 6.6, for [NewUUIDv5].
+var (
+	NamespaceDNS  = MustParseUUID("6ba7b810-9dad-11d1-80b4-00c04fd430c8")
+	NamespaceURL  = MustParseUUID("6ba7b811-9dad-11d1-80b4-00c04fd430c8")
+	NamespaceOID  = MustParseUUID("6ba7b812-9dad-11d1-80b4-00c04fd430c8")
+	NamespaceX500 = MustParseUUID("6ba7b814-9dad-11d1-80b4-00c04fd430c8")
+)
 
 // NewUUIDv7 returns a UUID that sorts by time. Each one is greater than all earlier ones of this
 // process. It has the millisecond, a counter with a random start, and 48 random bits.
@@ -20,26 +28,39 @@ func NewUUIDv7() UUID {
 	return fromWords(millis<<16|0x7<<12|counter>>14, 0b10<<62|counter&0x3fff<<48|random>>16)
 }
 
+// NewUUIDv7At returns a UUID of version 7 with the given time, such as for an old row. Its other 74
+// bits are random, so UUIDs of one millisecond have no order. The time must be in the years 1970 to 10889.
+func NewUUIDv7At(at time.Time) (UUID, error) {
+	high, low, err := randomAt(at)
+	if err != nil {
+		return UUID{}, err
+	}
+	return withVersion(7, high, low), nil
+}
+
 // NewUUIDv4 returns a UUID with 122 random bits.
 func NewUUIDv4() UUID {
 	high, low := entropy.words()
-	return fromWords(high&^0xf000|0x4<<12, 0b10<<62|low>>2)
+	return withVersion(4, high, low)
 }
 
-// ParseUUID reads 32 hexadecimal digits in either case, with or without the usual four hyphens.
-func ParseUUID(text string) (UUID, error) {
-	digits := text
-	if len(text) == 36 && text[8] == '-' && text[13] == '-' && text[18] == '-' && text[23] == '-' {
-		digits = text[:8] + text[9:13] + text[14:18] + text[19:23] + text[24:]
-	}
-	var id UUID
-	if len(digits) == 32 {
-		if _, err := hex.Decode(id[:], []byte(digits)); err == nil {
-			return id, nil
-		}
-	}
-	return UUID{}, fmt.Errorf("%w: %.40q is not a UUID", ErrInvalid, text)
+// NewUUIDv5 returns the UUID of a name. The same namespace and name always give the same UUID. The
+// namespace is any UUID, such as [NamespaceDNS].
+func NewUUIDv5(namespace UUID, name string) UUID {
+	hash := sha1.Sum(append(namespace[:], name...))
+	high, low := toWords((*[16]byte)(hash[:]))
+	return withVersion(5, high, low)
 }
+
+// ParseUUID reads 32 hexadecimal digits in either case, with or without the usual four hyphens. They
+// may be in braces, or follow urn:uuid:. Without hyphens, they may also follow 0x or \x.
+func ParseUUID(text string) (id UUID, err error) {
+	err = id.UnmarshalText([]byte(text))
+	return id, err
+}
+
+// MustParseUUID is [ParseUUID] for constants. It panics if the text is invalid.
+func MustParseUUID(text string) UUID { return mustParse(ParseUUID(text)) }
 
 // Version returns the version of the UUID, or 0 if its variant is not that of RFC 9562.
 func (id UUID) Version() int {
@@ -50,7 +71,7 @@ func (id UUID) Version() int {
 }
 
 // Time returns when a UUID of version 7 was made, to the millisecond and in UTC. For any other
-// version, ok is false.
+// version, ok is false. [UUID.Timestamp] also reads versions 1 and 6.
 func (id UUID) Time() (made time.Time, ok bool) {
 	if id.Version() != 7 {
 		return time.Time{}, false
@@ -58,50 +79,90 @@ func (id UUID) Time() (made time.Time, ok bool) {
 	return leadingMillis(id), true
 }
 
+// Timestamp returns when a UUID of version 1, 6 or 7 was made, in UTC. For any other version, ok is false.
+func (id UUID) Timestamp() (made time.Time, ok bool) {
+	high, _ := toWords((*[16]byte)(&id))
+	switch id.Version() {
+	case 1:
+		return gregorianTime(high&0xfff<<48 | high>>16&0xffff<<32 | high>>32), true
+	case 6:
+		return gregorianTime(high>>16<<12 | high&0xfff), true
+	}
+	return id.Time()
+}
+
+// IsZero reports whether the UUID is the zero value, which is the Nil UUID.
+func (id UUID) IsZero() bool { return id == UUID{} }
+
+// Compare returns -1, 0 or +1 if the UUID is less than, equal to or greater than the other. The order
+// is that of their bytes, and of their texts.
+func (id UUID) Compare(other UUID) int { return bytes.Compare(id[:], other[:]) }
+
 // String returns the UUID in lower case, with hyphens.
 func (id UUID) String() string {
-	text := id.text()
+	var text [36]byte
+	writeUUID(&text, (*[16]byte)(&id))
 	return string(text[:])
 }
 
+// Set reads the same texts as [ParseUUID], so that *UUID is a [flag.Value].
+func (id *UUID) Set(text string) error { return id.UnmarshalText([]byte(text)) }
+
 // MarshalText returns the same text as String.
 func (id UUID) MarshalText() ([]byte, error) {
-	text := id.text()
+	var text [36]byte
+	writeUUID(&text, (*[16]byte)(&id))
 	return text[:], nil
 }
 
 // UnmarshalText reads the same texts as [ParseUUID].
-func (id *UUID) UnmarshalText(text []byte) error { return parseInto(id, ParseUUID, string(text)) }
+func (id *UUID) UnmarshalText(text []byte) error {
+	if !readUUID((*[16]byte)(id), text) {
+		return invalidText(text, "a UUID")
+	}
+	return nil
+}
 
-// Value returns the text, for database/sql. For a binary column, pass id[:] instead.
+// Value returns the text, for database/sql. For a binary column, use [BinaryUUID].
 func (id UUID) Value() (driver.Value, error) { return id.String(), nil }
 
-// Scan reads a text or 16 bytes. If the column may be NULL, use sql.Null[UUID].
+// Scan reads a text or 16 bytes. If the column may be NULL, give the field the type *UUID.
 func (id *UUID) Scan(source any) error {
-	if bytes, ok := source.([]byte); ok && len(bytes) == len(id) {
-		*id = UUID(bytes)
+	switch source := source.(type) {
+	case string:
+		return id.UnmarshalText([]byte(source))
+	case []byte:
+		if len(source) != len(id) {
+			return id.UnmarshalText(source)
+		}
+		*id = UUID(source)
 		return nil
 	}
-	return scanText(id, ParseUUID, source)
+	return invalidColumn(source, "UUID")
 }
 
-func (id UUID) text() [36]byte {
-	text := [36]byte{8: '-', 13: '-', 18: '-', 23: '-'}
-	hex.Encode(text[0:], id[0:4])
-	hex.Encode(text[9:], id[4:6])
-	hex.Encode(text[14:], id[6:8])
-	hex.Encode(text[19:], id[8:10])
-	hex.Encode(text[24:], id[10:])
-	return text
+// withVersion overwrites the bits of the version and the variant.
+func withVersion(version, high, low uint64) UUID {
+	return fromWords(high&^0xf000|version<<12, low&^(0b11<<62)|0b10<<62)
 }
 
-func fromWords(high, low uint64) (bytes [16]byte) {
-	binary.BigEndian.PutUint64(bytes[:8], high)
-	binary.BigEndian.PutUint64(bytes[8:], low)
-	return bytes
+// gregorianTime reads a count of 100 ns since 15 October 1582.
+func gregorianTime(count uint64) time.Time {
+	const secondsBefore1970 = 12_219_292_800
+	return time.Unix(int64(count/1e7)-secondsBefore1970, int64(count%1e7)*100).UTC()
 }
 
 // leadingMillis reads the first 48 bits as milliseconds since 1970.
-func leadingMillis(bytes [16]byte) time.Time {
-	return time.UnixMilli(int64(binary.BigEndian.Uint64(bytes[:]) >> 16)).UTC()
+func leadingMillis(id [16]byte) time.Time {
+	high, _ := toWords(&id)
+	return time.UnixMilli(int64(high >> 16)).UTC()
+}
+
+// randomAt returns 48 bits with the milliseconds since 1970, and 80 random bits.
+func randomAt(at time.Time) (high, low uint64, err error) {
+	if at.Before(time.UnixMilli(0)) || !at.Before(time.UnixMilli(1<<48)) {
+		return 0, 0, fmt.Errorf("%w: the time %v is not in the years 1970 to 10889", ErrInvalid, at)
+	}
+	high, low = entropy.words()
+	return uint64(at.UnixMilli())<<16 | high>>48, low, nil
 }

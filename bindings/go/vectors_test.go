@@ -1,11 +1,13 @@
+//go:build checkout
+
+// These tests read a file of the repository that a downloaded module lacks: scripts/test go.
+
 package idgen
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/big"
-	"math/rand/v2"
 	"testing"
 	"time"
 )
@@ -21,38 +23,17 @@ type vectors struct {
 		Scheme, Text, Node, Sequence string
 		Millis                       *int64 `json:"unix_ms"`
 	}
+	Between []struct {
+		Scheme      string
+		From        int64 `json:"from_ms"`
+		To          int64 `json:"to_ms"`
+		First, Last *string
+	}
+	Names []struct {
+		Version               int
+		Namespace, Name, Text string
+	}
 	Invalid []struct{ Scheme, Text string }
-}
-
-var layouts = map[string]Layout{
-	"snowflake":    Snowflake,
-	"twitter":      Twitter,
-	"sonyflake":    Sonyflake,
-	"sonyflake-v2": SonyflakeV2,
-	"discord":      {Epoch: time.UnixMilli(1420070400000), Tick: time.Millisecond, TickMask: 1<<64 - 1<<22, NodeMask: 0x3ff000, SequenceMask: 0xfff},
-}
-
-func equal[T comparable](t *testing.T, got, want T) {
-	t.Helper()
-	if got != want {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
-
-func wraps(t *testing.T, err error, targets ...error) {
-	t.Helper()
-	for _, target := range targets {
-		if !errors.Is(err, target) {
-			t.Errorf("got the error %v, want %v", err, target)
-		}
-	}
 }
 
 func TestReferenceGeneratorsForTests(t *testing.T) {
@@ -110,6 +91,9 @@ func TestReferenceParts(t *testing.T) {
 		case want.Scheme == "uuid-v1" || want.Scheme == "uuid-v4":
 			_, hasTime := must(ParseUUID(want.Text)).Time()
 			equal(t, hasTime, false)
+			made, hasTime := must(ParseUUID(want.Text)).Timestamp()
+			equal(t, hasTime, want.Millis != nil)
+			equal(t, !hasTime || made.UnixMilli() == *want.Millis, true)
 		default:
 			continue
 		}
@@ -138,27 +122,44 @@ func TestReferenceInvalidTexts(t *testing.T) {
 	equal(t, checked >= 6, true)
 }
 
-func TestPropDepositAndExtractAgreeWithALoopOverBits(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
-	masks := []uint64{0, 1, 1 << 63, 1<<64 - 1}
-	for range 5000 {
-		masks = append(masks, random.Uint64(), random.Uint64()|random.Uint64()|random.Uint64())
-	}
-	for _, mask := range masks {
-		value := random.Uint64() & greatest(mask)
-		var want uint64
-		rest := value
-		for bit := range 64 {
-			if mask>>bit&1 == 1 {
-				want |= rest & 1 << bit
-				rest >>= 1
-			}
+func TestReferenceRanges(t *testing.T) {
+	all := readJSON[vectors](t, "../vectors.json").Between
+	equal(t, len(all) >= 3, true)
+	for _, want := range all {
+		from, to := time.UnixMilli(want.From), time.UnixMilli(want.To)
+		var first, last big.Int
+		if want.Scheme == "ulid" {
+			least, most, err := ULIDRange(from, to)
+			equal(t, err, nil)
+			first.SetBytes(least[:])
+			last.SetBytes(most[:])
+		} else {
+			least, most, err := layouts[want.Scheme].Range(from, to)
+			equal(t, err, nil)
+			first.SetUint64(least.Uint64())
+			last.SetUint64(most.Uint64())
 		}
-		equal(t, deposit(value, mask), want)
-		equal(t, extract(want|^mask, mask), value)
+		if want.First == nil {
+			equal(t, first.Cmp(&last), 1)
+			continue
+		}
+		equal(t, first.String(), *want.First)
+		equal(t, last.String(), *want.Last)
 	}
 }
 
-func TestALayoutMayLastLongerThanADuration(t *testing.T) {
-	equal(t, tiny.Time(1<<63-1).UnixMilli(), 1<<51-1)
+func TestReferenceUUIDsOfNames(t *testing.T) {
+	checked := 0
+	for _, want := range readJSON[vectors](t, "../vectors.json").Names {
+		if want.Version != 5 {
+			continue
+		}
+		namespace := NamespaceDNS
+		if want.Namespace != "dns" {
+			namespace = MustParseUUID(want.Namespace)
+		}
+		equal(t, NewUUIDv5(namespace, want.Name).String(), want.Text)
+		checked++
+	}
+	equal(t, checked >= 2, true)
 }

@@ -6,25 +6,25 @@
 package main
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"log"
+	"regexp"
 	"slices"
 	"syscall"
+	"testing"
 	"time"
-
-	"github.com/bwmarrin/snowflake"
-	"github.com/google/uuid"
-	"idgen.invalid/idgen"
 )
 
-var rounds = flag.Int("rounds", 21, "rounds in which all cases take turns")
+var (
+	rounds = flag.Int("rounds", 41, "rounds in which all cases take turns")
+	only   = flag.String("only", "", "a regular expression for the names of the cases")
+)
 
-// contender makes some ids, and checks them.
+// contender makes some calls, and checks their results.
 type contender func(count int)
 
-// measure returns nanoseconds for an id.
+// measure returns nanoseconds for a call.
 type measure func(contender) float64
 
 type comparison struct {
@@ -35,64 +35,59 @@ type comparison struct {
 
 func main() {
 	flag.Parse()
-	ctx := context.Background()
-	usual := must(idgen.Open(ctx, "snowflake"))
-	defer usual.Close()
-	roomy := must(idgen.OpenAs[int64](ctx, "roomy"))
-	defer roomy.Close()
-	usualPeer := must(snowflake.NewNode(1))
-	snowflake.NodeBits = 4
-	snowflake.StepBits = 18
-	roomyPeer := must(snowflake.NewNode(1))
-
-	oursRoomy := rising(func() int64 { return must(roomy.Generate(ctx)) })
-	peerRoomy := rising(func() int64 { return int64(roomyPeer.Generate()) })
-	oursUsual := rising(func() int64 { return int64(must(usual.Generate(ctx))) })
-	peerUsual := rising(func() int64 { return int64(usualPeer.Generate()) })
-	oursV7 := distinct(func() [16]byte { return idgen.NewUUIDv7() })
-	peerV7 := distinct(func() [16]byte { return must(uuid.NewV7()) })
-	oursV4 := distinct(func() [16]byte { return idgen.NewUUIDv4() })
-	peerV4 := distinct(func() [16]byte { return uuid.New() })
-	compare([]comparison{
-		{"snowflake, tight loop", "bwmarrin/snowflake", elapsed, oursRoomy, peerRoomy},
-		{"snowflake, 1,000 a second", "bwmarrin/snowflake", paced, oursRoomy, peerRoomy},
-		{"snowflake, full layout", "bwmarrin/snowflake", elapsed, oursUsual, peerUsual},
-		{"snowflake, full layout, processor time", "bwmarrin/snowflake", processor, oursUsual, peerUsual},
-		{"UUID version 7, tight loop", "google/uuid", elapsed, oursV7, peerV7},
-		{"UUID version 7, 1,000 a second", "google/uuid", paced, oursV7, peerV7},
-		{"UUID version 4, tight loop", "google/uuid", elapsed, oursV4, peerV4},
-	})
+	generators, closeAll := generatorComparisons()
+	defer closeAll()
+	chosen := regexp.MustCompile(*only)
+	compare(slices.DeleteFunc(append(generators, formComparisons()...), func(c comparison) bool {
+		return !chosen.MatchString(c.name)
+	}))
 }
 
 func compare(comparisons []comparison) {
 	ours := make([][]float64, len(comparisons))
 	peers := make([][]float64, len(comparisons))
-	for range *rounds {
+	for round := range *rounds {
 		for i, c := range comparisons {
-			ours[i] = append(ours[i], c.measure(c.ours))
+			// The second one finds warmer caches, so the two alternate.
+			if round%2 == 0 {
+				ours[i] = append(ours[i], c.measure(c.ours))
+			}
 			peers[i] = append(peers[i], c.measure(c.peer))
+			if round%2 == 1 {
+				ours[i] = append(ours[i], c.measure(c.ours))
+			}
 		}
 	}
-	fmt.Println("| id | peer | idgen | peer | speed |\n|---|---|---:|---:|---:|")
+	fmt.Println("| call | peer | idgen | peer | speed | allocations |\n|---|---|---:|---:|---:|---:|")
 	for i, c := range comparisons {
-		fmt.Printf("| %s | %s | %.0f | %.0f | %.2f × |\n",
-			c.name, c.peerName, median(ours[i]), median(peers[i]), median(peers[i])/median(ours[i]))
+		fmt.Printf("| %s | %s | %.0f | %.0f | %.2f × | %.0f, %.0f |\n", c.name, c.peerName,
+			median(ours[i]), median(peers[i]), median(peers[i])/median(ours[i]), allocations(c.ours), allocations(c.peer))
 	}
 }
 
-const loopIDs = 200_000
+func allocations(run contender) float64 { return testing.AllocsPerRun(100, func() { run(1) }) }
 
-func elapsed(run contender) float64 {
-	start := time.Now()
-	run(loopIDs)
-	return float64(time.Since(start)) / loopIDs
+const (
+	// A short loop is seldom interrupted on a busy machine.
+	shortLoop = 1000
+	// A long loop fills about 25 ticks of a snowflake.
+	longLoop = 100_000
+)
+
+func elapsed(count int) measure {
+	return func(run contender) float64 {
+		run(1) // warms the caches
+		start := time.Now()
+		run(count)
+		return float64(time.Since(start)) / float64(count)
+	}
 }
 
 // processor counts all threads of the process, so also the work of waking a caller.
 func processor(run contender) float64 {
 	start := processorTime()
-	run(loopIDs)
-	return float64(processorTime()-start) / loopIDs
+	run(longLoop)
+	return float64(processorTime()-start) / longLoop
 }
 
 func processorTime() int64 {
@@ -105,7 +100,7 @@ func processorTime() int64 {
 
 // paced times single calls after a sleep.
 func paced(run contender) float64 {
-	times := make([]float64, 50)
+	times := make([]float64, 25)
 	for i := range times {
 		time.Sleep(time.Millisecond)
 		start := time.Now()
@@ -113,32 +108,6 @@ func paced(run contender) float64 {
 		times[i] = float64(time.Since(start))
 	}
 	return median(times)
-}
-
-func rising(generate func() int64) contender {
-	var last int64
-	return func(count int) {
-		for range count {
-			id := generate()
-			if id <= last {
-				log.Fatalf("%d follows %d", id, last)
-			}
-			last = id
-		}
-	}
-}
-
-func distinct(generate func() [16]byte) contender {
-	var last [16]byte
-	return func(count int) {
-		for range count {
-			id := generate()
-			if id == last {
-				log.Fatalf("%x came twice", id)
-			}
-			last = id
-		}
-	}
 }
 
 func median(values []float64) float64 {

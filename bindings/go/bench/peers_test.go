@@ -1,11 +1,16 @@
 package main
 
 import (
+	"bytes"
 	"context"
+	"encoding/gob"
+	"reflect"
 	"testing"
 	"time"
 
 	"github.com/bwmarrin/snowflake"
+	"github.com/google/uuid"
+	"github.com/oklog/ulid/v2"
 	"github.com/sony/sonyflake"
 	sonyflakev2 "github.com/sony/sonyflake/v2"
 	"idgen.invalid/idgen"
@@ -14,11 +19,11 @@ import (
 // The guide tells the users of these libraries which scheme has their layout.
 func TestReferenceLayoutsOfOtherLibraries(t *testing.T) {
 	start := time.Now()
-	bwmarrin := must(snowflake.NewNode(709))
+	node := must(snowflake.NewNode(709))
 	sony := must(sonyflake.New(sonyflake.Settings{MachineID: func() (uint16, error) { return 709, nil }}))
 	sonyV2 := must(sonyflakev2.New(sonyflakev2.Settings{MachineID: func() (int, error) { return 709, nil }}))
 	for id, layout := range map[idgen.AnyID]idgen.Layout{
-		idgen.AnyID(bwmarrin.Generate()):   idgen.Twitter,
+		idgen.AnyID(node.Generate()):       idgen.Twitter,
 		idgen.AnyID(must(sony.NextID())):   idgen.Sonyflake,
 		idgen.AnyID(must(sonyV2.NextID())): idgen.SonyflakeV2,
 	} {
@@ -35,4 +40,43 @@ func TestTheTypeOfBwmarrinReadsOurIDs(t *testing.T) {
 	if id.Node() != 709 || id.Time() != ids.Time(id).UnixMilli() {
 		t.Errorf("%v has the node id %d and the time %d", id, id.Node(), id.Time())
 	}
+}
+
+func same(t *testing.T, ours, theirs any) {
+	t.Helper()
+	if !reflect.DeepEqual(ours, theirs) {
+		t.Errorf("we have %v, and the other library has %v", ours, theirs)
+	}
+}
+
+func throughGob[T any](t *testing.T, value any) (read T) {
+	var stream bytes.Buffer
+	same(t, gob.NewEncoder(&stream).Encode(value), nil)
+	same(t, gob.NewDecoder(&stream).Decode(&read), nil)
+	return read
+}
+
+func TestABinaryULIDIsStoredAsOklogStoresIt(t *testing.T) {
+	for range 100 {
+		theirs := ulid.Make()
+		ours := idgen.BinaryULID(theirs)
+		same(t, ours.String(), theirs.String())
+		same(t, ours.Time(), theirs.Timestamp().UTC())
+		same(t, must(ours.Value()), must(theirs.Value()))
+		same(t, throughGob[idgen.BinaryULID](t, theirs), ours)
+		same(t, throughGob[ulid.ULID](t, ours), theirs)
+	}
+}
+
+func TestUUIDsAreStoredAsGoogleStoresThem(t *testing.T) {
+	for range 100 {
+		theirs := uuid.New()
+		ours := idgen.BinaryUUID(theirs)
+		same(t, must(idgen.UUID(ours).Value()), must(theirs.Value()))
+		same(t, throughGob[idgen.BinaryUUID](t, theirs), ours)
+		same(t, throughGob[uuid.UUID](t, ours), theirs)
+		same(t, uuid.UUID(idgen.NewUUIDv5(idgen.UUID(ours), "größe")), uuid.NewSHA1(theirs, []byte("größe")))
+	}
+	same(t, []uuid.UUID{uuid.UUID(idgen.NamespaceDNS), uuid.UUID(idgen.NamespaceURL), uuid.UUID(idgen.NamespaceOID), uuid.UUID(idgen.NamespaceX500)},
+		[]uuid.UUID{uuid.NameSpaceDNS, uuid.NameSpaceURL, uuid.NameSpaceOID, uuid.NameSpaceX500})
 }

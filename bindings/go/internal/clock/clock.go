@@ -11,6 +11,8 @@ import (
 type Instant struct {
 	Wall      time.Duration // since 1970
 	Monotonic time.Duration // since the start of the process
+	// Whether the time is that of a bubble of testing/synctest, which has no monotonic reading.
+	IsInBubble bool
 }
 
 // Lead is wall time minus monotonic time. It grows if the machine is restored from a snapshot.
@@ -36,12 +38,19 @@ func Now() Instant {
 
 func read() Instant {
 	now := time.Now()
-	return Instant{Wall: time.Duration(now.UnixNano() + shift.Load()), Monotonic: now.Sub(start)}
+	return Instant{
+		Wall:       WallOf(now),
+		Monotonic:  now.Sub(start),
+		IsInBubble: now == now.Round(0),
+	}
 }
 
 // Wall returns the time since 1970, rounded down to a microsecond. On some platforms it takes half
-// as long as [Now].
+// as long as [Now], and ignores the bubbles of testing/synctest.
 func Wall() time.Duration { return time.Duration(unixMicro()*1000 + shift.Load()) }
+
+// WallOf returns the time since 1970 of a result of time.Now.
+func WallOf(now time.Time) time.Duration { return time.Duration(now.UnixNano() + shift.Load()) }
 
 // Shift moves the wall clock, as this package reports it.
 func Shift(by time.Duration) { shift.Add(int64(by)) }

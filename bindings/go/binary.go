@@ -1,0 +1,106 @@
+package idgen
+
+import (
+	"database/sql/driver"
+	"fmt"
+	"time"
+)
+
+// UUID and ULID must not get MarshalBinary: gob would then refuse what it has written for them.
+
+// BinaryULID is a [ULID] that is 16 bytes in SQL, and for gob, go-redis and other users of
+// [encoding.BinaryMarshaler]. In JSON it is a text. It writes what the type of oklog/ulid writes.
+//
+// The two types convert to each other, as in BinaryULID(NewULID()).
+type BinaryULID [16]byte
+
+// Time is [ULID.Time].
+func (id BinaryULID) Time() time.Time { return ULID(id).Time() }
+
+// IsZero is [ULID.IsZero].
+func (id BinaryULID) IsZero() bool { return ULID(id).IsZero() }
+
+// Compare is [ULID.Compare].
+func (id BinaryULID) Compare(other BinaryULID) int { return ULID(id).Compare(ULID(other)) }
+
+// String is [ULID.String].
+func (id BinaryULID) String() string { return ULID(id).String() }
+
+// Set is [ULID.Set].
+func (id *BinaryULID) Set(text string) error { return (*ULID)(id).Set(text) }
+
+// MarshalText is [ULID.MarshalText].
+func (id BinaryULID) MarshalText() ([]byte, error) { return ULID(id).MarshalText() }
+
+// UnmarshalText is [ULID.UnmarshalText].
+func (id *BinaryULID) UnmarshalText(text []byte) error { return (*ULID)(id).UnmarshalText(text) }
+
+// MarshalBinary returns the 16 bytes.
+func (id BinaryULID) MarshalBinary() ([]byte, error) { return id[:], nil }
+
+// UnmarshalBinary reads 16 bytes.
+func (id *BinaryULID) UnmarshalBinary(data []byte) error { return readBinary((*[16]byte)(id), data) }
+
+// Value returns the 16 bytes, for database/sql.
+func (id BinaryULID) Value() (driver.Value, error) { return id[:], nil }
+
+// Scan reads 16 bytes or a text. If the column may be NULL, give the field the type *BinaryULID.
+func (id *BinaryULID) Scan(source any) error {
+	if source == nil {
+		return invalidColumn(nil, "BinaryULID")
+	}
+	return (*ULID)(id).Scan(source)
+}
+
+// BinaryUUID is a [UUID] that is 16 bytes in SQL, and for gob, go-redis and other users of
+// [encoding.BinaryMarshaler]. In JSON it is a text. Its binary encoding is that of google/uuid, but in SQL
+// that package writes a text, as UUID does.
+//
+// The two types convert to each other, as in BinaryUUID(NewUUIDv7()).
+type BinaryUUID [16]byte
+
+// Time is [UUID.Time].
+func (id BinaryUUID) Time() (made time.Time, ok bool) { return UUID(id).Time() }
+
+// IsZero is [UUID.IsZero].
+func (id BinaryUUID) IsZero() bool { return UUID(id).IsZero() }
+
+// Compare is [UUID.Compare].
+func (id BinaryUUID) Compare(other BinaryUUID) int { return UUID(id).Compare(UUID(other)) }
+
+// String is [UUID.String].
+func (id BinaryUUID) String() string { return UUID(id).String() }
+
+// Set is [UUID.Set].
+func (id *BinaryUUID) Set(text string) error { return (*UUID)(id).Set(text) }
+
+// MarshalText is [UUID.MarshalText].
+func (id BinaryUUID) MarshalText() ([]byte, error) { return UUID(id).MarshalText() }
+
+// UnmarshalText is [UUID.UnmarshalText].
+func (id *BinaryUUID) UnmarshalText(text []byte) error { return (*UUID)(id).UnmarshalText(text) }
+
+// MarshalBinary returns the 16 bytes.
+func (id BinaryUUID) MarshalBinary() ([]byte, error) { return id[:], nil }
+
+// UnmarshalBinary reads 16 bytes.
+func (id *BinaryUUID) UnmarshalBinary(data []byte) error { return readBinary((*[16]byte)(id), data) }
+
+// Value returns the 16 bytes, for database/sql.
+func (id BinaryUUID) Value() (driver.Value, error) { return id[:], nil }
+
+// Scan reads 16 bytes or a text. If the column may be NULL, give the field the type *BinaryUUID.
+func (id *BinaryUUID) Scan(source any) error {
+	if source == nil {
+		return invalidColumn(nil, "BinaryUUID")
+	}
+	return (*UUID)(id).Scan(source)
+}
+
+func readBinary(id *[16]byte, data []byte) error {
+	if len(data) != len(id) {
+		return fmt.Errorf("%w: a binary id has 16 bytes, not %d", ErrInvalid, len(data))
+	}
+	*id = [16]byte(data)
+	return nil
+}

@@ -82,6 +82,32 @@ fn reference_uuids() {
     assert_eq!(stdout(&["convert", "uuid-v6", "uuid-v1", &six]), one);
 }
 
+/// The package for Go runs the same file.
+#[test]
+fn reference_texts_that_are_read_and_refused() {
+    let file = std::fs::read("../../bindings/go/testdata/texts.json").unwrap();
+    let file: Value = serde_json::from_slice(&file).unwrap();
+    let cases = file["cases"].as_array().unwrap();
+    let mut checked = 0;
+    for scheme in ["snowflake", "discord", "uuid", "ulid"] {
+        let convert = ["convert", scheme, scheme, "--"];
+        let mut texts = Vec::new();
+        let mut printed = Vec::new();
+        for case in cases.iter().filter(|case| case["scheme"] == scheme) {
+            let text = case["text"].as_str().unwrap();
+            if let Some(prints) = case["prints"].as_str() {
+                texts.push(text);
+                printed.push(prints);
+            } else {
+                Command::new(cargo_bin!("idgen")).args(convert).arg(text).assert().code(1);
+            }
+            checked += 1;
+        }
+        assert_eq!(stdout(&[&convert, &texts[..]].concat()), printed.join("\n"), "{scheme}");
+    }
+    assert_eq!(checked, cases.len());
+}
+
 #[test]
 fn reference_typeids() {
     let vectors = vectors("typeid");

@@ -1,6 +1,7 @@
-# The step `go` tests the package for Go. Sourced by scripts/test.
+# The steps `go` and `oldgo` test the package for Go. Sourced by scripts/test.
 
-# The package itself needs Go 1.22. This version of staticcheck needs the newer one.
+# The package itself needs the oldest Go. This version of staticcheck needs the newer one.
+oldest_go=1.22
 go_version=1.26
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
@@ -29,7 +30,7 @@ step_go() {
     check_go_module bindings/go
     check_go_module bindings/go/bench
     # Only the race detector needs cgo. The tests of each fleet mostly wait, so all may run at once.
-    CGO_ENABLED=1 CC=cc run go -C bindings/go test -race -count 1 -parallel 16 -tags lender ./...
+    CGO_ENABLED=1 CC=cc run go -C bindings/go test -race -count 1 -parallel 16 -tags checkout ./...
     run go -C bindings/go/bench test ./...
     go_page
     ((thorough)) || return 0
@@ -41,21 +42,58 @@ step_go() {
 
 check_go_module() {
     [[ -z $(gofmt -d "$1" | tee /dev/stderr) ]] || fail "the Go code is not formatted"
-    run go -C "$1" vet -tags lender ./...
-    run env -C "$1" "$scratch/staticcheck" -tags lender ./...
+    run go -C "$1" vet -tags checkout ./...
+    run env -C "$1" "$scratch/staticcheck" -tags checkout ./...
 }
 
-# Makes a module outside the checkout from the lines of the manual, and runs it without cgo.
+step_oldgo() {
+    local programs
+    need_idgen
+    from_conda "go-nocgo=$oldest_go"
+    PATH=$programs:$PATH
+    export GOTOOLCHAIN=local GOWORK=off GOFLAGS=-buildvcs=false CGO_ENABLED=0
+    [[ $(go env GOVERSION) == "go$oldest_go".* ]] || fail "the step has not got Go $oldest_go"
+    run go -C bindings/go test -count 1 -parallel 16 -tags checkout ./...
+    go_page
+    in_shop go test idgen.invalid/idgen
+}
+
+# Makes a module outside the checkout from the lines of the manual. It gets the package from a git URL.
 go_page() {
-    mkdir "$scratch/shop"
+    local program licence repository=$scratch/git/idgen
+    mkdir -p "$scratch/shop" "$scratch/tools" "$repository/bindings"
+    cp -R bindings/go "$repository/bindings"
+    git -C "$repository" init -q
+    git -C "$repository" add .
+    git -C "$repository" -c user.name=test -c user.email=test@git.invalid commit -q -m test
+    git clone -q --bare "$repository" "$repository.git"
+    cat >"$scratch/gitconfig" <<TEXT
+[url "file://$scratch/git/"]
+    insteadOf = https://git.invalid/
+[protocol]
+    allow = never
+[protocol "file"]
+    allow = always
+TEXT
+    for program in go git sh; do
+        ln -s "$(command -v "$program")" "$scratch/tools"
+    done
     first_block go docs/guides/go.md >"$scratch/shop/main.go"
     first_block sh docs/guides/go.md >"$scratch/lines.sh"
-    start_lender page
-    run env -C "$scratch/shop" CHECKOUT="$PWD" CGO_ENABLED=0 GOPROXY=off sh -e "$scratch/lines.sh" |
-        grep -E '^[0-9]{18} ' || fail "the program of the manual printed no id"
+    in_shop sh -e "$scratch/lines.sh" | grep -E '^[0-9]{18} ' || fail "the program of the manual printed no id"
+    # Go leaves symbolic links out of a module, so it has copies of the licences.
+    for licence in LICENSE-MIT LICENSE-APACHE; do
+        cmp "$licence" "$(in_shop go list -m -f '{{.Dir}}' idgen.invalid/idgen)/$licence"
+    done
+}
+
+# in_shop COMMAND...: runs the command in the module of go_page, with no programs but Go, git and a shell.
+in_shop() {
+    run env -C "$scratch/shop" PATH="$scratch/tools" REPOSITORY=git.invalid/idgen.git GIT_CONFIG_GLOBAL="$scratch/gitconfig" \
+        GOMODCACHE="$scratch/modules" GOFLAGS="$GOFLAGS -modcacherw" GOPROXY=off CGO_ENABLED=0 "$@"
 }
 
 go_benchmark() {
-    start_lender measured --generator snowflake --generator bindings/roomy.toml
+    start_lender measured --generator bindings/roomy.toml
     run go -C bindings/go/bench run .
 }

@@ -193,30 +193,32 @@ func TestARunEndsLongBeforeARestoreCouldHideInIt(t *testing.T) {
 	equal(t, ok, false)
 }
 
-// idHandler makes an id for each message, as a handler that numbers its lines does.
-type idHandler struct {
-	slog.Handler
-	ids  *atomic.Pointer[Generator[AnyID]]
-	errs chan error
-}
+// onWarning is a log handler that runs the function for each warning.
+type onWarning func(context.Context)
 
-func (h idHandler) WithAttrs([]slog.Attr) slog.Handler { return h }
+func (h onWarning) Enabled(_ context.Context, level slog.Level) bool { return level == slog.LevelWarn }
+func (h onWarning) WithAttrs([]slog.Attr) slog.Handler               { return h }
+func (h onWarning) WithGroup(string) slog.Handler                    { return h }
 
-func (h idHandler) Handle(ctx context.Context, record slog.Record) error {
-	if record.Level == slog.LevelWarn {
-		_, err := h.ids.Load().Generate(ctx)
-		h.errs <- err
-	}
+func (h onWarning) Handle(ctx context.Context, _ slog.Record) error {
+	h(ctx)
 	return nil
 }
 
 func TestALogHandlerMayMakeIDsAfterARestore(t *testing.T) {
-	handler := idHandler{slog.NewTextHandler(io.Discard, nil), new(atomic.Pointer[Generator[AnyID]]), make(chan error, 100)}
-	ids := newPuppet(t, Snowflake, time.Hour).open(t, WithLogger(slog.New(handler)))
-	handler.ids.Store(ids)
+	var ids atomic.Pointer[Generator[AnyID]]
+	logged := make(chan error, 100)
+	handler := onWarning(func(ctx context.Context) {
+		// On a crowded machine, the first request can fail and cause a warning.
+		if ids := ids.Load(); ids != nil {
+			_, err := ids.Generate(ctx)
+			logged <- err
+		}
+	})
+	ids.Store(newPuppet(t, Snowflake, time.Hour).open(t, WithLogger(slog.New(handler))))
 	AfterRestore()
-	ids.Health()
-	equal(t, <-handler.errs, nil)
+	ids.Load().Health()
+	equal(t, <-logged, nil)
 }
 
 func TestARevokedTokenIsRefusedInCallsAndInHealth(t *testing.T) {

@@ -1,4 +1,4 @@
-//go:build lender
+//go:build checkout
 
 package idgen
 

@@ -25,7 +25,7 @@ jobs:
     env:
       ARGUMENTS: >-
         ${{ inputs.arguments
-        || (github.event.schedule == '47 6 * * 0' && '--thorough lease stores lending migrate simulate fuzz')
+        || (github.event.schedule == '47 6 * * 0' && '--thorough lease stores lending migrate schemas simulate fuzz')
         || 'second' }}
     steps:
       - uses: actions/checkout@v7

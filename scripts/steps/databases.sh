@@ -17,30 +17,36 @@ step_databases() {
     run_tests testing/databases/tests/diesel_servers.rs --ignored
 }
 
-# Long tests of rare schemas, and long tests that also run on two other engines.
-rare_migrations=(
-    crashes::mariadb::killed
-    deletions::postgres_composite
-    domains::postgres_references_of_domains
-    empty::mariadb::
-    rekeyed::postgres::references_follow
-    rollback::mariadb::a_rollback_restores_the_schema
+# The tests of migrations that guard a promise under load, crashes and races. The step `schemas` runs the others.
+migration_promises=(
+    acting:: between:: clocks:: counter:: course:: crashes:: drift:: instances:: lanes:: mint:: pooled:: races::
+    released:: rollback:: segments:: silence:: snapshots:: views::generated::
 )
 
-step_migrate() {
-    local shop=$target_dir/debug/examples/shop
+# migration_tests ARGUMENT...: runs eight tests at a time. Each has its own database, and mostly waits for
+# the server. The tests on SQLite need no server, so `cargo test` runs all but the slow ones.
+migration_tests() {
     need_debian postgresql-client pg_dump
     need_debian sqlite3 sqlite3
-    need_debian pgbouncer /usr/sbin/pgbouncer
+    IDGEN_TEST_MIGRATE_ROWS=${IDGEN_TEST_MIGRATE_ROWS:-$(form 500 2000)} \
+        tests tools/migrate --ignored --test-threads 8 --skip postgres_18 --skip only_mysql "$@"
+}
+
+step_schemas() {
     start_standby
     start_publisher
     start_logging_mariadb
-    # Run eight tests at a time: each has its own database, and mostly waits for the server. The
-    # tests on SQLite need no server, so `cargo test` runs all but the slow ones.
     # shellcheck disable=SC2046 # words
-    IDGEN_TEST_MIGRATE_ROWS=${IDGEN_TEST_MIGRATE_ROWS:-$(form 500 2000)} \
-        tests tools/migrate --ignored --test-threads 8 --skip postgres_18 --skip only_mysql \
-        $(skipped "${rare_migrations[@]}")
+    migration_tests $(printf -- '--skip %s ' "${migration_promises[@]}") $(skipped)
+}
+
+step_migrate() {
+    local shop=$target_dir/debug/examples/shop
+    need_debian pgbouncer /usr/sbin/pgbouncer
+    # The short form leaves out two long tests that also run on the other engines.
+    # shellcheck disable=SC2046 # words
+    migration_tests "${migration_promises[@]}" \
+        $(skipped crashes::mariadb::killed rollback::mariadb::a_rollback_restores_the_schema)
     tests programs/cli --ignored --test-threads 8 migrate:: migrate_killed:: --skip last_release::
     run psql -qd "$IDGEN_TEST_POSTGRES" -c "CREATE DATABASE idgen_shop"
     run "$shop" "${IDGEN_TEST_POSTGRES%/*}/idgen_shop"

@@ -60,19 +60,19 @@ async fn additions_are_taken_in(engine: Engine, phases: &[Phase]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_additions_are_taken_in() {
     additions_are_taken_in(Engine::Postgres, &[Phase::Swapped]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_additions_are_taken_in() {
     additions_are_taken_in(Engine::MariaDb, &[Phase::Swapped]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: scripts/test --thorough migrate"]
+#[ignore = "long: scripts/test --thorough schemas"]
 async fn thorough_additions_are_taken_in_in_every_phase() {
     tokio::join!(
         additions_are_taken_in(Engine::Postgres, &Phase::ALL[1..10]),
@@ -81,7 +81,7 @@ async fn thorough_additions_are_taken_in_in_every_phase() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_views_show_an_added_reference_only_with_its_new_ids() {
     let (mut trial, migration) = at(Engine::Postgres, Phase::Verified).await;
     drop(migration);
@@ -134,13 +134,13 @@ async fn an_interrupted_adoption_goes_on(engine: Engine, stride: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_an_interrupted_adoption_goes_on_and_can_be_rolled_back() {
     an_interrupted_adoption_goes_on(Engine::Postgres, 17).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: scripts/test --thorough migrate"]
+#[ignore = "long: scripts/test --thorough schemas"]
 async fn thorough_an_adoption_goes_on_from_every_place() {
     tokio::join!(
         an_interrupted_adoption_goes_on(Engine::Postgres, 1),
@@ -149,7 +149,7 @@ async fn thorough_an_adoption_goes_on_from_every_place() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_column_without_a_foreign_key_is_taken_in_once_it_is_sound() {
     let mut trial = Trial::new(Engine::Postgres, PAIR).await;
     let mut migration = trial.begin(&[]).await;
@@ -183,7 +183,7 @@ async fn postgres_a_column_without_a_foreign_key_is_taken_in_once_it_is_sound() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_two_migrations_take_in_a_join_table() {
     let schema = format!("{PAIR}; CREATE TABLE q (id int PRIMARY KEY); INSERT INTO q VALUES (5)");
     let mut trial = Trial::new(Engine::Postgres, &schema).await;

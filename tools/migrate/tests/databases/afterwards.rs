@@ -38,7 +38,7 @@ async fn stopped_by(trial: &Trial, names: &[&str]) -> Migration {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_an_open_session_keeps_working() {
     let mut trial = widening(Postgres, include_str!("../schemas/open-sessions.sql")).await;
     let insert = "INSERT INTO boxes (shelf_id, grams) VALUES (1, 5)";
@@ -50,14 +50,14 @@ async fn postgres_an_open_session_keeps_working() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_routines_with_integers_close_the_last_gate() {
     let trial = widening(Postgres, include_str!("../schemas/integer-routines.sql")).await;
     stopped_by(&trial, &["trigger stick", "sticker(integer)", "shelf_numbers()"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_routines_with_integers_close_the_last_gate() {
     let schema = "CREATE TABLE shelves (id INT PRIMARY KEY); \
         CREATE FUNCTION top() RETURNS INT READS SQL DATA RETURN (SELECT max(id) FROM shelves); \
@@ -66,7 +66,7 @@ async fn mariadb_routines_with_integers_close_the_last_gate() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_routines_that_rely_on_positions_are_named() {
     let trial = widening(Postgres, include_str!("../schemas/column-order.sql")).await;
     trial.assert_finding("", "all_boxes() relies on the number of columns").await;
@@ -74,7 +74,7 @@ async fn postgres_routines_that_rely_on_positions_are_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_shop_is_stopped_by_exactly_the_routines_that_break() {
     for target in [Target::bigint(), flakes()] {
         let mut trial =
@@ -90,7 +90,7 @@ async fn postgres_a_shop_is_stopped_by_exactly_the_routines_that_break() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_roles_and_lists_of_ids_stop_the_plan() {
     for (schema, both, only_new) in [
         (
@@ -119,7 +119,7 @@ async fn postgres_roles_and_lists_of_ids_stop_the_plan() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_counter_that_stays_narrow_is_named() {
     let by_trigger = "ALTER TABLE shelves ALTER id DROP DEFAULT; CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql \
         AS $$ BEGIN NEW.id := nextval('public.shelf_counter'); RETURN NEW; END $$; \
@@ -145,7 +145,7 @@ async fn postgres_a_counter_that_stays_narrow_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_wide_key_is_as_full_as_its_sequence() {
     let mut trial = widening(Postgres, include_str!("../schemas/still-32-bits.sql")).await;
     trial.run("ALTER TABLE shelves ALTER id TYPE bigint").await;
@@ -156,7 +156,7 @@ async fn postgres_a_wide_key_is_as_full_as_its_sequence() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_statistics_and_their_settings_stay() {
     for target in [Target::bigint(), flakes()] {
         let mut trial =
@@ -174,7 +174,7 @@ async fn postgres_statistics_and_their_settings_stay() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_users_of_the_old_sequence_are_named() {
     let trial =
         Trial::of(Postgres, include_str!("../schemas/lastval.sql"), "shelves", flakes()).await;
@@ -183,7 +183,7 @@ async fn postgres_users_of_the_old_sequence_are_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_zero_date_as_a_default_stays() {
     let mut trial =
         Trial::of(MariaDb, include_str!("../schemas/mysql-zero-date.sql"), "shelves", flakes())
@@ -211,7 +211,7 @@ async fn a_default_of_zero_for_no_row_stays(engine: Engine) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_the_exchange_waits_for_old_snapshots_and_keeps_zerofill() {
     let mut trial = widening(MariaDb, include_str!("../schemas/mysql-copy.sql")).await;
     let options = Options { patience: Duration::from_secs(2), ..Options::default() };
@@ -231,7 +231,7 @@ async fn mariadb_the_exchange_waits_for_old_snapshots_and_keeps_zerofill() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_plan_names_what_takes_no_bigint() {
     let mut trial = widening(Postgres, include_str!("../schemas/late-refusals.sql")).await;
     trial.assert_finding("dependents", "index boxes_shelf_id_idx").await;
@@ -240,7 +240,7 @@ async fn postgres_the_plan_names_what_takes_no_bigint() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_rows_that_may_refer_elsewhere_are_not_to_be_deleted() {
     let mut trial =
         Trial::of(Postgres, include_str!("../schemas/advice-to-delete.sql"), "shelves", flakes())
@@ -257,7 +257,7 @@ async fn postgres_rows_that_may_refer_elsewhere_are_not_to_be_deleted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_indirect_uses_of_ids_close_the_last_gate() {
     let good = "CREATE PROCEDURE good_lock() LANGUAGE sql AS \
         'SELECT pg_advisory_lock(id), lpad(id::text, 9) FROM shelves'";
@@ -269,7 +269,7 @@ async fn postgres_indirect_uses_of_ids_close_the_last_gate() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_stored_rows_are_a_loss_only_if_there_are_any() {
     let schema = format!(
         "{PAIR}; CREATE TYPE change AS (before p[]); CREATE VIEW good_rows AS SELECT p FROM p; \
@@ -293,7 +293,7 @@ async fn postgres_stored_rows_are_a_loss_only_if_there_are_any() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_plan_names_a_check_that_rows_violate() {
     let schema = format!("{PAIR}; ALTER TABLE a ADD CONSTRAINT large CHECK (x > 1) NOT VALID");
     let mut trial = Trial::new(Postgres, &schema).await;
@@ -303,7 +303,7 @@ async fn postgres_the_plan_names_a_check_that_rows_violate() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_missing_right_is_no_violation_of_a_check() {
     let schema = format!(
         "{PAIR}; CREATE FUNCTION fits(x INT) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN true; END'; \
@@ -320,7 +320,7 @@ async fn postgres_a_missing_right_is_no_violation_of_a_check() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_foreign_key_that_is_not_valid_stays_so() {
     // Only a widening can keep a reference to a missing row of `p`.
     for (target, parent) in [(flakes(), 2), (Target::bigint(), 7)] {
@@ -361,14 +361,14 @@ async fn postgres_18_a_foreign_key_of_a_partitioned_table_stays_not_valid() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_generated_column_that_stays_narrow_is_named() {
     let schema = "CREATE TABLE shelves (id INT PRIMARY KEY, twice INT AS (id * 2) STORED, good_shard INT AS (id % 4))";
     stopped_by(&widening(MariaDb, schema).await, &["column twice"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_an_index_keeps_its_comment_and_stays_hidden() {
     let mut trial = Trial::new(MariaDb, PAIR).await;
     trial
@@ -387,4 +387,4 @@ async fn a_numeric_reference_stops_the_plan(engine: Engine) {
     assert_eq!(crate::unlinked::stopping(&Trial::new(engine, &schema).await).await, ["bills.p_id"]);
 }
 
-every_engine!(a_default_of_zero_for_no_row_stays, a_numeric_reference_stops_the_plan);
+every_engine!(schemas: a_default_of_zero_for_no_row_stays, a_numeric_reference_stops_the_plan);

@@ -78,7 +78,7 @@ async fn survives(engine: Engine, later: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_workers_reconnect() {
     survives(
         Engine::Postgres,
@@ -90,7 +90,7 @@ async fn postgres_workers_reconnect() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_workers_reconnect() {
     survives(
         Engine::MariaDb,
@@ -103,7 +103,7 @@ async fn mariadb_workers_reconnect() {
 /// the trigger is created again. Only a race provokes that fault. So this test replaces the
 /// migration's trigger with one that raises the same error, and lasts just as long.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_the_backfill_recreates_a_trigger_that_reports_a_broken_body() {
     let database = shop(Engine::MariaDb, 200).await;
     let mut migration = begin(&database, PATH, Options { chunk_rows: 20, ..options() }).await;
@@ -180,7 +180,7 @@ async fn is_waited_for_with_a_limit(standby: &mut Session) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL with a standby: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL with a standby: scripts/test schemas"]
 async fn postgres_a_lagging_replica_is_waited_for_with_a_limit_and_a_lost_one_is_not() {
     let mut standby = standby().await;
     for lost in [false, true] {
@@ -217,7 +217,7 @@ async fn postgres_a_lagging_replica_is_waited_for_with_a_limit_and_a_lost_one_is
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a second PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a second PostgreSQL: scripts/test schemas"]
 async fn postgres_an_archiver_does_not_hold_up_the_backfill() {
     // The other test of replicas disturbs those of the first server.
     let database = Database::on(Engine::Postgres, "IDGEN_TEST_POSTGRES_PUBLISHER").await;

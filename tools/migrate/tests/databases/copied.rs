@@ -79,7 +79,7 @@ async fn assert_same(trial: &mut Trial, wide: &mut Trial) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_only_the_types_change() {
     let (mut trial, mut wide) = (shop("INT").await, shop("BIGINT").await);
     let before = unordered(&trial.database).await;
@@ -144,19 +144,19 @@ async fn crashes(stride: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_the_app_writes_after_crashes() {
     crashes(5).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: scripts/test --thorough migrate"]
+#[ignore = "long: scripts/test --thorough schemas"]
 async fn mariadb_thorough_the_app_writes_after_a_crash_at_each_statement() {
     crashes(1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_what_the_copies_would_lose_closes_the_last_gate() {
     let mut trial = shop("INT").await;
     let mut migration = begin(&trial).await;
@@ -186,7 +186,7 @@ async fn mariadb_what_the_copies_would_lose_closes_the_last_gate() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_table_that_cannot_be_copied_stops_the_plan() {
     let mut trial = Trial::new(Engine::MariaDb, PAIR).await;
     trial.wish.target = Target::bigint();

@@ -98,20 +98,21 @@ async fn refused(engine: Engine, kind: &str, time: &str, expected: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_types_that_hold_no_time_are_refused() {
     refused(Engine::Postgres, "text", "'2023-04-05'", "text").await;
     refused(Engine::Postgres, "numeric", "1650000000.5", "numeric").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_types_that_hold_no_time_are_refused() {
     refused(Engine::MariaDb, "VARCHAR(30)", "'2023-04-05'", "varchar(30)").await;
     refused(Engine::MariaDb, "DOUBLE", "1650000000.5", "double").await;
 }
 
 every_engine!(
+    schemas:
     numbers_are_seconds_or_milliseconds_by_their_size,
     most_rows_outlying_stop_the_plan_until_they_are_accepted
 );

@@ -125,7 +125,7 @@ async fn a_dismissed_column_closes_no_gate(engine: Engine) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_declaration_that_cannot_work_is_refused() {
     let mut trial = Trial::new(Engine::Postgres, BLOG).await;
     trial.wish.target = Target::uuid();
@@ -145,7 +145,7 @@ async fn postgres_a_declaration_that_cannot_work_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_reference_with_another_collation_goes_on_as_the_error_says() {
     let schema = "CREATE TABLE p (id CHAR(36) COLLATE utf8mb4_unicode_ci PRIMARY KEY); \
         CREATE TABLE e (p_id CHAR(36) COLLATE utf8mb4_general_ci)";
@@ -158,6 +158,7 @@ async fn mariadb_a_reference_with_another_collation_goes_on_as_the_error_says() 
 }
 
 every_engine!(
+    schemas:
     declared_references_migrate_like_the_others,
     a_rollback_restores_the_schema,
     a_missing_row_stops_the_backfill_but_a_later_deletion_stops_nothing,

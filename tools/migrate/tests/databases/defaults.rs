@@ -79,7 +79,7 @@ async fn a_default_that_cannot_be_told_from_an_id_stops_the_plan(engine: Engine,
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_default_is_not_taken_for_an_id_that_was_given() {
     a_written_new_id_overrides_the_old_columns_default(Engine::Postgres).await;
     let made = "(floor(random() * 2) + 1)";

@@ -84,7 +84,7 @@ async fn check_deletion(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_composite_foreign_keys_act_on_deletions_in_every_phase() {
     check_deletion_in_every_phase("SET NULL", &["-|-"]).await;
     check_deletion_in_every_phase("SET NULL (c_id)", &["-|2"]).await;

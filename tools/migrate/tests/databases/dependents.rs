@@ -46,7 +46,7 @@ async fn closes_the_last_gate(engine: Engine, made: &str, undone: &str, named: &
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_dependents_of_old_ids_close_the_last_gate() {
     let engine = Engine::Postgres;
     closes_the_last_gate(
@@ -78,7 +78,7 @@ async fn postgres_dependents_of_old_ids_close_the_last_gate() {
 /// operator accepts losing the constraint `positive` on the table `o2`. Later, the table `o` gets a
 /// constraint of the same name. That one was never accepted, so it must stop the migration.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_an_accepted_loss_does_not_cover_a_table_with_a_shorter_name() {
     let database = shop(Engine::Postgres).await;
     let mut session = database.session().await;
@@ -100,7 +100,7 @@ async fn postgres_an_accepted_loss_does_not_cover_a_table_with_a_shorter_name() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_dependents_of_old_ids_close_the_last_gate() {
     let engine = Engine::MariaDb;
     closes_the_last_gate(
@@ -131,7 +131,7 @@ async fn mariadb_dependents_of_old_ids_close_the_last_gate() {
 /// when it enters the phase `swapped`, and again when it rolls back. It must refuse either step
 /// while the view exists.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_views_that_group_by_the_primary_key_close_the_gate_of_the_swap() {
     let view = |id| {
         format!(
@@ -232,6 +232,7 @@ async fn a_last_phase_that_has_only_copied_the_mapping_is_rolled_back(engine: En
 }
 
 every_engine!(
+    schemas:
     there_is_no_way_back_once_old_ids_are_dropped,
     a_last_phase_that_has_only_copied_the_mapping_is_rolled_back
 );

@@ -94,7 +94,7 @@ async fn are_written_in_every_phase(domains: &[&str], key: &str, reference: &str
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_references_of_domains_are_written_in_every_phase() {
     let domains = [
         "number AS bigint",
@@ -124,7 +124,7 @@ async fn postgres_references_of_domains_are_written_in_every_phase() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_domains_that_refuse_what_triggers_write_are_named() {
     let domains = ["checked AS bigint CHECK (VALUE > 0)", "there AS bigint NOT NULL"];
     for (key, reference, clauses, risk, name, expected) in [
@@ -150,7 +150,7 @@ async fn postgres_domains_that_refuse_what_triggers_write_are_named() {
 /// only the new id, a trigger writes a negative placeholder for the old id. The domain allows only
 /// positive numbers, so this insert must fail.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_domain_refuses_an_early_child_with_only_a_new_id() {
     let domains = ["checked AS bigint CHECK (VALUE > 0)"];
     let late = " DEFERRABLE INITIALLY DEFERRED";

@@ -42,7 +42,7 @@ async fn a_name_with_a_dot_is_found_and_migrated(engine: Engine) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_table_name_with_a_dot_wins_over_a_schema() {
     let database = Database::new(Engine::Postgres).await;
     let mut session = database.session().await;
@@ -67,4 +67,4 @@ async fn postgres_a_table_name_with_a_dot_wins_over_a_schema() {
     }
 }
 
-every_engine!(a_name_with_a_dot_is_found_and_migrated);
+every_engine!(schemas: a_name_with_a_dot_is_found_and_migrated);

@@ -164,25 +164,25 @@ async fn children_may_precede_parents(kind: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_children_with_bigint_ids_may_precede_parents() {
     children_may_precede_parents("bigint").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_children_with_integer_ids_may_precede_parents() {
     children_may_precede_parents("integer").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_children_with_uuids_may_precede_parents() {
     children_may_precede_parents("uuid").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_children_with_text_ids_may_precede_parents() {
     children_may_precede_parents("character varying(36)").await;
 }

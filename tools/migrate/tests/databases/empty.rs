@@ -88,7 +88,8 @@ async fn empty_tables_ordered_by_key_are_migrated(engine: Engine) {
 }
 
 every_engine!(
-    #[ignore = "slow: scripts/test migrate"]
+    schemas:
+    #[ignore = "slow: scripts/test schemas"]
     empty_tables_ordered_by_time_or_id_are_migrated,
     empty_tables_ordered_by_key_are_migrated
 );

@@ -178,7 +178,7 @@ async fn a_reference_left_to_its_default_is_no_old_writer(engine: Engine) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_printed_policy_hides_the_same_rows() {
     let schema = "CREATE TABLE p (id serial PRIMARY KEY, open bool); INSERT INTO p (open) VALUES (true), (true), (false); \
         CREATE TABLE doc (id serial PRIMARY KEY, p_id int NOT NULL REFERENCES p); \
@@ -202,7 +202,7 @@ async fn postgres_the_printed_policy_hides_the_same_rows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_printed_policy_has_the_new_ids_of_each_list() {
     for key in ["int", "bigint", "varchar(40)"] {
         let schema = format!(
@@ -222,7 +222,7 @@ async fn postgres_the_printed_policy_has_the_new_ids_of_each_list() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_printed_policy_casts_a_setting_to_the_new_type() {
     let schema = "CREATE TABLE p (id serial PRIMARY KEY); INSERT INTO p VALUES (1), (2); \
         ALTER TABLE p ENABLE ROW LEVEL SECURITY; GRANT SELECT ON p TO pg_monitor; \
@@ -239,7 +239,7 @@ async fn postgres_the_printed_policy_casts_a_setting_to_the_new_type() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_check_moves_in_a_large_table_only_if_the_lock_is_accepted() {
     let numbers = crate::server::numbers(0, 199);
     let schema = format!(
@@ -255,6 +255,7 @@ async fn mariadb_a_check_moves_in_a_large_table_only_if_the_lock_is_accepted() {
 }
 
 every_engine!(
+    schemas:
     a_check_that_only_tests_for_null_moves_to_the_new_ids,
     the_mapping_outlives_the_last_phase,
     the_lookup_has_one_name_from_verified_on,

@@ -88,7 +88,7 @@ async fn sqlite_broken_references_to_other_tables_are_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_generated_key_and_a_foreign_owner_stop_the_plan() {
     let schema = "CREATE TABLE p (n INT, id INT GENERATED ALWAYS AS (n + 1) STORED PRIMARY KEY); \
         GRANT SELECT ON p TO PUBLIC; SET ROLE pg_monitor";
@@ -102,7 +102,7 @@ async fn postgres_a_generated_key_and_a_foreign_owner_stop_the_plan() {
 /// One finding applies only before PostgreSQL 14, and another only from 18 on. Set
 /// IDGEN_TEST_POSTGRES to try other server versions.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_findings_follow_the_version() {
     let mut trial = Trial::new(Engine::Postgres, PAIR).await;
     let version = trial.session.number("SHOW server_version_num", &[]).await.unwrap() / 10_000;
@@ -121,7 +121,7 @@ async fn postgres_findings_follow_the_version() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_covering_keys_published_logs_and_functions_of_rows_are_named() {
     let mut trial = Trial::new(Engine::Postgres, PAIR).await;
     trial
@@ -138,6 +138,7 @@ async fn postgres_covering_keys_published_logs_and_functions_of_rows_are_named()
 }
 
 every_engine!(
+    schemas:
     a_generated_time_of_creation_orders_the_rows,
     composite_references_to_missing_rows_are_named_in_time,
     a_plan_during_a_migration_names_that_migration

@@ -207,9 +207,10 @@ async fn the_plan_counts_rows_and_missing_keys(engine: Engine) {
 }
 
 every_engine!(
+    schemas:
     shadow_reads_are_required_and_their_counts_add_up,
     counts_of_shadow_reads_are_reset_when_the_rollback_ends,
-    #[ignore = "slow: scripts/test migrate"]
+    #[ignore = "slow: scripts/test schemas"]
     references_by_old_ids_alone_are_detected,
     the_quiet_time_uses_the_databases_clock,
     a_partially_null_reference_refers_to_nothing,

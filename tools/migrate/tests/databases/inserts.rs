@@ -17,7 +17,7 @@ use crate::trial::{PAIR, Trial};
 use crate::{dump, every_engine};
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_insert_select_may_leave_out_either_id() {
     for (kind, counts, value) in [
         ("INT", "AUTO_INCREMENT", "seq"),
@@ -75,7 +75,7 @@ async fn an_insert_without_column_names_works_or_the_plan_warns(engine: Engine) 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_the_operators_changes_to_a_new_column_are_kept() {
     let mut trial = Trial::new(Engine::MariaDb, PAIR).await;
     trial.wish.target = Target::uuid();
@@ -92,7 +92,7 @@ async fn mariadb_the_operators_changes_to_a_new_column_are_kept() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_the_counter_does_not_conflict_with_a_snapshot() {
     let mut trial = Trial::new(Engine::MariaDb, PAIR).await;
     advance_to(&mut trial.begin(&[]).await, Phase::Expanded).await;
@@ -118,7 +118,7 @@ async fn mariadb_the_counter_does_not_conflict_with_a_snapshot() {
 
 /// The triggers must also work in an older SQLite. For example, Debian 12 has SQLite 3.40, which
 /// lacks the function `unhex`.
-#[ignore = "needs the program sqlite3: scripts/test migrate"]
+#[ignore = "needs the program sqlite3: scripts/test schemas"]
 #[tokio::test(flavor = "multi_thread")]
 async fn sqlite_of_the_system_runs_the_triggers_for_uuids() {
     let mut trial = Trial::new(Engine::Sqlite, PAIR).await;
@@ -150,7 +150,7 @@ async fn sqlite_in_utf16_needs_a_later_version_for_uuids() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_gate_of_segments_sees_cached_numbers() {
     let schema = "CREATE SEQUENCE \"it's\" CACHE 1000000; \
         CREATE TABLE p (id bigint PRIMARY KEY DEFAULT nextval('\"it''s\"'))";
@@ -184,7 +184,7 @@ async fn postgres_the_gate_of_segments_sees_cached_numbers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_the_apps_triggers_see_no_blanks() {
     let mut trial = Trial::new(Engine::MariaDb, PAIR).await;
     trial.run("CREATE TRIGGER one BEFORE INSERT ON p FOR EACH ROW SET NEW.id = coalesce(NEW.id, NEW.n); \
@@ -206,7 +206,7 @@ async fn mariadb_the_apps_triggers_see_no_blanks() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_the_next_phase_adds_missing_blanks() {
     let mut trial = Trial::new(Engine::MariaDb, PAIR).await;
     let mut migration = trial.begin(&[]).await;
@@ -219,4 +219,4 @@ async fn mariadb_the_next_phase_adds_missing_blanks() {
     assert_eq!(trial.count("p WHERE id_new > 0").await, 3);
 }
 
-every_engine!(an_insert_without_column_names_works_or_the_plan_warns);
+every_engine!(schemas: an_insert_without_column_names_works_or_the_plan_warns);

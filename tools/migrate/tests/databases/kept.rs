@@ -87,4 +87,4 @@ async fn only_the_new_ids_and_their_indexes_are_added(engine: Engine) {
     }
 }
 
-every_engine!(only_the_new_ids_and_their_indexes_are_added);
+every_engine!(schemas: only_the_new_ids_and_their_indexes_are_added);

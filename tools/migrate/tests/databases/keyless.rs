@@ -120,7 +120,7 @@ async fn rows_that_move_between_chunks_are_filled(engine: Engine) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_rows_that_move_between_chunks_are_filled() {
     rows_that_move_between_chunks_are_filled(Engine::Postgres).await;
 }
@@ -170,6 +170,7 @@ async fn rows_that_all_chunks_missed_are_filled_in_batches(engine: Engine) {
 }
 
 every_engine!(
+    schemas:
     a_table_without_a_key_is_filled_in_parts,
     rows_that_all_chunks_missed_are_filled_in_batches
 );
@@ -178,7 +179,7 @@ every_engine!(
 /// usual timeout. The worker must wait for it anyway. This test makes the statement slow by locking
 /// a row.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_table_that_is_filled_at_once_is_waited_for() {
     let database = shop(Engine::MariaDb).await;
     let mut session = database.session().await;

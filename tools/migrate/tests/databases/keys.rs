@@ -57,7 +57,7 @@ async fn chunks(database: &Database, plan: &Plan) -> usize {
 const CHUNKS: usize = 7;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: scripts/test migrate"]
+#[ignore = "slow: scripts/test schemas"]
 async fn sqlite_chunk_bounds_follow_the_stored_values_not_the_declared_type() {
     for (key, made) in [
         // Binary keys that are not valid text, and some that are.
@@ -83,7 +83,7 @@ async fn sqlite_chunk_bounds_follow_the_stored_values_not_the_declared_type() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: scripts/test migrate"]
+#[ignore = "slow: scripts/test schemas"]
 async fn sqlite_rows_are_ordered_by_times_of_any_column() {
     for (created, made, kinds) in [
         ("", "1700000000 + n", 1),
@@ -139,7 +139,7 @@ async fn sqlite_a_chunk_that_cannot_end_stops_the_backfill() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_chunks_end_at_bytes_of_any_length() {
     for (key, made) in [
         ("VARBINARY(40)", "unhex(left(sha2(n, 256), 40))"),
@@ -164,7 +164,7 @@ async fn mariadb_chunks_end_at_bytes_of_any_length() {
 
 /// The usual text of these types loses the value, or sorts differently from it.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_chunks_end_at_keys_of_every_type() {
     let labels = |count: u32| (0..count).rev().map(|n| format!("'{n}x'")).collect::<Vec<_>>();
     for (key, made) in [
@@ -193,7 +193,7 @@ async fn filled_by_chunks(database: &Database) -> i64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_bits_can_be_either_part_of_a_key() {
     let rows = (1..=3_000).map(|n| format!("({}, {})", n * 21, n % 2 + 1));
     let rows = rows.collect::<Vec<_>>().join(", ");
@@ -215,7 +215,7 @@ async fn mariadb_bits_can_be_either_part_of_a_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_geometry_is_no_key_for_chunks() {
     let database = Database::new(Engine::MariaDb).await;
     let mut session = database.session().await;
@@ -233,7 +233,7 @@ async fn mariadb_a_geometry_is_no_key_for_chunks() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_chunks_end_at_keys_of_every_type() {
     for (key, made) in
         [("bit(16)", "n::bit(16)"), ("real", "1 + n / 1e6"), ("int[]", "ARRAY[n, 1]")]
@@ -248,7 +248,7 @@ async fn postgres_chunks_end_at_keys_of_every_type() {
 /// The backfill cannot page through a table by a partial index or an expression index, because such
 /// an index does not identify every row.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_chunks_use_only_indexes_that_identify_every_row() {
     for (index, key) in [
         ("UNIQUE INDEX o_k ON o (k) WHERE open", ""),
@@ -320,6 +320,7 @@ async fn made_up_old_ids_fit_their_column(engine: Engine) {
 }
 
 crate::every_engine!(
-    #[ignore = "slow: scripts/test migrate"]
+    schemas:
+    #[ignore = "slow: scripts/test schemas"]
     made_up_old_ids_fit_their_column
 );

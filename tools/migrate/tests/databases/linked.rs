@@ -103,13 +103,13 @@ async fn interleave(moves: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_each_version_finds_its_index_while_the_migrations_take_turns() {
     interleave("BbScsuERer").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: scripts/test --thorough migrate"]
+#[ignore = "long: scripts/test --thorough schemas"]
 async fn thorough_postgres_the_migrations_take_turns_in_any_order() {
     for moves in [
         "BbCcSsUERuer",
@@ -127,7 +127,7 @@ async fn thorough_postgres_the_migrations_take_turns_in_any_order() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_both_share_one_deployment() {
     let mut trial = Trial::new(Engine::Postgres, CLUB).await;
     for table in NAMES {
@@ -156,7 +156,7 @@ async fn postgres_both_share_one_deployment() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_rollbacks_restore_the_schema_and_the_last_phase_waits_for_a_backfill() {
     let mut trial = Trial::new(Engine::Postgres, CLUB).await;
     let before = dump::schema(&trial.database).await;
@@ -173,7 +173,7 @@ async fn postgres_rollbacks_restore_the_schema_and_the_last_phase_waits_for_a_ba
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_the_refusal_names_the_other_migration_and_not_its_twin() {
     let schema = "CREATE TABLE users (id INT PRIMARY KEY); CREATE TABLE teams (id INT PRIMARY KEY); \
         CREATE TABLE members (user_id INT, team_id INT, PRIMARY KEY (user_id, team_id), \

@@ -39,14 +39,14 @@ fn in_both(change: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_stored_column_needs_a_lock() {
     let change = in_both("ADD g INT AS (n + 1) STORED");
     only_mariadb_needs_a_lock(&change, "g of p is generated and STORED").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_spatial_index_needs_a_lock() {
     let change = "ALTER TABLE p ADD g POINT; UPDATE p SET g = POINT(0, 0); \
         ALTER TABLE p MODIFY g POINT NOT NULL, ADD SPATIAL (g); \
@@ -56,28 +56,28 @@ async fn mariadb_a_spatial_index_needs_a_lock() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_an_indexed_virtual_column_needs_a_lock() {
     let change = in_both("ADD g INT AS (n + 1) VIRTUAL, ADD INDEX (g)");
     only_mariadb_needs_a_lock(&change, "g of p is virtual").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_fulltext_index_needs_a_lock() {
     let change = in_both("ADD g TEXT, ADD FULLTEXT (g)");
     needs_a_lock(&change, "g of p is FULLTEXT").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_long_unique_index_needs_a_lock() {
     let change = in_both("ADD g TEXT, ADD UNIQUE (g)");
     needs_a_lock(&change, "g of p is HASH").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_other_engines_need_a_lock() {
     if is_mysql().await {
         let trial =
@@ -91,7 +91,7 @@ async fn mariadb_other_engines_need_a_lock() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_virtual_column_needs_no_lock() {
     let schema = PAIR.replace("INT PRIMARY", "INT AUTO_INCREMENT PRIMARY");
     let mut trial = Trial::new(Engine::MariaDb, &schema).await;
@@ -103,7 +103,7 @@ async fn mariadb_a_virtual_column_needs_no_lock() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_dropped_fulltext_index_needs_no_lock() {
     let mut trial = Trial::new(Engine::MariaDb, PAIR).await;
     trial.run("ALTER TABLE p ADD g TEXT, ADD FULLTEXT (g); DROP INDEX g ON p").await;

@@ -14,7 +14,7 @@ use crate::server::run;
 /// Three readers keep overlapping transactions open on the table of orders, so the table is never
 /// free. The migration must still get its lock on that table and reach the phase `swapped`.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_table_that_is_always_read_does_not_stop_the_swap() {
     let database = shop(Engine::Postgres).await;
     let mut migration = begun(&database).await;

@@ -11,7 +11,7 @@ use crate::server::Database;
 use crate::trial::{PAIR, Trial};
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_published_tables_can_be_updated_in_every_phase() {
     let identities = "ALTER TABLE p REPLICA IDENTITY USING INDEX p_pkey; \
         CREATE UNIQUE INDEX pair ON a (p, id); ALTER TABLE a REPLICA IDENTITY USING INDEX pair";
@@ -38,7 +38,7 @@ async fn postgres_published_tables_can_be_updated_in_every_phase() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_rows_from_a_subscription_get_new_ids() {
     let database = Database::on(Engine::Postgres, "IDGEN_TEST_POSTGRES_PUBLISHER").await;
     let mut publisher = Trial::within(database, PAIR).await;

@@ -1,7 +1,7 @@
 //! Tests migrations on real databases under load, including crashes, races and rollbacks.
 //!
-//! Tests that need a server are ignored by default; `scripts/test migrate` starts PostgreSQL and
-//! MariaDB for them, and `scripts/test mysql` runs the tests named `mariadb` on MySQL.
+//! Tests that need a server are ignored by default; `scripts/test migrate schemas` starts PostgreSQL
+//! and MariaDB for them, and `scripts/test mysql` runs the tests named `mariadb` on MySQL.
 //! SQLite is built in. IDGEN_TEST_MIGRATE_ROWS sets the number of rows in the
 //! test table `customers`.
 
@@ -122,13 +122,20 @@ macro_rules! thorough {
 }
 
 /// Makes a test of each function for each engine. Tests that need a server are ignored by default.
-/// An attribute before a name applies to its test on SQLite.
+/// The step `migrate` runs them, unless the list begins with `schemas:`. An attribute before a name
+/// applies to its test on SQLite.
 #[macro_export]
 macro_rules! every_engine {
-    ($($(#[$on_sqlite:meta])? $check:ident),+) => {
+    (schemas: $($checks:tt)+) => {
+        $crate::every_engine!(
+            ["needs a PostgreSQL: scripts/test schemas", "needs a MariaDB: scripts/test schemas"]
+            $($checks)+
+        );
+    };
+    ([$postgres:literal, $mariadb:literal] $($(#[$on_sqlite:meta])? $check:ident),+) => {
         mod postgres {
             $(#[tokio::test(flavor = "multi_thread")]
-            #[ignore = "needs a PostgreSQL: scripts/test migrate"]
+            #[ignore = $postgres]
             async fn $check() {
                 super::$check(idgen_migrate::session::Engine::Postgres).await;
             })+
@@ -136,7 +143,7 @@ macro_rules! every_engine {
 
         mod mariadb {
             $(#[tokio::test(flavor = "multi_thread")]
-            #[ignore = "needs a MariaDB: scripts/test migrate"]
+            #[ignore = $mariadb]
             async fn $check() {
                 super::$check(idgen_migrate::session::Engine::MariaDb).await;
             })+
@@ -149,5 +156,11 @@ macro_rules! every_engine {
                 super::$check(idgen_migrate::session::Engine::Sqlite).await;
             })+
         }
+    };
+    ($($checks:tt)+) => {
+        $crate::every_engine!(
+            ["needs a PostgreSQL: scripts/test migrate", "needs a MariaDB: scripts/test migrate"]
+            $($checks)+
+        );
     };
 }

@@ -18,7 +18,7 @@ use crate::server::{Database, run};
 use crate::shop::flakes;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_reported_waits_are_as_long_as_the_servers() {
     let (database, mut other) = read_by_another(Engine::MariaDb).await;
     let heard = Arc::new(Heard::default());
@@ -37,7 +37,7 @@ async fn mariadb_reported_waits_are_as_long_as_the_servers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_table_is_copied_only_if_the_plan_says_so() {
     let is_copied =
         |plan: &Plan| plan.findings.iter().any(|found| found.what.starts_with("o is copied"));
@@ -66,7 +66,7 @@ async fn mariadb_a_table_is_copied_only_if_the_plan_says_so() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_unsigned_ids_beyond_the_signed_range_are_read_correctly() {
     let database = Database::new(Engine::MariaDb).await;
     let mut session = database.session().await;
@@ -100,7 +100,7 @@ async fn mariadb_unsigned_ids_beyond_the_signed_range_are_read_correctly() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_on_update_timestamps_keep_their_values() {
     let database = shop(Engine::MariaDb).await;
     let mut session = database.session().await;
@@ -198,7 +198,7 @@ async fn refers_to_the_named_customer(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_default_is_not_mistaken_for_a_written_id() {
     for (kind, one, other) in [
         ("BIGINT", "1", "2"),
@@ -236,7 +236,7 @@ async fn mariadb_a_default_is_not_mistaken_for_a_written_id() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_default_that_triggers_cannot_recognize_stops_the_plan() {
     for (kind, default) in
         [("BIGINT", "(3 - 2)"), ("BINARY(16)", "X'0102030405060708090A0B0C0D0E0FFF'")]
@@ -257,7 +257,7 @@ async fn mariadb_a_default_that_triggers_cannot_recognize_stops_the_plan() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_an_auto_increment_reference_may_be_written_by_its_new_id() {
     let database = Database::new(Engine::MariaDb).await;
     let mut session = database.session().await;
@@ -280,7 +280,7 @@ async fn mariadb_an_auto_increment_reference_may_be_written_by_its_new_id() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_key_default_that_repeats_itself_is_refused_by_name() {
     let database = Database::new(Engine::MariaDb).await;
     let mut session = database.session().await;
@@ -305,7 +305,7 @@ async fn mariadb_a_key_default_that_repeats_itself_is_refused_by_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_unique_indexes_on_column_prefixes_close_the_last_gate() {
     let database = shop(Engine::MariaDb).await;
     let mut session = database.session().await;
@@ -323,7 +323,7 @@ async fn mariadb_unique_indexes_on_column_prefixes_close_the_last_gate() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_half_done_drop_of_old_ids_cannot_be_rolled_back() {
     let database = Database::new(Engine::MariaDb).await;
     let mut session = database.session().await;

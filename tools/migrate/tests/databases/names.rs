@@ -41,7 +41,7 @@ async fn names_of_any_characters_go_through_all_phases(engine: Engine) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_database_in_latin1_takes_names_and_keys_in_other_scripts() {
     // Create the migration's own table `idgen_migrate_edited` as the first release of idgen did, in
     // the database's character set. Here that is latin1, which cannot hold these names and keys.
@@ -67,4 +67,4 @@ async fn sqlite_a_suffix_leaves_room_for_a_name() {
     assert!(error.to_string().contains("at most 54"), "{error}");
 }
 
-every_engine!(names_of_any_characters_go_through_all_phases);
+every_engine!(schemas: names_of_any_characters_go_through_all_phases);

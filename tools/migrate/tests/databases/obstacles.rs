@@ -41,7 +41,7 @@ async fn a_trigger_that_copies_all_columns_closes_the_first_gate(engine: Engine)
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_trigger_that_copies_all_columns_closes_the_first_gate() {
     a_trigger_that_copies_all_columns_closes_the_first_gate(Engine::Postgres).await;
 }
@@ -52,7 +52,7 @@ async fn sqlite_a_trigger_that_copies_all_columns_closes_the_first_gate() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_foreign_key_on_a_partition_key_closes_the_gate_of_the_swap() {
     let schema = "CREATE TABLE p (id serial PRIMARY KEY); INSERT INTO p DEFAULT VALUES; \
         CREATE TABLE ev (p_id int NOT NULL CONSTRAINT ev_p REFERENCES p, kind int) PARTITION BY LIST (p_id); \
@@ -68,7 +68,7 @@ async fn postgres_a_foreign_key_on_a_partition_key_closes_the_gate_of_the_swap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_foreign_key_from_another_database_closes_the_last_gate() {
     let trial = Trial::new(Engine::MariaDb, PAIR).await;
     let name = trial.database.address.rsplit('/').next().unwrap();
@@ -137,7 +137,7 @@ async fn writers_of_new_ids_outlast_the_old_key(engine: Engine, key: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_writers_of_new_ids_outlast_the_old_key() {
     for key in ["serial", "int GENERATED ALWAYS AS IDENTITY"] {
         writers_of_new_ids_outlast_the_old_key(Engine::Postgres, key).await;
@@ -145,13 +145,13 @@ async fn postgres_writers_of_new_ids_outlast_the_old_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_writers_of_new_ids_outlast_the_old_key() {
     writers_of_new_ids_outlast_the_old_key(Engine::MariaDb, "INT AUTO_INCREMENT").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_an_unsigned_key_with_millions_left_stops_the_plan_only_if_they_go_quickly() {
     let schema = "CREATE TABLE p (id INT UNSIGNED AUTO_INCREMENT PRIMARY KEY, n INT); \
         INSERT INTO p VALUES (3900000000, 0)";
@@ -171,7 +171,7 @@ async fn mariadb_an_unsigned_key_with_millions_left_stops_the_plan_only_if_they_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_an_unsigned_key_that_would_run_out_must_be_widened_first() {
     let schema = "CREATE TABLE p (id INT UNSIGNED AUTO_INCREMENT PRIMARY KEY, n INT); \
         INSERT INTO p VALUES (4294967293, 0)";
@@ -187,7 +187,7 @@ async fn mariadb_an_unsigned_key_that_would_run_out_must_be_widened_first() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_rollback_restores_a_sequence_unless_it_has_wrapped() {
     let mut trial = nearly_full(Engine::Postgres, "serial").await;
     let before = dump::schema(&trial.database).await;

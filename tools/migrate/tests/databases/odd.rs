@@ -36,7 +36,7 @@ pub(crate) async fn stops(engine: Engine, made: &[&str], name: &str, expected: &
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_objects_without_a_twin_stop_the_migration() {
     let engine = Engine::Postgres;
     let away = [
@@ -86,7 +86,7 @@ async fn postgres_objects_without_a_twin_stop_the_migration() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_inheriting_tables_stop_the_migration_even_if_accepted() {
     for (made, expected) in [
         (vec!["CREATE TABLE d (more INTEGER) INHERITS (c)"], "public.d inherits from c"),
@@ -112,7 +112,7 @@ async fn postgres_inheriting_tables_stop_the_migration_even_if_accepted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_non_unique_indexes_do_not_stop_the_plan() {
     let database = shop(Engine::Postgres).await;
     let mut session = database.session().await;
@@ -138,7 +138,7 @@ async fn postgres_non_unique_indexes_do_not_stop_the_plan() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_objects_without_a_twin_stop_the_migration() {
     let engine = Engine::MariaDb;
     stops(
@@ -176,7 +176,7 @@ async fn mariadb_objects_without_a_twin_stop_the_migration() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_keys_without_negative_numbers_and_of_other_collations() {
     for (kind, text) in [
         ("BIGINT UNSIGNED", false),
@@ -215,7 +215,7 @@ pub(crate) async fn read_by_another(engine: Engine) -> (Database, Session) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_no_change_of_a_table_waits_longer_than_the_ladder() {
     let (database, mut other) = read_by_another(Engine::MariaDb).await;
     let ladder = Ladder { attempts: 2, pause: Duration::from_millis(1), ..Ladder::default() };
@@ -231,7 +231,7 @@ async fn mariadb_no_change_of_a_table_waits_longer_than_the_ladder() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_rollback_of_a_unique_non_primary_key_is_resumed() {
     let database = Database::new(Engine::Postgres).await;
     let mut session = database.session().await;
@@ -314,7 +314,7 @@ async fn a_key_with_a_constant_default_stops_the_plan(engine: Engine) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_ids_that_compare_by_operators_of_an_extension_stop_the_plan() {
     for (key, reference, expected) in [
         ("citext", "citext", &["id of d", "d_id of e"][..]),
@@ -351,7 +351,7 @@ async fn postgres_ids_that_compare_by_operators_of_an_extension_stop_the_plan() 
 /// The key uses a type, a function and a sequence from the app's schema. The triggers must find
 /// them, although that schema is not in their search path.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_names_of_the_apps_schema_are_known_to_the_triggers() {
     let database = Database::new(Engine::Postgres).await;
     let mut session = database.session().await;
@@ -382,6 +382,7 @@ async fn postgres_names_of_the_apps_schema_are_known_to_the_triggers() {
 }
 
 every_engine!(
+    schemas:
     rows_inserted_after_the_plan_keep_their_time_of_creation,
     a_key_with_a_constant_default_stops_the_plan
 );

@@ -251,7 +251,7 @@ async fn foreign_keys_from_old_ids_to_other_tables_are_dropped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: scripts/test migrate"]
+#[ignore = "slow: scripts/test schemas"]
 async fn tables_of_strict_types_go_the_whole_course() {
     for (id, made) in [("TEXT", "'a' || n"), ("INTEGER", "n"), ("BLOB", "randomblob(16)")] {
         let (database, _session) = self::made(&format!(

@@ -19,7 +19,7 @@ async fn sqlite_the_plan_tells_an_app_to_pin_its_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_client_that_calls_the_sequence_closes_the_gates() {
     // The first row is as old as the epoch, so its new id is smaller than the old ids.
     let schema = "CREATE TABLE p (id serial PRIMARY KEY, created_at timestamptz DEFAULT now()); \
@@ -42,7 +42,7 @@ async fn postgres_a_client_that_calls_the_sequence_closes_the_gates() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_plan_names_a_policy_on_ids() {
     let policy = "CREATE POLICY own ON a USING (p <> current_setting('app.me')::int)";
     let trial = Trial::new(Engine::Postgres, &format!("{PAIR}; {policy}")).await;

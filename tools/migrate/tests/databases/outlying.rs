@@ -87,12 +87,13 @@ async fn made_up_ids_do_not_block_a_later_attempt(engine: Engine) {
 }
 
 every_engine!(
+    schemas:
     ids_with_impossible_times_are_reported_and_keep_their_order,
     made_up_ids_do_not_block_a_later_attempt
 );
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_old_ids_made_up_from_the_greatest_number_block_no_others() {
     let database = Database::new(Engine::MariaDb).await;
     let mut session = database.session().await;

@@ -155,7 +155,7 @@ async fn assert_same_schema(trial: &Trial, expected: &Trial) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_ids_change_while_rows_move_and_partitions_arrive() {
     let (mut trial, mut plain) = (shop("bigint", "bigint").await, shop("bigint", "bigint").await);
     let mut migration = begin(&trial).await;
@@ -178,7 +178,7 @@ async fn postgres_ids_change_while_rows_move_and_partitions_arrive() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_key_is_widened_while_rows_move_and_partitions_arrive() {
     let identity = ["int GENERATED ALWAYS AS IDENTITY", "bigint GENERATED ALWAYS AS IDENTITY"];
     for [narrow, wide] in [["serial", "bigserial"], identity] {
@@ -244,13 +244,13 @@ async fn crashes(stride: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_an_interrupted_phase_goes_back_or_on() {
     crashes(23).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: scripts/test --thorough migrate"]
+#[ignore = "long: scripts/test --thorough schemas"]
 async fn thorough_postgres_a_phase_goes_back_or_on_from_every_step() {
     crashes(1).await;
 }
@@ -263,7 +263,7 @@ const LOADED: &str = "CREATE TABLE ev_2 (LIKE ev); INSERT INTO ev_2 (p_id, kind)
     ALTER TABLE ev ATTACH PARTITION ev_2 FOR VALUES IN (2)";
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_backfill_fills_an_attached_partition() {
     let mut trial = Trial::new(Engine::Postgres, EVENTS).await;
     let mut migration = begin(&trial).await;
@@ -278,7 +278,7 @@ async fn postgres_the_backfill_fills_an_attached_partition() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_partition_that_is_attached_behind_the_last_gate_loses_nothing() {
     let mut trial = Trial::new(Engine::Postgres, EVENTS).await;
     trial.wish.target = Target::bigint();
@@ -303,7 +303,7 @@ async fn postgres_a_partition_that_is_attached_behind_the_last_gate_loses_nothin
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_row_that_moves_keeps_its_references() {
     let schema = "CREATE TABLE p (id int, day int, PRIMARY KEY (id, day)) PARTITION BY LIST (day); \
         CREATE TABLE p_1 PARTITION OF p FOR VALUES IN (1); CREATE TABLE p_2 PARTITION OF p DEFAULT; \
@@ -333,7 +333,7 @@ async fn postgres_a_row_that_moves_keeps_its_references() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_plan_refuses_what_cannot_work() {
     let mut trial = Trial::new(Engine::Postgres, "SELECT").await;
     let owner = |key: &str, by: &str, more: &str| {

@@ -112,7 +112,7 @@ async fn its_values_give_a_type_column_away(engine: Engine) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_plan_advises_no_declaration_that_it_refuses() {
     let schema =
         format!("{COMMENTS}; CREATE TABLE log (post_id text); INSERT INTO log VALUES ('1')");
@@ -123,7 +123,7 @@ async fn postgres_the_plan_advises_no_declaration_that_it_refuses() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_an_enum_can_hold_the_types() {
     let schema = format!("CREATE TYPE k AS ENUM ('Post', 'Photo'); {COMMENTS}");
     let mut trial = blog(Engine::Postgres, &schema.replace("VARCHAR(20)", "k")).await;
@@ -133,6 +133,7 @@ async fn postgres_an_enum_can_hold_the_types() {
 }
 
 every_engine!(
+    schemas:
     djangos_content_types_name_the_table,
     the_operator_decides_on_each_type_that_names_no_table,
     a_mistyped_type_stops_the_plan,

@@ -58,7 +58,7 @@ async fn programs_close_the_last_gate_until_they_read_new_ids(engine: Engine) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_findings_name_rules_and_materialized_views() {
     let mut trial = Trial::new(Engine::Postgres, PAIR).await;
     trial.run("CREATE RULE kept AS ON DELETE TO p WHERE OLD.id = 1 DO INSTEAD NOTHING").await;
@@ -91,6 +91,7 @@ async fn programs_that_rely_on_the_order_of_columns_are_named(engine: Engine) {
 }
 
 every_engine!(
+    schemas:
     programs_that_rely_on_the_order_of_columns_are_named,
     programs_close_the_last_gate_until_they_read_new_ids
 );

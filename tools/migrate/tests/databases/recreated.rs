@@ -43,7 +43,7 @@ async fn an_update_of_trigger_fires_once_for_either_id(engine: Engine, trigger: 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_an_update_of_trigger_fires_once_for_either_id() {
     let trigger = format!(
         "{LOG}; CREATE TRIGGER moved AFTER DELETE OR UPDATE OF p ON a FOR EACH ROW \
@@ -62,7 +62,7 @@ async fn sqlite_an_update_of_trigger_fires_once_for_either_id() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_an_update_of_trigger_skips_a_late_reference_and_moves_in_the_end() {
     let schema = format!(
         "{PAIR}; {LOG}; ALTER TABLE a ALTER CONSTRAINT a_p_fkey DEFERRABLE INITIALLY DEFERRED; \
@@ -82,7 +82,7 @@ async fn postgres_an_update_of_trigger_skips_a_late_reference_and_moves_in_the_e
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_trigger_stays_disabled_in_one_partition() {
     let schema = format!(
         "{PAIR}; {LOG}; CREATE TABLE l (k int PRIMARY KEY, p int REFERENCES p) PARTITION BY LIST (k); \
@@ -99,7 +99,7 @@ async fn postgres_a_trigger_stays_disabled_in_one_partition() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_trigger_that_is_not_ready_for_new_ids_closes_the_gate_of_verified() {
     let schema = format!(
         "{PAIR}; {LOG}; CREATE TRIGGER early BEFORE UPDATE OF p ON a FOR EACH ROW \
@@ -123,7 +123,7 @@ async fn postgres_a_trigger_that_is_not_ready_for_new_ids_closes_the_gate_of_ver
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_check_for_equality_of_two_references_moves_to_the_new_ids() {
     let schema = format!(
         "{PAIR}; CREATE TABLE f (a int REFERENCES p, b int REFERENCES p, n int, \
@@ -169,7 +169,7 @@ ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO pg_signal_backend"#;
 
 /// The rehearsal compares the answers and the catalog. It reports an obstacle if it has to help.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_last_phase_recreates_views_as_they_were() {
     let real = Database::new(Postgres).await;
     for target in [Target::bigint(), Target::uuid()] {
@@ -186,7 +186,7 @@ async fn postgres_the_last_phase_recreates_views_as_they_were() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_view_that_would_change_its_meaning_closes_the_last_gate() {
     let views = [
         ("SELECT n FROM p WHERE id = 1", "compares"),
@@ -241,7 +241,7 @@ async fn postgres_a_view_that_would_change_its_meaning_closes_the_last_gate() {
 
 /// A view may change while the step waits between two attempts.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_guard_of_the_last_phase_sees_a_changed_view() {
     let schema = format!("{PAIR}; CREATE VIEW v AS SELECT id FROM p");
     let mut trial = Trial::of(Postgres, &schema, "p", flakes()).await;

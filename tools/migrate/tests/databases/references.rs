@@ -167,13 +167,14 @@ async fn both_references_of_a_row_are_completed(engine: Engine) {
 }
 
 every_engine!(
+    schemas:
     an_id_that_no_row_has_is_refused_in_every_phase,
     an_early_reference_by_new_id_is_completed_or_refused,
     both_references_of_a_row_are_completed
 );
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_row_may_come_before_the_one_it_refers_to() {
     let database = shop(Engine::Postgres).await;
     let mut session = database.session().await;
@@ -217,7 +218,7 @@ fn is_refused<T: std::fmt::Debug>(ended: Result<T, Error>, name: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_rows_are_checked_before_every_step_that_could_lose_them() {
     let database = shop(Engine::Postgres).await;
     let mut session = database.session().await;

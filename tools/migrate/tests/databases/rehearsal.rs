@@ -50,7 +50,7 @@ async fn the_real_database_is_refused_under_another_address(engine: Engine) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_standby_proves_nothing_about_its_primary() {
     let standby = std::env::var("IDGEN_TEST_POSTGRES_STANDBY").unwrap();
     let error = beside(&standby, &Trial::new(Postgres, PAIR).await, &Links::default(), "")
@@ -108,7 +108,7 @@ async fn changed_contents_are_reported(engine: Engine) {
 
 /// An event trigger plays a migration that damages the catalog.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_lost_indexes_rights_and_comments_are_reported() {
     let schema = format!(
         "{PAIR}; CREATE MATERIALIZED VIEW m AS SELECT n FROM p; CREATE INDEX of_m ON m (n); \
@@ -130,7 +130,7 @@ async fn uuids_are_compared_through_the_mapping(engine: Engine) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_probes_show_what_an_accepted_finding_breaks() {
     let joins = "SELECT count(*) FROM essays e JOIN users u ON u.id = e.essay_author; \
         SELECT count(*) FROM circles c JOIN users u ON u.id = ANY (c.user_ids)";
@@ -168,7 +168,7 @@ async fn postgres_probes_show_what_an_accepted_finding_breaks() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_what_is_set_aside_comes_back_whole() {
     let schema = format!(
         "{PAIR}; CREATE FUNCTION idle() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'; \
@@ -187,7 +187,7 @@ async fn postgres_what_is_set_aside_comes_back_whole() {
 
 /// The operator does not own the trigger's function, so the last phase cannot cure open sessions.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_probe_shows_what_breaks_only_in_an_open_session() {
     let mut trial = Trial::of(
         Postgres,
@@ -209,7 +209,7 @@ async fn postgres_a_probe_shows_what_breaks_only_in_an_open_session() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_stable_routines_and_the_catalog_need_no_probe() {
     let trial = Trial::of(Postgres, &format!("{PAIR}; CREATE INDEX loose ON a (p) WITH (fillfactor = 50); \
          CREATE FUNCTION f(bigint) RETURNS text STABLE LANGUAGE sql AS 'SELECT t::text FROM p t WHERE n > $1'; \
@@ -222,7 +222,7 @@ async fn postgres_stable_routines_and_the_catalog_need_no_probe() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_wordpress_keeps_its_answers_with_the_references_that_the_plan_names() {
     let probes = "SELECT p.ID, user_login, post_parent FROM wp_posts p LEFT JOIN wp_users u ON u.ID = post_author; \
         SELECT comment_ID, post_author, user_id FROM wp_comments JOIN wp_posts ON ID = comment_post_ID";
@@ -255,6 +255,7 @@ async fn mariadb_wordpress_keeps_its_answers_with_the_references_that_the_plan_n
 }
 
 every_engine!(
+    schemas:
     the_real_database_is_refused_under_another_address,
     only_the_answers_that_change_are_reported,
     changed_contents_are_reported,

@@ -148,7 +148,8 @@ async fn a_referenced_old_id_cannot_change_without_a_cascade(engine: Engine) {
 }
 
 every_engine!(
-    #[ignore = "slow: scripts/test migrate"]
+    schemas:
+    #[ignore = "slow: scripts/test schemas"]
     references_follow_an_old_id_if_their_foreign_key_cascades,
     a_referenced_old_id_cannot_change_without_a_cascade
 );
@@ -183,7 +184,7 @@ async fn cleared(engine: Engine, on_update: &str, then: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_references_are_cleared_or_become_the_default_as_their_foreign_keys_say() {
     cleared(Engine::Postgres, "SET NULL", "-").await;
     cleared(Engine::Postgres, "SET DEFAULT", "2").await;
@@ -195,7 +196,7 @@ async fn sqlite_references_are_cleared_as_their_foreign_keys_say() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_deferred_foreign_key_lets_references_change_until_commit() {
     let database = shop(Engine::Postgres, " DEFERRABLE INITIALLY DEFERRED").await;
     let mut session = database.session().await;
@@ -229,7 +230,7 @@ async fn postgres_a_deferred_foreign_key_lets_references_change_until_commit() {
 /// inserts a row that refers to this customer, and has to wait. After the commit, the insert
 /// succeeds if it used the customer's new id, and fails if it used the old id 1.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_reference_written_while_the_old_id_changes_stays_consistent() {
     let database = shop(Engine::Postgres, " ON UPDATE CASCADE").await;
     let mut session = database.session().await;

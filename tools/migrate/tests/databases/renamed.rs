@@ -52,4 +52,4 @@ async fn the_schema_is_the_same_as_before(engine: Engine) {
     assert!(trial.session.run("INSERT INTO o (p_id, n) VALUES (2, 8)").await.is_err());
 }
 
-every_engine!(the_schema_is_the_same_as_before);
+every_engine!(schemas: the_schema_is_the_same_as_before);

@@ -14,7 +14,7 @@ use crate::shop::flakes;
 use crate::trial::{PAIR, Trial};
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_rights_on_old_ids_are_carried_over() {
     let database = shop(Engine::Postgres).await;
     let mut session = database.session().await;
@@ -55,7 +55,7 @@ async fn postgres_rights_on_old_ids_are_carried_over() {
 /// If row-level security hides rows from the operator, the backfill would skip those rows. So
 /// planning the migration must fail.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_rows_that_a_policy_hides_from_the_operator_are_an_error() {
     let database = shop(Engine::Postgres).await;
     let mut session = database.session().await;
@@ -81,7 +81,7 @@ async fn postgres_rows_that_a_policy_hides_from_the_operator_are_an_error() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_plan_names_a_lacking_schema_and_an_existing_one_is_enough() {
     let role = format!("idgen_owner_{}", std::process::id());
     let schema = format!(

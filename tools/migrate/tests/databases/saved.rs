@@ -140,6 +140,7 @@ async fn a_reference_is_cleared_by_both_ids_or_the_old_one(engine: Engine) {
 }
 
 every_engine!(
+    schemas:
     saving_a_stale_row_keeps_its_new_ids,
     an_upsert_with_another_new_id_keeps_the_existing_id,
     a_reference_is_cleared_by_both_ids_or_the_old_one

@@ -25,7 +25,7 @@ async fn with_operator(settings: &str) -> (Trial, String) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_the_plan_names_what_a_binary_log_forbids() {
     let _turn = TURN.lock().await;
     let (mut trial, _) = with_operator("SET GLOBAL log_bin_trust_function_creators = 0").await;
@@ -40,7 +40,7 @@ async fn mariadb_the_plan_names_what_a_binary_log_forbids() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_the_next_operator_takes_over_the_triggers_of_a_dropped_user() {
     let _turn = TURN.lock().await;
     let (mut trial, admin) = with_operator("").await;
@@ -55,7 +55,7 @@ async fn mariadb_the_next_operator_takes_over_the_triggers_of_a_dropped_user() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_hidden_column_that_the_operator_cannot_see_stops_nothing() {
     let _turn = TURN.lock().await;
     let (trial, _) =
@@ -64,7 +64,7 @@ async fn mariadb_a_hidden_column_that_the_operator_cannot_see_stops_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_routine_that_the_operator_cannot_read_is_named() {
     let _turn = TURN.lock().await;
     let (trial, _) = with_operator("CREATE PROCEDURE listed() SELECT id FROM p").await;
@@ -72,7 +72,7 @@ async fn mariadb_a_routine_that_the_operator_cannot_read_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_a_backslash_in_a_name_does_not_depend_on_the_mode() {
     let _turn = TURN.lock().await;
     let (mut trial, _) = with_operator("SET GLOBAL sql_mode = 'NO_BACKSLASH_ESCAPES'").await;
@@ -84,7 +84,7 @@ async fn mariadb_a_backslash_in_a_name_does_not_depend_on_the_mode() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_an_operator_with_rights_on_one_database_widens_a_key() {
     let _turn = TURN.lock().await;
     let (mut trial, _) = with_operator("").await;

@@ -180,6 +180,7 @@ async fn a_name_that_is_taken_is_found_by_the_plan(engine: Engine) {
 }
 
 every_engine!(
+    schemas:
     two_that_share_a_table_keep_their_triggers_apart,
     a_key_is_in_one_migration_at_a_time,
     of_two_that_begin_at_once_one_is_refused,
@@ -190,7 +191,7 @@ every_engine!(
 );
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_migrations_with_similar_names_have_separate_triggers() {
     let database = Database::new(Engine::MariaDb).await;
     let mut session = database.session().await;
@@ -242,7 +243,7 @@ async fn long_names_are_cut_to_what_the_engine_allows(engine: Engine) {
 /// "position". So this test tries to make two keys collide by naming the migrations "c" and "c
 /// position".
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_operators_lock_blocks_no_trigger() {
     let database = shop(Engine::Postgres).await;
     let mut session = database.session().await;

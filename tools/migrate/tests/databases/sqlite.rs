@@ -244,7 +244,7 @@ async fn numbers_that_the_database_counts_go_on_after_a_rollback() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: scripts/test migrate"]
+#[ignore = "slow: scripts/test schemas"]
 async fn a_step_gives_up_on_a_writer_that_does_not_end() {
     let (database, mut session) = people().await;
     let plan = plan(&mut session, false).await;

@@ -61,6 +61,7 @@ async fn the_status_reads_no_table_and_shows_the_last_results(engine: Engine) {
 }
 
 crate::every_engine!(
+    schemas:
     the_status_shows_the_rate_and_the_remaining_rows,
     the_status_reads_no_table_and_shows_the_last_results
 );

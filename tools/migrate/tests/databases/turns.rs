@@ -252,18 +252,19 @@ async fn write_while_old_ids_are_dropped(engine: Engine, path: Path) {
 }
 
 every_engine!(
+    schemas:
     forget_is_refused_during_an_unfinished_advance,
     rows_with_new_ids_alone_are_written_while_old_ids_are_dropped
 );
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: scripts/test migrate"]
+#[ignore = "slow: scripts/test schemas"]
 async fn sqlite_every_interrupted_advance_can_be_rolled_back() {
     interrupt_every_advance(Engine::Sqlite, Path::UuidToFlake).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: scripts/test migrate"]
+#[ignore = "slow: scripts/test schemas"]
 async fn sqlite_every_interrupted_rollback_can_be_finished() {
     interrupt_every_rollback(Engine::Sqlite, Path::UuidToFlake).await;
 }
@@ -272,13 +273,13 @@ async fn sqlite_every_interrupted_rollback_can_be_finished() {
 /// snowflakes, and in the next test they come from a sequence. The `thorough` module repeats both
 /// tests on SQLite.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a MariaDB: scripts/test migrate"]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
 async fn mariadb_rows_are_written_while_old_snowflakes_go() {
     write_while_old_ids_are_dropped(Engine::MariaDb, Path::FlakeToUuid).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_rows_are_written_while_numbers_of_a_sequence_go() {
     write_while_old_ids_are_dropped(Engine::Postgres, Path::SequenceToFlake).await;
 }
@@ -296,26 +297,26 @@ mod thorough {
     use crate::shop::Path;
 
     #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "long: scripts/test --thorough migrate"]
+    #[ignore = "long: scripts/test --thorough schemas"]
     async fn postgres_turns() {
         turns(Engine::Postgres, Path::UuidToFlake).await;
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "long: scripts/test --thorough migrate"]
+    #[ignore = "long: scripts/test --thorough schemas"]
     async fn mariadb_turns() {
         turns(Engine::MariaDb, Path::UuidToFlake).await;
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "long: scripts/test --thorough migrate"]
+    #[ignore = "long: scripts/test --thorough schemas"]
     async fn sqlite_turns_on_the_way_from_a_sequence() {
         turns(Engine::Sqlite, Path::SequenceToFlake).await;
         write_while_old_ids_are_dropped(Engine::Sqlite, Path::SequenceToFlake).await;
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    #[ignore = "long: scripts/test --thorough migrate"]
+    #[ignore = "long: scripts/test --thorough schemas"]
     async fn sqlite_turns_on_the_way_from_snowflakes() {
         turns(Engine::Sqlite, Path::FlakeToUuid).await;
         write_while_old_ids_are_dropped(Engine::Sqlite, Path::FlakeToUuid).await;

@@ -16,7 +16,7 @@ async fn a_descending_index_keeps_its_order(engine: Engine) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_partial_covering_and_expression_indexes_get_twins() {
     let indexes = |p: &str| {
         format!(
@@ -41,7 +41,7 @@ async fn postgres_partial_covering_and_expression_indexes_get_twins() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_last_gate_names_an_accepted_loss_with_sql_for_a_twin() {
     let mut trial = Trial::new(Engine::Postgres, PAIR).await;
     trial.run("CREATE UNIQUE INDEX few ON a (x) WHERE p > 0").await;
@@ -56,4 +56,4 @@ async fn postgres_the_last_gate_names_an_accepted_loss_with_sql_for_a_twin() {
     assert!(trial.session.run(twice).await.unwrap_err().to_string().contains("few_new"));
 }
 
-every_engine!(a_descending_index_keeps_its_order);
+every_engine!(schemas: a_descending_index_keeps_its_order);

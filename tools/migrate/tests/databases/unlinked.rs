@@ -165,6 +165,7 @@ async fn a_reference_that_appears_later_closes_the_last_gate(engine: Engine) {
 }
 
 every_engine!(
+    schemas:
     flags_and_counts_are_no_references,
     the_name_of_a_join_table_hides_no_reference,
     a_table_that_gives_users_a_role_hides_no_reference,

@@ -55,7 +55,7 @@ async fn a_row_is_found_by_the_id_that_is_named(engine: Engine) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_upserts() {
     a_row_is_found_by_the_id_that_is_named(Engine::Postgres).await;
 }
@@ -67,7 +67,7 @@ async fn sqlite_upserts() {
 
 /// An upsert can lose a race on the twin of its index. The plan says so, and a retry loses nothing.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_plan_warns_of_racing_upserts_and_a_retry_succeeds() {
     let warning = async |trial: &Trial| {
         trial.plan().await.breakages().into_iter().find(|it| it.name == "racing-upserts")

@@ -72,7 +72,7 @@ async fn assert_same(trial: &mut Trial, wide: &mut Trial) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_only_the_types_change() {
     for (narrow, wide) in [
         ("serial", "bigserial"),
@@ -101,7 +101,7 @@ async fn postgres_only_the_types_change() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_last_phase_goes_on_after_a_crash_at_each_step() {
     let (mut trial, mut wide) = (shop("serial", "int").await, shop("bigserial", "bigint").await);
     begin(&mut trial).await.advance_to(Phase::Constrained).await.unwrap();
@@ -125,7 +125,7 @@ async fn postgres_the_last_phase_goes_on_after_a_crash_at_each_step() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_policy_keeps_its_constants_and_holds_up_a_rollback() {
     let mut trial = shop("serial", "int").await;
     trial.run("CREATE POLICY own ON p USING (id = 2); DROP TABLE e").await;
@@ -146,7 +146,7 @@ async fn postgres_a_policy_keeps_its_constants_and_holds_up_a_rollback() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_view_and_a_wrong_copy_close_the_last_gate() {
     let mut trial = shop("serial", "int").await;
     let mut migration = begin(&mut trial).await;
@@ -210,4 +210,8 @@ async fn headroom_follows_keys_and_their_references(engine: Engine) {
     }
 }
 
-every_engine!(a_key_that_cannot_be_widened_is_refused, headroom_follows_keys_and_their_references);
+every_engine!(
+    schemas:
+    a_key_that_cannot_be_widened_is_refused,
+    headroom_follows_keys_and_their_references
+);

@@ -62,7 +62,7 @@ async fn drop_roles(admin: &mut Session, roles: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_the_next_role_has_the_settings_of_the_old_one_and_creates_no_table() {
     let (trial, mut admin, role) = owned_desk(
         "settled",
@@ -99,7 +99,7 @@ async fn postgres_the_next_role_has_the_settings_of_the_old_one_and_creates_no_t
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_later_migration_recreates_a_view_in_the_closed_schema() {
     let (mut trial, mut admin, role) =
         owned_desk("later", "GRANT SELECT (id) ON tickets TO pg_monitor").await;
@@ -123,7 +123,7 @@ async fn postgres_a_later_migration_recreates_a_view_in_the_closed_schema() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_row_security_that_comes_later_is_never_bypassed() {
     let mut trial = shown_desk(
         "GRANT SELECT (note), INSERT (id, note) ON tickets TO pg_monitor; GRANT USAGE ON tickets_id_seq TO PUBLIC",
@@ -141,7 +141,7 @@ async fn postgres_row_security_that_comes_later_is_never_bypassed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_policy_on_ids_is_named_with_a_statement_that_serves_both_versions() {
     let mut trial = shown_desk("GRANT SELECT ON tickets TO pg_monitor").await;
     trial
@@ -164,7 +164,7 @@ async fn postgres_a_policy_on_ids_is_named_with_a_statement_that_serves_both_ver
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_further_tables_are_shown_on_request_and_stay() {
     let mut trial = shown_desk(
         "CREATE TABLE products (id serial PRIMARY KEY); CREATE TABLE logs (n int) PARTITION BY LIST (n); \
@@ -196,7 +196,7 @@ async fn postgres_further_tables_are_shown_on_request_and_stay() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_what_no_refresh_mends_is_named() {
     let mut trial = shown_desk("").await;
     trial
@@ -228,7 +228,7 @@ async fn released_views() -> Trial {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_released_views_work_to_the_end_and_can_be_refreshed_after_forget() {
     let mut trial = released_views().await;
     let check = views_check(&trial).await;
@@ -247,7 +247,7 @@ async fn postgres_released_views_work_to_the_end_and_can_be_refreshed_after_forg
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_refresh_corrects_released_views_and_keeps_their_columns_in_order() {
     let mut trial = released_views().await;
     let mut app = next_version(&trial).await;

@@ -85,7 +85,7 @@ async fn use_views(app: &mut Session) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_one_version_of_the_app_works_to_the_end_and_is_no_old_writer() {
     let trial = Trial::of(Engine::Postgres, DESK, "users", flakes()).await;
     // No check of writers is accepted, and any old write since the start would close the gate.
@@ -122,7 +122,7 @@ async fn postgres_one_version_of_the_app_works_to_the_end_and_is_no_old_writer()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_stale_copy_of_a_row_clears_no_reference_while_views_exist() {
     let (mut trial, migration) = desk("").await;
     drop(migration);
@@ -132,7 +132,7 @@ async fn postgres_a_stale_copy_of_a_row_clears_no_reference_while_views_exist() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_a_rollback_waits_until_the_views_are_gone() {
     let mut trial = Trial::of(Engine::Postgres, DESK, "users", flakes()).await;
     let before = dump::schema(&trial.database).await;
@@ -161,7 +161,7 @@ async fn postgres_a_rollback_waits_until_the_views_are_gone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_views_have_the_rights_policies_and_columns_of_their_tables() {
     // Predefined roles, because all databases of a server share their roles.
     let (mut trial, migration) = desk(
@@ -197,7 +197,7 @@ async fn postgres_views_have_the_rights_policies_and_columns_of_their_tables() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs a PostgreSQL: scripts/test migrate"]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
 async fn postgres_one_schema_shows_several_migrations_and_warns_of_old_ids() {
     let (mut trial, migration) = desk(
         "CREATE VIEW owners AS SELECT user_id FROM tickets; \

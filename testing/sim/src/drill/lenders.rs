@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use idgen_client::Lender;
 use idgen_lease::remote::TicketKeys;
-use idgen_lease::{Realm, Store};
+use idgen_lease::{Realm, Remedy, Store};
 use idgen_store::{Following, Source};
 
 use super::app::App;
@@ -152,6 +152,13 @@ impl Drill {
         {
             self.lenders.outdated.pop();
             self.start_replica(number)?;
+        }
+        let must_restart = |it: &App| it.trouble().is_some_and(|it| it.1 == Some(Remedy::Redeploy));
+        if let Some(number) = self.lenders.leases.iter().position(must_restart) {
+            self.log(format!("restarts the replica {number}, as its error says"));
+            let served = self.lenders.leases[number].served;
+            self.start_replica(number)?;
+            self.lenders.leases[number].served = served;
         }
         let Lenders { network, leases, borrowers, .. } = &mut self.lenders;
         for (number, lease) in leases.iter_mut().enumerate() {

@@ -175,7 +175,8 @@ impl Drill {
         for _ in 0..count {
             self.start_borrower()?.excused_until = Duration::MAX;
         }
-        self.pass(if is_calm { 5 * STEP } else { self.patience() })?;
+        let excused = self.excused_until.saturating_sub(self.true_time.now());
+        self.pass(if is_calm { 5 * STEP } else { self.patience().max(excused) })?;
         let crowd = self.lenders.borrowers.split_off(before);
         let is_served = crowd.iter().any(|it| it.app.served == self.true_time.now());
         drop(crowd);

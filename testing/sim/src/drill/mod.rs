@@ -120,7 +120,8 @@ impl Drill {
         };
         at_once(all_steps).map_err(|why| {
             let again = format!("cargo run -p idgen-sim -- --from {seed} --drills 1");
-            format!("{}\nviolated: {why}\nto reproduce it: {again}", drill.trace.join("\n"))
+            drill.log(format!("violated: {why}"));
+            format!("{}\nto reproduce it: {again}", drill.trace.join("\n"))
         })
     }
 
@@ -264,7 +265,13 @@ impl Drill {
 
     /// Allows the wait that follows a loss or a move.
     fn excuse_a_wait(&mut self) {
-        self.excused_until = self.true_time.now() + self.patience();
+        self.excused_until = self.excused_until.max(self.true_time.now() + self.patience());
+    }
+
+    /// Whether the store may have forgotten a vote for a shorter window. The namespace then keeps the
+    /// wait of the longer window.
+    fn may_wait_for_old_window(&self) -> bool {
+        self.has_lost && self.shortest_window < self.window
     }
 
     /// The store may have lost writes. Its wait begins when a process notices that.
@@ -305,7 +312,10 @@ impl Drill {
         let (space, served, pause) = (app.space, app.served, now - app.served);
         let (error, remedy) = app.trouble().unwrap_or_default();
         // A remedy may be needed only after a wait, and a second wait may follow it.
-        let limit = self.patience() * if app.is_replacement { 2 } else { 1 } + self.outage;
+        let mut limit = self.patience() * if app.is_replacement { 2 } else { 1 } + self.outage;
+        if self.may_wait_for_old_window() {
+            limit += self.window;
+        }
         ensure(pause <= limit, || {
             format!("process {number} has had no id for {pause:?}: {error}")
         })?;

@@ -218,6 +218,9 @@ impl Drill {
             while store.end_reserve()?.is_some() {
                 self.pass(self.window)?;
             }
+            if self.may_wait_for_old_window() {
+                self.excuse_a_wait();
+            }
             Ok(())
         } else if self.chance(2) {
             self.log("opens a reserve");
@@ -229,8 +232,7 @@ impl Drill {
             self.log(format!("sets the range {range}"));
             let changed = set_range(store.records(), range);
             if changed.is_ok() {
-                // If a store has once forgotten a vote, a new node id waits for the earlier windows.
-                if self.has_lost {
+                if self.may_wait_for_old_window() {
                     self.excuse_a_wait();
                 }
                 self.range = Nodes::All;
@@ -313,7 +315,7 @@ impl Drill {
         Ok(Mishap::Loss)
     }
 
-    fn flush_alone(&mut self) -> Outcome<Mishap> {
+    pub(super) fn flush_alone(&mut self) -> Outcome<Mishap> {
         self.cut_off();
         self.home().flush();
         self.expect_a_loss();

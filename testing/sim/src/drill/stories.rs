@@ -46,6 +46,16 @@ impl Drill {
         Ok(())
     }
 
+    /// Votes for 4 s instead of 30 s, and restores a backup from before. The processes write the vote back.
+    fn write_a_shorter_window_back(&mut self) -> Outcome {
+        let backup = self.home().backup();
+        self.vote_for_window(4 * STEP)?;
+        self.home().load_backup(&backup, false);
+        self.expect_a_loss();
+        self.recover(Mishap::Loss)?;
+        self.pass(90 * STEP)
+    }
+
     /// Starts a borrower for each node id, and waits for the end of all forgotten windows.
     fn take_all_node_ids(&mut self) -> Outcome {
         self.scale_up()?;
@@ -257,6 +267,65 @@ fn a_vote_at_short_notice_pauses_no_process() {
         let new = drill.hold_vote(store.records(), &realm(0), &proposal)?.ok_or("it is aborted")?;
         let pause = drill.longest_pause(drill.time_until(new.at) + 20 * STEP)?;
         ensure(pause.is_zero(), || format!("{pause:?}"))
+    });
+}
+
+/// The new namespace takes over the wait of the window before the first vote.
+#[test]
+fn a_vote_after_one_that_was_written_back_needs_a_longer_notice() {
+    play("window=30s", |drill| {
+        drill.write_a_shorter_window_back()?;
+        let (store, mut proposal) = (drill.store()?, Proposal::default());
+        proposal.nodes = Some(Nodes::Range(1, 30));
+        let now = drill.true_time.unix_time();
+        proposal.at = Some(UnixTime::from_nanos(now.as_nanos() + nanos(20 * STEP)));
+        let refusal = Vote::open(store.records(), &realm(0), &proposal).unwrap_err();
+        assert!(refusal.to_string().contains("at least 34 s after the vote"), "{refusal}");
+        proposal.at = Some(UnixTime::from_nanos(now.as_nanos() + nanos(40 * STEP)));
+        let new = drill.hold_vote(store.records(), &realm(0), &proposal)?.ok_or("it is aborted")?;
+        let pause = drill.longest_pause(drill.time_until(new.at) + 20 * STEP)?;
+        ensure(pause.is_zero(), || format!("{pause:?}"))
+    });
+}
+
+#[test]
+fn after_a_vote_was_written_back_a_recovery_waits_for_at_most_two_windows() {
+    play("window=30s", |drill| {
+        drill.write_a_shorter_window_back()?;
+        drill.recover(Mishap::Loss)?;
+        let pause = drill.longest_pause(90 * STEP)?;
+        ensure(pause > 32 * STEP && pause <= 62 * STEP, || format!("{pause:?}"))
+    });
+}
+
+#[test]
+fn after_a_vote_was_written_back_a_new_range_waits_for_at_most_the_old_window() {
+    play("window=30s", |drill| {
+        drill.write_a_shorter_window_back()?;
+        set_range(drill.store()?.records(), Nodes::Range(0, 23))?;
+        drill.excuse_a_wait();
+        drill.start_borrower()?;
+        let pause = drill.longest_pause(60 * STEP)?;
+        ensure(pause > BRIEF && pause <= 30 * STEP, || format!("{pause:?}"))
+    });
+}
+
+#[test]
+fn replicas_restart_if_a_backup_has_another_vote_than_the_one_they_follow() {
+    play("", |drill| {
+        drill.vote_for_window(30 * STEP)?;
+        let backup = drill.home().backup();
+        drill.flush_alone()?;
+        drill.settle()?;
+        drill.vote_for_window(40 * STEP)?;
+        drill.home().load_backup(&backup, false);
+        drill.expect_a_loss();
+        drill.recover(Mishap::Loss)?;
+        drill.pass(STEP)?;
+        drill.settle()?;
+        ensure(drill.trace.iter().any(|line| line.contains("restarts the replica")), || {
+            "no replica has asked for a restart".into()
+        })
     });
 }
 

@@ -57,6 +57,8 @@ pub(super) struct Present<'a> {
     pub(super) contents: &'a Contents,
     pub(super) fleet: &'a Fleet,
     pub(super) now: UnixTime,
+    /// The wait that the new namespace takes over from changes that the store has once forgotten.
+    pub(super) inherited_wait: Duration,
 }
 
 impl Present<'_> {
@@ -69,7 +71,7 @@ impl Present<'_> {
     pub(super) fn lead(&self, window: Duration) -> Duration {
         let skew = self.contents.margins.map_or(Duration::ZERO, |it| it.wait() - it.longest_window);
         let outage = self.fleet.reserve().map_or(Duration::ZERO, |it| it.outage());
-        self.contents.reach.max(window.max(outage) + skew) + SPARE
+        self.contents.reach.max(window.max(outage) + skew).max(self.inherited_wait) + SPARE
     }
 }
 

@@ -56,12 +56,16 @@ impl Vote {
             );
         }
         let (origin, now) = (configuration(store, namespace)?, now(store, Some(&contents)));
+        let keeps_ids = proposal.layout.is_none() && proposal.tick.is_none();
+        let inherited_wait =
+            if keeps_ids { forgotten_wait(store, namespace)? } else { Duration::ZERO };
         let present = Present {
             realm: &realm,
             origin: origin.as_ref(),
             contents: &contents,
             fleet: &fleet,
             now,
+            inherited_wait,
         };
         let configuration = proposal.configuration(&present).map_err(|why| refuse(&why))?;
         let lead = present.lead(configuration.window);
@@ -190,6 +194,19 @@ impl Vote {
         };
         Err(cannot(store, "change", self.realm.namespace(), why))
     }
+}
+
+/// The longest wait of the earlier namespaces with the same ids whose change was written back. A store
+/// may forget such a change again, so every later namespace begins only after that wait.
+fn forgotten_wait(store: &dyn Records, mut namespace: Name) -> Result<Duration, StoreError> {
+    let mut longest = Duration::ZERO;
+    while let Some(origin) = configuration(store, namespace)?.filter(|it| it.ids.is_none()) {
+        namespace = origin.replaces;
+        if stored(store, namespace)?.is_some_and(|change| change.restored != 0) {
+            longest = longest.max(origin.old_wait);
+        }
+    }
+    Ok(longest)
 }
 
 /// Aborts the latest change of a realm, and returns it. Old releases may use the namespace again.

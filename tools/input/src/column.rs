@@ -5,8 +5,6 @@ use crate::encoding::lenient;
 use crate::escape::excerpt;
 use crate::options::Content;
 use crate::values::Values;
-use crate::words::looks_like_id;
-use crate::wrapper::bare;
 
 /// Where the values of a table are.
 #[derive(Debug)]
@@ -32,8 +30,10 @@ impl Column {
         index: usize,
         count: usize,
         rows: impl Iterator<Item = &'a str>,
+        content: Content,
     ) -> Self {
-        let values = Values::new(rows.filter_map(|row| cell_of(row, &separator, index, count)));
+        let cells = rows.filter_map(|row| cell_of(row, &separator, index, count));
+        let values = Values::new(cells, content);
         Self { separator, index, count, header: None, is_header_doubtful: false, start: 0, values }
     }
 
@@ -45,7 +45,7 @@ impl Column {
     /// Whether a line above the header is a row. Sorting a file can move rows there.
     pub(crate) fn is_row(&self, line: &str, content: Content) -> bool {
         let cells = self.separator.cells(line);
-        cells.get(self.index).is_some_and(|cell| looks_like_id(bare(cell).text))
+        cells.get(self.index).is_some_and(|cell| content.is_value(content.bare(cell)))
             || (content != Content::Names
                 && self.cell(line).is_some_and(|cell| self.values.resemble(&cell)))
     }
@@ -67,7 +67,7 @@ impl Column {
             let ragged = || cell_of(line, &self.separator, self.index, found);
             let Some(cell) = self.cell(line).or_else(ragged) else { return false };
             match content {
-                _ if looks_like_id(bare(&cell).text) => true,
+                _ if content.is_value(content.bare(&cell)) => true,
                 // Any text is a name. But a cell seldom has just the tabs of a whole row.
                 Content::Names => is_tabbed && self.count > 1 && row.matches('"').count() == 2,
                 // A line such as `Dear Ann,` also has an empty last cell.

@@ -20,6 +20,7 @@ use crate::options::{Content, Options};
 use crate::sql::{self, Dump};
 use crate::table::Table;
 use crate::text::{Text, unmarked};
+use crate::time::looks_like_time;
 use crate::words::{
     contains_id, is_comment, is_decoration, is_rule, is_same_name, looks_like_id, only_id,
 };
@@ -69,7 +70,7 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     let (content, selection) = (options.content, options.selection());
     let lines = |kind| {
         let has_rows = options.has_rows && matches!(kind, Kind::Ids | Kind::Names);
-        let mut lines = Lines::new(kind, selection.unwrap_or("id"), content);
+        let mut lines = Lines::new(kind, selection.unwrap_or(content.usual_name()), content);
         lines.is_searching = options.is_searching;
         lines.has_rows = has_rows;
         Structure::Lines(lines)
@@ -87,7 +88,7 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     }
     let assignment = assignment_length(text.line_at(0)?.unwrap_or_default());
     text.held.drain(..assignment);
-    let mut head = Head { text, lines: Vec::new(), offset: 0, number: 0 };
+    let mut head = Head { text, lines: Vec::new(), offset: 0, number: 0, content };
     let Some(first) = head.first(1)?.first() else { return Ok(plain()) };
     let first = first.text.clone();
     // With a key, lines of messages are a log.
@@ -96,17 +97,19 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
         && (selection.is_some() || !contains_id(&first));
     if (is_chatter || sql::may_begin(&first)) && head.is_dump()? {
         head.erase_chatter();
-        return Ok(Structure::Dump(Box::new(Dump::new(selection, content))));
+        let column = selection.or((content == Content::Times).then(|| content.usual_name()));
+        return Ok(Structure::Dump(Box::new(Dump::new(column, content))));
     }
     if options.key.is_none() && begins_markup(&first) {
         let advice = "export the ids as CSV, or name an attribute with --key";
         return Err(Error::NotText { kind: "XML or HTML", advice });
     }
-    if begins_json(&first) {
+    let value = content.bare(&first);
+    let is_time = content == Content::Times && looks_like_time(value);
+    if begins_json(&first) && !is_time {
         return json(&mut head, &first, options);
     }
-    let id = bare(&first).text;
-    if selection.is_none() && (is_digits(id) || looks_like_id(id)) {
+    if selection.is_none() && (is_digits(value) || content.is_value(value)) {
         return Ok(plain());
     }
     let is_sentence =
@@ -116,12 +119,13 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     }
     // `psql -x` and MySQL's `\G` print a line for each column.
     let is_expanded = first.starts_with("-[ RECORD ") || first.contains("* 1. row *");
-    let expanded = is_expanded.then(|| selection.unwrap_or("id"));
+    let expanded = is_expanded.then(|| selection.unwrap_or(content.usual_name()));
     let selection = selection.or(expanded);
     let log =
         options.key.clone().or(expanded.map(Into::into)).filter(|_| content != Content::Names);
     let log = log.map(|key| lines(Kind::Log { key, is_found: false }));
-    let has_pair = |line: &str| selection.is_some_and(|key| !values_of(key, line).is_empty());
+    let has_pair =
+        |line: &str| selection.is_some_and(|key| !values_of(key, line, content).is_empty());
     let head = head.first(if log.is_some() && has_pair(&first) { 2 } else { TABLE_LINES })?;
     let Some(name) = selection else { return Ok(unselected(head, options)?.unwrap_or_else(plain)) };
     let column = match name.parse() {
@@ -205,7 +209,9 @@ fn is_braced(start: &str) -> bool {
 }
 
 fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Structure, Error> {
-    let wanted = options.selection().unwrap_or("id");
+    let wanted = options.selection().unwrap_or(options.content.usual_name());
+    // The usual paths are those of ids.
+    let selection = options.selection().or((options.content == Content::Times).then_some(wanted));
     let mut survey = Survey::from_lines([first], wanted);
     let mut is_by_line = begins_object(first) && survey.is_complete;
     if begins_object(first) && !survey.is_complete && !first.trim_end().ends_with(['[', ':']) {
@@ -218,7 +224,7 @@ fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Struc
     let has_list = |paths: &[String]| {
         paths.iter().any(|path| path.contains('.') && USUAL_PATHS.contains(&&**path))
     };
-    let is_default = options.selection().is_none();
+    let is_default = selection.is_none();
     if !survey.paths.iter().any(|path| path == wanted) || (is_default && has_list(&survey.paths)) {
         let lines = head.first(JSON_LINES)?.iter().map(|line| &*line.text);
         survey =
@@ -232,7 +238,7 @@ fn json(head: &mut Head<'_, '_>, first: &str, options: &Options) -> Result<Struc
     // If the trial parse saw only part of the input, a key that it did not find may still come
     // later.
     let is_cut = first.len() > MAX_LINE_BYTES || (!is_by_line && !survey.is_complete);
-    let path = match path_among(&survey.paths, options.selection()) {
+    let path = match path_among(&survey.paths, selection) {
         Some(path) => path,
         None if survey.has_failed || (is_cut && options.selection().is_some()) => wanted,
         None => return Err(Error::Key { wanted: wanted.into(), found: survey.paths }),
@@ -302,6 +308,7 @@ struct Head<'t, 'a> {
     /// `offset` is the byte offset of the next line to read. `number` counts the lines read so far.
     offset: usize,
     number: u64,
+    content: Content,
 }
 
 impl Head<'_, '_> {
@@ -344,7 +351,12 @@ impl Head<'_, '_> {
                 text += &" ".repeat(bytes.len().saturating_sub(text.len()));
             }
             if !is_decoration(&text) && !is_comment(&text) {
-                self.lines.push(Line { number: self.number, text, rule: None });
+                self.lines.push(Line {
+                    number: self.number,
+                    text,
+                    rule: None,
+                    content: self.content,
+                });
             } else if let Some(above) = self.lines.last_mut()
                 && above.number + 1 == self.number
                 && is_rule(&text)

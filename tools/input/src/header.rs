@@ -8,7 +8,8 @@ use crate::column::Column;
 use crate::error::Error;
 use crate::number::decimal;
 use crate::options::Content;
-use crate::words::{contains_id, is_id_name, is_same_name, is_word_char, looks_like_id};
+use crate::time::looks_like_time;
+use crate::words::{contains_id, is_id_name, is_same_name, is_word_char, may_be_null};
 use crate::wrapper::bare;
 
 /// At most this many cells of a possible header are compared with their columns.
@@ -21,12 +22,36 @@ pub(crate) struct Line {
     pub(crate) text: String,
     /// The next line, if that is an underline or a table border such as `----`.
     pub(crate) rule: Option<String>,
+    /// What the caller reads from the input.
+    pub(crate) content: Content,
 }
 
 impl Line {
+    /// Whether the line has an id, or a time if the caller reads times.
+    fn has_value(&self) -> bool {
+        let is_time = |text: &String| looks_like_time(self.content.bare(text));
+        contains_id(&self.text)
+            || (self.content == Content::Times
+                && (is_time(&self.text)
+                    || self.separator(&[]).cells(&self.text).iter().any(is_time)))
+    }
+
+    /// Whether the whole line is one value, although it may have separators in it.
+    fn is_single(&self) -> bool {
+        is_single(&self.text)
+            || (self.content == Content::Times && looks_like_time(self.content.bare(&self.text)))
+    }
+
+    fn is_column_name(&self, cell: &str) -> bool {
+        self.content.is_column_name(bare(cell).text)
+    }
+
     /// Returns the candidates for this line's cell separator. The most likely one comes last,
     /// because `separator` picks the last of several equally good candidates.
     fn separators(&self) -> Vec<Separator> {
+        if self.content == Content::Times && self.is_single() {
+            return vec![Separator::NONE];
+        }
         let is_framed = self.text.trim_start().starts_with(['|', '│']);
         let has_bars = self.text.contains(['|', '│']);
         if is_framed || (has_bars && self.rule.is_some()) {
@@ -58,7 +83,7 @@ impl Line {
     fn as_header(&self, separator: Separator, index: usize, lines: &[Self]) -> Column {
         let count = separator.cells(&self.text).len();
         let rows = lines.iter().filter(|row| row.number > self.number && row.text != self.text);
-        let column = Column::new(separator, index, count, rows.map(|row| &*row.text));
+        let column = Column::new(separator, index, count, rows.map(|row| &*row.text), self.content);
         Column { header: Some((self.number, self.text.clone())), start: self.number, ..column }
     }
 
@@ -74,7 +99,7 @@ impl Line {
             return Some(column);
         }
         let cells = separator.cells(&self.text);
-        let names_ids = cells.iter().any(|cell| is_id_name(bare(cell).text));
+        let names_ids = cells.iter().any(|cell| self.is_column_name(cell));
         let stands_out = |at: usize| {
             let values = self.as_header(separator.clone(), at, lines).values;
             !cells[at].is_empty() && (values.is_empty() || !values.resemble(&cells[at]))
@@ -85,7 +110,8 @@ impl Line {
             false => stands_out(index),
         };
         let (above, below) = lines.split_at(lines.partition_point(|it| it.number < self.number));
-        let is_among_rows = above.iter().any(|line| column.is_row(&line.text, Content::Ids));
+        let content = if self.content == Content::Names { Content::Ids } else { self.content };
+        let is_among_rows = above.iter().any(|line| column.is_row(&line.text, content));
         let is_sure =
             stands_out(index) && (column.values.exclude_words() || (names_ids && !is_among_rows));
         let is_repeated = !cells[index].is_empty()
@@ -110,13 +136,18 @@ pub(crate) fn only_column(lines: &[Line]) -> Result<Option<Column>, Error> {
         let cells = separator.cells(&line.text).into_iter().enumerate();
         cells.filter(|(_, cell)| !cell.is_empty()).collect::<Vec<_>>()
     };
-    let wide = rows.iter().filter(|row| !is_single(&row.text) && filled(row).len() > 1).count();
+    let wide = rows.iter().filter(|row| !row.is_single() && filled(row).len() > 1).count();
     if 2 * wide > rows.len() {
         return Err(no_column(lines, None));
     }
     Ok(header.and_then(|header| match &*filled(header) {
-        [(index, name)] if header.rule.is_some() || is_id_name(bare(name).text) => {
+        [(index, name)] if header.rule.is_some() || header.is_column_name(name) => {
             header.as_guessed_header(&separator, *index, lines)
+        }
+        // A column of times can have any name, and a text without a digit is no time.
+        [(index, name)] if header.content == Content::Times && !name.contains(char::is_numeric) => {
+            let column = header.as_guessed_header(&separator, *index, lines)?;
+            Some(Column { is_header_doubtful: true, ..column })
         }
         _ => None,
     }))
@@ -155,7 +186,7 @@ pub(crate) fn numbered_column(
     let missing = || no_column(lines, Some(&number.to_string()));
     let Outline { header, mut separator, rows, start } =
         Outline::from_lines(lines).ok_or_else(missing)?;
-    if separator == Separator::NONE && content != Content::Names {
+    if separator == Separator::NONE && matches!(content, Content::Ids | Content::Texts) {
         separator = Separator::Blanks;
     }
     let cells = separator.cells(&header.or(usual_row(rows)).ok_or_else(missing)?.text);
@@ -170,7 +201,7 @@ pub(crate) fn numbered_column(
     Ok(header.and_then(|it| it.as_guessed_header(&separator, index, lines)).unwrap_or_else(|| {
         let start = if content == Content::Names { 0 } else { start };
         let rows = lines.iter().filter(|row| row.number >= start).map(|row| &*row.text);
-        Column { start, ..Column::new(separator, index, cells.len(), rows) }
+        Column { start, ..Column::new(separator, index, cells.len(), rows, content) }
     }))
 }
 
@@ -211,17 +242,25 @@ impl<'a> Outline<'a> {
         let titles = count_of_titles(lines);
         let start = if titles == 0 { 0 } else { lines[titles].number };
         let lines = &lines[titles..];
-        let first_id = lines.iter().position(|line| contains_id(&line.text));
+        let first_id = lines.iter().position(Line::has_value);
         let above = &lines[..first_id.unwrap_or(lines.len())];
         let cells = |line: &Line| line.separator(&[]).cells(&line.text);
-        let names_ids = |line: &Line| cells(line).iter().any(|cell| is_id_name(bare(cell).text));
-        let is_value = |cell: &String| looks_like_id(cell) || decimal(cell) != Ok(None);
+        let names_ids = |line: &Line| cells(line).iter().any(|cell| line.is_column_name(cell));
+        let content = lines.first()?.content;
+        let is_value = |cell: &String| content.is_value(cell) || decimal(cell) != Ok(None);
+        // A null is the value of a row, unless the line is plainly a header.
+        let has_null = |line: &Line| {
+            let is_header = line.rule.is_some() || names_ids(line);
+            !is_header && cells(line).iter().any(|cell| may_be_null(bare(cell).text))
+        };
         let has_no_values = |at: &usize| {
             // Two stray quotes can make one cell of a whole row.
             let Line { text, .. } = &lines[*at];
             let is_joined = cells(&lines[*at]).len() == 1 && text.starts_with('"');
             let mut parts = text.split([',', ';', '\t']).filter(|_| is_joined).map(Into::into);
-            !cells(&lines[*at]).iter().any(is_value) && !parts.any(|part| is_value(&part))
+            !cells(&lines[*at]).iter().any(is_value)
+                && !parts.any(|part| is_value(&part))
+                && !has_null(&lines[*at])
         };
         // Some titles look like ids. An id's title beside them shows that they are none.
         let names = cells(lines.first()?);
@@ -258,7 +297,7 @@ fn usual_row(rows: &[Line]) -> Option<&Line> {
 fn count_of_titles(lines: &[Line]) -> usize {
     // The last lines may be a footer.
     let (upper, lower) = lines.split_at(2 * lines.len() / 3);
-    let is_wide = |row: &&Line| !is_single(&row.text) && row.text.contains([',', ';', '\t', '|']);
+    let is_wide = |row: &&Line| !row.is_single() && row.text.contains([',', ';', '\t', '|']);
     let Some(row) = lower.iter().chain(upper.iter().rev()).find(is_wide) else { return 0 };
     let separator = match row.separator(lines) {
         Separator::Byte(byte) if row.text.as_bytes().contains(&byte) => char::from(byte),
@@ -267,7 +306,7 @@ fn count_of_titles(lines: &[Line]) -> usize {
     let is_title = |line: &&Line| {
         // Excel reads the separator from a line such as `sep=;`.
         let is_narrow = !line.text.contains(separator) || line.text.starts_with("sep=");
-        is_narrow && line.rule.is_none() && !contains_id(&line.text)
+        is_narrow && line.rule.is_none() && !line.has_value()
     };
     let titles = lines.iter().take_while(is_title).count();
     let rows = lines.iter().filter(|line| line.text.contains(separator)).count();

@@ -61,6 +61,7 @@ mod skip;
 mod sql;
 mod table;
 mod text;
+mod time;
 mod tokens;
 mod values;
 mod words;

@@ -128,6 +128,9 @@ impl Lines {
             }
             _ if begins_object(&text) => self.object(number, line),
             Kind::Objects => self.refuse(number, line, Fault::Json("the line is not an object")),
+            Kind::Ids if self.content == Content::Times => {
+                self.records.push_back(Record { number, value: Value::read(line, self.content) });
+            }
             Kind::Ids => self.id(number, line, &text),
         }
         if self.parsed_lines.is_multiple_of(LINES_PER_FRAME) {
@@ -198,7 +201,7 @@ impl Lines {
         let (before, after) = line.split_once(&id.text)?;
         let is_clear = self.records.len() == 1
             && id.text.len() < line.len()
-            && id.text.chars().all(is_word_char)
+            && (self.content == Content::Times || id.text.chars().all(is_word_char))
             && !line.contains('\\')
             // Whether a part of a link is an id depends on that part.
             && (!before.contains('/') || begins_object(line))

@@ -7,6 +7,7 @@ use crate::json::Json;
 use crate::number::decimal;
 use crate::options::Content;
 use crate::record::{Record, Sink, deliver};
+use crate::time::leading_time;
 use crate::words::is_word_char;
 
 /// Passes the key's value to the sink, and returns whether the line has such a value.
@@ -30,7 +31,7 @@ pub(crate) fn read(
         records.retain(|record| is_object && !lacks_key(record));
         pairs = if is_object { &line[..at] } else { line };
     }
-    let mut values = values_of(key, pairs);
+    let mut values = values_of(key, pairs, content);
     values.dedup();
     match (&*values, records.is_empty()) {
         ([], true) => return false,
@@ -42,7 +43,7 @@ pub(crate) fn read(
 }
 
 /// The values of a key in a line: `key=value`, `key: value`, `"key": "value"` or `key | value`.
-pub(crate) fn values_of<'a>(key: &str, line: &'a str) -> Vec<&'a str> {
+pub(crate) fn values_of<'a>(key: &str, line: &'a str, content: Content) -> Vec<&'a str> {
     const QUOTES: [char; 3] = ['"', '\'', '\\'];
     let value = |(at, _)| {
         if line[..at].ends_with(|last| is_word_char(last) || last == '.') {
@@ -54,7 +55,17 @@ pub(crate) fn values_of<'a>(key: &str, line: &'a str) -> Vec<&'a str> {
             Some(value) if !line[at + key.len()..].starts_with(' ') => value,
             _ => rest.strip_prefix([':', '=', '|'])?.trim_start(),
         };
+        let is_quoted = rest.starts_with(QUOTES);
         let rest = rest.trim_start_matches(QUOTES).trim_start_matches('{');
+        // A time has blanks in it. If it were cut at one, the date alone would pass for midnight.
+        if content == Content::Times && is_quoted {
+            return rest.split(QUOTES).next();
+        }
+        if content == Content::Times
+            && let Some(time) = unquoted_time(rest)
+        {
+            return Some(time);
+        }
         // In a number such as 1,234,567 the commas do not end the value.
         let grouped = rest.split(|next: char| !is_word_char(next) && next != ',').next()?;
         if grouped.trim_end_matches(',').contains(',')
@@ -66,4 +77,21 @@ pub(crate) fn values_of<'a>(key: &str, line: &'a str) -> Vec<&'a str> {
         rest.split(ends).next().map(|value| value.trim_end_matches(['.', ':']))
     };
     line.to_ascii_lowercase().match_indices(&key.to_ascii_lowercase()).filter_map(value).collect()
+}
+
+/// The time with which the rest of a line begins.
+fn unquoted_time(rest: &str) -> Option<&str> {
+    // A closing bracket ends the value, unless it is that of a zone.
+    let has_zone = rest.find(['[', ']']).is_some_and(|at| rest[at..].starts_with('['));
+    let ends = |next: char| ";&)}\"|".contains(next) || (next == ']' && !has_zone);
+    let time = leading_time(rest.split(ends).next()?);
+    // The last word may touch the next pair, as in `ts=2024-01-02 09:30,user=7`.
+    let touching = rest.split_once(',').map_or("", |(part, _)| leading_time(part));
+    let time = if touching.len() > time.len() { touching } else { time };
+    // If a time of day follows that was not understood, let the caller refuse all of it.
+    let next = rest[time.len()..].split_whitespace().next().unwrap_or_default();
+    let is_date = !time.contains(':') && time.contains(['-', '/', ' ']);
+    let is_cut = next.starts_with(char::is_numeric) && (next.contains(':') || is_date);
+    let time = if is_cut { rest } else { time.trim_end_matches(['.', ':']) };
+    (!time.is_empty() && !rest.starts_with(' ')).then_some(time)
 }

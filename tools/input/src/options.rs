@@ -1,6 +1,9 @@
-//! Configures a reader: whether it reads ids or names, from which column or key, in which encoding.
+//! Configures a reader: whether it reads ids, names or times, where, and in which encoding.
 
 use crate::encoding::Encoding;
+use crate::time::{is_time_name, looks_like_time};
+use crate::words::{is_id_name, looks_like_id};
+use crate::wrapper::{bare, unwrapped};
 
 /// What a [`Reader`](crate::Reader) looks for, and where.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,6 +25,30 @@ pub(crate) enum Content {
     /// Ids that lose only the blanks and quotes around them.
     Texts,
     Names,
+    /// Times, which lose their wrappers as ids do.
+    Times,
+}
+
+impl Content {
+    /// The value in a cell, without the text around it.
+    pub(crate) fn bare(self, cell: &str) -> &str {
+        if self == Self::Times { unwrapped(cell).text } else { bare(cell).text }
+    }
+
+    /// Whether the text is surely a value, and so neither a header nor a title.
+    pub(crate) fn is_value(self, text: &str) -> bool {
+        looks_like_id(text) || (self == Self::Times && looks_like_time(text))
+    }
+
+    /// Whether the text is a usual name in the header of a table with such values.
+    pub(crate) fn is_column_name(self, text: &str) -> bool {
+        is_id_name(text) || (self == Self::Times && is_time_name(text))
+    }
+
+    /// The key or the column to read if the caller selects none.
+    pub(crate) fn usual_name(self) -> &'static str {
+        if self == Self::Times { "time" } else { "id" }
+    }
 }
 
 impl Options {
@@ -36,6 +63,23 @@ impl Options {
     #[must_use]
     pub fn names() -> Self {
         Self { content: Content::Names, ..Self::default() }
+    }
+
+    /// Reads times as text, from the same structures as ids. A time may have blanks and commas in
+    /// it. For JSON and SQL dumps, the default key or column is `time`.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_input::{Options, Reader};
+    ///
+    /// let log = "level=info ts=2024-01-02 09:30:00 user=7";
+    /// let mut records = Reader::new(log.as_bytes(), &Options::times().key("ts"))?;
+    /// assert_eq!(records.next().unwrap()?.value?.text, "2024-01-02 09:30:00");
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    #[must_use]
+    pub fn times() -> Self {
+        Self { content: Content::Times, ..Self::default() }
     }
 
     /// Selects a table's column by its name or by its number. The first column is 1. If no name
@@ -73,10 +117,10 @@ impl Options {
     }
 
     /// Removes only blanks, quotes and the comma of a list around an id. Texts such as `0xab` and
-    /// `ab` then stay different. It has no effect on names.
+    /// `ab` then stay different. It has no effect on names and times.
     #[must_use]
     pub fn verbatim(self) -> Self {
-        let content = if self.content == Content::Names { Content::Names } else { Content::Texts };
+        let content = if self.content == Content::Ids { Content::Texts } else { self.content };
         Self { content, ..self }
     }
 

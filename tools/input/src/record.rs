@@ -11,7 +11,7 @@ use crate::number::is_scientific;
 use crate::options::Content;
 use crate::skip::Skip;
 use crate::words::is_null;
-use crate::wrapper::{Bare, bare, verbatim};
+use crate::wrapper::{Bare, bare, unwrapped, verbatim};
 
 /// A line, a cell or a JSON value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -119,12 +119,15 @@ impl Value {
             Content::Texts => {
                 Self::of_bare(verbatim(text)).map_err(|fault| Invalid::new(bytes, fault))
             }
+            Content::Times => {
+                Self::of_bare(unwrapped(text)).map_err(|fault| Invalid::new(bytes, fault))
+            }
             _ => Self::id(text),
         };
         let fault = match (str::from_utf8(bytes), content) {
             _ if bytes.len() > MAX_LINE_BYTES => Fault::LongLine,
             _ if bytes.contains(&0) => Fault::ZeroBytes,
-            (Ok(text), Content::Ids | Content::Texts) => return id(text),
+            (Ok(text), Content::Ids | Content::Texts | Content::Times) => return id(text),
             (Ok(""), Content::Names) => Fault::Empty,
             (Ok(text), Content::Names) => {
                 return Ok(Self {
@@ -136,7 +139,7 @@ impl Value {
             }
             // The bytes are not UTF-8. The invalid ones may just be quotes or blanks around the id,
             // so decode as Latin-1, and accept the result if the id itself is ASCII.
-            (Err(_), Content::Ids | Content::Texts) => match id(&lenient(bytes)) {
+            (Err(_), Content::Ids | Content::Texts | Content::Times) => match id(&lenient(bytes)) {
                 Ok(id) if id.text.is_ascii() => return Ok(id),
                 _ => Fault::Encoding,
             },

@@ -3,16 +3,19 @@
 //! The reader skips a line as a header or a title only if its cell is unlike those values.
 
 use crate::number::is_digits;
-use crate::words::{is_null, looks_like_id};
-use crate::wrapper::bare;
+use crate::options::Content;
+use crate::words::is_null;
 
 /// The first values of a column.
 #[derive(Debug)]
-pub(crate) struct Values(Vec<String>);
+pub(crate) struct Values {
+    texts: Vec<String>,
+    content: Content,
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shape {
-    /// A long id, such as a snowflake or a UUID. All other shapes are shorter.
+    /// A long id, such as a snowflake or a UUID, or a time. All other shapes are shorter.
     Id,
     Number,
     /// One word with a digit, such as `A-17`.
@@ -23,9 +26,9 @@ enum Shape {
 }
 
 impl Shape {
-    fn of(text: &str) -> Self {
+    fn of(text: &str, content: Content) -> Self {
         match text {
-            _ if looks_like_id(text) => Self::Id,
+            _ if content.is_value(text) => Self::Id,
             _ if is_digits(text) => Self::Number,
             _ if text.contains(char::is_whitespace) => Self::Phrase,
             _ if text.contains(char::is_numeric) => Self::Code,
@@ -35,25 +38,25 @@ impl Shape {
 }
 
 impl Values {
-    pub(crate) fn new(cells: impl Iterator<Item = String>) -> Self {
-        let texts = cells.map(|cell| bare(&cell).text.to_owned());
-        Self(texts.filter(|text| !is_null(text)).collect())
+    pub(crate) fn new(cells: impl Iterator<Item = String>, content: Content) -> Self {
+        let texts = cells.map(|cell| content.bare(&cell).to_owned());
+        Self { texts: texts.filter(|text| !is_null(text)).collect(), content }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.texts.is_empty()
     }
 
     /// Whether the values are long ids or numbers, among which a word cannot be a value.
     pub(crate) fn exclude_words(&self) -> bool {
-        self.are_ids() || 2 * self.count(Shape::Number) > self.0.len()
+        self.are_ids() || 2 * self.count(Shape::Number) > self.texts.len()
     }
 
     /// Whether the cell may be one more value of the column.
     pub(crate) fn resemble(&self, cell: &str) -> bool {
-        let cell = bare(cell).text;
-        let all = self.0.len();
-        let has_usual_shape = match Shape::of(cell) {
+        let cell = self.content.bare(cell);
+        let all = self.texts.len();
+        let has_usual_shape = match Shape::of(cell, self.content) {
             _ if is_null(cell) => return false,
             Shape::Id => true,
             Shape::Phrase if all == 0 => false,
@@ -73,18 +76,18 @@ impl Values {
     /// `kQzXw`.
     fn have_pattern_of(&self, cell: &str) -> bool {
         let are_ids = self.are_ids();
-        let peers = self.0.iter().filter(|value| !are_ids || looks_like_id(value));
+        let peers = self.texts.iter().filter(|value| !are_ids || self.content.is_value(value));
         let kinds = peers.clone().fold(0, |all, value| all | kinds_of_characters(value));
         let alike = peers.clone().filter(|value| value.len() == cell.len());
         2 * alike.count() >= peers.count() && kinds_of_characters(cell) & !kinds == 0
     }
 
     fn are_ids(&self) -> bool {
-        !self.is_empty() && 3 * self.count(Shape::Id) >= self.0.len()
+        !self.is_empty() && 3 * self.count(Shape::Id) >= self.texts.len()
     }
 
     fn count(&self, shape: Shape) -> usize {
-        self.0.iter().filter(|value| Shape::of(value) == shape).count()
+        self.texts.iter().filter(|value| Shape::of(value, self.content) == shape).count()
     }
 }
 

@@ -52,6 +52,12 @@ pub(crate) fn is_null(text: &str) -> bool {
     matches!(text, "" | "NULL" | "null" | "\\N")
 }
 
+/// Like [`is_null`], with the words of further programs. These may also be real values.
+pub(crate) fn may_be_null(text: &str) -> bool {
+    const WORDS: [&str; 9] = ["null", "\\N", "none", "nil", "nan", "nat", "na", "n/a", "#n/a"];
+    WORDS.iter().any(|word| word.eq_ignore_ascii_case(text))
+}
+
 /// Whether any word of the line looks like an id.
 pub(crate) fn contains_id(line: &str) -> bool {
     line.split(|other| !is_word_char(other)).any(looks_like_id)

@@ -72,6 +72,15 @@ const HEX_PAIRS: [(&str, &str); 4] = [("0x", ""), ("\\x", ""), ("\\\\x", ""), ("
 /// ```
 #[must_use]
 pub fn bare(text: &str) -> Bare<'_> {
+    let found = unwrapped(text);
+    match found.text.contains('/').then(|| link::id_in(found.text)).flatten() {
+        Some((text, site)) => Bare { text, site, ..found },
+        None => found,
+    }
+}
+
+/// Like [`bare`], but leaves a text with slashes whole.
+pub(crate) fn unwrapped(text: &str) -> Bare<'_> {
     let mut found = Bare { text: trimmed(text), form: None, label: None, site: None };
     for _ in 0..MAX_WRAPPERS {
         let text = found.text;
@@ -94,10 +103,7 @@ pub fn bare(text: &str) -> Bare<'_> {
             None => break,
         }
     }
-    match found.text.contains('/').then(|| link::id_in(found.text)).flatten() {
-        Some((text, site)) => Bare { text, site, ..found },
-        None => found,
-    }
+    found
 }
 
 /// Like [`bare`], but removes only blanks, the comma of a list, and one pair of quotes.

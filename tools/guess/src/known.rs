@@ -20,7 +20,7 @@ use crate::habits::{FEW_NODES, FROM_ZERO, OWN_EPOCH, Usual};
 use crate::java::JAVA;
 use crate::presets::{PRESETS, SIGNED, millis, tick};
 use crate::spelling::Spelling;
-use crate::uuid::{DRAFT_V7, GOOGLE_V6, Swap};
+use crate::uuid::{DRAFT_V7, ENTITY_FRAMEWORK, GOOGLE_V6, Swap};
 
 /// All formats: the schemes of this workspace, the presets, and the ids of other systems.
 pub fn formats() -> impl Iterator<Item = &'static Format> {
@@ -31,6 +31,28 @@ pub fn formats() -> impl Iterator<Item = &'static Format> {
 #[must_use]
 pub fn find(name: &str) -> Option<&'static Format> {
     formats().find(|format| format.name() == name)
+}
+
+/// The name that idgen has for the format that a person means by `name`.
+///
+/// Letter case does not matter, and UUIDs have the names that other tools give them. A plain `uuid`
+/// means version 4, as for `uuidgen`. To get the format of all UUIDs, try [`find`] first.
+///
+/// # Example
+/// ```
+/// assert_eq!(idgen_guess::own_name("UUIDv7"), Some("uuid-v7"));
+/// assert_eq!(idgen_guess::own_name("guid"), Some("uuid-v4"));
+/// ```
+#[must_use]
+pub fn own_name(name: &str) -> Option<&'static str> {
+    let name = name.to_ascii_lowercase().replace('_', "-");
+    let version = ["uuid-", "uuidv", "uuid", "v"].iter().find_map(|start| name.strip_prefix(start));
+    let own = match version {
+        _ if name == "uuid" || name == "guid" => find("uuid-v4"),
+        Some(version) if version.len() == 1 => find(&format!("uuid-v{version}")),
+        _ => find(&name),
+    };
+    own.map(Format::name)
 }
 
 /// The name of the format for snowflakes of a system that this crate does not know.
@@ -119,6 +141,12 @@ static SCHEMES: &[Format] = &[
         "the PyPI package uuid7 0.1.0, uuid_extensions/uuid7.py",
     ),
     scheme::<UuidV8>(1.0),
+    // One UUIDv4 in some thousands ends in such a time by chance. With this weight it stays a UUIDv4,
+    // unless further ids agree.
+    Format::of(ENTITY_FRAMEWORK).weight(0.01).since(2016).described(
+        "a sequential GUID from Entity Framework Core; its time is when the generator started",
+        "github.com/dotnet/efcore, SequentialGuidValueGenerator",
+    ),
     ours::<Nano128>(),
     scheme::<Ulid>(15.0)
         .since(2016)

@@ -49,7 +49,7 @@ pub use decoded::Value;
 pub use fit::{Dated, Fit, fit};
 pub use format::Format;
 pub use guesser::{Guesser, put_layout_first};
-pub use known::{find, formats};
+pub use known::{find, formats, own_name};
 pub use presets::PRESETS;
 pub use reading::{Reading, read};
 pub use spelling::{Spelling, Text};

@@ -260,6 +260,9 @@ impl<'f> Reading<'f> {
         if scheme.name == uuid::DRAFT_V7.name {
             decoded = decoded.unusual_if(!uuid::is_draft_v7(word));
         }
+        if scheme.name == uuid::ENTITY_FRAMEWORK.name {
+            decoded = decoded.unusual_if(!uuid::has_dotnet_ticks(word));
+        }
         if let Some((_, note)) = habits.counted_below.filter(|(limit, _)| word < *limit) {
             decoded = Decoded::costing(64.0).note(note).unusual_if(time.is_none());
         }

@@ -57,6 +57,33 @@ pub(crate) const DRAFT_V7: Scheme = Scheme {
     text: Form::Uuid,
 };
 
+/// The sequential GUIDs of Entity Framework Core. A counter begins at .NET's ticks of 100 ns since the
+/// year 1, and replaces the second half of a random GUID. SQL Server compares the last six bytes
+/// first, so they have the counter's high bits, and a tick here is 2^16 times 100 ns long.
+pub(crate) const ENTITY_FRAMEWORK: Scheme = Scheme {
+    name: Name::new("entity-framework"),
+    layout: Layout::new(
+        128,
+        &[
+            Field::new(Kind::Random, 48).named("random_a"),
+            Field::new(Kind::Version(4), 4).named("ver"),
+            Field::new(Kind::Random, 12).named("random_b"),
+            Field::new(Kind::Data, 16).named("time_low"),
+            Field::new(Kind::Tick, 48),
+        ],
+    ),
+    timebase: Some(Timebase::new(
+        UnixTime::from_seconds(-62_135_596_800),
+        Duration::from_nanos(100 << 16),
+    )),
+    text: Form::Uuid,
+};
+
+/// Whether the last bytes of a UUID are ticks of [`ENTITY_FRAMEWORK`] from 2015 to 2100.
+pub(crate) fn has_dotnet_ticks(word: u128) -> bool {
+    (0x08d2..0x0932).contains(&bits(word, 32, 16))
+}
+
 /// An order in which programs store the bytes of a UUID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]

@@ -60,6 +60,7 @@ pub struct Arguments {
     /// for them
     /// [default: snowflake]
     #[arg(long = "generator", value_name = "SCHEME|FILE", env = "IDGEN_GENERATOR")]
+    #[arg(alias = "scheme")]
     generators: Vec<String>,
     /// Answer clients that have no token, even on an address that other machines can reach
     #[arg(long, value_parser = BoolishValueParser::new(), env = "IDGEN_ALLOW_ANONYMOUS")]
@@ -141,7 +142,8 @@ impl Arguments {
     /// The values of `--generator`. Commas separate values only if each is a scheme or a file. So a
     /// file's name may have one, and an error quotes a wrong value whole, with any password hidden.
     pub(crate) fn generators(&self) -> Vec<&str> {
-        let is_known = |part: &str| Recipe::named(part).is_some() || Path::new(part).exists();
+        let is_scheme = |part: &str| idgen_guess::own_name(part).and_then(Recipe::named).is_some();
+        let is_known = |part: &str| is_scheme(part) || Path::new(part).exists();
         let values = self.generators.iter().flat_map(|value| {
             value.splitn(if value.split(',').all(is_known) { usize::MAX } else { 1 }, ',')
         });

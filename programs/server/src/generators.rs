@@ -7,6 +7,7 @@ use std::time::Duration;
 use idgen::config::validate_config;
 use idgen::input::excerpt;
 use idgen::{Name, Place, Recipe};
+use idgen_guess::own_name;
 use idgen_metrics::Metrics;
 use tokio::sync::{OnceCell, watch};
 use tokio::time::{Instant, sleep, timeout};
@@ -102,6 +103,15 @@ impl Generators {
         self.slots[0].recipe.scheme.name.as_str()
     }
 
+    /// The generator's own name for what a client has asked for, such as `uuid-v7` for `v7`. Check
+    /// the client's rights against this name.
+    pub(crate) fn own_name<'a>(&self, name: &'a str) -> &'a str {
+        match self.slots.iter().any(|slot| slot.is_named(name)) {
+            true => name,
+            false => own_name(name).unwrap_or(name),
+        }
+    }
+
     pub(crate) fn recipes(&self) -> impl Iterator<Item = &Recipe> {
         self.slots.iter().map(|slot| &slot.recipe)
     }
@@ -195,10 +205,7 @@ impl Generators {
     }
 
     fn slot(&self, namespace: &str) -> Result<&Arc<Slot>, Refusal> {
-        let is_it = |slot: &&Arc<Slot>| {
-            slot.recipe.scheme.name.as_str() == namespace || slot.namespace.as_str() == namespace
-        };
-        self.slots.iter().find(is_it).ok_or_else(|| {
+        self.slots.iter().find(|slot| slot.is_named(namespace)).ok_or_else(|| {
             let name = excerpt(namespace);
             let message = format!("there is no generator '{name}'; /v1/generators lists them all");
             Reason::NotFound.because(message)
@@ -241,14 +248,20 @@ fn recipe(value: &str) -> Result<Recipe, Error> {
         None if path.exists() => {
             validate_config(&text::read(path)?).map_err(|error| text::fault(path, error))
         }
-        None => Err(Error::usage(format!(
-            "--generator: '{value}' is neither a file nor a scheme with a generator; see \
+        None => own_name(value).and_then(Recipe::named).ok_or_else(|| {
+            Error::usage(format!(
+                "--generator: '{value}' is neither a file nor a scheme with a generator; see \
              `idgen schemes`"
-        ))),
+            ))
+        }),
     }
 }
 
 impl Slot {
+    fn is_named(&self, name: &str) -> bool {
+        self.recipe.scheme.name.as_str() == name || self.namespace.as_str() == name
+    }
+
     const fn leased(&self) -> Recipe {
         renamed(self.recipe, self.namespace)
     }

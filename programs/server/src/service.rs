@@ -123,6 +123,7 @@ impl Service {
         count: u64,
     ) -> Result<Order<'a>, Refusal> {
         let refused = |refusal| caller.refused(refusal);
+        let namespace = self.generators.own_name(namespace);
         caller.check_namespace(namespace).map_err(refused)?;
         let limits = self.config().limits;
         let size = batch_size(count, &limits).map_err(refused)?;

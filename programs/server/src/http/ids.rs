@@ -32,8 +32,9 @@ pub(super) async fn list(call: Call) -> Answer {
 }
 
 pub(super) async fn describe(Name(namespace): Name, call: Call) -> Answer {
-    call.caller()?.check_namespace(&namespace)?;
-    Ok(answer::json(&description(&call.service.generators.present(&namespace)?)))
+    let namespace = call.service.generators.own_name(&namespace);
+    call.caller()?.check_namespace(namespace)?;
+    Ok(answer::json(&description(&call.service.generators.present(namespace)?)))
 }
 
 /// Makes the ids that a request asks for, and returns the content type and the body.

@@ -27,6 +27,7 @@ pub(super) async fn inspect(call: Call) -> Answer {
     let text = Text { id: bare.text, form: bare.form };
 
     let generators = &call.service.generators;
+    let namespace = namespace.as_deref().map(|name| generators.own_name(name));
     let may_see = |name: &str| caller.check_monitor().or_else(|_| caller.check_namespace(name));
     let scheme = match &namespace {
         Some(namespace) => {
@@ -49,8 +50,8 @@ pub(super) async fn inspect(call: Call) -> Answer {
     };
     idgen_guess::put_layout_first(&mut readings);
     if readings.is_empty() {
-        let (id, kind) = (excerpt(&id), namespace.as_deref().unwrap_or("any known format"));
-        let since = namespace.as_deref().and_then(|name| generators.present(name).ok());
+        let (id, kind) = (excerpt(&id), namespace.unwrap_or("any known format"));
+        let since = namespace.and_then(|name| generators.present(name).ok());
         let since = since.and_then(|recipe| recipe.succession?.predecessor().since);
         let older = since.map(|since| {
             format!(" from {since} on; for an older id, give `idgen inspect` the earlier file")

@@ -23,6 +23,8 @@ fn a_token_opens_only_its_namespaces() {
         ("GET /v1/ids/ulid", 200),
         ("GET /v1/sequences/shop:a/numbers", 200),
         ("GET /v1/sequences", 200),
+        ("GET /v1/ids/ULID", 200),
+        ("GET /v1/ids/uuid", 403),
         ("GET /v1/ids", 403),
         ("GET /v1/ids/uuid%2Dv4", 403),
         ("GET /v1/generators/snowflake", 403),

@@ -27,6 +27,17 @@ fn the_three_formats_continue_one_increasing_series() {
 }
 
 #[test]
+fn schemes_have_the_names_that_the_command_knows() {
+    let server = Server::start("");
+    for (name, own) in [("uuid", "uuid-v4"), ("v7", "uuid-v7"), ("ULID", "ulid")] {
+        for route in ["ids", "generators"] {
+            assert_eq!(server.get(&format!("/v1/{route}/{name}")).json()["scheme"], own);
+        }
+    }
+    server.get("/v1/ids/v9").assert_refused(404, "no generator 'v9'");
+}
+
+#[test]
 fn every_scheme_of_the_catalog_is_served() {
     let server = Server::start("");
     let check = |scheme: idgen::Scheme| {

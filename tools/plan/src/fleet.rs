@@ -36,6 +36,11 @@ pub struct Fleet {
 }
 
 impl Fleet {
+    /// Whether the processes have enough of the `available` node ids if a reserve takes half.
+    pub(crate) fn has_room_for_reserve(&self, available: f64) -> bool {
+        self.node_ids <= available - (available / 2.0).floor()
+    }
+
     /// How many ids a tick must hold for the busiest generator, and for the load's burst. A burst
     /// may also use the ticks within the `drift`.
     pub(crate) fn ids_per_tick(&self, load: &Load, tick: Duration, drift: Duration) -> f64 {

@@ -118,15 +118,19 @@ impl<'a> Planner<'a> {
     fn assemble(&self, best: &Judged, ranking: &[Judged], load: Load) -> Plan {
         let candidate = &best.candidate;
         let answer = Answer::new(best, &load);
+        let fleet = Fleet::compute(candidate, &load);
+        // A shard has a fixed node id, which a reserve could set aside.
+        let has_reserve = candidate.shards(&load).is_none()
+            && best.capacity.node.is_none_or(|room| fleet.has_room_for_reserve(room.available));
         Plan {
             checked: false,
             runner_up: runner_up(best, ranking).map(|other| Answer::runner_up(best, other, &load)),
-            setup: Setup::new(candidate, &answer, &load, self.file),
+            setup: Setup::new(candidate, &answer, &load, self.file, has_reserve),
             today: day(self.today),
             capacity: best.capacity.clone(),
             collisions: best.collisions.clone(),
             collisions_of_others: self.collisions_of_others(&answer.name, &load),
-            fleet: Fleet::compute(candidate, &load),
+            fleet,
             architectures: Architecture::ALL.map(|it| Deployment::new(it, candidate, &load)).into(),
             cost: Cost::compute(
                 candidate,

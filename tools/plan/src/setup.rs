@@ -36,7 +36,13 @@ pub struct Setup {
 }
 
 impl Setup {
-    pub(crate) fn new(candidate: &Candidate, answer: &Answer, load: &Load, file: &str) -> Self {
+    pub(crate) fn new(
+        candidate: &Candidate,
+        answer: &Answer,
+        load: &Load,
+        file: &str,
+        has_reserve: bool,
+    ) -> Self {
         let is_shared = match answer.architecture {
             Architecture::Embedded => load.machines > 1,
             other => other == Architecture::TicketServer,
@@ -44,12 +50,7 @@ impl Setup {
         let needs_store = is_shared && matches!(candidate.basis, Basis::NodeIds | Basis::Ranges);
         let store = if needs_store { " --store \"$IDGEN_STORE\"" } else { "" };
         let init = |scheme: &str| match needs_store {
-            true => {
-                format!(
-                    "# Once. Deploy the line that it prints. This plan counts no reserve.\n\
-                     idgen store setup \"$IDGEN_STORE\" --no-reserve{scheme}\n"
-                )
-            }
+            true => store_setup(load.database, has_reserve, scheme),
             false => String::new(),
         };
         let serve = |flags: &str, path: &str| {
@@ -120,6 +121,23 @@ impl Setup {
         let shell = Some(init(if needs_file { &own } else { "" }) + &shell);
         Self { configuration, needs_file, needs_store, shell, rust, sql: None }
     }
+}
+
+/// The lines that prepare the store. `scheme` has the flag for a scheme that is not built in.
+fn store_setup(database: Database, has_reserve: bool, scheme: &str) -> String {
+    let mut comments =
+        String::from("# Once. Then set IDGEN_STORE to the address that it prints.\n");
+    let mut flags = String::new();
+    if database == Database::Postgres {
+        comments += "# Leave out --schema if the store is not PostgreSQL.\n";
+        flags += " --schema idgen";
+    }
+    if !has_reserve {
+        comments += "# This load needs the node ids that a reserve would set aside.\n";
+        flags += " --no-reserve";
+    }
+    let joint = if scheme.is_empty() { "" } else { " \\\n " };
+    format!("{comments}idgen store setup \"$IDGEN_STORE\"{flags}{joint}{scheme}\n")
 }
 
 fn configuration(candidate: &Candidate, scheme: &Scheme) -> String {

@@ -119,7 +119,7 @@ fn reserve(plan: &Plan, available: f64) -> String {
     let (fleet, half) = (&plan.fleet, (available / 2.0).floor());
     let needed = fleet.generators + fleet.surge + round_up(fleet.restarts_per_second * 3_600.0);
     let (need, have) = (amount(needed), amount(half));
-    if fleet.node_ids > available - half {
+    if !fleet.has_room_for_reserve(available) {
         format!("outage=1h does not fit: it would leave only {have} usual node ids")
     } else if needed > half {
         format!(
@@ -127,7 +127,7 @@ fn reserve(plan: &Plan, available: f64) -> String {
         )
     } else {
         format!(
-            "add outage=1h to the store's address, and ids go on for an hour without the store; that \
+            "with the setup's outage=1h, ids go on for an hour without the store; that \
              needs {need} of the {have} node ids that it sets aside"
         )
     }

@@ -12,8 +12,9 @@ fn the_commands_fetch_the_planned_batch() {
 
 #[test]
 fn a_shared_store_is_prepared_first() {
-    let init = "idgen store setup \"$IDGEN_STORE\" --no-reserve\n";
+    let init = "idgen store setup \"$IDGEN_STORE\" --schema idgen\n";
     prints("--rate 200k/s --machines 300", "shell", &[init]);
+    prints("--rate 200k/s --machines 600 --database sqlite", "shell", &["STORE\" --no-reserve\n"]);
     prints("--rate 200k/s --machines 300 --js", "shell", &["--for '--config idgen.toml'"]);
     assert!(!json("--rate 200k/s")["setup"]["shell"].to_string().contains("store setup"));
 }

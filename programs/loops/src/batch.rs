@@ -13,6 +13,12 @@ pub trait Quick {
     /// Appends the answer for a raw value. Returns `false` and appends nothing if the value needs
     /// cleaning, a warning or an error.
     fn answer(&self, text: &str, form: Option<Form>, out: &mut Vec<u8>) -> bool;
+
+    /// Whether [`answer`](Self::answer) must see every value, also the first and the cleaned ones,
+    /// in the order of the rows. The command then only explains the values without an answer.
+    fn answers_all(&self) -> bool {
+        false
+    }
 }
 
 /// A record or a skipped line that the command must print itself.
@@ -96,9 +102,12 @@ impl<'a> Batch<'a> {
 
 impl Sink for Batch<'_> {
     fn record(&mut self, record: Record) {
-        // A raw value does not tell the scheme that its record names.
-        if record.value.as_ref().is_ok_and(|value| value.scheme.is_some()) {
-            self.quick = None;
+        let answers_all = self.quick.is_some_and(Quick::answers_all);
+        match &record.value {
+            Ok(value) if answers_all && self.take_plain(record.number, &value.text, None) => return,
+            // A raw value does not tell the scheme that its record names.
+            Ok(value) if !answers_all && value.scheme.is_some() => self.quick = None,
+            _ => {}
         }
         self.seen += 1;
         match self.keeps_rows {
@@ -108,7 +117,8 @@ impl Sink for Batch<'_> {
     }
 
     fn take_plain(&mut self, number: u64, text: &str, form: Option<Form>) -> bool {
-        let Some(quick) = self.quick.filter(|_| self.seen >= FIRST_RECORDS) else { return false };
+        let quick = self.quick.filter(|quick| self.seen >= FIRST_RECORDS || quick.answers_all());
+        let Some(quick) = quick else { return false };
         let length = self.text.len();
         if let Some(start) = &self.start {
             self.text.extend_from_slice(start);

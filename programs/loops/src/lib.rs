@@ -5,16 +5,19 @@
 //!
 //! Invariant: no public function is generic or inline. Its code would be compiled in the command.
 
+mod backdated;
 mod batch;
 pub mod convert;
 pub mod inspect;
 mod line;
 pub mod name;
+pub mod time;
 pub mod timing;
 
 use idgen::AnyIds;
 use idgen::generator::ErasedGenerator;
 
+pub use backdated::Backdater;
 pub use batch::{Batch, Quick, Row};
 pub use line::Line;
 

@@ -1,0 +1,284 @@
+//! Reads times as people and programs write them, for flags and for the rows of a file.
+//!
+//! **Invariant:** a text that can mean two times is refused, and the message names both. No row
+//! changes how another row is read.
+
+mod scanner;
+mod unit;
+mod written;
+mod zone;
+
+use std::cell::{OnceCell, RefCell};
+
+use idgen::UnixTime;
+use idgen_input::excerpt;
+use jiff::Timestamp;
+use jiff::civil::{Date, DateTime};
+use jiff::tz::Offset;
+
+pub use self::unit::Unit;
+use self::written::Written;
+use self::zone::{Offsets, Zones};
+
+const SECOND: i128 = 1_000_000_000;
+
+/// What the user has said about the times.
+#[derive(Clone, Debug, Default)]
+pub struct Rules {
+    /// The zone of times that name none: a name such as `Europe/Berlin`, or an offset.
+    pub zone: Option<String>,
+    /// How dates are written.
+    pub format: Format,
+    /// What plain numbers count. Without it, the size of a number tells a unit of Unix time.
+    pub unit: Option<Unit>,
+    /// Which time is meant if the clocks show it twice.
+    pub repeated_hour: Option<RepeatedHour>,
+}
+
+/// How dates are written.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Format {
+    /// In any way that has only one meaning.
+    #[default]
+    Any,
+    /// `01/02/2024` is in February.
+    DayFirst,
+    /// `01/02/2024` is in January.
+    MonthFirst,
+    /// In this pattern of `strftime`.
+    Pattern(String),
+}
+
+/// One of the two passes through the hour that is repeated when clocks are set back.
+#[derive(Clone, Copy, Debug)]
+pub enum RepeatedHour {
+    /// Before the clocks change.
+    Earlier,
+    /// After they have changed.
+    Later,
+}
+
+/// Why a value has no answer.
+#[derive(Clone, Debug)]
+pub struct Refusal {
+    /// What is wrong with this value.
+    pub message: String,
+    /// The way out, or nothing. Values with the same fault have the same advice.
+    pub advice: &'static str,
+}
+
+impl From<String> for Refusal {
+    fn from(message: String) -> Self {
+        Self { message, advice: "" }
+    }
+}
+
+/// A time, and how exactly it was written.
+#[derive(Clone, Copy, Debug)]
+pub struct Reading {
+    /// The time. If it [is local](Self::is_local), it is read as UTC.
+    pub time: UnixTime,
+    /// Whether it has a time of day, but no known zone.
+    pub is_local: bool,
+    /// The seconds in its smallest field: 86,400 for a date, 60 without seconds, and otherwise 1.
+    pub step_seconds: u32,
+}
+
+/// Reads times by fixed rules.
+#[derive(Debug)]
+pub struct Times {
+    rules: Rules,
+    now: UnixTime,
+    zones: RefCell<Zones>,
+    warning: OnceCell<String>,
+}
+
+impl Times {
+    /// A reader for which `yesterday` and `7 days ago` count from `now`.
+    #[must_use]
+    pub fn new(rules: Rules, now: UnixTime) -> Self {
+        Self { rules, now, zones: RefCell::default(), warning: OnceCell::new() }
+    }
+
+    /// Reads a time whose zone must be known. A date alone is in UTC, unless the rules have a zone.
+    ///
+    /// # Errors
+    /// If the text is no time, or if it can mean several.
+    pub fn parse(&self, text: &str) -> Result<UnixTime, Refusal> {
+        let reading = self.read(text)?;
+        if reading.is_local {
+            let why = refusal("has no time zone", "give it with --zone, such as --zone UTC");
+            return Err(quoting(text, why));
+        }
+        Ok(reading.time)
+    }
+
+    /// Like [`parse`](Self::parse), but accepts a time without a zone.
+    ///
+    /// # Errors
+    /// As for `parse`.
+    pub fn read(&self, text: &str) -> Result<Reading, Refusal> {
+        let is_bare = matches!(text.as_bytes(), [b'0'..=b'z', .., b'0'..=b'z']);
+        let bare = if is_bare { text } else { text.trim().trim_matches(['"', '\'']) };
+        self.reading(bare).map_err(|why| quoting(text, why))
+    }
+
+    /// A warning about the first number that was read as Unix time, and likely has another unit.
+    pub fn warning(&self) -> Option<&str> {
+        self.warning.get().map(String::as_str)
+    }
+
+    fn reading(&self, text: &str) -> Result<Reading, Refusal> {
+        let exact = |time| Reading { time, is_local: false, step_seconds: 1 };
+        if let Format::Pattern(pattern) = &self.rules.format {
+            return self.placed(&Written::by_pattern(text, pattern)?);
+        }
+        if let Some(number) = unit::Number::parse(text) {
+            if let Some(unit) = self.rules.unit {
+                return self.in_unit(number, unit);
+            }
+            if let Some(time) = number.as_unix_time() {
+                if self.warning.get().is_none()
+                    && let Some(warning) = number.doubt(text, time)
+                {
+                    _ = self.warning.set(warning);
+                }
+                return Ok(exact(time));
+            }
+            return self.placed(&Written::compact(text).ok_or_else(|| number.refusal())?);
+        }
+        if let Some(written) = scanner::scan(text, &self.rules.format) {
+            return self.placed(&written?);
+        }
+        match Written::iso(text) {
+            Some(written) => self.placed(&written),
+            None => self.relative(&text.to_lowercase()).map(exact),
+        }
+    }
+
+    fn in_unit(&self, number: unit::Number, unit: Unit) -> Result<Reading, Refusal> {
+        let out_of_range = || refusal("is no time in this unit", "check --time-unit");
+        let time = number.in_unit(unit).ok_or_else(out_of_range)?;
+        // .NET's ticks are often in UTC, and a spreadsheet's days seldom are.
+        if unit == Unit::Excel || (unit == Unit::Dotnet && self.rules.zone.is_some()) {
+            let is_date = unit == Unit::Excel && number.is_whole();
+            return self.placed(&Written::local(time.as_nanos(), if is_date { 86_400 } else { 1 }));
+        }
+        Ok(Reading { time, is_local: false, step_seconds: 1 })
+    }
+
+    /// Finds the offset of a date and time.
+    fn placed(&self, written: &Written<'_>) -> Result<Reading, Refusal> {
+        let &Written { seconds, nanos, step_seconds, .. } = written;
+        let offset = self.offset(written)?;
+        let time =
+            i128::from(seconds - i64::from(offset.unwrap_or(0))) * SECOND + i128::from(nanos);
+        let is_local = offset.is_none() && !written.is_date();
+        Ok(Reading { time: UnixTime::from_nanos(time), is_local, step_seconds })
+    }
+
+    /// The seconds by which the time is ahead of UTC, or `None` if its zone is unknown.
+    fn offset(&self, written: &Written<'_>) -> Result<Option<i32>, Refusal> {
+        let mut zones = self.zones.borrow_mut();
+        let default = self.rules.zone.as_deref();
+        let offsets = match (written.offset, written.zone.as_deref(), written.abbreviation) {
+            (Some(offset), Some(zone), _) if !written.is_utc => {
+                return match zones.offsets(zone, written.seconds) {
+                    Some(Offsets::One(other)) if other != offset => {
+                        let [offset, other] = [offset, other].map(shown_offset);
+                        let why = format!("has the offset {offset}, but its zone has {other}");
+                        Err(refusal(&why, "leave one out"))
+                    }
+                    _ => Ok(Some(offset)),
+                };
+            }
+            (Some(offset), ..) => return Ok(Some(offset)),
+            (None, Some(zone), _) => zones.offsets(zone, written.seconds).ok_or_else(|| {
+                refusal("names a time zone unknown to this system", "use an offset, such as +01:00")
+            })?,
+            (None, None, Some(short)) => {
+                return zones.of_abbreviation(short, default, written.seconds).map(Some);
+            }
+            (None, None, None) => {
+                let Some(zone) = default else { return Ok(None) };
+                zones.offsets(zone, written.seconds).ok_or_else(|| unknown_zone(zone))?
+            }
+        };
+        let both = |what: &str, before, after| {
+            let local = civil(written.seconds);
+            let [before, after] = [before, after].map(shown_offset);
+            format!(
+                "is {what} when the clocks change, so it may be {local}{before} or {local}{after}"
+            )
+        };
+        match (offsets, self.rules.repeated_hour) {
+            (Offsets::One(offset), _) => Ok(Some(offset)),
+            // A day has one start, even if the clocks change at midnight.
+            (Offsets::Skipped(before, _) | Offsets::Repeated(before, _), _)
+                if written.is_date() =>
+            {
+                Ok(Some(before))
+            }
+            (Offsets::Repeated(before, _), Some(RepeatedHour::Earlier)) => Ok(Some(before)),
+            (Offsets::Repeated(_, after), Some(RepeatedHour::Later)) => Ok(Some(after)),
+            (Offsets::Repeated(before, after), None) => Err(refusal(
+                &both("repeated", before, after),
+                "choose with --repeated-hour earlier or --repeated-hour later",
+            )),
+            (Offsets::Skipped(before, after), _) => {
+                Err(refusal(&both("skipped", before, after), "check the zone, or add an offset"))
+            }
+        }
+    }
+
+    /// Reads `now`, `today`, `yesterday`, or a span with `ago`.
+    fn relative(&self, words: &str) -> Result<UnixTime, Refusal> {
+        if !matches!(words, "now" | "today" | "yesterday") && !words.ends_with("ago") {
+            return Err(refusal(
+                "is not a time",
+                "write one like 2024-01-02T09:30:00Z, or give its pattern with --time-format",
+            ));
+        }
+        let name = self.rules.zone.as_deref().unwrap_or("UTC");
+        let zone = zone::find(name).ok_or_else(|| unknown_zone(name))?;
+        let now = Timestamp::from_nanosecond(self.now.as_nanos()).map(|now| now.to_zoned(zone));
+        let time = now.and_then(|now| match words {
+            "now" => Ok(now),
+            "today" => now.start_of_day(),
+            "yesterday" => now.yesterday()?.start_of_day(),
+            _ => now.checked_add(words.parse::<jiff::Span>()?),
+        });
+        let advice = "write a number and a unit, such as '7 days ago'";
+        let time = time.map_err(|_| refusal("is not a time", advice))?;
+        Ok(UnixTime::from_nanos(time.timestamp().as_nanosecond()))
+    }
+}
+
+#[cold]
+fn refusal(why: &str, advice: &'static str) -> Refusal {
+    Refusal { message: why.into(), advice }
+}
+
+fn unknown_zone(name: &str) -> Refusal {
+    let why = format!("needs the zone '{}', which this system does not know", excerpt(name));
+    refusal(&why, "give --zone a name such as Europe/Berlin, or an offset such as +01:00")
+}
+
+#[cold]
+fn quoting(text: &str, why: Refusal) -> Refusal {
+    Refusal { message: format!("'{}' {}", excerpt(text), why.message), ..why }
+}
+
+fn shown_offset(seconds: i32) -> String {
+    let (sign, minutes) = (if seconds < 0 { '-' } else { '+' }, seconds.abs() / 60);
+    format!("{sign}{:02}:{:02}", minutes / 60, minutes % 60)
+}
+
+/// The date and time that a clock shows, this many seconds after it showed 1970.
+fn civil(seconds: i64) -> DateTime {
+    let beyond = if seconds < 0 { Date::MIN } else { Date::MAX };
+    Timestamp::from_second(seconds).map_or(beyond.into(), |time| Offset::UTC.to_datetime(time))
+}
+
+#[cfg(test)]
+mod tests;

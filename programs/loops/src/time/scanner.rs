@@ -1,0 +1,302 @@
+//! Scans the usual spellings of times.
+//!
+//! jiff would need a try for each of hundreds of patterns, and `cargo idgen` does not optimise it. The
+//! tests compare this scanner with jiff.
+
+use jiff::civil::Date;
+
+use super::unit::decimal_fraction;
+use super::written::{DAY_SECONDS, Written, date, of_day, seconds_of};
+use super::{Format, Refusal, refusal};
+
+#[rustfmt::skip]
+const MONTHS: [&str; 12] = [
+    "january", "february", "march", "april", "may", "june", "july", "august", "september", "october",
+    "november", "december",
+];
+
+/// The days of the week, from that of 1970-01-01.
+const DAYS: [&str; 7] =
+    ["thursday", "friday", "saturday", "sunday", "monday", "tuesday", "wednesday"];
+
+const MONTH_KEYS: [[u8; 3]; 12] = keys(MONTHS);
+const DAY_KEYS: [[u8; 3]; 7] = keys(DAYS);
+
+/// Returns `None` if the text has none of the usual spellings.
+pub(super) fn scan<'a>(text: &'a str, format: &Format) -> Option<Result<Written<'a>, Refusal>> {
+    let mut scanner = Scanner { text, ..Scanner::default() };
+    scanner.scan().map(|()| scanner.written(format))
+}
+
+/// Collects the parts of a time, in any order. Its methods return `None` for an unknown spelling.
+#[derive(Default)]
+struct Scanner<'a> {
+    text: &'a str,
+    at: usize,
+    /// The first `count` are the numbers of the date, each with its number of digits.
+    numbers: [(u32, usize); 3],
+    count: usize,
+    /// The month, if it is a word.
+    month: Option<u32>,
+    /// An index of `DAYS`.
+    weekday: Option<usize>,
+    /// Hour, minute and second.
+    clock: Option<[u32; 3]>,
+    /// Where the last part of the date has ended.
+    date_end: usize,
+    found: Written<'a>,
+}
+
+impl<'a> Scanner<'a> {
+    fn scan(&mut self) -> Option<()> {
+        self.usual_start();
+        while let Some(byte) = self.peek(0) {
+            let is_sign = || self.peek(1).is_some_and(|next| next.is_ascii_digit());
+            match byte {
+                b'0'..=b'9' => self.numeric()?,
+                b'Z' if self.peek(1).is_none() && self.found.offset.is_none() => {
+                    self.found.offset = Some(0);
+                    self.found.is_utc = true;
+                    break;
+                }
+                b'-' if !is_sign()
+                    || (self.at == self.date_end && self.at > 0 && !self.has_date()) =>
+                {
+                    self.at += 1;
+                }
+                b'+' | b'-' => self.offset()?,
+                b' ' | b',' | b'.' | b'/' | b'_' => self.at += 1,
+                b'[' => {
+                    self.found.zone =
+                        Some(self.enclosed(']').filter(|it| !it.contains(['=', '!']))?.into())
+                }
+                // JavaScript adds the zone's name to its offset.
+                b'(' if self.found.offset.is_some() => _ = self.enclosed(')')?,
+                _ if byte.is_ascii_alphabetic() => self.word()?,
+                _ => {
+                    let is_skipped = |it: &char| it.is_whitespace() || "年月日".contains(*it);
+                    self.at += self.text[self.at..].chars().next().filter(is_skipped)?.len_utf8();
+                }
+            }
+        }
+        // Without a time of day, `-05:00` may be one.
+        let has_stray_offset = self.clock.is_none() && self.found.offset.is_some_and(|it| it != 0);
+        (self.has_date() && !has_stray_offset).then_some(())
+    }
+
+    /// Takes a start like `2024-01-02T` in one step. This only saves time.
+    fn usual_start(&mut self) {
+        let Some(&[a, b, c, d, b'-' | b'/', e, f, b'-' | b'/', g, h, b'T' | b' ']) =
+            self.text.as_bytes().first_chunk()
+        else {
+            return;
+        };
+        let digits = [a, b, c, d, e, f, g, h].map(|byte| u32::from(byte.wrapping_sub(b'0')));
+        if digits.iter().all(|&digit| digit < 10) {
+            let [a, b, c, d, e, f, g, h] = digits;
+            self.numbers =
+                [(1_000 * a + 100 * b + 10 * c + d, 4), (10 * e + f, 2), (10 * g + h, 2)];
+            self.count = 3;
+            self.at = 11;
+        }
+    }
+
+    fn has_date(&self) -> bool {
+        self.count + usize::from(self.month.is_some()) == 3
+    }
+
+    fn peek(&self, ahead: usize) -> Option<u8> {
+        self.text.as_bytes().get(self.at + ahead).copied()
+    }
+
+    fn take(&mut self, is_part: impl Fn(u8) -> bool) -> &'a [u8] {
+        let rest = &self.text.as_bytes()[self.at..];
+        let length = rest.iter().position(|&byte| !is_part(byte)).unwrap_or(rest.len());
+        self.at += length;
+        &rest[..length]
+    }
+
+    /// Takes up to four digits, and returns their value and their number.
+    #[inline(always)]
+    fn number(&mut self) -> Option<(u32, usize)> {
+        let (mut value, mut digits) = (0, 0);
+        while let Some(digit @ b'0'..=b'9') = self.peek(digits).filter(|_| digits <= 4) {
+            value = 10 * value + u32::from(digit - b'0');
+            digits += 1;
+        }
+        self.at += digits;
+        matches!(digits, 1..=4).then_some((value, digits))
+    }
+
+    /// Takes the separator and two digits, if they follow.
+    fn field(&mut self, separator: u8) -> Option<u32> {
+        let [first, tens @ b'0'..=b'9', ones @ b'0'..=b'9', ..] = self.text.as_bytes()[self.at..]
+        else {
+            return None;
+        };
+        (first == separator).then(|| {
+            self.at += 3;
+            u32::from(10 * (tens - b'0') + ones - b'0')
+        })
+    }
+
+    fn enclosed(&mut self, end: char) -> Option<&'a str> {
+        let (inner, _) = self.text[self.at + 1..].split_once(end)?;
+        self.at += inner.len() + 2;
+        Some(inner)
+    }
+
+    /// Takes a number of the date, or the time of day.
+    fn numeric(&mut self) -> Option<()> {
+        let (value, digits) = self.number()?;
+        let next = self.peek(0);
+        if self.has_date() || (digits <= 2 && next == Some(b':')) {
+            return self.time_of_day(Some(value).filter(|_| digits <= 2 && self.clock.is_none())?);
+        }
+        self.numbers[self.count] = (value, digits);
+        self.count += 1;
+        // Apache's logs have a colon after the year.
+        self.at += usize::from(next == Some(b':') && self.has_date());
+        self.date_end = self.at;
+        Some(())
+    }
+
+    fn time_of_day(&mut self, hour: u32) -> Option<()> {
+        let separator = if self.peek(0) == Some(b'.') { b'.' } else { b':' };
+        let minute = self.field(separator);
+        let second = self.field(separator);
+        if second.is_some()
+            && matches!(self.peek(0), Some(b'.' | b','))
+            && self.peek(1).is_some_and(|it| it.is_ascii_digit())
+        {
+            self.at += 1;
+            let fraction = decimal_fraction(self.take(|it| it.is_ascii_digit()))?;
+            self.found.nanos = (fraction / 1_000_000_000).try_into().ok()?;
+        }
+        let has_half = || self.text[self.at..].trim_start().starts_with(['a', 'A', 'p', 'P']);
+        if (minute.is_none() && !has_half()) || self.peek(0).is_some_and(|it| it.is_ascii_digit()) {
+            return None;
+        }
+        self.clock = Some([hour, minute.unwrap_or(0), second.unwrap_or(0)]);
+        self.found.step_seconds = if second.is_some() { 1 } else { 60 };
+        Some(())
+    }
+
+    fn offset(&mut self) -> Option<()> {
+        let sign = if self.peek(0) == Some(b'-') { -1 } else { 1 };
+        self.at += 1;
+        let (hours, minutes) = match self.number()? {
+            (hours, 1 | 2) => (hours, self.field(b':').unwrap_or(0)),
+            (both, 4) => (both / 100, both % 100),
+            _ => return None,
+        };
+        // `GMT+0100` is one offset.
+        let is_first = self.found.offset.is_none() || self.found.is_utc;
+        let seconds = of_day(hours, minutes, 0).filter(|_| is_first)?;
+        self.found.offset = Some(sign * i32::try_from(seconds).ok()?);
+        self.found.is_utc = false;
+        Some(())
+    }
+
+    fn word(&mut self) -> Option<()> {
+        let start = self.at;
+        let word = self.take(|it| it.is_ascii_alphabetic());
+        // The first three letters tell all words apart.
+        let letter = |at: usize| word.get(at).map_or(b' ', u8::to_ascii_lowercase);
+        let key = [letter(0), letter(1), letter(2)];
+        let is = |names: &[&[u8; 3]]| word.len() <= 3 && names.contains(&&key);
+        if is(&[b"t  ", b"at ", b"st ", b"nd ", b"rd ", b"th "]) {
+            // These carry no value.
+        } else if is(&[b"z  ", b"utc", b"gmt", b"ut "]) {
+            self.found.is_utc = self.found.offset.is_none();
+            self.found.offset = Some(self.found.offset.unwrap_or(0)).filter(|it| *it == 0);
+            self.found.offset?;
+        } else if let Some(index) = index_of(&MONTH_KEYS, &MONTHS, key, word) {
+            self.month =
+                u32::try_from(index + 1).ok().filter(|_| self.month.is_none() && !self.has_date());
+            self.month?;
+            self.date_end = self.at;
+        } else if let Some(index) = index_of(&DAY_KEYS, &DAYS, key, word) {
+            self.weekday = Some(index);
+        } else if is(&[b"am ", b"pm "]) || (is(&[b"a  ", b"p  "]) && self.peek(0) == Some(b'.')) {
+            self.take(|it| b".mM".contains(&it));
+            let [hour, ..] = self.clock.as_mut().filter(|[hour, ..]| (1..=12).contains(hour))?;
+            *hour = *hour % 12 + if word[0].eq_ignore_ascii_case(&b'p') { 12 } else { 0 };
+        } else if self.peek(0) == Some(b'/') {
+            self.take(|it| it.is_ascii_graphic());
+            self.found.zone = Some(self.text[start..self.at].into());
+        } else if matches!(word.len(), 3..=5) && word.iter().all(u8::is_ascii_uppercase) {
+            self.found.abbreviation = Some(&self.text[start..self.at]);
+        } else {
+            return None;
+        }
+        Some(())
+    }
+
+    fn written(self, format: &Format) -> Result<Written<'a>, Refusal> {
+        let day = seconds_of(self.date(format)?);
+        if self
+            .weekday
+            .is_some_and(|it| (day / i64::from(DAY_SECONDS)).rem_euclid(7).try_into() != Ok(it))
+        {
+            return Err(refusal("names another day of the week than its date has", ""));
+        }
+        let Some([hour, minute, second]) = self.clock else {
+            return Ok(Written { seconds: day, step_seconds: DAY_SECONDS, ..self.found });
+        };
+        let in_day =
+            of_day(hour, minute, second).ok_or_else(|| refusal("has no valid time of day", ""))?;
+        Ok(Written { seconds: day + in_day, ..self.found })
+    }
+
+    /// The one date that the numbers can mean.
+    fn date(&self, format: &Format) -> Result<Date, Refusal> {
+        let of = |(year, digits): (u32, usize), month: u32, day: u32| match digits {
+            4 => date([year, month, day]),
+            2 => date([year + if year < 69 { 2_000 } else { 1_900 }, month, day]),
+            _ => None,
+        };
+        let [a, b, c] = self.numbers;
+        let only = match (self.month, format) {
+            (Some(month), _) if a.1 == 4 => of(a, month, b.0),
+            (Some(month), _) => of(b, month, a.0),
+            _ if a.1 == 4 || (c.1 != 4 && self.text.contains('年')) => of(a, b.0, c.0),
+            (_, Format::DayFirst) => of(c, b.0, a.0),
+            (_, Format::MonthFirst) => of(c, a.0, b.0),
+            _ => one_of([of(c, b.0, a.0), of(c, a.0, b.0), of(a, b.0, c.0).filter(|_| c.1 <= 2)])?,
+        };
+        only.ok_or_else(|| refusal("has no valid date", ""))
+    }
+}
+
+/// The first three letters of each name.
+const fn keys<const N: usize>(names: [&str; N]) -> [[u8; 3]; N] {
+    let mut keys = [[0; 3]; N];
+    let mut at = 0;
+    while at < N {
+        let name = names[at].as_bytes();
+        keys[at] = [name[0], name[1], name[2]];
+        at += 1;
+    }
+    keys
+}
+
+/// The index of the name that begins with the word. `key` has the word's first letters.
+#[inline(always)]
+fn index_of(keys: &[[u8; 3]], names: &[&str], key: [u8; 3], word: &[u8]) -> Option<usize> {
+    let index = keys.iter().position(|it| *it == key)?;
+    (word.len() == 3 || names[index].as_bytes().get(..word.len())?.eq_ignore_ascii_case(word))
+        .then_some(index)
+}
+
+/// The valid date among those of several orders. Fails if they give different dates.
+fn one_of(dates: [Option<Date>; 3]) -> Result<Option<Date>, Refusal> {
+    let mut dates = dates.into_iter().flatten();
+    let Some(first) = dates.next() else { return Ok(None) };
+    let others: String = dates.filter(|it| *it != first).map(|it| format!(" or {it}")).collect();
+    if others.is_empty() {
+        return Ok(Some(first));
+    }
+    let advice = "choose with --time-format day-first or --time-format month-first";
+    Err(refusal(&format!("may be {first}{others}"), advice))
+}

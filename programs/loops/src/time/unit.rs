@@ -1,0 +1,135 @@
+//! Times that are plain numbers.
+
+use idgen::UnixTime;
+
+use super::{Refusal, SECOND, refusal};
+
+/// The years 1980 to 2286 in Unix seconds. In this range, a number can have only one unit of Unix time.
+const USUAL_SECONDS: std::ops::Range<u64> = 315_532_800..10_000_000_000;
+
+/// What a number counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unit {
+    /// Seconds since 1970.
+    Seconds,
+    /// Milliseconds since 1970.
+    Milliseconds,
+    /// Microseconds since 1970.
+    Microseconds,
+    /// Nanoseconds since 1970.
+    Nanoseconds,
+    /// .NET's ticks of 100 ns since the year 1.
+    Dotnet,
+    /// Windows' steps of 100 ns since 1601.
+    Filetime,
+    /// A spreadsheet's days since 1899-12-30.
+    Excel,
+}
+
+/// A number that is not negative, with up to 18 decimals.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Number {
+    whole: u64,
+    /// The fraction, in units of 10^-18.
+    fraction: u64,
+    /// Whether an `@` marks it as Unix seconds.
+    is_marked: bool,
+}
+
+impl Number {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let digits = text.strip_prefix('@').unwrap_or(text);
+        // Nineteen digits cannot overflow, and are enough for nanoseconds.
+        let leading = digits.bytes().take(19).take_while(u8::is_ascii_digit);
+        let (whole, length) = leading
+            .fold((0, 0), |(sum, length), digit| (10 * sum + u64::from(digit - b'0'), length + 1));
+        let fraction = match digits.as_bytes()[length..] {
+            [] => 0,
+            // A comma before three digits may separate thousands, or a second column.
+            [b'.', ref decimals @ ..] => decimal_fraction(decimals)?,
+            [b',', ref decimals @ ..] if length == 5 => decimal_fraction(decimals)?,
+            _ => return None,
+        };
+        let is_marked = digits.len() < text.len();
+        (length > 0).then_some(Self { whole, fraction, is_marked })
+    }
+
+    pub(super) fn is_whole(self) -> bool {
+        self.fraction == 0
+    }
+
+    /// The Unix time in the one unit that gives a usual year.
+    pub(super) fn as_unix_time(self) -> Option<UnixTime> {
+        let fits = |per_second: u64| USUAL_SECONDS.contains(&(self.whole / per_second));
+        self.in_unit(match self.whole {
+            0 => Unit::Seconds,
+            whole if self.is_marked && whole < USUAL_SECONDS.end => Unit::Seconds,
+            _ if fits(1) => Unit::Seconds,
+            _ if fits(1_000) => Unit::Milliseconds,
+            _ if fits(1_000_000) => Unit::Microseconds,
+            _ if fits(1_000_000_000) => Unit::Nanoseconds,
+            _ => return None,
+        })
+    }
+
+    /// The time, unless it is after the year 9999.
+    #[inline]
+    pub(super) fn in_unit(self, unit: Unit) -> Option<UnixTime> {
+        const END: i128 = 253_402_300_800 * SECOND;
+        let (step, epoch_seconds) = match unit {
+            Unit::Seconds => (SECOND, 0),
+            Unit::Milliseconds => (1_000_000, 0),
+            Unit::Microseconds => (1_000, 0),
+            Unit::Nanoseconds => (1, 0),
+            Unit::Dotnet => (100, -62_135_596_800),
+            Unit::Filetime => (100, -11_644_473_600),
+            Unit::Excel => (86_400 * SECOND, -2_209_161_600),
+        };
+        let mut nanos = i128::from(self.whole) * step;
+        if self.fraction > 0 {
+            nanos += i128::from(self.fraction) * step / (SECOND * SECOND);
+        }
+        if unit == Unit::Excel {
+            // A spreadsheet keeps milliseconds, and prints 09:30 as 0.395833333333333.
+            nanos = (nanos + 500_000) / 1_000_000 * 1_000_000;
+        }
+        let nanos = nanos + epoch_seconds * SECOND;
+        (nanos < END).then(|| UnixTime::from_nanos(nanos))
+    }
+
+    /// Returns a warning if the number was read as `time`, but is more likely ticks of .NET. Those of
+    /// the years 1970 to 2100 look like Unix nanoseconds from around 1990.
+    pub(super) fn doubt(self, text: &str, time: UnixTime) -> Option<String> {
+        let ticks = Some(self).filter(|it| it.whole >= 10_u64.pow(17))?.recent(Unit::Dotnet)?;
+        Some(format!(
+            "'{text}' was read as Unix nanoseconds, which gives {time}; as ticks of .NET it is \
+             {ticks}; choose with --time-unit dotnet or --time-unit ns"
+        ))
+    }
+
+    /// The refusal of a number that is no usual Unix time.
+    pub(super) fn refusal(self) -> Refusal {
+        let others = [
+            (Unit::Excel, "a spreadsheet's days", "if that is right, give --time-unit excel"),
+            (Unit::Filetime, "Windows' FILETIME", "if that is right, give --time-unit filetime"),
+        ];
+        let why = "is no Unix time from 1980 to 2286";
+        let likely = others.into_iter().find_map(|(unit, name, advice)| {
+            Some(refusal(&format!("{why}; as {name} it is {}", self.recent(unit)?), advice))
+        });
+        likely.unwrap_or_else(|| refusal(why, "name its unit with --time-unit"))
+    }
+
+    /// The time in this unit, if it is in the years 1970 to 2100.
+    fn recent(self, unit: Unit) -> Option<UnixTime> {
+        self.in_unit(unit).filter(|time| (0..4_133_980_800 * SECOND).contains(&time.as_nanos()))
+    }
+}
+
+/// The digits after a decimal point, in units of 10^-18.
+pub(super) fn decimal_fraction(digits: &[u8]) -> Option<u64> {
+    let missing = 18_u32.checked_sub(u32::try_from(digits.len()).ok()?)?;
+    let add =
+        |sum: u64, digit: &u8| digit.is_ascii_digit().then(|| 10 * sum + u64::from(digit - b'0'));
+    Some(digits.iter().try_fold(0, add)? * 10_u64.pow(missing))
+}

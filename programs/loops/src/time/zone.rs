@@ -1,0 +1,154 @@
+//! Finds the offsets of local times, and remembers them.
+//!
+//! `cargo idgen` does not optimise jiff, and a look-up there takes as long as dozens of rows. So each
+//! stretch between two changes of the clocks is looked up once.
+
+use std::ops::Range;
+
+use jiff::Timestamp;
+use jiff::fmt::temporal::DateTimeParser;
+use jiff::tz::{AmbiguousOffset, TimeZone};
+
+use super::{Refusal, civil, refusal, shown_offset};
+
+/// Greatest number of zones that are remembered.
+const MAX_ZONES: usize = 64;
+
+/// Abbreviations, with their offsets in minutes. Some have several meanings.
+#[rustfmt::skip]
+const ABBREVIATIONS: [(&str, &[i32]); 30] = [
+    ("WET", &[0]), ("WEST", &[60]), ("CET", &[60]), ("CEST", &[120]), ("MEZ", &[60]), ("MESZ", &[120]),
+    ("EET", &[120]), ("EEST", &[180]), ("SAST", &[120]), ("HKT", &[480]), ("JST", &[540]), ("KST", &[540]),
+    ("AWST", &[480]), ("AEST", &[600]), ("AEDT", &[660]), ("NZST", &[720]), ("NZDT", &[780]),
+    ("HST", &[-600]), ("AKST", &[-540]), ("AKDT", &[-480]), ("PDT", &[-420]), ("MST", &[-420]),
+    ("MDT", &[-360]), ("EST", &[-300]), ("EDT", &[-240]),
+    ("PST", &[-480, 480]), ("CST", &[-360, 480]), ("CDT", &[-300, -240]), ("BST", &[60, 360]),
+    ("IST", &[330, 60, 120]),
+];
+
+/// The seconds by which a local time is ahead of UTC.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Offsets {
+    One(i32),
+    /// The clocks never show this time. These are the offsets before and after their change.
+    Skipped(i32, i32),
+    /// The clocks show it twice.
+    Repeated(i32, i32),
+}
+
+/// The zones that were asked for, by their names. An unknown name has no zone.
+#[derive(Debug, Default)]
+pub(super) struct Zones(Vec<(String, Option<Zone>)>);
+
+#[derive(Debug)]
+struct Zone {
+    rules: TimeZone,
+    /// Sorted by time.
+    stretches: Vec<Stretch>,
+}
+
+/// Local seconds that each occur once, and all have the same offset.
+#[derive(Debug)]
+struct Stretch {
+    seconds: Range<i64>,
+    offset: i32,
+    abbreviation: String,
+}
+
+/// The zone with this name or offset.
+pub(super) fn find(name: &str) -> Option<TimeZone> {
+    DateTimeParser::new().parse_time_zone(name).ok()
+}
+
+impl Zones {
+    /// The offsets of a local time, given in seconds since 1970. `None` if the zone is unknown.
+    pub(super) fn offsets(&mut self, name: &str, seconds: i64) -> Option<Offsets> {
+        Some(self.get(name)?.stretch(seconds).map_or_else(|it| it, |it| Offsets::One(it.offset)))
+    }
+
+    /// The offset that an abbreviation means. The user's zone decides, if it has that abbreviation.
+    pub(super) fn of_abbreviation(
+        &mut self,
+        short: &str,
+        zone: Option<&str>,
+        seconds: i64,
+    ) -> Result<i32, Refusal> {
+        if let Some(offset) = zone.and_then(|name| self.get(name)?.offset_called(short, seconds)) {
+            return Ok(offset);
+        }
+        let why = match ABBREVIATIONS.iter().find(|(name, _)| *name == short) {
+            Some((_, [minutes])) => return Ok(60 * minutes),
+            Some((_, several)) => {
+                let offsets: Vec<_> = several.iter().map(|it| shown_offset(60 * it)).collect();
+                format!("has the zone {short}, which may be {}", offsets.join(" or "))
+            }
+            None => format!("has the unknown zone {short}"),
+        };
+        Err(refusal(&why, "give its full name with --zone, such as --zone America/Chicago"))
+    }
+
+    fn get(&mut self, name: &str) -> Option<&mut Zone> {
+        let at = self.0.iter().position(|(known, _)| known == name).unwrap_or_else(|| {
+            self.0.truncate(MAX_ZONES - 1);
+            let zone = find(name).map(|rules| Zone { rules, stretches: Vec::new() });
+            self.0.push((name.into(), zone));
+            self.0.len() - 1
+        });
+        self.0[at].1.as_mut()
+    }
+}
+
+impl Zone {
+    /// The stretch with this local time, or else the offsets around it.
+    fn stretch(&mut self, seconds: i64) -> Result<&Stretch, Offsets> {
+        let at = self.stretches.partition_point(|it| it.seconds.end <= seconds);
+        if !self.stretches.get(at).is_some_and(|it| it.seconds.contains(&seconds)) {
+            let offset = match self.rules.to_ambiguous_timestamp(civil(seconds)).offset() {
+                AmbiguousOffset::Unambiguous { offset } => offset.seconds(),
+                AmbiguousOffset::Gap { before, after } => {
+                    return Err(Offsets::Skipped(before.seconds(), after.seconds()));
+                }
+                AmbiguousOffset::Fold { before, after } => {
+                    return Err(Offsets::Repeated(before.seconds(), after.seconds()));
+                }
+            };
+            let stretch = self.stretch_around(seconds, offset).ok_or(Offsets::One(offset))?;
+            self.stretches.insert(at, stretch);
+        }
+        Ok(&self.stretches[at])
+    }
+
+    fn stretch_around(&self, seconds: i64, offset: i32) -> Option<Stretch> {
+        let time = |seconds| Timestamp::from_second(seconds).ok();
+        let utc = seconds - i64::from(offset);
+        let start = match self.rules.preceding(time(utc + 1)?).next() {
+            Some(change) => {
+                let at = change.timestamp().as_second();
+                at + i64::from(offset.max(self.rules.to_offset(time(at - 1)?).seconds()))
+            }
+            None => i64::MIN,
+        };
+        let end = self.rules.following(time(utc)?).next().map_or(i64::MAX, |change| {
+            change.timestamp().as_second() + i64::from(offset.min(change.offset().seconds()))
+        });
+        let abbreviation = self.rules.to_offset_info(time(utc)?).abbreviation().into();
+        (start..end).contains(&seconds).then_some(Stretch {
+            seconds: start..end,
+            offset,
+            abbreviation,
+        })
+    }
+
+    /// The offset at this local time, if the zone then has this abbreviation.
+    fn offset_called(&mut self, short: &str, seconds: i64) -> Option<i32> {
+        let offsets = match self.stretch(seconds) {
+            Ok(stretch) => return (stretch.abbreviation == short).then_some(stretch.offset),
+            Err(Offsets::Repeated(before, after)) => [before, after],
+            Err(_) => return None,
+        };
+        offsets.into_iter().find(|&offset| {
+            Timestamp::from_second(seconds - i64::from(offset))
+                .is_ok_and(|time| self.rules.to_offset_info(time).abbreviation() == short)
+        })
+    }
+}

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 use std::fmt;
+use std::time::Duration;
 
 use idgen::UnixTime;
 use jiff::civil::DateTime;
@@ -12,7 +13,7 @@ use jiff::{Timestamp, Unit};
 const DAYS_PER_YEAR: f64 = 365.2425;
 
 /// Displays how long before or after `now` a time is, in the two largest units of the UTC calendar.
-/// For example: `3 years 2 months ago`, `in 4 ms` or `now`.
+/// For example: `3 years 2 months ago`, `in 4 seconds` or `now`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Age {
     pub(crate) time: UnixTime,
@@ -28,10 +29,25 @@ impl fmt::Display for Age {
         };
         match time.cmp(&now) {
             Ordering::Less => write!(f, "{distance} ago"),
-            Ordering::Equal => f.write_str("now"),
-            Ordering::Greater => write!(f, "in {distance}"),
+            // A generator may run a little ahead of the clock.
+            _ if time.as_nanos() - now.as_nanos() < 1_000_000_000 => f.write_str("now"),
+            _ => write!(f, "in {distance}"),
         }
     }
+}
+
+/// A length of time in its two largest units, such as `15 days 3 hours`. Less than a minute stays exact.
+pub(crate) fn length(length: Duration) -> String {
+    let seconds = i64::try_from(length.as_secs()).unwrap_or(i64::MAX);
+    if seconds < 60 {
+        return format!("{length:?}");
+    }
+    two_largest(&[
+        (seconds / 86_400, "day"),
+        (seconds / 3_600 % 24, "hour"),
+        (seconds / 60 % 60, "minute"),
+        (seconds % 60, "second"),
+    ])
 }
 
 /// Date and time of day in UTC; `None` outside the calendar library's range.
@@ -42,7 +58,7 @@ fn civil(time: UnixTime) -> Option<DateTime> {
 fn in_units(early: DateTime, late: DateTime) -> String {
     // This cannot fail, because both times are within the calendar's range.
     let span = early.until((Unit::Year, late)).unwrap_or_default();
-    let units = [
+    two_largest(&[
         (i64::from(span.get_years()), "year"),
         (i64::from(span.get_months()), "month"),
         (i64::from(span.get_days()), "day"),
@@ -52,7 +68,10 @@ fn in_units(early: DateTime, late: DateTime) -> String {
         (span.get_milliseconds(), "ms"),
         (span.get_microseconds(), "µs"),
         (span.get_nanoseconds(), "ns"),
-    ];
+    ])
+}
+
+fn two_largest(units: &[(i64, &str)]) -> String {
     let first = units.iter().position(|&(count, _)| count != 0).unwrap_or(units.len());
     let parts: Vec<_> =
         units.iter().skip(first).take(2).filter_map(|&unit| with_unit(unit)).collect();
@@ -95,8 +114,9 @@ mod tests {
             ("2026-06-01T11:58:30Z", "1 minute 30 seconds ago"),
             ("2026-06-01T11:59:58.995Z", "1 second 5 ms ago"),
             ("2026-06-01T12:00:00Z", "now"),
-            ("2026-06-01T12:00:00.004Z", "in 4 ms"),
-            ("2026-06-01T12:00:00.000001002Z", "in 1 µs 2 ns"),
+            ("2026-06-01T12:00:00.004Z", "now"),
+            ("2026-06-01T11:59:59.999998998Z", "1 µs 2 ns ago"),
+            ("2026-06-01T12:00:04Z", "in 4 seconds"),
             ("2028-08-01T12:00:00Z", "in 2 years 2 months"),
         ] {
             assert_eq!(age(time, NOW), expected, "{time}");

@@ -1,11 +1,12 @@
 //! Arguments that several commands share: schemes, forms, layouts.
 
-use std::ffi::OsString;
-use std::path::PathBuf;
+use std::convert::Infallible;
+use std::ffi::{OsStr, OsString};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::{Arg, Args, Command};
 use idgen::catalog::Entry;
 use idgen::clock::{Clock, SystemClock};
 use idgen::config::parse_duration;
@@ -70,8 +71,8 @@ pub(crate) fn command_line() -> Vec<OsString> {
 }
 
 /// Accepts the name of any scheme in the catalog, or of any other id format that idgen can decode.
-pub(crate) fn format_names() -> impl TypedValueParser<Value = String> {
-    with_aliases(names(|_| true, |_| true))
+pub(crate) fn format_names() -> SchemeNames {
+    SchemeNames(names(|_| true, |_| true))
 }
 
 /// The names of the codecs for which `fits` is true.
@@ -81,39 +82,44 @@ pub(crate) fn codec_names(fits: fn(&Codec) -> bool) -> impl Iterator<Item = Poss
 
 /// Accepts every scheme of the catalog and every preset, but lists in the help only those for which
 /// `fits` is true.
-pub(crate) fn names_that(fits: fn(&Entry) -> bool) -> PossibleValuesParser {
+pub(crate) fn names_that(fits: fn(&Entry) -> bool) -> SchemeNames {
     let entries = idgen::catalog().iter().chain(idgen::presets());
-    PossibleValuesParser::new(entries.map(|entry| value(entry, fits)))
+    SchemeNames(entries.map(|entry| value(entry, fits)).collect())
 }
 
-/// Also accepts the names that other tools give to UUIDs.
-pub(crate) fn with_aliases(names: Vec<PossibleValue>) -> impl TypedValueParser<Value = String> {
-    const ALIASES: [&str; 7] = ["guid", "uuid4", "uuidv4", "v4", "uuid7", "uuidv7", "v7"];
-    let own = |alias: &str| if alias.ends_with('7') { "uuid-v7" } else { "uuid-v4" };
-    let usable = ALIASES.iter().filter(|alias| names.iter().any(|it| it.get_name() == own(alias)));
-    let hidden = usable.map(|alias| PossibleValue::new(alias).hide(true));
-    let parser = PossibleValuesParser::new(names.iter().cloned().chain(hidden));
-    // An argument with `ignore_case` passes the name on as it was typed.
-    let parser = parser.map(|name| name.to_lowercase());
-    parser.map(move |name| if ALIASES.contains(&&*name) { own(&name).into() } else { name })
+/// Parses one of these names of schemes, in any letter case, or the name that another tool has for it.
+#[derive(Clone)]
+pub(crate) struct SchemeNames(pub(crate) Vec<PossibleValue>);
+
+impl TypedValueParser for SchemeNames {
+    type Value = String;
+
+    fn parse_ref(
+        &self,
+        command: &Command,
+        arg: Option<&Arg>,
+        text: &OsStr,
+    ) -> Result<String, clap::Error> {
+        let lower = text.to_string_lossy().to_lowercase();
+        let is_listed = |name: &&str| self.0.iter().any(|it| it.get_name() == *name);
+        let name =
+            [Some(&*lower), idgen_guess::own_name(&lower)].into_iter().flatten().find(is_listed);
+        PossibleValuesParser::new(self.0.clone()).parse_ref(
+            command,
+            arg,
+            name.map_or(text, OsStr::new),
+        )
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        Some(Box::new(self.0.iter().cloned()))
+    }
 }
 
-/// Reads a time, `now`, `today`, `yesterday`, or a span with `ago`. Days are those of UTC.
-pub(crate) fn instant(text: &str) -> Result<UnixTime, String> {
-    let words = text.trim().to_lowercase();
-    let now = jiff::Timestamp::from_nanosecond(SystemClock.wall().as_nanos());
-    let now = now.map(|now| now.to_zoned(jiff::tz::TimeZone::UTC));
-    let time = match &*words {
-        "now" => now,
-        "today" => now.and_then(|now| now.start_of_day()),
-        "yesterday" => now.and_then(|now| now.yesterday()?.start_of_day()),
-        _ if words.ends_with("ago") => {
-            now.and_then(|now| now.checked_add(words.parse::<jiff::Span>()?))
-        }
-        _ => return idgen::config::parse_instant(text),
-    };
-    let time = time.map_err(|_| "write a number and a unit, such as '7 days ago'")?;
-    Ok(UnixTime::from_nanos(time.timestamp().as_nanosecond()))
+/// Like [`SchemeNames`], for a value that may also be a file or a layout.
+pub(crate) fn scheme_or_other(text: &str) -> Result<String, Infallible> {
+    let is_settled = idgen_guess::find(text).is_some() || Path::new(text).exists();
+    Ok(idgen_guess::own_name(text).filter(|_| !is_settled).unwrap_or(text).into())
 }
 
 fn value(entry: &'static Entry, fits: fn(&Entry) -> bool) -> PossibleValue {

@@ -3,33 +3,37 @@
 use std::io::{self, BufWriter, Write};
 
 use clap::Args;
-use idgen::config::parse_instant;
-use idgen::input::{Options, Value, escaped};
-use idgen::{Scheme, TimeRangeError, UnixTime};
-use idgen_loops::Line;
+use idgen::input::{Options, Value};
+use idgen::{Scheme, UnixTime};
+use idgen_loops::time::Times;
+use idgen_loops::{Backdater, Line};
 
 use crate::exit::Failure;
 use crate::input::Source;
 use crate::rows::{NewColumn, Rows};
 use crate::stdout;
+use crate::times::{TimeFlags, in_full, note_doubt, of_flag};
 
 /// The flags that mean nothing to ids for a given time, which come from no generator.
 const OF_A_GENERATOR: [&str; 6] = ["node", "block", "max_drift", "max_wait", "spread", "window"];
 
+const HEADING: &str = "Ids for a given time, only uuid-v7 and ulid";
+
 /// The flags that give the time.
 #[derive(Args, Debug)]
-#[command(next_help_heading = "Ids for a given time, only uuid-v7 and ulid")]
 pub(crate) struct Backdated {
-    /// Make ids with this time instead of the present one, such as 2024-01-01T09:30:00Z
-    #[arg(long, value_name = "TIME", value_parser = crate::arguments::instant,
-          conflicts_with_all = OF_A_GENERATOR)]
-    at: Option<UnixTime>,
-    /// Read times from standard input, and make one id for each row
+    /// Make ids with this time, such as 2024-01-01T09:30:00Z
+    #[arg(long, value_name = "TIME", conflicts_with_all = OF_A_GENERATOR, help_heading = HEADING)]
+    at: Option<String>,
+    /// Make an id for each time in a file or in standard input
     #[arg(long, conflicts_with_all = OF_A_GENERATOR, conflicts_with_all = ["at", "count"])]
+    #[arg(help_heading = HEADING)]
     times: bool,
-    /// Time zone of those times that name none, such as UTC or Europe/Berlin
-    #[arg(long, value_name = "ZONE", requires = "times")]
-    zone: Option<String>,
+    /// Keep the order of neighbouring rows whose times fall into one millisecond
+    #[arg(long, help_heading = HEADING)]
+    in_order: bool,
+    #[command(flatten)]
+    flags: TimeFlags,
     #[command(flatten)]
     source: Source,
     #[command(flatten)]
@@ -37,73 +41,63 @@ pub(crate) struct Backdated {
 }
 
 impl Backdated {
-    /// Writes the ids. Returns `None` if the flags give no time.
+    /// Whether the ids get a given time. Fails if a flag would have no effect.
+    pub(crate) fn is_wanted(&self) -> Result<bool, Failure> {
+        let usage = |message: &str| Err(Failure::Usage(message.into()));
+        if !self.times
+            && (self.source.selects() || self.source.has_files() || self.new_column.is_given())
+        {
+            return usage("--column, --key, --input and --add-column need --times");
+        }
+        let has_time = self.times || self.at.is_some();
+        if !has_time && (self.in_order || self.flags.is_given()) {
+            return usage("--in-order, --zone and the other flags for times need --at or --times");
+        }
+        Ok(has_time)
+    }
+
+    /// Writes the ids.
     pub(crate) fn run(
         &self,
         scheme: &Scheme,
         count: u64,
         line: &Line<'_>,
         json: bool,
-    ) -> Option<Result<(), Failure>> {
-        if self.times {
-            return Some(self.write_each(scheme, line, json));
-        }
-        if self.source.selects() || self.new_column.is_given() {
-            return Some(Err(Failure::Usage(
-                "--column, --key and --add-column need --times".into(),
-            )));
-        }
-        Some(write_at(scheme, self.at?, count, line))
-    }
-
-    fn write_each(&self, scheme: &Scheme, line: &Line<'_>, json: bool) -> Result<(), Failure> {
-        if let Err(error @ TimeRangeError::NotRandom { .. }) = scheme.at(UnixTime::EPOCH) {
-            return Err(failure(&error));
-        }
+    ) -> Result<(), Failure> {
+        let times = self.flags.reader();
+        let at = self.at.as_deref().map(|text| of_flag(&times, "--at", text)).transpose()?;
+        let ids = Backdater::new(scheme, &times, line, self.in_order);
+        let ids = ids.map_err(|error| Failure::Usage(error.to_string()))?;
         stdout::check()?;
-        let answer = |cell: &Value| {
-            let word = scheme.at(self.time(&cell.text)?).map_err(|error| error.to_string())?;
-            let mut text = Vec::new();
-            line.append_all(&[word], &mut text);
-            Ok(String::from_utf8_lossy(&text).into_owned())
+        let done = match at {
+            Some(time) => write_at(&ids, time, count),
+            None => self.write_each(&ids, &times, json),
         };
-        let rows = Rows { output: self.new_column.output(json, false)?, ..Rows::default() };
-        let options = self.source.applied_to(Options::names());
-        rows.each_piped(options, &mut |cells| cells.iter().map(answer).collect())
+        note_doubt(&times);
+        done
     }
 
-    fn time(&self, text: &str) -> Result<UnixTime, String> {
-        let in_zone = |zone: &str| parse_instant(&format!("{}[{zone}]", text.trim()));
-        // A date alone is valid without a zone, so the zone must be tried first.
-        let is_local =
-            in_zone("+00:00").is_ok() && in_zone("+01:00").is_ok() && !text.contains(['Z', 'z']);
-        let time = match &self.zone {
-            Some(zone) if is_local => in_zone(zone),
-            None if is_local => parse_instant(text).map_err(|_| {
-                format!("'{text}' has no time zone; give it with --zone, such as --zone UTC")
-            }),
-            _ => parse_instant(text),
-        };
-        time.map_err(|why| escaped(&why).to_string())
+    fn write_each(&self, ids: &Backdater<'_>, times: &Times, json: bool) -> Result<(), Failure> {
+        // `ids` answers each row as it is read, so only the rows without an id arrive here.
+        let explain = |cell: &Value| Err(ids.refusal(times.parse(&cell.text)?));
+        let output = self.new_column.output(json, false)?;
+        let rows = Rows { output, quick: Some(ids), ..Rows::default() };
+        rows.each_row(&self.source, Options::times(), &mut |cells| {
+            cells.iter().map(explain).collect()
+        })
     }
 }
 
 /// Writes `count` ids of one time.
-fn write_at(scheme: &Scheme, time: UnixTime, count: u64, line: &Line<'_>) -> Result<(), Failure> {
-    stdout::check()?;
+fn write_at(ids: &Backdater<'_>, time: UnixTime, count: u64) -> Result<(), Failure> {
     let mut out = BufWriter::new(io::stdout().lock());
     let mut text = Vec::new();
     for _ in 0..count {
         text.clear();
-        line.append_all(&[scheme.at(time).map_err(|error| failure(&error))?], &mut text);
+        if !ids.append(time, &mut text) {
+            return Err(Failure::Data(in_full(&ids.refusal(time))));
+        }
         out.write_all(&text)?;
     }
     Ok(out.flush()?)
-}
-
-fn failure(error: &TimeRangeError) -> Failure {
-    match error {
-        TimeRangeError::NotRandom { .. } => Failure::Usage(error.to_string()),
-        _ => Failure::Data(error.to_string()),
-    }
 }

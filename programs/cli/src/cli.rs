@@ -1,14 +1,20 @@
 //! The command line: its subcommands and global flags.
 
 use std::env;
+use std::ffi::OsString;
+use std::io::Write;
 
+use clap::builder::StyledStr;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use idgen::input::{escaped, excerpt};
 
+use crate::plausible::inspect_hint;
 #[cfg(unix)]
 use crate::torture;
 use crate::{
-    bench, convert, generate, inspect, name, nodes, plan, range, schemes, sql, validate, verify,
+    bench, convert, generate, grammar, help, inspect, name, nodes, plan, range, schemes, sql,
+    validate, verify,
 };
 
 /// Generate, inspect and check distributed unique ids.
@@ -25,9 +31,18 @@ pub(crate) struct Cli {
 impl Cli {
     /// Parses the arguments of the process, or exits with clap's error.
     pub(crate) fn from_arguments() -> Self {
-        let matches = crate::help::grouped(Self::command())
-            .try_get_matches_from(crate::arguments::command_line());
-        matches.and_then(|matches| Self::from_arg_matches(&matches)).unwrap_or_else(|error| {
+        let words = crate::arguments::command_line();
+        let mut root = help::grouped(Self::command());
+        let matches = grammar::matches(&mut root, &words);
+        matches.and_then(|matches| Self::from_arg_matches(&matches)).unwrap_or_else(|mut error| {
+            if error.kind() == ErrorKind::DisplayHelp
+                && let Some(text) = help::of_subcommand(&mut root, &words)
+            {
+                // A closed pipe is no failure.
+                let _ = write!(anstream::stdout(), "{}", text.ansi());
+                std::process::exit(0);
+            }
+            suggest_inspect(&mut error, &words);
             // clap's error quotes the argument as it was typed, so it may be very long, or contain
             // a password or control characters. Hide the password, and shorten and escape the rest.
             let rendered = error.render().ansi().to_string();
@@ -52,6 +67,15 @@ impl Cli {
     }
 }
 
+/// Adds the right command to the error for `idgen ID` or `idgen decode ID`.
+fn suggest_inspect(error: &mut clap::Error, words: &[OsString]) {
+    let mut words = words.iter().skip(1).filter(|_| error.kind() == ErrorKind::InvalidSubcommand);
+    if let Some(hint) = words.find_map(|word| inspect_hint(word.to_str()?)) {
+        error.remove(ContextKind::SuggestedSubcommand);
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(hint)]));
+    }
+}
+
 const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("IDGEN_COMMIT"), ")");
 
 const EXAMPLES: &str = "\
@@ -59,6 +83,8 @@ Examples:
   idgen generate -n 5
   idgen inspect 1541815603606036480
   idgen schemes
+
+A scheme, a file or a store may be a plain argument, or follow --scheme, --input or --store.
 
 Exit codes:
   0  success
@@ -85,7 +111,7 @@ pub(crate) enum Command {
     #[command(name = "serve", disable_help_flag = true)]
     InstalledServer {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-        arguments: Vec<std::ffi::OsString>,
+        arguments: Vec<OsString>,
     },
     /// Recommend a scheme for your workload, with its costs and its lifetime
     #[command(after_help = plan::EXAMPLES)]

@@ -5,7 +5,6 @@ use std::num::ParseIntError;
 use std::time::Duration;
 
 use clap::Args;
-use clap::builder::{PossibleValue, TypedValueParser};
 use idgen::generator::ErasedGenerator;
 use idgen::lease::Realm;
 use idgen::typed::Prefix;
@@ -13,7 +12,7 @@ use idgen::{AnyIds, Recipe, Scheme};
 use idgen_loops::{Line, optimised};
 use indicatif::ProgressBar;
 
-use crate::arguments::{Custom, form, form_names, generates, is_preset, names, with_aliases};
+use crate::arguments::{Custom, SchemeNames, form, form_names, generates, is_preset, names};
 use crate::backdated::Backdated;
 use crate::exit::Failure;
 use crate::{choice, state, stdout};
@@ -30,6 +29,7 @@ const LONG_WORK: u64 = 1_000_000;
 pub(crate) const EXAMPLES: &str = "\
 Examples:
   idgen generate
+  idgen generate uuid-v7 -n 5
   idgen generate twitter -n 3 --node 378 --form base32
   idgen generate -n 100000 --node 7 --json
   idgen generate --layout 41:5:5:12 --epoch 2024-01-01 --tick 1ms -n 3
@@ -54,7 +54,7 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme of the ids [default: snowflake]
-    #[arg(value_parser = scheme_names(), ignore_case = true, conflicts_with_all = ["config", "layout"])]
+    #[arg(value_parser = SchemeNames(names(generates, is_preset)), conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,
     /// Number of ids
     #[arg(short = 'n', long, value_name = "N", default_value_t = 1, value_parser = grouped)]
@@ -109,8 +109,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let scheme = recipe.scheme;
     let mut line = Line::new(&scheme, form(&arguments.form), arguments.json);
     line.prefix = prefix;
-    if let Some(done) = arguments.backdated.run(&scheme, arguments.count, &line, arguments.json) {
-        return done;
+    if arguments.backdated.is_wanted()? {
+        return arguments.backdated.run(&scheme, arguments.count, &line, arguments.json);
     }
     if arguments.stateless {
         recipe.settings.node = stateless_node(&recipe)?;
@@ -137,13 +137,6 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         write_ids(optimised(&ids), arguments.count, &line, &mut io::stdout().lock(), &progress);
     progress.finish_and_clear();
     done
-}
-
-/// The names of the schemes. A plain `uuid` is version 4, as for `uuidgen`.
-fn scheme_names() -> impl TypedValueParser<Value = String> {
-    let mut all = names(generates, is_preset);
-    all.push(PossibleValue::new("uuid").hide(true));
-    with_aliases(all).map(|name| if name == "uuid" { "uuid-v4".into() } else { name })
 }
 
 /// Reads a number whose digits may be in groups of three, such as 1,000 or 1_000_000.

@@ -1,22 +1,27 @@
 //! The flags and errors of commands that read ids, and the reading of configuration files.
 
 use std::fs::File;
-use std::io::{self, Write};
-use std::path::Path;
+use std::io::{self, Read, Write};
+use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use idgen::config::{MAX_CONFIG_BYTES, Validated, validate_config};
 pub(crate) use idgen::input::Value as Id;
 use idgen::input::{Encoding, Error, Fault, Invalid, Options, Reader, escaped, read_text};
+use idgen_loops::time::Refusal;
 use serde::Serialize;
 
 use crate::exit::Failure;
+use crate::plausible::inspect_hint;
 
 /// Flags that say where to find the values in the input.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct Source {
-    /// Read this column of CSV, TSV, an SQL client's table or an SQL dump. Give its name, or its
-    /// number counting from 1; in a dump, also TABLE.NAME
+    /// Read this file instead of standard input. Repeat the flag for several files
+    #[arg(long, value_name = "FILE")]
+    input: Vec<PathBuf>,
+    /// Read this column of a table. That may be CSV, TSV, an SQL client's output or an SQL dump. Give
+    /// its name, or its number counting from 1; in a dump, also TABLE.NAME
     #[arg(long, value_name = "NAME")]
     column: Option<String>,
     /// Read this key of JSON objects or of a log, such as order_id or order.id
@@ -41,6 +46,28 @@ enum EncodingName {
 }
 
 impl Source {
+    /// The files of `--input`.
+    pub(crate) fn files(&self) -> &[PathBuf] {
+        &self.input
+    }
+
+    pub(crate) fn has_files(&self) -> bool {
+        !self.input.is_empty()
+    }
+
+    /// Opens each file in turn, or else standard input. A file comes with its name.
+    pub(crate) fn open(
+        &self,
+    ) -> impl Iterator<Item = Result<(Option<String>, Box<dyn Read>), Failure>> {
+        let paths = self.input.iter().map(|path| Some(path).filter(|it| it.as_os_str() != "-"));
+        paths.chain(self.input.is_empty().then_some(None)).map(|path| {
+            let Some(path) = path else { return Ok((None, Box::new(io::stdin().lock()) as _)) };
+            let name = path.to_string_lossy().into_owned();
+            let file = File::open(path).map_err(|error| unreadable(&name, &error.into()))?;
+            Ok((Some(name), Box::new(file) as _))
+        })
+    }
+
     /// Adds the flags to the options of a reader.
     pub(crate) fn applied_to(&self, options: Options) -> Options {
         let options = match (&self.column, &self.key) {
@@ -91,7 +118,7 @@ impl Source {
 pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, Invalid>>, Failure> {
     if argument.contains(['.', '/']) && Path::new(argument).is_file() {
         let file = escaped(argument);
-        return Err(Failure::Data(format!("'{file}' is a file; to read its ids, write < {file}")));
+        return Err(Failure::Data(format!("'{file}' is a file; give either ids or files")));
     }
     let single = Id::id(argument);
     let is_word = single.as_ref().is_ok_and(|id| !id.text.contains([' ', ',', ';', ':', '=']));
@@ -104,7 +131,8 @@ pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, I
     match ids {
         Ok(ids) if !ids.is_empty() => Ok(ids),
         Err(_) if is_word => Err(Failure::Usage(
-            "--column and --key select from standard input; pass a file as < FILE".into(),
+            "--column and --key select from a file or from standard input, and this is no file"
+                .into(),
         )),
         Err(error) if source.selects() || matches!(error, Error::Key { .. }) => {
             Err(unreadable("the argument", &error))
@@ -113,13 +141,18 @@ pub(crate) fn ids_in(argument: &str, source: &Source) -> Result<Vec<Result<Id, I
     }
 }
 
-/// Returns a hint about the flag that avoids this fault, to be appended to the error message.
+/// The error of a record, with its advice.
+pub(crate) fn refusal(invalid: &Invalid) -> Refusal {
+    Refusal { message: invalid.to_string(), advice: advice(&invalid.fault) }
+}
+
+/// Returns a hint about the flag that avoids this fault, or nothing.
 pub(crate) fn advice(fault: &Fault) -> &'static str {
     match fault {
-        Fault::Encoding => "; for Latin-1, use --encoding latin-1",
-        Fault::Several => "; select it with --column or --key",
-        Fault::LikeSkipped(_) => "; if it is a header, give the column's name with --column",
-        Fault::NoKey(_) => "; --key selects another one",
+        Fault::Encoding => "for Latin-1, use --encoding latin-1",
+        Fault::Several => "select it with --column or --key",
+        Fault::LikeSkipped(_) => "if it is a header, give the column's name with --column",
+        Fault::NoKey(_) => "--key selects another one",
         _ => "",
     }
 }
@@ -134,6 +167,9 @@ pub(crate) fn unreadable(name: &str, error: &Error) -> Failure {
         Error::NoTable => "; leave out --add-column",
         _ => "",
     };
+    let is_missing = matches!(error, Error::Io(error) if error.kind() == io::ErrorKind::NotFound);
+    let hint = is_missing.then(|| inspect_hint(name)).flatten();
+    let advice = hint.map_or(advice.into(), |hint| format!("; {hint}"));
     Failure::Data(format!("cannot read {}: {error}{advice}", escaped(name)))
 }
 

@@ -8,11 +8,13 @@ mod choice;
 mod cli;
 mod convert;
 mod count;
+mod errors;
 mod exit;
 mod file;
 #[cfg(feature = "stores")]
 mod fleet;
 mod generate;
+mod grammar;
 mod help;
 mod input;
 mod inspect;
@@ -45,6 +47,7 @@ mod store;
 mod table;
 #[cfg(feature = "stores")]
 mod terminal;
+mod times;
 #[cfg(unix)]
 mod torture;
 mod unleased;

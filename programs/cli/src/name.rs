@@ -1,6 +1,7 @@
 //! `idgen name`: name-based UUIDs.
 
-use std::io::{self, BufRead, Read, Write};
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::path::Path;
 
 use clap::Args;
 use idgen::input::{Fault, MAX_LINE_BYTES, Options, Value, bare, excerpt};
@@ -9,7 +10,7 @@ use idgen::uuid::{Namespace, UnknownNamespace};
 use idgen_loops::name::{Hash, Namer};
 use serde::Serialize;
 
-use crate::arguments::{form, form_names};
+use crate::arguments::{SchemeNames, form, form_names};
 use crate::exit::{Failure, note};
 use crate::input;
 use crate::rows::{NewColumn, Rows};
@@ -35,15 +36,14 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme of the UUIDs
-    #[arg(value_parser = ["uuid-v3", "uuid-v5", "uuid-v8"])]
+    #[arg(value_parser = SchemeNames(["uuid-v3", "uuid-v5", "uuid-v8"].map(Into::into).into()))]
     pub(crate) scheme: String,
-    /// Names to hash; without any, reads them from standard input, one per line
-    #[arg(conflicts_with_all = ["column", "key", "encoding"])]
+    /// Names to hash; without any, reads them from --input or standard input, one per line
+    #[arg(conflicts_with_all = ["input", "column", "key", "encoding"])]
     pub(crate) names: Vec<String>,
     /// Namespace of the names: dns, url, oid, x500, or a UUID. Without it, uuid-v3 hashes only the
     /// name, as Java's UUID.nameUUIDFromBytes does
     #[arg(long, value_name = "NAMESPACE", value_parser = namespace)]
-    #[arg(required_if_eq_any = [("scheme", "uuid-v5"), ("scheme", "uuid-v8")])]
     pub(crate) namespace: Option<Namespace>,
     /// Text form of the UUIDs; native is the scheme's own form
     #[arg(long, value_name = "FORM", default_value = "native", value_parser = form_names())]
@@ -65,7 +65,12 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let output = arguments.new_column.output(arguments.json, !arguments.names.is_empty())?;
     let namer = Namer {
         hash: match (&*arguments.scheme, arguments.namespace) {
-            (_, None) => Hash::Java,
+            ("uuid-v3", None) => Hash::Java,
+            (scheme, None) => {
+                return Err(Failure::Usage(format!(
+                    "{scheme} needs --namespace, such as dns or url"
+                )));
+            }
             ("uuid-v3", Some(namespace)) => Hash::V3(namespace),
             ("uuid-v5", Some(namespace)) => Hash::V5(namespace),
             (_, Some(namespace)) => Hash::V8(namespace),
@@ -81,7 +86,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         if arguments.json { record(arguments, name, &id) } else { format!("{id}\n") }
     };
     if arguments.raw && arguments.names.is_empty() {
-        return each_raw_line(&answer);
+        return arguments.source.open().try_for_each(|input| each_raw_line(input?, &answer));
     }
     if arguments.source.is_by_number() {
         note("the first row of CSV is hashed too; if it is a header, give the column's name");
@@ -95,8 +100,17 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if arguments.names.is_empty() {
         let mut all = |names: &[Value]| names.iter().map(|name| Ok(answer(&name.text))).collect();
         let quick = (!arguments.json).then_some(&namer as _);
-        let rows = Rows { output, quick, trims_end: !arguments.source.selects(), empty: None };
-        return rows.each_piped(arguments.source.applied_to(Options::names()), &mut all);
+        let rows =
+            Rows { output, quick, trims_end: !arguments.source.selects(), ..Rows::default() };
+        return rows.each_row(&arguments.source, Options::names(), &mut all);
+    }
+    if let Some(file) =
+        arguments.names.iter().find(|it| it.contains('.') && Path::new(it).is_file())
+    {
+        note(&format!(
+            "'{}' is hashed as a name; to read the file, put --input before it",
+            excerpt(file)
+        ));
     }
     let text: String = arguments.names.iter().map(|name| answer(name)).collect();
     Ok(io::stdout().write_all(text.as_bytes())?)
@@ -106,13 +120,17 @@ fn namespace(text: &str) -> Result<Namespace, UnknownNamespace> {
     bare(text).text.parse()
 }
 
-/// Prints the answer for the bytes of each line of standard input.
-fn each_raw_line(answer: &dyn Fn(&[u8]) -> String) -> Result<(), Failure> {
-    let (mut input, mut out) = (io::stdin().lock(), io::stdout().lock());
+/// Prints the answer for the bytes of each line.
+fn each_raw_line(
+    (file, bytes): (Option<String>, Box<dyn Read>),
+    answer: &dyn Fn(&[u8]) -> String,
+) -> Result<(), Failure> {
+    let (mut input, mut out) = (BufReader::new(bytes), io::stdout().lock());
+    let file = file.as_deref().unwrap_or("standard input");
     for number in 1_u64.. {
         let mut line = Vec::new();
         let read = input.by_ref().take(MAX_LINE_BYTES as u64 + 1).read_until(b'\n', &mut line);
-        if read.map_err(|error| input::unreadable("standard input", &error.into()))? == 0 {
+        if read.map_err(|error| input::unreadable(file, &error.into()))? == 0 {
             break;
         }
         let name = line.strip_suffix(b"\n").unwrap_or(&line);

@@ -11,7 +11,7 @@ use idgen::lease::{NodeState, Realm, change};
 use idgen::{Recipe, Scheme, UnixTime};
 use serde::Serialize;
 
-use crate::arguments::{Custom, is_preset, names};
+use crate::arguments::{Custom, SchemeNames, is_preset, names};
 use crate::exit::{Failure, note};
 use crate::table::aligned_within;
 use crate::width::columns;
@@ -62,7 +62,8 @@ enum Action {
 #[derive(Args, Debug)]
 pub(crate) struct NodeIds {
     /// Scheme of the ids [default: snowflake]
-    #[arg(value_parser = names(has_node_ids, is_preset), conflicts_with_all = ["config", "layout"])]
+    #[arg(value_parser = SchemeNames(names(has_node_ids, is_preset)))]
+    #[arg(conflicts_with_all = ["config", "layout"])]
     scheme: Option<String>,
     #[command(flatten)]
     custom: Custom,

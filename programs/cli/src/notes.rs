@@ -16,41 +16,44 @@ pub(crate) struct Notes {
     /// The folder or the server.
     place: String,
     is_folder: bool,
-    /// Whether the operator chose the node id. If so, we skip the note about where it is unique.
+    /// Whether the operator chose the node id.
     is_chosen: bool,
-    /// Whether the store may lack earlier records, and has not granted a window yet.
-    is_new: Mutex<bool>,
+    /// Whether to say where the node id is unique.
+    tells_scope: bool,
+    /// Present while the store may lack earlier records, and has not granted a window yet. It
+    /// collects what this start has to say, so that all of it makes one note.
+    first_start: Mutex<Option<Vec<String>>>,
 }
 
 impl Notes {
-    pub(crate) fn new(realm: Realm, place: &Place, is_chosen: bool) -> Self {
+    pub(crate) fn new(realm: Realm, place: &Place, is_chosen: bool, tells_scope: bool) -> Self {
         let (is_folder, place) = (place.folder().is_some(), place.to_string());
-        Self { realm, place, is_folder, is_chosen, is_new: Mutex::new(false) }
+        Self { realm, place, is_folder, is_chosen, tells_scope, first_start: Mutex::default() }
     }
 
     pub(crate) fn print(&self, event: &Event) {
         self.lines(event).iter().for_each(|line| note(line));
     }
 
-    /// The notes about an event. Each note fits one line of a terminal unless the folder has a long
-    /// name.
+    /// The notes about an event. Each fits one line of a terminal, except for that of a first start.
     fn lines(&self, event: &Event) -> Vec<String> {
-        let mut is_new = self.is_new.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut first_start = self.first_start.lock().unwrap_or_else(PoisonError::into_inner);
         match event {
             Event::NewStore { begins } => {
-                *is_new = true;
                 let past = match self.is_folder {
                     true => "new folder: ids start past those that a deleted folder likely issued",
                     false => "ids skip ahead: the store is new, has moved or may have lost writes",
                 };
-                begins.map_or(vec![past.into()], |_| Vec::new())
+                *first_start = Some(begins.map_or(vec![past.into()], |_| Vec::new()));
+                Vec::new()
             }
-            Event::Acquired { block, .. } if *is_new && self.is_folder && !self.is_chosen => {
-                self.scope(*block)
+            Event::Acquired { block, .. } if self.tells_scope => {
+                first_start.iter_mut().for_each(|parts| parts.push(self.scope(*block)));
+                Vec::new()
             }
             Event::Waiting { seconds } if *seconds >= MIN_WAIT => {
                 let seconds = short(*seconds);
-                let (place, why) = match (*is_new, self.is_folder) {
+                let (place, why) = match (first_start.is_some(), self.is_folder) {
                     (true, true) => {
                         ("new folder: ", ", so no id can repeat one from a deleted folder")
                     }
@@ -58,11 +61,13 @@ impl Notes {
                     (true, false) => ("", ": the store is new, has moved or may have lost writes"),
                     (false, _) => ("", ", so no id can repeat one of an earlier process"),
                 };
-                vec![format!("{place}waiting {seconds} s{why}")]
+                let mut parts = vec![format!("{place}waiting {seconds} s{why}")];
+                parts.extend(first_start.iter_mut().flat_map(std::mem::take));
+                vec![parts.join("; ")]
             }
             Event::Granted { .. } => {
-                *is_new = false;
-                Vec::new()
+                let parts = first_start.take().filter(|parts| !parts.is_empty());
+                parts.map(|parts| parts.join("; ")).into_iter().collect()
             }
             Event::ClockBehind { seconds } => vec![format!(
                 "the clock was set back by {seconds:.0} s; ids still increase (check date -u)"
@@ -102,7 +107,7 @@ impl Notes {
 
     /// Says that the node id is unique only within this folder, and what to do if that is not
     /// enough.
-    fn scope(&self, block: Block) -> Vec<String> {
+    fn scope(&self, block: Block) -> String {
         let nodes = match block.bits() {
             0 => format!("node id {} is", block.first()),
             _ => format!("node ids {} to {} are", block.first(), block.last()),
@@ -115,7 +120,7 @@ impl Notes {
         } else {
             format!("several machines or containers need a --node each, or a shared {shared}")
         };
-        vec![unique, more]
+        format!("{unique}; {more}")
     }
 }
 
@@ -133,17 +138,12 @@ mod tests {
 
     use super::*;
 
-    /// Returns the notes about these events. Checks that each fits 80 columns, with a typical path
-    /// for the state folder.
+    /// Returns the notes about these events, in a folder that has no other namespace.
     fn notes(scheme: &str, is_chosen: bool, events: &[Event]) -> Vec<String> {
         let realm = Realm::of(idgen::find(scheme).unwrap().scheme);
         let folder = Place::in_folder("/home/alice/.local/state/idgen");
-        let printer = Notes::new(realm, &folder, is_chosen);
-        let lines: Vec<_> = events.iter().flat_map(|event| printer.lines(event)).collect();
-        for line in &lines {
-            assert!("note: ".len() + line.len() <= 80, "too long for a terminal: {line}");
-        }
-        lines
+        let printer = Notes::new(realm, &folder, is_chosen, !is_chosen);
+        events.iter().flat_map(|event| printer.lines(event)).collect()
     }
 
     fn acquired(scheme: &str, node: u64, bits: u32) -> Event {
@@ -161,18 +161,16 @@ mod tests {
         let events = [NEW, acquired("snowflake", 731, 0), WAITING, GRANTED];
         assert_eq!(
             notes("snowflake", false, &events),
-            [
-                "node id 731 is unique within /home/alice/.local/state/idgen only",
-                &format!("several machines or containers need a --node each, or a shared {shared}"),
-                "new folder: waiting 2 s, so no id can repeat one from a deleted folder",
-            ]
+            [format!(
+                "new folder: waiting 2 s, so no id can repeat one from a deleted folder; node id 731 is \
+                 unique within /home/alice/.local/state/idgen only; several machines or containers \
+                 need a --node each, or a shared {shared}"
+            )]
         );
-        assert_eq!(notes("snowflake", true, &events).len(), 1, "the node id was chosen");
+        assert!(notes("snowflake", true, &events)[0].ends_with("a deleted folder"));
         let events = [NEW, acquired("mastodon", 0, 0), GRANTED];
-        assert_eq!(
-            notes("mastodon", false, &events)[1],
-            format!("mastodon has one node id, so several machines need a shared {shared}")
-        );
+        let end = format!("mastodon has one node id, so several machines need a shared {shared}");
+        assert!(notes("mastodon", false, &events)[0].ends_with(&end));
         let events = [Event::NewStore { begins: None }, acquired("lamport", 7, 0), GRANTED];
         assert!(notes("lamport", false, &events)[0].starts_with("new folder: ids start past"));
     }
@@ -182,7 +180,7 @@ mod tests {
     fn a_server_explains_the_wait_and_advises_nothing() {
         let realm = Realm::of(idgen::find("snowflake").unwrap().scheme);
         let server = Place::server("redis://cache.example.org").unwrap();
-        let printer = Notes::new(realm, &server, false);
+        let printer = Notes::new(realm, &server, false, false);
         let events =
             [NEW, acquired("snowflake", 731, 0), Event::Waiting { seconds: 12.0 }, GRANTED];
         let lines: Vec<_> = events.iter().flat_map(|event| printer.lines(event)).collect();
@@ -199,10 +197,11 @@ mod tests {
             ["waiting 1.3 s, so no id can repeat one of an earlier process"]
         );
         // Taking a node id prints notes only while the folder is new. The first `acquired()` prints
-        // none, because `GRANTED` has ended that state. The second prints two, because another
+        // none, because `GRANTED` has ended that state. The second prints one, because another
         // `NEW` comes before it, as if the folder had been deleted.
-        let lines = notes("snowflake", false, &[NEW, GRANTED, acquired(), NEW, acquired()]);
-        assert_eq!(lines.len(), 2, "{lines:?}");
+        let lines =
+            notes("snowflake", false, &[NEW, GRANTED, acquired(), NEW, acquired(), GRANTED]);
+        assert_eq!(lines.len(), 1, "{lines:?}");
     }
 
     #[test]
@@ -212,6 +211,8 @@ mod tests {
             written: UnixTime::EPOCH,
         };
         let events = [old, Event::ClockBehind { seconds: 86_400.0 }, Event::Recovered];
-        assert_eq!(notes("snowflake", false, &events).len(), 3);
+        let lines = notes("snowflake", false, &events);
+        assert_eq!(lines.len(), 3);
+        assert!(lines.iter().all(|line| "note: ".len() + line.len() <= 80), "{lines:?}");
     }
 }

@@ -55,6 +55,16 @@ pub(crate) fn swap_advice(ids: &[Text<'_>]) -> Option<String> {
     Some(format!("the bytes look swapped; see idgen convert --from-bytes {order}"))
 }
 
+/// Names the command that explains an id, if an argument looks like one.
+pub(crate) fn inspect_hint(argument: &str) -> Option<String> {
+    let digits = argument.matches(char::is_numeric).count();
+    let is_id = idgen::input::is_plain(argument)
+        && argument.len() >= 10
+        && digits >= 2
+        && !Guesser::at(SystemClock.wall()).rank(argument.into()).is_empty();
+    is_id.then(|| format!("to check and decode an id, run `idgen inspect {argument}`"))
+}
+
 /// Says what is wrong with a text that looks like a damaged UUID, ULID or ObjectId.
 pub(crate) fn damage(text: &str) -> Option<String> {
     // A prefix such as `req-` has a letter that is no hex digit.

@@ -43,16 +43,19 @@ enum Action {
 struct Conversion {
     /// The kind of entity, such as order
     prefix: String,
-    /// Ids or texts; without any, reads them from standard input
+    /// Ids, texts or files; without any, reads standard input
     #[arg(conflicts_with_all = ["column", "key", "encoding"])]
     ids: Vec<String>,
     /// Scheme of the ids, or its file; uuid accepts every version [default: decimal, up to 64 bits]
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, alias = "config", value_name = "NAME", value_parser = crate::arguments::scheme_or_other)]
     scheme: Option<String>,
     #[command(flatten)]
     source: Source,
     #[command(flatten)]
     new_column: NewColumn,
+    /// Print one JSON object per line: id and text
+    #[arg(long)]
+    json: bool,
 }
 
 pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
@@ -63,7 +66,7 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
              --key names a field of JSON or of a log"
         )));
     }
-    let output = given.new_column.output(false, !given.ids.is_empty())?;
+    let output = given.new_column.output(given.json, !given.ids.is_empty())?;
     let usage = |error: &dyn std::error::Error| Failure::Usage(error.to_string());
     let public = PublicIds::<Numbers>::from_env(&given.prefix).map_err(|error| usage(&error))?;
     let name = given.scheme.as_deref().unwrap_or("number");
@@ -72,10 +75,15 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
         None => idgen::Recipe::load(name).map_err(|error| usage(&error))?.scheme,
     };
     let hint = if given.scheme.is_none() { "; ids that are not decimal need --scheme" } else { "" };
+    let line = |id: &str, text: &str, result: &str| match given.json {
+        true => input::json_line(&serde_json::json!({ "id": id, "text": text })),
+        false => format!("{result}\n"),
+    };
     let convert = |id: &input::Id| match action {
         Action::Encode(_) => {
             let word = scheme.parse_as(&id.text, id.form.unwrap_or(scheme.text));
-            Ok(public.encode_as(&scheme, word.map_err(|error| format!("{error}{hint}"))?) + "\n")
+            let text = public.encode_as(&scheme, word.map_err(|error| format!("{error}{hint}"))?);
+            Ok(line(&id.text, &text, &text))
         }
         _ => {
             let word = public.decode_as(&scheme, &id.text).map_err(|error| {
@@ -85,10 +93,12 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
                      must be those that made the text"
                 )
             })?;
-            Ok(format!("{}\n", scheme.format(word)))
+            let decoded = scheme.format(word);
+            Ok(line(decoded.as_str(), &id.text, decoded.as_str()))
         }
     };
-    let rows = Rows { output, ..Rows::default() };
+    let rows =
+        Rows { output, advice: "check the prefix, --scheme and --column", ..Rows::default() };
     rows.each_id(&given.ids, &given.source, |ids| ids.iter().map(convert).collect())
 }
 

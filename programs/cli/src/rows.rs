@@ -3,22 +3,24 @@
 //! **Invariant:** answer n belongs to row n. A row without an answer gets an empty line or cell.
 //! Only JSON and reports leave it out, and JSON has the number of each row instead.
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal, Read, Write};
 use std::mem;
 
 use clap::Args;
 use idgen::input::{Fault, Options, Reader, Skip, Skipped, Value, escaped};
+use idgen_loops::time::Refusal;
 use idgen_loops::{Batch, Quick, Row};
 
 use crate::count::grouped;
-use crate::exit::{Failure, complain, note};
-use crate::input::{Source, advice, ids_in, unreadable};
+use crate::errors::RowErrors;
+use crate::exit::{Failure, note};
+use crate::input::{Source, ids_in, refusal, unreadable};
 
 /// Maximum number of rows that are handled in one batch.
 const BATCH: usize = 512;
 
 /// The text to print for a value, with its line end, or an error.
-pub(crate) type Answer = Result<String, String>;
+pub(crate) type Answer = Result<String, Refusal>;
 
 /// A function that returns one answer for each of several values.
 type Handle<'a> = &'a mut dyn FnMut(&[Value]) -> Vec<Answer>;
@@ -26,7 +28,7 @@ type Handle<'a> = &'a mut dyn FnMut(&[Value]) -> Vec<Answer>;
 /// The flag that writes the input back.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct NewColumn {
-    /// Print the table of standard input, with the results in a new last column of this name
+    /// Print the input's table, with the results in a new last column of this name
     #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     add_column: Option<String>,
 }
@@ -37,12 +39,12 @@ impl NewColumn {
     }
 
     /// The output that this flag and `--json` ask for. `has_arguments` tells that the values do not
-    /// come from standard input.
+    /// come from a file or from standard input.
     pub(crate) fn output(&self, json: bool, has_arguments: bool) -> Result<Output<'_>, Failure> {
         let usage = |message: &str| Err(Failure::Usage(message.into()));
         match &self.add_column {
             Some(_) if json => usage("--add-column prints a table; leave out --json"),
-            Some(_) if has_arguments => usage("--add-column needs a table; pass it as < FILE"),
+            Some(_) if has_arguments => usage("--add-column needs a table; give its file"),
             Some(name) => Ok(Output::Column(name)),
             None => Ok(if json { Output::Json } else { Output::Lines }),
         }
@@ -74,10 +76,12 @@ pub(crate) struct Rows<'a> {
     pub(crate) empty: Option<&'a dyn Fn() -> Answer>,
     /// Whether empty lines after the last value are no rows.
     pub(crate) trims_end: bool,
+    /// The likely way out if many values are refused without advice of their own.
+    pub(crate) advice: &'static str,
 }
 
 impl Rows<'_> {
-    /// Prints the answer for each id in the arguments, or else for each id of standard input. If an
+    /// Prints the answer for each id in the arguments, or else for each id of the input. If an
     /// id fails, prints its error and continues.
     ///
     /// `handle` gets the ids in batches, as they arrive, and must return one answer for each id.
@@ -85,17 +89,22 @@ impl Rows<'_> {
         &self,
         given: &[String],
         source: &Source,
-        mut handle: impl FnMut(&[Value]) -> Vec<Answer>,
+        mut handle: impl FnMut(&[Value]) -> Vec<Result<String, String>>,
     ) -> Result<(), Failure> {
+        let mut handle =
+            |ids: &[Value]| handle(ids).into_iter().map(|answer| Ok(answer?)).collect();
         if given.is_empty() {
-            return self.each_piped(source.applied_to(Options::ids().searching()), &mut handle);
+            return self.each_row(source, Options::ids().searching(), &mut handle);
+        }
+        if source.has_files() {
+            return Err(Failure::Usage("give either ids or --input".into()));
         }
         let mut rows = Vec::new();
         for argument in given {
             let row = |id| Row { offset: 0, number: 0, start: None, content: Ok(id) };
             rows.extend(ids_in(argument, source)?.into_iter().map(row));
         }
-        let mut printer = Printer::new(self, None);
+        let mut printer = Printer::new(self, None, None);
         if rows.len() == 1 && self.output == Output::Lines {
             printer.output = Output::Report; // a single error needs no empty line
         }
@@ -103,23 +112,45 @@ impl Rows<'_> {
         printer.result()
     }
 
-    /// Prints the answer for each row of standard input. With [`Options::names`], `handle` gets
-    /// each cell as it is.
-    pub(crate) fn each_piped(
+    /// Prints the answer for each row of the source's files, or else of standard input. With
+    /// [`Options::names`], `handle` gets each cell as it is.
+    pub(crate) fn each_row(
         &self,
+        source: &Source,
+        options: Options,
+        handle: Handle<'_>,
+    ) -> Result<(), Failure> {
+        let options = source.applied_to(options);
+        let mut done = Ok(());
+        for input in source.open() {
+            let (file, bytes) = input?;
+            match self.each_row_of(file.as_deref(), bytes, options.clone(), handle) {
+                Err(Failure::Reported) => done = Err(Failure::Reported),
+                other => other?,
+            }
+        }
+        done
+    }
+
+    fn each_row_of(
+        &self,
+        file: Option<&str>,
+        bytes: Box<dyn Read>,
         mut options: Options,
         handle: Handle<'_>,
     ) -> Result<(), Failure> {
         let is_table = matches!(self.output, Output::Column(_));
-        if io::stdin().is_terminal() {
+        let is_typed = file.is_none() && io::stdin().is_terminal();
+        if is_typed {
             options = options.line_by_line();
         }
         if is_table {
             options = options.with_rows();
         }
-        let failed = |error| unreadable("standard input", &error);
-        let mut reader = Reader::new(io::stdin().lock(), &options).map_err(failed)?;
-        let mut printer = Printer::new(self, Some(reader.unit()));
+        let failed = |error| unreadable(file.unwrap_or("standard input"), &error);
+        let mut reader = Reader::new(bytes, &options).map_err(failed)?;
+        let mut printer = Printer::new(self, file, Some(reader.unit()));
+        printer.errors.shows_all = is_typed;
         if is_table && reader.has_mark() {
             printer.print("\u{feff}".as_bytes())?; // Excel needs it to recognise UTF-8
         }
@@ -148,8 +179,9 @@ impl Rows<'_> {
             batch.text.clear();
             batch.rows.clear();
         }
+        let done = printer.result();
         reader.note().into_iter().chain(printer.account(batch.seen)).for_each(|it| note(&it));
-        printer.result()
+        done
     }
 }
 
@@ -157,18 +189,28 @@ impl Rows<'_> {
 struct Printer<'a> {
     rules: &'a Rows<'a>,
     output: Output<'a>,
+    /// The input's name, unless it is standard input.
+    file: Option<&'a str>,
     /// What the numbers of the rows count; `None` for arguments.
     unit: Option<&'static str>,
     skipped: Skipped,
-    errors: u64,
+    errors: RowErrors,
     /// The number of empty rows that are printed only if another row follows.
     held_back: usize,
 }
 
 impl<'a> Printer<'a> {
-    fn new(rules: &'a Rows<'a>, unit: Option<&'static str>) -> Self {
+    fn new(rules: &'a Rows<'a>, file: Option<&'a str>, unit: Option<&'static str>) -> Self {
         let skipped = Skipped::default();
-        Self { rules, output: rules.output, unit, skipped, errors: 0, held_back: 0 }
+        Self {
+            rules,
+            output: rules.output,
+            file,
+            unit,
+            skipped,
+            errors: RowErrors::default(),
+            held_back: 0,
+        }
     }
 
     fn answer(&mut self, rows: &[Row], handle: Handle<'_>) -> io::Result<()> {
@@ -179,7 +221,7 @@ impl<'a> Printer<'a> {
             let answer = match (&row.content, self.rules.empty) {
                 (Ok(Ok(_)), _) => answers.next(),
                 (Ok(Err(invalid)), Some(empty)) if invalid.fault == Fault::Empty => Some(empty()),
-                (Ok(Err(invalid)), _) => Some(Err(format!("{invalid}{}", advice(&invalid.fault)))),
+                (Ok(Err(invalid)), _) => Some(Err(refusal(invalid))),
                 (Err(Skip::Empty), _) if self.rules.trims_end && self.output == Output::Lines => {
                     self.print(&mem::take(&mut text))?;
                     self.held_back += 1;
@@ -190,11 +232,15 @@ impl<'a> Printer<'a> {
                     empty.filter(|_| *skip == Skip::Empty).map(|empty| empty())
                 }
             };
-            if let Some(Err(message)) = &answer {
+            if let Some(Err(why)) = &answer {
                 self.print(&mem::take(&mut text))?;
-                let place = self.unit.map(|unit| format!("{unit} {}: ", row.number));
-                complain(&format!("{}{message}", place.unwrap_or_default()));
-                self.errors += 1;
+                let invalid = row.content.as_ref().ok().and_then(|value| value.as_ref().err());
+                let (file, unit) = (self.file, self.unit);
+                let place = || {
+                    let file = file.map(|name| format!(" of {name}")).unwrap_or_default();
+                    Some(format!("{} {}{file}", unit?, row.number))
+                };
+                self.errors.report(why, invalid.map(|it| &it.fault), place);
             }
             self.append(row, answer.and_then(Result::ok).as_deref(), &mut text);
         }
@@ -249,12 +295,15 @@ impl<'a> Printer<'a> {
         let has = |skip| self.skipped.of(skip) > 0;
         let is_notable = [Skip::Empty, Skip::Title, Skip::WithoutKey].into_iter().any(has)
             || (has(Skip::Decoration) && !has(Skip::Header));
-        let [read, invalid] = [records.saturating_sub(self.errors), self.errors].map(grouped);
+        let errors = self.errors.count();
+        let [read, invalid] = [records.saturating_sub(errors), errors].map(grouped);
         is_notable.then(|| format!("rows: {read} read, {invalid} invalid, {}", self.skipped))
     }
 
+    /// Reports the errors that were folded, and fails if there was any error.
     fn result(&self) -> Result<(), Failure> {
-        if self.errors == 0 { Ok(()) } else { Err(Failure::Reported) }
+        self.errors.summarise(self.rules.advice);
+        if self.errors.count() == 0 { Ok(()) } else { Err(Failure::Reported) }
     }
 }
 

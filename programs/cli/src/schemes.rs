@@ -26,7 +26,7 @@ Examples:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Describe this scheme in full
-    #[arg(value_parser = format_names())]
+    #[arg(id = "scheme", value_name = "NAME", value_parser = format_names())]
     pub(crate) name: Option<String>,
     /// Print JSON: an object for one scheme, otherwise a list of objects
     #[arg(long)]

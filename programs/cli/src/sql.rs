@@ -1,6 +1,7 @@
 //! `idgen sql`: SQL functions that generate ids inside a database, or read their times.
 
 use std::io::Write;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
@@ -11,7 +12,7 @@ use idgen::lease::Realm;
 use idgen::sql::{Postgres, SqlError, Times, postgres_uuid_v7};
 use idgen::{Recipe, Scheme, UnixTime};
 
-use crate::arguments::{Custom, is_preset, names, with_aliases};
+use crate::arguments::{Custom, SchemeNames, is_preset, names};
 use crate::choice;
 use crate::exit::{Failure, note};
 use crate::unleased::Leases;
@@ -42,7 +43,7 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme of the ids. It must be uuid-v7, or have 64 bits with only tick, node id and sequence
-    #[arg(value_parser = with_aliases(names(has_function, is_preset)),
+    #[arg(value_parser = SchemeNames(names(has_function, is_preset)),
           required_unless_present_any = ["config", "layout"],
           conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,
@@ -59,6 +60,9 @@ pub(crate) struct Arguments {
     /// node id, and changes nothing there [default: $IDGEN_STORE]
     #[arg(long, value_name = "URL")]
     pub(crate) store: Option<String>,
+    /// The same for a state folder
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["store", "times"])]
+    pub(crate) state: Option<PathBuf>,
     /// Existing schema for the function and its sequences
     #[arg(long, value_name = "NAME", default_value = "public")]
     pub(crate) schema: String,
@@ -175,7 +179,11 @@ fn postgres(
         ));
     }
     let bits = scheme.layout.node_bits();
-    let leases = if bits > 0 { Leases::read(arguments.store.as_deref())? } else { Leases::Unnamed };
+    let leases = if bits > 0 {
+        Leases::read(arguments.store.as_deref(), arguments.state.as_deref())?
+    } else {
+        Leases::Unnamed
+    };
     let node = match arguments.node.or(settings.node) {
         None if bits > 0 => {
             let max = u64::MAX >> (u64::BITS - bits);

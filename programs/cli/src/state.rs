@@ -159,7 +159,10 @@ impl State {
     ) -> Result<AnyIds, Failure> {
         let place = window.into_iter().try_fold(self.place_or(STATELESS)?, Place::with_window);
         let place = following(place.map_err(|error| Failure::Usage(error.to_string()))?)?;
-        let notes = Notes::new(realm, &place, recipe.settings.node.is_some());
+        // The operator needs to hear only once where a folder's node ids are unique.
+        let is_unused = || place.records().namespaces().is_ok_and(|all| all.is_empty());
+        let tells_scope = place.folder().is_some() && recipe.settings.node.is_none() && is_unused();
+        let notes = Notes::new(realm, &place, recipe.settings.node.is_some(), tells_scope);
         let lease = place.lease(recipe).in_realm(realm).when_idle(Idle::Auto);
         let ids = AnyIds::start(recipe, lease.watch(move |event: &Event| notes.print(event)));
         let ids = ids.map_err(|error| failed_start(&recipe.scheme, error))?;

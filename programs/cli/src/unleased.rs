@@ -7,12 +7,14 @@
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
+use std::path::{self, Path};
 
-use idgen::Name;
 use idgen::layout::Layout;
 use idgen::lease::StoreError;
 use idgen::lease::fleet::{FleetTerms, Nodes, Records, Reserve};
 use idgen::lease::shell::flag_for;
+use idgen::snowflake::Snowflake;
+use idgen::{IdScheme, Name, Place};
 use serde::Serialize;
 
 use crate::count::grouped;
@@ -37,6 +39,8 @@ pub(crate) struct Grants {
     reserve: Option<Reserve>,
     /// The namespaces, with their layouts.
     schemes: Vec<(Name, Layout)>,
+    /// The layouts of the namespaces that have granted a node id.
+    used: Vec<Layout>,
 }
 
 /// Why a database's node ids may be leased too, and how to prevent that.
@@ -50,9 +54,14 @@ pub(crate) struct Warning {
 }
 
 impl Leases {
-    /// Reads the store of the flag `--store`, or else that of `IDGEN_STORE`. Only a store that the
+    /// Reads the store of `--store` or `--state`, or else that of `IDGEN_STORE`. Only a store that a
     /// flag names must be readable.
-    pub(crate) fn read(flag: Option<&str>) -> Result<Self, Failure> {
+    pub(crate) fn read(flag: Option<&str>, folder: Option<&Path>) -> Result<Self, Failure> {
+        if let Some(folder) = folder {
+            let place = Place::in_folder(path::absolute(folder).unwrap_or(folder.into()));
+            let grants = Grants::read(place.records()).map_err(|error| state::failure(&error))?;
+            return Ok(Self::Known(Box::new(grants)));
+        }
         let Some(address) = flag.map(String::from).or_else(state::default_server) else {
             return Ok(Self::Unnamed);
         };
@@ -101,7 +110,8 @@ impl Leases {
         };
         let mut shared: Vec<_> = used.iter().copied().filter(|it| granted.contains(it)).collect();
         shared.sort_unstable();
-        let range = narrowed(&granted, *shared.first()?, *shared.last()?);
+        let in_use = self.grants().map_or(&[][..], |grants| &grants.used);
+        let range = narrowed(&granted, *shared.first()?..=*shared.last()?, in_use);
         let shared: Vec<_> = shared.iter().map(u64::to_string).collect();
         let lease = format!("a process may lease {} and make the same ids", shared.join(" or "));
         let grants = match self {
@@ -118,6 +128,9 @@ impl Leases {
         if let Some(outside) = self.outside(layout, used.len()) {
             what +=
                 &format!("; {flag} can choose from {outside}, unless another system uses those");
+        } else if range.is_none() {
+            what +=
+                &format!("; give {flag} the greatest node ids, so that a range can leave them out");
         }
         let range = range.and_then(|range| grants.narrowed_to(range, &granted));
         Some(Warning {
@@ -139,10 +152,13 @@ impl Grants {
     fn read(records: &dyn Records) -> Result<Self, StoreError> {
         let (fleet, named) = (records.fleet()?, records.named_terms());
         let mut schemes = Vec::new();
+        let mut used = Vec::new();
         for name in records.likely_namespaces()? {
-            if !Reserve::is_namespace(name) {
-                let layout = records.contents(name)?.and_then(|contents| contents.layout());
-                schemes.extend(layout.map(|layout| (name, layout)));
+            if !Reserve::is_namespace(name)
+                && let Some(contents) = records.contents(name)?
+            {
+                schemes.extend(contents.layout().map(|layout| (name, layout)));
+                used.extend(contents.layout().filter(|_| !contents.nodes.is_empty()));
             }
         }
         // An unused store takes its range and its reserve from the address of its first process.
@@ -151,7 +167,7 @@ impl Grants {
             nodes => (nodes, fleet.reserve()),
         };
         let nodes = nodes.unwrap_or(Nodes::All);
-        Ok(Self { place: records.place(), named, nodes, reserve, schemes })
+        Ok(Self { place: records.place(), named, nodes, reserve, schemes, used })
     }
 
     /// The store's new range, if a layout that has `granted` is to keep only `kept`.
@@ -182,6 +198,9 @@ impl Grants {
             "run `idgen store range {range} {bare}`; if it names processes that it affects, add --yes"
         );
         let deploy = "deploy the address that the last command prints".to_owned();
+        if Path::new(&self.place).is_absolute() {
+            return vec![narrow];
+        }
         let Some(reserve) = self.reserve else { return vec![narrow, deploy] };
         vec![
             format!(
@@ -243,16 +262,24 @@ fn unknown(what: String, kept: Option<RangeInclusive<u64>>) -> Warning {
     Warning { what, steps, cost: Some(cost) }
 }
 
-/// The greater part of `granted` that lies on one side of the node ids `least..=greatest`.
+/// The part of `granted` to keep, on one side of the `taken` node ids.
+///
+/// A range applies to all schemes. So it must leave node ids to the layouts that are `in_use`, and
+/// should leave the most to snowflakes, which are the default.
 fn narrowed(
     granted: &RangeInclusive<u64>,
-    least: u64,
-    greatest: u64,
+    taken: RangeInclusive<u64>,
+    in_use: &[Layout],
 ) -> Option<RangeInclusive<u64>> {
-    let (first, last) = (*granted.start(), *granted.end());
-    match (least - first, last - greatest) {
-        (0, 0) => None,
-        (below, above) if below >= above => Some(first..=least - 1),
-        _ => Some(greatest + 1..=last),
-    }
+    let count = |range: &RangeInclusive<u64>, layout: &Layout| {
+        let nodes = Nodes::Range(*range.start(), *range.end()).of(layout);
+        nodes.map_or(0, |nodes| u128::from(nodes.end() - nodes.start()) + 1)
+    };
+    let stops_ids = |range: &RangeInclusive<u64>| {
+        in_use.iter().any(|layout| count(range, layout) == 0 && count(granted, layout) > 0)
+    };
+    let below = taken.start().checked_sub(1).map(|end| *granted.start()..=end);
+    let above = taken.end().checked_add(1).map(|start| start..=*granted.end());
+    let sides = above.into_iter().chain(below).filter(|side| !side.is_empty() && !stops_ids(side));
+    sides.max_by_key(|side| (count(side, &Snowflake::LAYOUT), side.end() - side.start()))
 }

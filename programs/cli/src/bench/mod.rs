@@ -43,9 +43,9 @@ pub(crate) struct Arguments {
     /// Measure only this scheme. Repeat the flag for several schemes
     #[arg(long, value_name = "NAME", value_parser = names_that(generates))]
     pub(crate) scheme: Vec<String>,
-    /// Also write the results to this file, as JSON
+    /// Print JSON instead of the table. With a file, write the JSON there, and print the table
     #[arg(long, value_name = "FILE")]
-    pub(crate) json: Option<PathBuf>,
+    pub(crate) json: Option<Option<PathBuf>>,
     /// Also write the results to this file, as an HTML page with charts
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
@@ -76,7 +76,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     };
     // Open the output files first, so that an unwritable file is reported before the long
     // measurement. Append mode leaves an existing file intact until the results replace it.
-    for file in [&arguments.json, &arguments.html].into_iter().flatten() {
+    let json_file = arguments.json.clone().flatten();
+    for file in [&json_file, &arguments.html].into_iter().flatten() {
         OpenOptions::new().append(true).create(true).open(file).map_err(cannot_write(file))?;
     }
     let length = measure::turns(entries.len(), arguments.quick);
@@ -99,13 +100,17 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         limits,
         forms,
     };
-    if let Some(file) = &arguments.json {
+    if let Some(file) = &json_file {
         file::write(file, &format!("{:#}\n", json::object(&report)))?;
     }
     if let Some(file) = &arguments.html {
         file::write(file, &page::html(&report))?;
     }
-    Ok(anstream::stdout().lock().write_all(table::text(&report).as_bytes())?)
+    let text = match arguments.json {
+        Some(None) => format!("{:#}\n", json::object(&report)),
+        _ => table::text(&report),
+    };
+    Ok(anstream::stdout().lock().write_all(text.as_bytes())?)
 }
 
 /// A rate with a metric prefix, such as `4.10 M`.

@@ -16,7 +16,7 @@ use idgen_loops::convert::{Converter, Side};
 use serde::Serialize;
 
 use self::sides::{SHORT_UUID, conversion, side_names, sides, usage};
-use crate::arguments::{form, form_names, with_aliases};
+use crate::arguments::{SchemeNames, form, form_names};
 use crate::exit::{Failure, note};
 use crate::input::{self, Id, Source};
 use crate::plausible::swap_advice;
@@ -51,12 +51,12 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme or text form to convert from
-    #[arg(value_parser = with_aliases(side_names()))]
+    #[arg(value_parser = SchemeNames(side_names()))]
     pub(crate) from: String,
     /// Scheme or text form to convert to
-    #[arg(value_parser = with_aliases(side_names()))]
+    #[arg(value_parser = SchemeNames(side_names()))]
     pub(crate) to: String,
-    /// Ids to convert; without any, reads them from standard input
+    /// Ids or files to convert; without any, reads standard input
     #[arg(allow_negative_numbers = true)]
     pub(crate) ids: Vec<String>,
     /// For uuid-v8: the namespace of the 64-bit ids, such as their table's name [default: the name
@@ -119,7 +119,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut first = Vec::new();
     let quick = Some(quick).filter(|_| !arguments.json);
     let output = arguments.new_column.output(arguments.json, !arguments.ids.is_empty())?;
-    let rows = Rows { output, quick, ..Rows::default() };
+    let rows =
+        Rows { output, quick, advice: "check FROM, and --column or --key", ..Rows::default() };
     let done = rows.each_id(&arguments.ids, &arguments.source, |ids| {
         first.extend(ids.iter().take(FIRST_IDS - first.len()).map(|id| id.text.clone()));
         if chosen.0.get().is_none() {

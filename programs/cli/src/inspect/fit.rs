@@ -1,14 +1,14 @@
 //! `idgen inspect --at` and `--time-column`: finds the flags that decode ids whose times are known.
 
 use std::collections::{HashMap, VecDeque};
-use std::io::{self, Read, Write};
+use std::io::{Read, Write};
 use std::time::Duration;
 
 use idgen::UnixTime;
 use idgen::clock::{Clock, SystemClock};
-use idgen::config::parse_instant;
 use idgen::input::{Error, Options, Reader, Record, excerpt};
 use idgen_guess::{Dated, Fit, Text, fit};
+use idgen_loops::time::{Reading, Times};
 use serde_json::json;
 
 use super::Arguments;
@@ -17,6 +17,7 @@ use crate::arguments::form;
 use crate::count::counted;
 use crate::exit::{Failure, note};
 use crate::input::{self, Id, Source, unreadable};
+use crate::times::{in_full, note_doubt};
 use crate::width::{columns, hanging};
 
 /// Only the start of a table is read, and only this many of its rows are used.
@@ -29,7 +30,7 @@ const SHOWN: usize = 3;
 
 /// A time as a person or a database wrote it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Recorded {
+struct Recorded {
     time: UnixTime,
     precision: Duration,
     is_local: bool,
@@ -37,30 +38,22 @@ pub(super) struct Recorded {
 
 impl Recorded {
     /// Unlike other times, this one may lack a zone, as most columns do.
-    pub(super) fn parse(text: &str) -> Result<Self, String> {
-        let text = text.trim().trim_matches(['"', '\'']);
-        let (time, is_local) = match parse_instant(text) {
-            Ok(time) => (time, false),
-            Err(error) => (parse_instant(&format!("{text}Z")).map_err(|_| error)?, true),
-        };
-        let is_unix = !text.contains('-');
-        let clock = text.get(11..).and_then(|rest| rest.split(['+', '-', ' ', '[']).next());
-        let seconds = match clock.unwrap_or_default().matches(':').count() {
-            _ if time.as_nanos() % 1_000_000_000 != 0 => 0,
-            0 if !is_unix => 86_400,
-            1 => 60,
-            _ => 1,
-        };
+    fn parse(times: &Times, text: &str) -> Result<Self, String> {
+        let Reading { time, is_local, step_seconds } =
+            times.read(text).map_err(|why| in_full(&why))?;
+        let seconds = if time.as_nanos() % 1_000_000_000 == 0 { step_seconds.into() } else { 0 };
         let precision = Duration::from_secs(seconds).max(Duration::from_millis(1));
         Ok(Self { time, precision, is_local })
     }
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let times = arguments.time_flags.reader();
     let pairs = match &arguments.time_column {
-        Some(name) => of_table(&arguments.source, name)?,
-        None => of_arguments(arguments)?,
+        Some(name) => of_table(&arguments.source, name, &times)?,
+        None => of_arguments(arguments, &times)?,
     };
+    note_doubt(&times);
     let dated = pairs.iter().map(|&(ref id, Recorded { time, precision, is_local })| {
         let text = Text { id: &id.text, form: id.form.or(form(&arguments.form)) };
         Dated { text, time, precision, is_local }
@@ -84,7 +77,10 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     Ok(anstream::stdout().write_all(shown.as_bytes())?)
 }
 
-fn of_arguments(arguments: &Arguments) -> Result<Vec<(Id, Recorded)>, Failure> {
+fn of_arguments(arguments: &Arguments, times: &Times) -> Result<Vec<(Id, Recorded)>, Failure> {
+    let at: Result<Vec<_>, _> =
+        arguments.at.iter().map(|text| Recorded::parse(times, text)).collect();
+    let at = at.map_err(|why| Failure::Usage(format!("--at: {why}")))?;
     let mut ids = Vec::new();
     for argument in &arguments.ids {
         for id in input::ids_in(argument, &arguments.source)? {
@@ -94,17 +90,22 @@ fn of_arguments(arguments: &Arguments) -> Result<Vec<(Id, Recorded)>, Failure> {
     if ids.len() != arguments.at.len() {
         return Err(Failure::Usage("give --at once for each id, in the same order".into()));
     }
-    Ok(ids.into_iter().zip(arguments.at.iter().copied()).collect())
+    Ok(ids.into_iter().zip(at).collect())
 }
 
-/// Reads both columns of standard input, and returns some rows from all parts of what was read.
-fn of_table(source: &Source, name: &str) -> Result<Vec<(Id, Recorded)>, Failure> {
-    let failed = |error: Error| unreadable("standard input", &error);
+/// Reads both columns of the input, and returns some rows from all parts of what was read.
+fn of_table(source: &Source, name: &str, parser: &Times) -> Result<Vec<(Id, Recorded)>, Failure> {
+    let mut inputs = source.open();
+    let (Some(input), None) = (inputs.next(), inputs.next()) else {
+        return Err(Failure::Usage("--time-column reads one file; give only one".into()));
+    };
+    let (file, input) = input?;
+    let failed = |error: Error| unreadable(file.as_deref().unwrap_or("standard input"), &error);
     let mut bytes = Vec::new();
-    io::stdin().take(MAX_BYTES).read_to_end(&mut bytes).map_err(|error| failed(error.into()))?;
+    input.take(MAX_BYTES).read_to_end(&mut bytes).map_err(|error| failed(error.into()))?;
     let is_cut = bytes.len() as u64 == MAX_BYTES;
-    let column = |source: &Source| {
-        let mut reader = Reader::new(&*bytes, &source.applied_to(Options::ids()))?;
+    let column = |source: &Source, options: Options| {
+        let mut reader = Reader::new(&*bytes, &source.applied_to(options))?;
         let mut records: VecDeque<Record> = VecDeque::new();
         while records.len() < MAX_READ_ROWS {
             match reader.read(&mut records) {
@@ -119,16 +120,18 @@ fn of_table(source: &Source, name: &str) -> Result<Vec<(Id, Recorded)>, Failure>
         );
         Ok(records)
     };
-    let ids = column(&if source.selects() { source.clone() } else { source.with("id") });
-    let beside =
-        source.table().and_then(|table| column(&source.with(&format!("{table}.{name}"))).ok());
-    let times = beside.map_or_else(|| column(&source.with(name)), Ok);
+    let ids =
+        column(&if source.selects() { source.clone() } else { source.with("id") }, Options::ids());
+    let beside = source
+        .table()
+        .and_then(|table| column(&source.with(&format!("{table}.{name}")), Options::times()).ok());
+    let times = beside.map_or_else(|| column(&source.with(name), Options::times()), Ok);
     let (ids, times) = (ids.map_err(failed)?, times.map_err(failed)?);
     let rows = paired(ids, times);
     let step = rows.len().div_ceil(MAX_ROWS).max(1);
     let (mut pairs, mut faults) = (Vec::new(), Vec::new());
     for (number, id, time) in rows.into_iter().step_by(step) {
-        match Recorded::parse(&time) {
+        match Recorded::parse(parser, &time) {
             Ok(time) => pairs.push((id, time)),
             Err(error) => faults.push(format!("record {number}: {error}")),
         }

@@ -21,6 +21,7 @@ use crate::exit::Failure;
 use crate::input::{Id, Source};
 use crate::plausible::{damage, swap_advice};
 use crate::rows::{NewColumn, Output, Rows};
+use crate::times::TimeFlags;
 use crate::width::columns;
 
 /// When ids are piped in, this many previous ids are kept to improve the guess for the next ones.
@@ -61,7 +62,7 @@ Exit codes:
 
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
-    /// Ids to inspect; without any, reads them from standard input
+    /// Ids or files to inspect; without any, reads standard input
     #[arg(allow_negative_numbers = true)]
     pub(crate) ids: Vec<String>,
     /// Scheme or format of the ids [default: guessed]
@@ -84,13 +85,15 @@ pub(crate) struct Arguments {
     #[arg(long)]
     pub(crate) all: bool,
     /// When the id was made; finds the flags that decode it. Give it once for each id
-    #[arg(long, value_name = "TIME", value_parser = fit::Recorded::parse, requires = "ids")]
+    #[arg(long, value_name = "TIME", requires = "ids")]
     #[arg(conflicts_with_all = ["scheme", "config", "layout", "epoch", "tick", "add_column"])]
-    at: Vec<fit::Recorded>,
-    /// Like --at, with the times from this column or key of standard input
+    at: Vec<String>,
+    /// Like --at, with the times from this column or key of the input
     #[arg(long, value_name = "NAME", alias = "time-key")]
     #[arg(conflicts_with_all = ["ids", "scheme", "config", "layout", "epoch", "tick", "add_column"])]
     time_column: Option<String>,
+    #[command(flatten)]
+    time_flags: TimeFlags,
     /// Use this as the current time
     #[arg(long, hide = true, value_parser = idgen::config::parse_epoch)]
     pub(crate) now: Option<UnixTime>,
@@ -100,23 +103,31 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if !arguments.at.is_empty() || arguments.time_column.is_some() {
         return fit::run(arguments);
     }
+    if arguments.time_flags.is_given() {
+        return Err(Failure::Usage(
+            "--zone and the other flags for times need --at or --time-column".into(),
+        ));
+    }
     let output = match arguments.new_column.output(arguments.json, !arguments.ids.is_empty())? {
         Output::Lines => Output::Report,
         output => output,
     };
-    let inspector = Inspector::new(arguments, output)?;
-    let Inspector { format, guesser, succession, form, view: View { now, .. }, .. } = &inspector;
-    let is_known = arguments.json && guesser.is_none() && succession.is_none();
+    let mut inspector = Inspector::new(arguments, output)?;
+    let Inspector { format, form, view: View { now, .. }, .. } = inspector;
+    let is_known = arguments.json && inspector.guesser.is_none() && inspector.succession.is_none();
     let quick = format.as_ref().filter(|_| is_known);
-    let quick = quick.map(|format| KnownJson { format, form: *form, now: *now });
+    let quick = quick.map(|format| KnownJson { format, form, now });
     // Earlier ids help to guess the scheme of piped ids. Ids that are typed at a terminal are
     // unrelated to each other, so do not remember those.
     let remembered = if io::stdin().is_terminal() { 0 } else { REMEMBERED };
     let mut set = Vec::new();
-    let rows = Rows { output, quick: quick.as_ref().map(|it| it as _), ..Rows::default() };
+    let advice = "check --scheme and --form, and --column or --key";
+    let rows = Rows { output, quick: quick.as_ref().map(|it| it as _), advice, ..Rows::default() };
     rows.each_id(&arguments.ids, &arguments.source, |ids| {
         set.drain(..set.len().saturating_sub(remembered));
         set.extend_from_slice(ids);
+        // Ids from a pipe may be younger than this process.
+        inspector.set_now(arguments);
         inspector.inspect(&set, set.len() - ids.len())
     })
 }
@@ -142,13 +153,21 @@ impl<'a> Inspector<'a> {
             _ => with_succession(name, &arguments.custom)
                 .map(|(scheme, succession)| (scheme.map(Format::of), succession))?,
         };
+        let view = View { now: UnixTime::EPOCH, all: arguments.all, width: columns() };
+        let form = form(&arguments.form);
+        let mut inspector = Self { format, succession, guesser: None, form, output, view };
+        inspector.set_now(arguments);
+        Ok(inspector)
+    }
+
+    /// Reads the clock, from which ages and guesses count.
+    fn set_now(&mut self, arguments: &Arguments) {
         let now = arguments.now.unwrap_or_else(|| SystemClock.wall());
-        let guesser = match name {
+        self.view.now = now;
+        self.guesser = match arguments.scheme.as_deref() {
             Some("uuid") => Some(Guesser::at(now).only(Format::is_uuid)),
-            _ => format.is_none().then(|| Guesser::at(now)),
+            _ => self.format.is_none().then(|| Guesser::at(now)),
         };
-        let view = View { now, all: arguments.all, width: columns() };
-        Ok(Self { format, succession, guesser, form: form(&arguments.form), output, view })
     }
 
     /// Returns the output or the error for each id in `set`, except for the first `answered` ids.

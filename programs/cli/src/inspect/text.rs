@@ -26,7 +26,9 @@ impl View {
     pub(super) fn show(&self, answer: &Answer<'_>) -> String {
         let in_full = if self.all { answer.readings.len() } else { 1 };
         let shown: Vec<_> = (0..in_full).map(|rank| self.full(answer, rank)).collect();
-        shown.join("\n") + &self.others(&answer.readings[in_full..])
+        // The guess already counts the formats that give its time.
+        let others = answer.readings[in_full..].iter().filter(|it| !has_first_time(answer, it));
+        shown.join("\n") + &self.others(&others.collect::<Vec<_>>())
     }
 
     /// Shows all details of the id in one of its possible formats. `rank` 0 is the most probable
@@ -60,6 +62,7 @@ impl View {
                 "guess",
                 if rank == 0 { guess.to_string() } else { percent(reading.probability) },
             ));
+            rows.extend(shares(answer).filter(|_| rank == 0).map(|shares| ("sum of", shares)));
             rows.push(("why", reading.why()));
             if rank == 0 {
                 rows.push(("unknown", unknown(guess.unknown, reading)));
@@ -96,7 +99,7 @@ impl View {
     }
 
     /// A table of the less probable formats: name, probability, time and reasons.
-    fn others(&self, readings: &[Reading<'_>]) -> String {
+    fn others(&self, readings: &[&Reading<'_>]) -> String {
         let (listed, rest) = readings.split_at(readings.len().min(OTHERS));
         let Some(widest) = listed.iter().map(|other| other.format.name().len()).max() else {
             return String::new();
@@ -113,6 +116,18 @@ impl View {
         }
         table
     }
+}
+
+fn has_first_time(answer: &Answer<'_>, reading: &Reading<'_>) -> bool {
+    reading.time.is_some() && reading.time == answer.readings[0].time
+}
+
+/// The share of each format in the guess, if several give the same time.
+fn shares(answer: &Answer<'_>) -> Option<String> {
+    let alike = answer.readings.iter().filter(|it| has_first_time(answer, it));
+    let shares: Vec<_> =
+        alike.map(|it| format!("{} {}", it.format.name(), percent(it.probability))).collect();
+    (shares.len() > 1).then(|| shares.join(", "))
 }
 
 /// Rows for the parts, and the id in each form.

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::builder::{PossibleValue, PossibleValuesParser};
 use idgen::catalog::Entry;
 use idgen::clock::SystemClock;
 use idgen_migrate::plan::{Estimate, Finding, Links, Plan, Settings, Timeline, Wish, survey_with};
@@ -14,7 +14,7 @@ use serde_json::json;
 
 use super::node_ids::{self, Report};
 use super::{failure, overview, show, with_operator};
-use crate::arguments::{has_ended, names_that};
+use crate::arguments::{SchemeNames, has_ended, names_that};
 use crate::choice;
 use crate::exit::Failure;
 use crate::file;
@@ -25,7 +25,7 @@ pub(super) struct Request {
     /// The table whose key changes, such as customers or app.customers
     table: String,
     /// Scheme of the new ids, or bigint to keep the ids and widen their columns
-    #[arg(long, value_name = "SCHEME", value_parser = targets())]
+    #[arg(long, alias = "scheme", value_name = "SCHEME", value_parser = targets())]
     to: String,
     /// Scheme of the old ids. With this flag, each row's order and creation time are read from its
     /// old id
@@ -64,6 +64,9 @@ pub(super) struct Request {
     /// and changes nothing there [default: $IDGEN_STORE]
     #[arg(long, value_name = "URL")]
     store: Option<String>,
+    /// The same for a state folder
+    #[arg(long, value_name = "DIR", conflicts_with = "store")]
+    state: Option<PathBuf>,
     /// The node ids of the backfill and of the triggers [default: the two greatest that the store
     /// does not grant, or else the two greatest]
     #[arg(long, value_name = "BACKFILL,TRIGGERS", value_parser = node_ids::pair)]
@@ -110,10 +113,10 @@ fn rate(text: &str) -> Result<f64, String> {
 /// The value of `--to` that is no scheme.
 const BIGINT: &str = "bigint";
 
-fn targets() -> PossibleValuesParser {
-    let schemes = names_that(is_target);
+fn targets() -> SchemeNames {
+    let SchemeNames(schemes) = names_that(is_target);
     let bigint = PossibleValue::new(BIGINT).help("The same ids in 64-bit columns");
-    PossibleValuesParser::new(schemes.possible_values().into_iter().flatten().chain([bigint]))
+    SchemeNames(schemes.into_iter().chain([bigint]).collect())
 }
 
 /// Whether a migration can use this scheme for new ids. Its ids must not have run out.
@@ -144,7 +147,7 @@ pub(super) fn wish(arguments: &Request) -> Result<Wish, Failure> {
 /// Reads the store's range, unless the migration makes no ids.
 fn leases(arguments: &Request) -> Result<Leases, Failure> {
     match (arguments.to == BIGINT, arguments.node_ids) {
-        (false, _) => Leases::read(arguments.store.as_deref()),
+        (false, _) => Leases::read(arguments.store.as_deref(), arguments.state.as_deref()),
         (true, None) => Ok(Leases::Unnamed),
         (true, Some(_)) => {
             Err(Failure::Usage("--to bigint makes no ids; leave out --node-ids".into()))

@@ -53,6 +53,7 @@ pub(crate) struct PlanArguments {
     custom: Custom,
     /// A name from idgen schemes
     #[arg(long, value_name = "NAME", conflicts_with_all = ["config", "layout"])]
+    #[arg(value_parser = crate::arguments::scheme_or_other)]
     scheme: Option<String>,
     #[command(flatten)]
     successor: successor::Successor,

@@ -40,6 +40,7 @@ pub(super) struct Successor {
     /// Plan the layout that follows this one: a name from idgen schemes, a configuration file, or
     /// bits such as 41:10:12 with --epoch and --tick
     #[arg(long, value_name = "OLD", conflicts_with_all = OTHERS)]
+    #[arg(value_parser = crate::arguments::scheme_or_other)]
     successor_of: Option<String>,
     /// The earliest old id that was ever issued; needed if no room remains above the old ids
     #[arg(long, value_name = "ID", value_parser = id, requires = "successor_of")]

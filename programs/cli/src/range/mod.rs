@@ -17,10 +17,11 @@ use idgen_guess::{Codec, Format};
 use serde::Serialize;
 
 use self::clause::{Column, Dialect, binary_literal, text_literal};
-use crate::arguments::{Custom, codec_names, form, form_names, names, with_aliases};
+use crate::arguments::{Custom, SchemeNames, codec_names, form, form_names, names};
 use crate::choice::with_succession;
 use crate::exit::{Failure, note};
 use crate::input;
+use crate::times::{TimeFlags, note_doubt, of_flag};
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -39,8 +40,8 @@ there. With --at, the range is the one tick that contains the given time.
 If the file of --config is a successor's, the answer covers the ids of both layouts. It can then be \
 several ranges: two lines or one JSON object for each, or one SQL clause for all.
 
-A time is a date (midnight in UTC), a date and time with Z or an offset, a date or time with a \
-zone such as 2026-12-18[Europe/Berlin], or Unix time in seconds or milliseconds.
+A time is a date, a date and time, Unix time, or words such as yesterday and '7 days ago'. A time of \
+day needs an offset or a zone. A date alone is midnight in UTC, unless you give --zone.
 
 Exit codes:
   0  success
@@ -50,21 +51,22 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme of the ids
-    #[arg(value_parser = with_aliases(range_names()),
+    #[arg(value_parser = SchemeNames(range_names()),
           required_unless_present_any = ["config", "layout", "epoch"],
           conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,
     /// Start of the range, such as 2026-01-01T00:00:00Z or 2026-01-01
-    #[arg(long, value_name = "TIME", value_parser = crate::arguments::instant,
-          requires = "to", required_unless_present = "at")]
-    pub(crate) from: Option<UnixTime>,
+    #[arg(long, value_name = "TIME", requires = "to", required_unless_present = "at")]
+    pub(crate) from: Option<String>,
     /// End of the range (exclusive)
-    #[arg(long, value_name = "TIME", value_parser = crate::arguments::instant, requires = "from")]
-    pub(crate) to: Option<UnixTime>,
+    #[arg(long, value_name = "TIME", requires = "from")]
+    pub(crate) to: Option<String>,
     /// A single time instead of a range
-    #[arg(long, value_name = "TIME", value_parser = crate::arguments::instant,
+    #[arg(long, value_name = "TIME",
           conflicts_with_all = ["from", "to"])]
-    pub(crate) at: Option<UnixTime>,
+    pub(crate) at: Option<String>,
+    #[command(flatten)]
+    time_flags: TimeFlags,
     /// Text form of the ids; native is the scheme's own form
     #[arg(long, value_name = "FORM", default_value = "native", value_parser = form_names())]
     pub(crate) form: String,
@@ -102,7 +104,29 @@ pub(crate) enum ColumnType {
     Text,
 }
 
+/// The values of `--from`, `--to` and `--at`.
+struct Period {
+    from: Option<UnixTime>,
+    to: Option<UnixTime>,
+    at: Option<UnixTime>,
+}
+
+impl Period {
+    fn of(arguments: &Arguments) -> Result<Self, Failure> {
+        let times = arguments.time_flags.reader();
+        let read = |flag, text: &Option<String>| {
+            text.as_ref().map(|it| of_flag(&times, flag, it)).transpose()
+        };
+        let Arguments { from, to, at, .. } = arguments;
+        let period =
+            Self { from: read("--from", from)?, to: read("--to", to)?, at: read("--at", at)? };
+        note_doubt(&times);
+        Ok(period)
+    }
+}
+
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let period = Period::of(arguments)?;
     let codec = codec(arguments)?;
     let (scheme, succession) = match codec {
         Some(codec) => (Some(codec.scheme), None),
@@ -112,8 +136,8 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let prefix = arguments.prefix.as_deref().map(Prefix::try_new).transpose();
     let prefix = prefix.map_err(|error| Failure::Usage(format!("--prefix: {error}")))?;
     let ranges = match &succession {
-        Some(both) => ranges_of_both(both, arguments)?,
-        None => vec![ends(&scheme, arguments)?],
+        Some(both) => ranges_of_both(both, &period)?,
+        None => vec![ends(&scheme, &period)?],
     };
     if ranges.len() > 1 && arguments.sql.is_none() {
         note(&format!("the ids of this time lie in {} ranges", ranges.len()));
@@ -158,8 +182,8 @@ fn codec(arguments: &Arguments) -> Result<Option<Codec>, Failure> {
 }
 
 /// The first and the last id of the requested time.
-fn ends(scheme: &Scheme, arguments: &Arguments) -> Result<[u128; 2], Failure> {
-    let words = match (arguments.at, arguments.from, arguments.to) {
+fn ends(scheme: &Scheme, period: &Period) -> Result<[u128; 2], Failure> {
+    let words = match (period.at, period.from, period.to) {
         (Some(at), ..) => scheme.words_at(at).map_err(|error| match error {
             TimeRangeError::Outside { .. } => Failure::Data(error.to_string()),
             _ => Failure::Usage(error.to_string()),
@@ -179,14 +203,14 @@ fn ends(scheme: &Scheme, arguments: &Arguments) -> Result<[u128; 2], Failure> {
 }
 
 /// The first and the last id of each range of the requested time, in both layouts.
-fn ranges_of_both(both: &Succession, arguments: &Arguments) -> Result<Vec<[u128; 2]>, Failure> {
+fn ranges_of_both(both: &Succession, period: &Period) -> Result<Vec<[u128; 2]>, Failure> {
     let words = |scheme: &Scheme| -> Result<Option<RangeInclusive<u128>>, TimeRangeError> {
-        match arguments.from.zip(arguments.to) {
+        match period.from.zip(period.to) {
             Some((from, to)) => scheme.words_between(from, to),
-            None => Ok(arguments.at.and_then(|at| scheme.words_at(at).ok())),
+            None => Ok(period.at.and_then(|at| scheme.words_at(at).ok())),
         }
     };
-    let begin = arguments.from.or(arguments.at);
+    let begin = period.from.or(period.at);
     if let Some(since) = both.predecessor().since.filter(|&since| begin < Some(since)) {
         return Err(Failure::Data(format!(
             "ids from before {since} have an older layout; for that time, give the earlier file"

@@ -73,6 +73,9 @@ enum Action {
         shape: Shape,
         #[command(flatten)]
         kind: KindFlags,
+        /// Print the sequence's state as a JSON object
+        #[arg(long)]
+        json: bool,
     },
     /// Print the next numbers of a sequence, one per line
     Next {
@@ -82,6 +85,9 @@ enum Action {
         #[arg(short = 'n', long, default_value_t = 1)]
         #[arg(value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
         count: u64,
+        /// Print one JSON object per line: sequence and id
+        #[arg(long)]
+        json: bool,
     },
     /// Move a sequence forwards, or start a stopped sequence again
     ///
@@ -100,6 +106,9 @@ enum Action {
         shape: Shape,
         #[command(flatten)]
         kind: KindFlags,
+        /// Print the sequence's state as a JSON object
+        #[arg(long)]
+        json: bool,
     },
     /// After the store has lost data, confirm that no sequence is missing. Until you do, creating a
     /// sequence needs --first
@@ -167,12 +176,17 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Action::List { json } => list(site, &site.checked(sequences.list())?, *json),
         Action::Show { name, json } => show(site, sequences, name, *json),
-        Action::Create { name, first, shape, kind } => {
-            create(site, sequences, name, *first, shape, &kind.kind()?.unwrap_or_default())
+        Action::Create { name, first, shape, kind, json } => {
+            let status =
+                create(site, sequences, name, *first, shape, &kind.kind()?.unwrap_or_default())?;
+            let text = format!("{} begins at {}", idgen::input::escaped(name), status.next);
+            print(&if *json { show::json(site, &status).to_string() } else { text })
         }
-        Action::Next { name, count } => next(site, sequences, name, *count),
-        Action::Set { name, next, shape, kind } => {
-            set(site, sequences, name, *next, shape, kind.kind()?.as_ref())
+        Action::Next { name, count, json } => next(site, sequences, name, *count, *json),
+        Action::Set { name, next, shape, kind, json } => {
+            let status = set(site, sequences, name, *next, shape, kind.kind()?.as_ref())?;
+            let text = show::continues(name, status.next);
+            print(&if *json { show::json(site, &status).to_string() } else { text })
         }
         Action::Confirm { none_missing } => confirm(site, sequences, *none_missing),
         Action::Resume { nothing_was_lost } => resume(site, sequences, *nothing_was_lost),
@@ -250,7 +264,7 @@ fn create(
     first: Option<u64>,
     shape: &Shape,
     kind: &Kind,
-) -> Result<(), Failure> {
+) -> Result<Status, Failure> {
     if shape.change_stride {
         return Err(Failure::Usage("--change-stride belongs to `idgen sequence set`".into()));
     }
@@ -263,15 +277,24 @@ fn create(
         note(&may_lack(site));
     }
     note_wait(&status);
-    print(&format!("{} begins at {}", idgen::input::escaped(name), status.next))
+    Ok(status)
 }
 
-fn next(site: &Site, sequences: &Sequences, name: &str, count: u64) -> Result<(), Failure> {
+fn next(
+    site: &Site,
+    sequences: &Sequences,
+    name: &str,
+    count: u64,
+    json: bool,
+) -> Result<(), Failure> {
     crate::stdout::check()?;
     let texts = site.checked(sequences.take_texts_unbuffered(name, count))?;
-    site.note_write();
     let mut out = BufWriter::new(std::io::stdout().lock());
     match texts.as_numbers() {
+        _ if json => texts.iter().try_for_each(|text| {
+            let record = serde_json::json!({ "sequence": name, "id": text.to_string() });
+            out.write_all(crate::input::json_line(&record).as_bytes())
+        })?,
         Some(run) => run.numbers().try_for_each(|number| writeln!(out, "{number}"))?,
         None => texts.iter().try_for_each(|text| writeln!(out, "{text}"))?,
     }
@@ -285,7 +308,7 @@ fn set(
     next: u64,
     shape: &Shape,
     kind: Option<&Kind>,
-) -> Result<(), Failure> {
+) -> Result<Status, Failure> {
     let before = sequences.status(name);
     let may_be_intact = before.as_ref().is_ok_and(|it| it.is_stale() && it.kind.reuses_numbers())
         && Recovery::examine(site.store.clone(), false).is_ok_and(|it| it.may_be_intact());
@@ -338,7 +361,7 @@ fn set(
     if may_lack_sequences(site)? {
         note(&may_lack(site));
     }
-    print(&show::continues(name, next))
+    Ok(status)
 }
 
 /// Says when a cycle begins to issue numbers, if it has to wait.

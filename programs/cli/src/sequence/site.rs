@@ -1,4 +1,4 @@
-//! The store that a command acts on. Every write and every advice names it.
+//! The store that a command acts on. Every change of a sequence and every advice names it.
 
 use std::path::{self, PathBuf};
 use std::sync::Arc;

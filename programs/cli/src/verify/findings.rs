@@ -175,10 +175,11 @@ impl<'a> Text<'a> {
                 && !bad.found.contains(|part: char| part.is_ascii_digit());
             let advice = match &bad.input_fault {
                 Some(fault) => advice(fault),
-                None if is_header => "; if this is a header, give its name with --column",
+                None if is_header => "if this is a header, give its name with --column",
                 None => "",
             };
-            self.row("", &format!("{place}: '{}': {}{advice}", bad.found, bad.fault));
+            let joint = if advice.is_empty() { "" } else { "; " };
+            self.row("", &format!("{place}: '{}': {}{joint}{advice}", bad.found, bad.fault));
         }
     }
 
@@ -251,7 +252,7 @@ fn gap(span: &Span) -> String {
     let Some(gap) = &span.widest else { return "none".into() };
     let nanos = gap.nanos.and_then(|nanos| u64::try_from(nanos).ok());
     let length = match nanos.map(Duration::from_nanos) {
-        Some(time) => format!("{time:?}"),
+        Some(time) => crate::age::length(time),
         None => counted(gap.ticks, "tick"),
     };
     match gap.after {

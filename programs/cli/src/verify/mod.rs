@@ -24,7 +24,7 @@ use self::files::Input;
 use self::notation::Written;
 use self::outcome::Outcome;
 use self::scheme::Guess;
-use crate::arguments::{Custom, codec_names, form, form_names, names, with_aliases};
+use crate::arguments::{Custom, SchemeNames, codec_names, form, form_names, names};
 use crate::choice::with_succession;
 use crate::exit::{Failure, note};
 use crate::file::{Whole, cannot_write};
@@ -61,7 +61,7 @@ pub(crate) struct Arguments {
     /// Files to check. Standard input is read if you give no file, or the name '-'
     pub(crate) files: Vec<PathBuf>,
     /// Scheme of the ids; uuid accepts every UUID version [default: guessed from all ids]
-    #[arg(long, value_name = "NAME", value_parser = with_aliases(scheme_names()))]
+    #[arg(long, value_name = "NAME", value_parser = SchemeNames(scheme_names()))]
     #[arg(conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,
     #[command(flatten)]
@@ -97,6 +97,12 @@ pub(crate) struct Arguments {
     /// nodes
     #[arg(long)]
     pub(crate) json: bool,
+}
+
+impl Arguments {
+    fn all_files(&self) -> Vec<PathBuf> {
+        [&self.files, self.source.files()].concat()
+    }
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -149,7 +155,7 @@ fn create_page(path: &Path) -> Result<Whole, Failure> {
 fn check(arguments: &Arguments, requested: Option<Scheme>) -> Result<Outcome, Failure> {
     let (options, form) = (options(arguments), form(&arguments.form));
     let text = arguments.binary.is_none().then_some(&options.input);
-    let mut inputs = files::open(&arguments.files, text)?;
+    let mut inputs = files::open(&arguments.all_files(), text)?;
     let mut guess = None;
     let named = scheme::named(&inputs).filter(|_| requested.is_none());
     let name = arguments.scheme.as_deref().or(named.map(|format| format.name()));
@@ -239,7 +245,7 @@ fn with_notation(options: &Options, notation: Option<Written>) -> Options {
 fn check_both(arguments: &Arguments, both: &Succession) -> Result<Outcome, Failure> {
     let options = options(arguments);
     let mut inputs =
-        files::open(&arguments.files, arguments.binary.is_none().then_some(&options.input))?;
+        files::open(&arguments.all_files(), arguments.binary.is_none().then_some(&options.input))?;
     let bar = bar(&inputs);
     let mut checker = Checker::of_succession(both, options).watched(watch(bar.clone()));
     for input in &mut inputs {

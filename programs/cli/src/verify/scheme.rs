@@ -13,8 +13,9 @@ use serde::Serialize;
 use super::files::Input;
 use super::notation::Written;
 use crate::exit::Failure;
-use crate::input::advice;
+use crate::input::refusal;
 use crate::plausible::{SetGuess, damage, guess_set};
+use crate::times::in_full;
 
 /// Greatest number of ids from which a guess is made.
 const GUESS_IDS: usize = 1_000;
@@ -143,7 +144,7 @@ pub(super) fn first_guess(inputs: &[Input], form: Option<Form>) -> Result<Guess,
                 excerpt(&id.text)
             ),
             Some((file, Err(invalid))) => {
-                format!("{file} does not begin with an id: {invalid}{}", advice(&invalid.fault))
+                format!("{file} does not begin with an id: {}", in_full(&refusal(invalid)))
             }
             _ => "there are no ids to guess the scheme from; give --scheme to accept empty input"
                 .into(),

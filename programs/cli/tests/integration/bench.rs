@@ -13,6 +13,13 @@ fn idgen(arguments: &[&str]) -> Command {
 }
 
 #[test]
+fn json_needs_no_file() {
+    let output = idgen(&["bench", "v4", "--quick", "--json"]).output().unwrap();
+    let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(figures["schemes"].as_array().unwrap().len(), 1);
+}
+
+#[test]
 fn results_are_printed_and_written() {
     let folder = tempfile::tempdir().unwrap();
     let (json, html) = (folder.path().join("f.json"), folder.path().join("f.html"));

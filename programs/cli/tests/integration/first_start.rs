@@ -38,11 +38,8 @@ fn only_the_first_start_prints_notes() {
     });
     let node = first_id >> 12 & 1_023;
     let notes = String::from_utf8(first.stderr).unwrap();
-    let unique =
-        format!("note: node id {node} is unique within {} only\n", folder.path().display());
-    assert!(notes.starts_with(&unique), "{notes}");
-    assert!(notes.contains("\nnote: several machines or containers need a --node each"), "{notes}");
-    assert!(notes.contains("\nnote: new folder: waiting "), "{notes}");
+    let unique = format!("node id {node} is unique within {} only; ", folder.path().display());
+    assert!(notes.contains(&unique) && notes.contains("need a --node each"), "{notes}");
     // The second run normally gets the same node id. But if the ticks that the first run reserved
     // have not passed yet, it takes the next node id. The search wraps around within each half of
     // the 1,024 node ids: 511 is followed by 0, and 1,021 by 512, because the two greatest come last.

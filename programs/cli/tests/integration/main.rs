@@ -19,6 +19,7 @@ mod migrate_killed;
 mod namespaces;
 #[cfg(unix)]
 mod never_twice;
+mod newcomer;
 mod other_layouts;
 mod plan;
 mod public;
@@ -39,6 +40,7 @@ mod sql_times;
 mod state_folder;
 #[cfg(feature = "stores")]
 mod store_check;
+mod times;
 #[cfg(unix)]
 mod torture;
 mod vectors;

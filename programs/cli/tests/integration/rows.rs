@@ -15,7 +15,7 @@ const HEX: &str = "018f94d43fb2712381234567890abcde";
 const CONVERT: &str = "convert uuid hex";
 
 /// The exit code, standard output and standard error.
-fn run(arguments: &str, input: &str) -> (i32, String, String) {
+pub(crate) fn run(arguments: &str, input: &str) -> (i32, String, String) {
     let mut command = Command::new(cargo_bin!("idgen"));
     command.env("IDGEN_PUBLIC_KEYS", "07".repeat(32)).env("COLUMNS", "1000");
     let output = command.args(arguments.split(' ')).write_stdin(input).output().unwrap();
@@ -37,6 +37,15 @@ fn a_value_is_not_taken_for_a_header() {
     assert!(shown.starts_with("5 text ids"), "{shown}");
     expect("verify --scheme text", "api-key\nred\napi-key\n", 1, "api-key, 2 times");
     expect("verify --column id", "1,a\n1,b\nid,name\n2,c\n", 1, "1, 2 times");
+}
+
+#[test]
+fn a_first_row_with_a_null_is_no_header() {
+    for null in ["NULL", "\\N", "None"] {
+        let rows = format!("{null}\tAnn\n{U}\tBob\n{U}\tCy\n");
+        let (code, output, _) = run("convert uuid hex --column 1", &rows);
+        assert_eq!((code, output), (1, format!("\n{HEX}\n{HEX}\n")), "{null}");
+    }
 }
 
 #[test]
@@ -256,7 +265,9 @@ proptest! {
                 true => format!("{:016x}", row + 1),
                 false => String::new(),
             };
-            let is_refused = line.contains('"') && errors.contains(&format!("line {}:", above + row + 1));
+            let is_reported = errors.contains(&format!("line {}:", above + row + 1))
+                || errors.contains(" more error");
+            let is_refused = line.contains('"') && is_reported;
             prop_assert!(result == expected || (result.is_empty() && is_refused), "{row}: {context}");
             prop_assert!(with_result.starts_with(line), "{row}: {context}{written}");
             prop_assert_eq!(with_result.rsplit(table.separator).next(), Some(result));

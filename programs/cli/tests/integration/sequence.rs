@@ -123,8 +123,8 @@ fn a_sequence_of_the_folder_does_not_begin_again_on_a_server() {
     }
     assert!(run("set orders 500", 0).1.contains(&format!("{store} had no sequence 'orders'")));
     let written = format!("note: written to {store}\n");
-    assert_eq!(run("create other --unrelated", 0), ("other begins at 1\n".into(), written.clone()));
-    assert_eq!(run("next orders", 0), ("500\n".into(), written));
+    assert_eq!(run("create other --unrelated", 0), ("other begins at 1\n".into(), written));
+    assert_eq!(run("next orders", 0), ("500\n".into(), String::new()));
     let (_, notes) = on_server(&state, &format!("{store}&colour=red"), "list", 0);
     assert!(notes.contains("'colour' in the address has no effect"), "{notes}");
 }

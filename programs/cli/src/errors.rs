@@ -1,0 +1,69 @@
+//! Prints the errors of rows, and folds those that repeat.
+
+use std::mem::Discriminant;
+
+use idgen::input::Fault;
+use idgen_loops::time::Refusal;
+
+use crate::count::counted;
+use crate::exit::complain;
+use crate::times::in_full;
+
+/// This many errors of each kind are printed.
+const SHOWN: u64 = 5;
+
+/// The errors of one run.
+#[derive(Default)]
+pub(crate) struct RowErrors {
+    /// Whether to print every error, as a person who types the rows needs it.
+    pub(crate) shows_all: bool,
+    kinds: Vec<Kind>,
+}
+
+/// Errors are of one kind if they have the same advice, and the same fault of the reader or none.
+struct Kind {
+    fault: Option<Discriminant<Fault>>,
+    advice: &'static str,
+    count: u64,
+    /// Where the first of them is, such as `line 2`.
+    first: Option<String>,
+}
+
+impl RowErrors {
+    pub(crate) fn report(
+        &mut self,
+        why: &Refusal,
+        fault: Option<&Fault>,
+        place: impl Fn() -> Option<String>,
+    ) {
+        let fault = fault.map(std::mem::discriminant);
+        let known = self.kinds.iter().position(|it| (it.fault, it.advice) == (fault, why.advice));
+        let at = known.unwrap_or_else(|| {
+            self.kinds.push(Kind { fault, advice: why.advice, count: 0, first: place() });
+            self.kinds.len() - 1
+        });
+        self.kinds[at].count += 1;
+        if self.shows_all || self.kinds[at].count <= SHOWN {
+            let place = place().map(|place| place + ": ").unwrap_or_default();
+            complain(&format!("{place}{}", in_full(why)));
+        }
+    }
+
+    pub(crate) fn count(&self) -> u64 {
+        self.kinds.iter().map(|kind| kind.count).sum()
+    }
+
+    /// Prints the count of each kind that was folded. `otherwise` is the advice for refused values
+    /// that have none of their own.
+    pub(crate) fn summarise(&self, otherwise: &'static str) {
+        for kind in self.kinds.iter().filter(|kind| kind.count > SHOWN && !self.shows_all) {
+            let first = kind.first.as_deref().unwrap_or("the first");
+            let message = format!("{} like {first}", counted(kind.count - SHOWN, "more error"));
+            let has_none = kind.advice.is_empty() && kind.fault.is_none();
+            complain(&in_full(&Refusal {
+                message,
+                advice: if has_none { otherwise } else { kind.advice },
+            }));
+        }
+    }
+}

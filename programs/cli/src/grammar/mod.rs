@@ -1,0 +1,233 @@
+//! One grammar for all subcommands: a scheme, a file or a store is an argument or a flag.
+//!
+//! Each subcommand declares one spelling. This module rewrites the other spelling into that one, by
+//! rules that look only at clap's tree. So a new subcommand follows them too.
+//!
+//! **Invariant:** a command line that worked in a release keeps its meaning.
+
+use std::ffi::{OsStr, OsString};
+use std::path::Path;
+
+use clap::{Arg, ArgAction, ArgMatches, Command};
+
+/// Flags that show that the input is a table or a log, which no argument can be.
+const OF_A_TABLE: [&str; 6] = ["column", "key", "encoding", "add_column", "time_column", "times"];
+
+/// Parses a command line in any spelling.
+pub(crate) fn matches(root: &mut Command, words: &[OsString]) -> Result<ArgMatches, clap::Error> {
+    let mut parse = |moves_store| {
+        let mut line = Line::new(root, words);
+        if moves_store {
+            line.store_as_flag();
+        }
+        line.files_as_flags();
+        line.scheme_as_declared();
+        let words = line.into_words();
+        root.try_get_matches_from_mut(words)
+    };
+    // A sequence may have a name that looks like an address.
+    parse(false).or_else(|error| if error.use_stderr() { parse(true) } else { Err(error) })
+}
+
+/// A command line, split as clap will split it.
+struct Line<'a> {
+    /// The arguments of the subcommand, and the global ones of its parents.
+    declared: Vec<&'a Arg>,
+    parts: Vec<Part<'a>>,
+    /// `--` and all that follows it.
+    rest: &'a [OsString],
+}
+
+enum Part<'a> {
+    /// A positional argument of the subcommand.
+    Value(OsString),
+    /// A flag with its value, or the name of the program or a subcommand.
+    Other(Option<&'a Arg>, Vec<OsString>),
+    /// The value of `--scheme`, if the subcommand has no such flag.
+    Scheme(OsString),
+}
+
+impl<'a> Line<'a> {
+    fn new(mut command: &'a Command, words: &'a [OsString]) -> Self {
+        let (words, rest) = words.split_at(words.iter().take_while(|it| *it != "--").count());
+        let mut line =
+            Self { declared: command.get_arguments().collect(), parts: Vec::new(), rest };
+        let mut words = words.iter().cloned().peekable();
+        line.parts.push(Part::Other(None, words.next().into_iter().collect()));
+        while let Some(word) = words.next() {
+            if let Some(inner) = command.find_subcommand(&word) {
+                command = inner;
+                line.declared.retain(|arg| arg.is_global_set());
+                line.declared.extend(command.get_arguments());
+                line.parts.push(Part::Other(None, vec![word]));
+                continue;
+            }
+            if !is_flag(&word) {
+                line.parts.push(Part::Value(word));
+                continue;
+            }
+            let text = word.to_string_lossy().into_owned();
+            let (name, attached) =
+                text.split_once('=').map_or((&*text, None), |it| (it.0, Some(it.1)));
+            let arg = line.flag(name);
+            let is_scheme =
+                name == "--scheme" && arg.is_none() && line.position("scheme").is_some();
+            let takes_value = is_scheme || arg.is_some_and(|arg| arg.get_action().takes_values());
+            let takes_flag = arg.is_some_and(Arg::is_allow_hyphen_values_set);
+            let value = words.next_if(|next| {
+                takes_value && attached.is_none() && (takes_flag || !is_flag(next))
+            });
+            line.parts.push(match attached.map(Into::into).or(value.clone()) {
+                Some(scheme) if is_scheme => Part::Scheme(scheme),
+                _ => Part::Other(arg, [word].into_iter().chain(value).collect()),
+            });
+        }
+        line
+    }
+
+    /// Turns an address into `--store`, or the path of a folder into `--state`.
+    fn store_as_flag(&mut self) {
+        // Beside a migration's database, an address could mean either.
+        let has_database = self.flag("--database").is_some_and(Arg::is_global_set);
+        if has_database || self.is_given(&["store", "state"]) {
+            return;
+        }
+        let is_address = |text: &str| text.contains("://") || text.starts_with("sqlite:");
+        let is_folder =
+            |text: &str| text.contains(std::path::is_separator) && Path::new(text).is_dir();
+        let own = ["url", "address"].into_iter().filter(|id| self.position(id).is_some()).count();
+        let [address, folder] = [(&is_address as &dyn Fn(&str) -> bool, own), (&is_folder, 0)]
+            .map(|(fits, own)| self.values().into_iter().filter(|it| fits(&it.1)).nth(own));
+        match (address, folder) {
+            (Some((at, _)), _) => self.make_flag(at, "--store"),
+            (_, Some((at, _))) => self.make_flag(at, "--state"),
+            _ => {}
+        }
+    }
+
+    /// Turns files into `--input`, unless they stand among ids.
+    fn files_as_flags(&mut self) {
+        let has_table = self.is_given(&OF_A_TABLE);
+        // Any text is a name, so `idgen name` hashes the name of a file.
+        if self.position("files").is_some() || (self.position("names").is_some() && !has_table) {
+            return;
+        }
+        let is_file = |text: &str| {
+            // A file may be named after an id, and nearly every id has a digit.
+            let is_path = has_table
+                || text.contains(|it| it == '.' || std::path::is_separator(it))
+                || !text.contains(char::is_numeric);
+            text == "-" || (is_path && Path::new(text).metadata().is_ok_and(|it| !it.is_dir()))
+        };
+        let mut values = self.values();
+        values.drain(..self.required_positionals().min(values.len()));
+        if self.has_list() {
+            values.retain(|(_, text)| is_file(text) || !is_scheme(text));
+            if !values.iter().all(|(_, text)| is_file(text)) {
+                return;
+            }
+        } else {
+            values.retain(|(_, text)| {
+                self.is_given(&["times"])
+                    && !is_scheme(text)
+                    && (is_file(text) || text.contains('.'))
+            });
+        }
+        values.into_iter().for_each(|(at, _)| self.make_flag(at, "--input"));
+    }
+
+    /// Makes the scheme an argument or a flag, whichever the subcommand declares.
+    fn scheme_as_declared(&mut self) {
+        if let Some(position) = self.position("scheme") {
+            let Some(at) = self.parts.iter().position(|it| matches!(it, Part::Scheme(_))) else {
+                return;
+            };
+            let scheme = self.parts.remove(at);
+            let at = self.values().get(position).map_or(self.parts.len(), |(at, _)| *at);
+            return self.parts.insert(at, scheme);
+        }
+        let Some(flag) = self.flag("--scheme") else { return };
+        let is_settled = self.is_given(&[flag.get_id().as_str(), "config", "layout"]);
+        let most = if self.has_list() { usize::from(!is_settled) } else { usize::MAX };
+        let is_listed =
+            |text: &str| flag.get_possible_values().iter().any(|it| it.get_name() == text);
+        let values = self.values().into_iter().skip(self.required_positionals());
+        let is_meant = |text: &str| self.position("files").is_none() || !Path::new(text).exists();
+        let schemes =
+            values.filter(|(_, text)| (is_scheme(text) || is_listed(text)) && is_meant(text));
+        for (at, _) in schemes.take(most).collect::<Vec<_>>() {
+            self.make_flag(at, "--scheme");
+        }
+    }
+
+    fn into_words(self) -> Vec<OsString> {
+        let words = self.parts.into_iter().flat_map(|part| match part {
+            Part::Value(word) | Part::Scheme(word) => vec![word],
+            Part::Other(_, words) => words,
+        });
+        words.chain(self.rest.iter().cloned()).collect()
+    }
+
+    /// Makes a value the value of this flag, if the subcommand has the flag.
+    fn make_flag(&mut self, at: usize, name: &str) {
+        if let (Some(arg), Part::Value(value)) = (self.flag(name), &self.parts[at]) {
+            self.parts[at] = Part::Other(Some(arg), vec![name.into(), value.clone()]);
+        }
+    }
+
+    /// The positional arguments, each with its index in `parts`.
+    fn values(&self) -> Vec<(usize, String)> {
+        let value = |(at, part): (usize, &Part<'_>)| match part {
+            Part::Value(word) => Some((at, word.to_string_lossy().into_owned())),
+            _ => None,
+        };
+        self.parts.iter().enumerate().filter_map(value).collect()
+    }
+
+    fn is_given(&self, ids: &[&str]) -> bool {
+        let is_one = |arg: &Arg| ids.contains(&arg.get_id().as_str());
+        self.parts.iter().any(|part| matches!(part, Part::Other(Some(arg), _) if is_one(arg)))
+    }
+
+    /// The flag that is written like this, such as `--count` or `-n`.
+    fn flag(&self, name: &str) -> Option<&'a Arg> {
+        self.declared.iter().copied().find(|arg| match name.strip_prefix("--") {
+            Some(long) => {
+                arg.get_long() == Some(long)
+                    || arg.get_all_aliases().is_some_and(|it| it.contains(&long))
+            }
+            None => arg.get_short().is_some_and(|short| name.chars().eq(['-', short])),
+        })
+    }
+
+    fn positionals(&self) -> impl Iterator<Item = &'a Arg> {
+        self.declared.iter().copied().filter(|arg| arg.is_positional())
+    }
+
+    fn position(&self, id: &str) -> Option<usize> {
+        self.positionals().position(|arg| arg.get_id() == id)
+    }
+
+    fn required_positionals(&self) -> usize {
+        let is_named = |arg: &Arg| {
+            arg.get_id() == "scheme" && self.parts.iter().any(|it| matches!(it, Part::Scheme(_)))
+        };
+        self.positionals().filter(|arg| arg.is_required_set() && !is_named(arg)).count()
+    }
+
+    /// Whether the last argument takes any number of ids, names or files.
+    fn has_list(&self) -> bool {
+        self.positionals().any(|arg| matches!(arg.get_action(), ArgAction::Append))
+    }
+}
+
+fn is_flag(word: &OsStr) -> bool {
+    matches!(word.as_encoded_bytes(), [b'-', next, ..] if !next.is_ascii_digit())
+}
+
+fn is_scheme(text: &str) -> bool {
+    idgen_guess::own_name(text).is_some()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,105 @@
+//! The flags that say how to read times, for every command that takes one.
+
+use clap::{Args, ValueEnum};
+use idgen::UnixTime;
+use idgen::clock::{Clock, SystemClock};
+use idgen_loops::time::{Format, Refusal, RepeatedHour, Rules, Times, Unit};
+
+use crate::exit::{Failure, note};
+
+#[derive(Args, Clone, Debug)]
+pub(crate) struct TimeFlags {
+    /// Time zone of those times that name none, such as UTC or Europe/Berlin
+    #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
+    zone: Option<String>,
+    /// How dates are written: day-first, month-first, or a pattern such as '%d/%m/%y %H:%M'
+    #[arg(long, value_name = "FORMAT", value_parser = format)]
+    time_format: Option<Format>,
+    /// What a time counts if it is a number [default: Unix time, in the unit that its size tells]
+    #[arg(long, value_name = "UNIT")]
+    time_unit: Option<UnitName>,
+    /// Which time is meant in the hour that repeats when clocks are set back
+    #[arg(long, value_name = "WHICH")]
+    repeated_hour: Option<Pass>,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum UnitName {
+    /// Unix seconds
+    #[value(alias = "seconds")]
+    S,
+    /// Unix milliseconds
+    #[value(alias = "milliseconds")]
+    Ms,
+    /// Unix microseconds
+    #[value(aliases = ["microseconds", "µs"])]
+    Us,
+    /// Unix nanoseconds
+    #[value(alias = "nanoseconds")]
+    Ns,
+    /// Ticks of .NET
+    #[value(alias = "ticks")]
+    Dotnet,
+    /// Windows' FILETIME
+    Filetime,
+    /// A spreadsheet's days since 1900
+    Excel,
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Pass {
+    Earlier,
+    Later,
+}
+
+impl TimeFlags {
+    pub(crate) fn is_given(&self) -> bool {
+        let Self { zone, time_format, time_unit, repeated_hour } = self;
+        zone.is_some() || time_format.is_some() || time_unit.is_some() || repeated_hour.is_some()
+    }
+
+    pub(crate) fn reader(&self) -> Times {
+        let unit = self.time_unit.map(|name| match name {
+            UnitName::S => Unit::Seconds,
+            UnitName::Ms => Unit::Milliseconds,
+            UnitName::Us => Unit::Microseconds,
+            UnitName::Ns => Unit::Nanoseconds,
+            UnitName::Dotnet => Unit::Dotnet,
+            UnitName::Filetime => Unit::Filetime,
+            UnitName::Excel => Unit::Excel,
+        });
+        let repeated_hour = self.repeated_hour.map(|pass| match pass {
+            Pass::Earlier => RepeatedHour::Earlier,
+            Pass::Later => RepeatedHour::Later,
+        });
+        let format = self.time_format.clone().unwrap_or_default();
+        Times::new(
+            Rules { zone: self.zone.clone(), format, unit, repeated_hour },
+            SystemClock.wall(),
+        )
+    }
+}
+
+/// Reads the time that is the value of a flag.
+pub(crate) fn of_flag(times: &Times, flag: &str, text: &str) -> Result<UnixTime, Failure> {
+    times.parse(text).map_err(|why| Failure::Usage(format!("{flag}: {}", in_full(&why))))
+}
+
+/// Prints the reader's warning, if it has one.
+pub(crate) fn note_doubt(times: &Times) {
+    times.warning().into_iter().for_each(note);
+}
+
+/// The message with its advice.
+pub(crate) fn in_full(Refusal { message, advice }: &Refusal) -> String {
+    if advice.is_empty() { message.clone() } else { format!("{message}; {advice}") }
+}
+
+fn format(text: &str) -> Result<Format, &'static str> {
+    match &*text.to_lowercase() {
+        "day-first" | "dmy" => Ok(Format::DayFirst),
+        "month-first" | "mdy" => Ok(Format::MonthFirst),
+        _ if text.contains('%') => Ok(Format::Pattern(text.into())),
+        _ => Err("write day-first, month-first, or a pattern of strftime such as '%d/%m/%y %H:%M'"),
+    }
+}

@@ -3,6 +3,7 @@
 //! **Invariant:** a text that can mean two times is refused, and the message names both. No row
 //! changes how another row is read.
 
+mod pattern;
 mod scanner;
 mod unit;
 mod written;
@@ -16,6 +17,7 @@ use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
 use jiff::tz::Offset;
 
+use self::pattern::Pattern;
 pub use self::unit::Unit;
 use self::written::Written;
 use self::zone::{Offsets, Zones};
@@ -88,6 +90,8 @@ pub struct Reading {
 #[derive(Debug)]
 pub struct Times {
     rules: Rules,
+    /// The pattern of the rules, if it is a usual one.
+    pattern: Option<Pattern>,
     now: UnixTime,
     zones: RefCell<Zones>,
     warning: OnceCell<String>,
@@ -97,7 +101,11 @@ impl Times {
     /// A reader for which `yesterday` and `7 days ago` count from `now`.
     #[must_use]
     pub fn new(rules: Rules, now: UnixTime) -> Self {
-        Self { rules, now, zones: RefCell::default(), warning: OnceCell::new() }
+        let pattern = match &rules.format {
+            Format::Pattern(pattern) => Pattern::new(pattern),
+            _ => None,
+        };
+        Self { rules, pattern, now, zones: RefCell::default(), warning: OnceCell::new() }
     }
 
     /// Reads a time whose zone must be known. A date alone is in UTC, unless the rules have a zone.
@@ -130,8 +138,14 @@ impl Times {
 
     fn reading(&self, text: &str) -> Result<Reading, Refusal> {
         let exact = |time| Reading { time, is_local: false, step_seconds: 1 };
+        if let Some(written) = self.pattern.as_ref().and_then(|pattern| pattern.read(text)) {
+            return self.placed(&written);
+        }
         if let Format::Pattern(pattern) = &self.rules.format {
             return self.placed(&Written::by_pattern(text, pattern)?);
+        }
+        if let Some(written) = scanner::in_utc(text) {
+            return self.placed(&written);
         }
         if let Some(number) = unit::Number::parse(text) {
             if let Some(unit) = self.rules.unit {

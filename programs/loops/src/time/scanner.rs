@@ -28,6 +28,53 @@ pub(super) fn scan<'a>(text: &'a str, format: &Format) -> Option<Result<Written<
     scanner.scan().map(|()| scanner.written(format))
 }
 
+/// Reads `2024-01-02T09:30:00Z` and HTTP's `Tue, 02 Jan 2024 09:30:00 GMT` by the fixed places of
+/// their fields. This only saves time.
+pub(super) fn in_utc(text: &str) -> Option<Written<'static>> {
+    let bytes = text.as_bytes();
+    let two = |at: usize| {
+        let (tens, ones) = (bytes[at].wrapping_sub(b'0'), bytes[at + 1].wrapping_sub(b'0'));
+        (tens < 10 && ones < 10).then(|| u32::from(10 * tens + ones))
+    };
+    let key = |at: usize| [bytes[at].to_ascii_lowercase(), bytes[at + 1], bytes[at + 2]];
+    let (day, clock) = match bytes {
+        [_, _, _, _, b'-', _, _, b'-', _, _, b'T', clock @ .., b'Z'] if clock.len() == 8 => {
+            (seconds_of(date([100 * two(0)? + two(2)?, two(5)?, two(8)?])?), 11)
+        }
+        [_, _, _, b',', b' ', _, _, b' ', _, _, _, b' ', _, _, _, _, b' ', rest @ ..]
+            if rest.len() == 12 && rest.ends_with(b" GMT") =>
+        {
+            let day = seconds_of(date([100 * two(12)? + two(14)?, short_month(key(8))?, two(5)?])?);
+            (Some(day).filter(|&day| DAY_KEYS[weekday(day)] == key(0))?, 17)
+        }
+        _ => return None,
+    };
+    let in_day = of_day(two(clock)?, two(clock + 3)?, two(clock + 6)?)?;
+    (bytes[clock + 2] == b':' && bytes[clock + 5] == b':').then(|| Written {
+        seconds: day + in_day,
+        step_seconds: 1,
+        offset: Some(0),
+        is_utc: true,
+        ..Written::default()
+    })
+}
+
+/// The number of the month that begins with these three letters in lower case.
+#[inline(always)]
+pub(super) fn short_month(key: [u8; 3]) -> Option<u32> {
+    (1..).zip(MONTH_KEYS).find_map(|(month, it)| (it == key).then_some(month))
+}
+
+/// The year that two digits mean, as in POSIX.
+pub(super) fn full_year(short: u32) -> u32 {
+    short + if short < 69 { 2_000 } else { 1_900 }
+}
+
+/// The index in `DAYS` of the day that starts at these seconds since 1970.
+fn weekday(day: i64) -> usize {
+    (day / i64::from(DAY_SECONDS)).rem_euclid(7).try_into().unwrap_or_default()
+}
+
 /// Collects the parts of a time, in any order. Its methods return `None` for an unknown spelling.
 #[derive(Default)]
 struct Scanner<'a> {
@@ -235,10 +282,7 @@ impl<'a> Scanner<'a> {
 
     fn written(self, format: &Format) -> Result<Written<'a>, Refusal> {
         let day = seconds_of(self.date(format)?);
-        if self
-            .weekday
-            .is_some_and(|it| (day / i64::from(DAY_SECONDS)).rem_euclid(7).try_into() != Ok(it))
-        {
+        if self.weekday.is_some_and(|it| it != weekday(day)) {
             return Err(refusal("names another day of the week than its date has", ""));
         }
         let Some([hour, minute, second]) = self.clock else {
@@ -253,7 +297,7 @@ impl<'a> Scanner<'a> {
     fn date(&self, format: &Format) -> Result<Date, Refusal> {
         let of = |(year, digits): (u32, usize), month: u32, day: u32| match digits {
             4 => date([year, month, day]),
-            2 => date([year + if year < 69 { 2_000 } else { 1_900 }, month, day]),
+            2 => date([full_year(year), month, day]),
             _ => None,
         };
         let [a, b, c] = self.numbers;

@@ -34,6 +34,11 @@ pub(crate) struct Custom {
 }
 
 impl Custom {
+    /// Whether a file or a layout takes the place of a scheme's name.
+    pub(crate) fn has_scheme(&self) -> bool {
+        self.config.is_some() || self.layout.is_some()
+    }
+
     /// Whether the epoch or the tick length is given.
     pub(crate) fn sets_time(&self) -> bool {
         self.epoch.is_some() || self.tick.is_some()

@@ -77,7 +77,7 @@ pub(crate) fn scheme(name: &str) -> Result<Scheme, Failure> {
 /// Returns the scheme with which to decode existing ids, as given by `name` and the flags. Returns
 /// `None` if the user specified no scheme.
 pub(crate) fn described(name: Option<&str>, custom: &Custom) -> Result<Option<Scheme>, Failure> {
-    if custom.config.is_some() || custom.layout.is_some() {
+    if custom.has_scheme() {
         return Ok(Some(recipe("", custom)?.0.scheme));
     }
     if !custom.sets_time() {

@@ -35,9 +35,8 @@ impl Cli {
         let mut root = help::grouped(Self::command());
         let matches = grammar::matches(&mut root, &words);
         matches.and_then(|matches| Self::from_arg_matches(&matches)).unwrap_or_else(|mut error| {
-            if error.kind() == ErrorKind::DisplayHelp
-                && let Some(text) = help::of_subcommand(&mut root, &words)
-            {
+            if error.kind() == ErrorKind::DisplayHelp {
+                let text = help::asked(&mut root, &words);
                 // A closed pipe is no failure.
                 let _ = write!(anstream::stdout(), "{}", text.ansi());
                 std::process::exit(0);
@@ -102,7 +101,7 @@ pub(crate) enum Command {
     /// List the schemes, or describe one
     #[command(after_help = schemes::EXAMPLES)]
     Schemes(schemes::Arguments),
-    /// Serve ids and number ranges over HTTP and the Redis protocol, with a dashboard
+    /// Serve ids and numbers over HTTP and the Redis protocol
     #[cfg(feature = "serve")]
     #[command(after_help = idgen_server::EXAMPLES)]
     Serve(Box<idgen_server::Arguments>),

@@ -7,7 +7,6 @@ use clap::{Arg, Command};
 
 use crate::width::columns;
 
-/// A subcommand that is in no group comes last.
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Commands", &["generate", "inspect", "verify", "serve"]),
     ("Commands for several machines", &["store", "sequence", "node", "fleet"]),
@@ -15,6 +14,9 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("Commands for other forms of ids", &["convert", "public", "name"]),
     ("Commands for choosing a scheme", &["plan", "schemes", "validate", "bench"]),
 ];
+
+/// The heading of the subcommands that are in no group. They come last.
+const OTHER_TASKS: &str = "Commands for other tasks";
 
 /// The headings of flags. A heading applies to a subcommand that has one of the flags before the `|`.
 const TOPICS: [(&str, &str); 12] = [
@@ -42,30 +44,21 @@ const COMMON: &str = "count scheme from to at times rate machines store json nod
 const SCREEN_LINES: usize = 23;
 
 pub(crate) fn grouped(all: Command) -> Command {
-    let is_grouped = |name: &&str| GROUPS.iter().any(|(_, names)| names.contains(name));
     // A subcommand has its own help, and should not wait for this one.
     if std::env::args_os().nth(1).is_some_and(|first| all.find_subcommand(first).is_some()) {
         return all;
     }
-    let rest: Vec<_> =
-        all.get_subcommands().map(Command::get_name).filter(|it| !is_grouped(it)).collect();
-    let (style, mut lists) = (*all.get_styles().get_header(), String::new());
-    for (heading, names) in GROUPS.into_iter().chain([("Commands for other tasks", &*rest)]) {
-        // `find_subcommand` would also match aliases, and so list one command several times.
-        let named = |name: &&str| all.get_subcommands().find(|it| it.get_name() == *name).cloned();
-        let members = names.iter().filter_map(named);
-        let members = members.enumerate().map(|(order, member)| member.display_order(order));
-        let list = Command::new("").subcommands(members).disable_help_subcommand(true);
-        let list = list.help_template("-\n{subcommands}").render_help().ansi().to_string();
-        lists += &format!("{style}{heading}:{style:#}{}\n", list.trim_start_matches('-'));
-    }
+    let rest = ungrouped(&all);
+    let groups = GROUPS.into_iter().chain([(OTHER_TASKS, &*rest)]);
+    let lists: String = groups.map(|group| listed(&all, group)).collect();
+    let style = *all.get_styles().get_header();
     all.help_template(format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{lists}{style}Options:{style:#}\n{{options}}{{after-help}}"
     ))
 }
 
-/// The help that a command line asks for, or `None` if it names no subcommand.
-pub(crate) fn of_subcommand(root: &mut Command, words: &[OsString]) -> Option<StyledStr> {
+/// The help that a command line asks for.
+pub(crate) fn asked(root: &mut Command, words: &[OsString]) -> StyledStr {
     // Parsing has prepared the subcommands that it went through. Preparing all of them takes longer.
     if words.iter().any(|word| word == "help") {
         root.build();
@@ -76,8 +69,64 @@ pub(crate) fn of_subcommand(root: &mut Command, words: &[OsString]) -> Option<St
         command = command.find_subcommand(word).unwrap_or(command);
     }
     let is_short = flag.is_some_and(|at| words[at] == "-h");
-    let command = Some(command.clone()).filter(|it| it.get_name() != root.get_name())?;
-    Some(if is_short { short(&command) } else { whole(command) })
+    match is_short {
+        true if command.get_name() == root.get_name() => overview(root),
+        true => short(command),
+        false => whole(command.clone()),
+    }
+}
+
+/// `idgen -h`: a line for each subcommand of the first group, and one for each other group.
+fn overview(root: &Command) -> StyledStr {
+    let rest = ungrouped(root);
+    let mut groups = GROUPS.into_iter().chain([(OTHER_TASKS, &*rest)]);
+    let style = *root.get_styles().get_header();
+    let mut lists = groups.next().map(|group| listed(root, group)).unwrap_or_default();
+    lists += &format!("{style}More commands:{style:#}\n");
+    for (heading, names) in groups {
+        let names: Vec<_> = members(root, names).map(Command::get_name).collect();
+        let task = heading.trim_start_matches("Commands ");
+        lists += &format!("  {task:<22}  {}\n", names.join(", "));
+    }
+    let template = format!(
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{lists}\n{}More: idgen --help",
+        examples(root)
+    );
+    root.clone().help_template(template).render_help()
+}
+
+/// The heading of a group, and a line for each of its subcommands.
+fn listed(all: &Command, (heading, names): (&str, &[&str])) -> String {
+    let members =
+        members(all, names).enumerate().map(|(order, it)| it.clone().display_order(order));
+    let list = Command::new("").subcommands(members).disable_help_subcommand(true);
+    let list = list.help_template("-\n{subcommands}").render_help().ansi().to_string();
+    let style = *all.get_styles().get_header();
+    format!("{style}{heading}:{style:#}{}\n", list.trim_start_matches('-'))
+}
+
+/// The visible subcommands with these names.
+fn members<'a>(all: &'a Command, names: &'a [&str]) -> impl Iterator<Item = &'a Command> {
+    // `find_subcommand` would also match aliases, and so list one command several times.
+    let named = |name: &&str| all.get_subcommands().find(|it| it.get_name() == *name);
+    names.iter().filter_map(named).filter(|it| !it.is_hide_set())
+}
+
+fn ungrouped(all: &Command) -> Vec<&str> {
+    let is_grouped = |name: &str| GROUPS.iter().any(|(_, names)| names.contains(&name));
+    all.get_subcommands()
+        .map(Command::get_name)
+        .filter(|it| !is_grouped(it) && *it != "help")
+        .collect()
+}
+
+/// The first two examples that fit on a line, with a heading.
+fn examples(command: &Command) -> String {
+    let after = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    let is_example = |line: &&str| line.starts_with("  idgen ") && line.len() <= columns();
+    let lines: String =
+        after.lines().filter(is_example).take(2).map(|it| format!("{it}\n")).collect();
+    if lines.is_empty() { lines } else { format!("Examples:\n{lines}\n") }
 }
 
 /// All of the help. clap's own long form gives each flag three lines, and repeats the list of schemes.
@@ -130,11 +179,7 @@ fn short(command: &Command) -> StyledStr {
         |arg: &Arg| COMMON.split(' ').position(|id| id == arg.get_id()).unwrap_or(usize::MAX);
     ranked.sort_by_key(|arg| (!arg.is_required_set(), rank(arg)));
     let name = command.get_bin_name().unwrap_or_default();
-    let after = command.get_after_help().map(ToString::to_string).unwrap_or_default();
-    let is_example = |line: &&str| line.starts_with("  idgen ") && line.len() <= columns();
-    let examples: String =
-        after.lines().filter(is_example).take(2).map(|it| format!("{it}\n")).collect();
-    let examples = if examples.is_empty() { examples } else { format!("Examples:\n{examples}\n") };
+    let examples = examples(command);
     let mut tries = (0..=ranked.len().min(SCREEN_LINES / 2)).rev().map(|count| {
         let summary = command.clone().mut_args(|arg| {
             let is_shown =

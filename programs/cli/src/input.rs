@@ -182,8 +182,12 @@ pub(crate) fn configuration_text(file: &Path) -> Result<String, Failure> {
 
 /// Reads and checks a configuration file.
 pub(crate) fn configuration(file: &Path) -> Result<Validated, Failure> {
-    validate_config(&configuration_text(file)?)
-        .map_err(|error| Failure::Data(format!("in {}:\n{error}", file.display())))
+    parsed_configuration(file, &configuration_text(file)?)
+}
+
+/// Checks the text of a configuration file.
+pub(crate) fn parsed_configuration(file: &Path, text: &str) -> Result<Validated, Failure> {
+    validate_config(text).map_err(|error| Failure::Data(format!("in {}:\n{error}", file.display())))
 }
 
 /// A record as one line of JSON.

@@ -5,6 +5,8 @@ use std::io::{self, Write};
 use clap::{Args, Subcommand};
 use idgen::public::{KEYS_VARIABLE, Numbers, PublicIds};
 
+use crate::arguments::{Custom, scheme_or_other};
+use crate::choice;
 use crate::exit::Failure;
 use crate::input::{self, Source};
 use crate::rows::{NewColumn, Rows};
@@ -47,8 +49,11 @@ struct Conversion {
     #[arg(conflicts_with_all = ["column", "key", "encoding"])]
     ids: Vec<String>,
     /// Scheme of the ids, or its file; uuid accepts every version [default: decimal, up to 64 bits]
-    #[arg(long, alias = "config", value_name = "NAME", value_parser = crate::arguments::scheme_or_other)]
+    #[arg(long, value_name = "NAME", value_parser = scheme_or_other)]
+    #[arg(conflicts_with_all = ["config", "layout"])]
     scheme: Option<String>,
+    #[command(flatten)]
+    custom: Custom,
     #[command(flatten)]
     source: Source,
     #[command(flatten)]
@@ -71,10 +76,12 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
     let public = PublicIds::<Numbers>::from_env(&given.prefix).map_err(|error| usage(&error))?;
     let name = given.scheme.as_deref().unwrap_or("number");
     let scheme = match idgen_guess::find(name).and_then(|format| format.scheme) {
+        _ if given.custom.has_scheme() => choice::recipe(name, &given.custom)?.0.scheme,
         Some(scheme) => scheme,
         None => idgen::Recipe::load(name).map_err(|error| usage(&error))?.scheme,
     };
-    let hint = if given.scheme.is_none() { "; ids that are not decimal need --scheme" } else { "" };
+    let is_chosen = given.scheme.is_some() || given.custom.has_scheme();
+    let hint = if is_chosen { "" } else { "; ids that are not decimal need --scheme" };
     let line = |id: &str, text: &str, result: &str| match given.json {
         true => input::json_line(&serde_json::json!({ "id": id, "text": text })),
         false => format!("{result}\n"),
@@ -114,6 +121,7 @@ fn has_key(given: &Conversion) -> bool {
     // An id or the path of a file may have as many hex digits as a key.
     given.source.selection().into_iter().chain([&*given.prefix]).any(is_hex)
         || given.ids.iter().chain(&given.scheme).any(|text| is_ours(text))
+        || given.custom.config.iter().any(|file| is_ours(&file.to_string_lossy()))
 }
 
 fn print_key() -> Result<(), Failure> {

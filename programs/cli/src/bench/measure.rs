@@ -23,6 +23,44 @@ const CHECKED: u64 = 100_000;
 /// Numbers of threads for the measurement of steady rates.
 pub(super) const THREADS: [u32; 4] = [1, 2, 4, 8];
 
+/// The limits of a user's own scheme. Beyond them, a measurement would take many minutes.
+const LONGEST_TICK: Duration = Duration::from_secs(1);
+const LEAST_IDS_PER_SECOND: u128 = 1_000;
+
+/// A scheme to measure.
+#[derive(Clone, Copy)]
+pub(super) struct Subject {
+    scheme: Scheme,
+    about: &'static str,
+    needs_node: bool,
+}
+
+impl Subject {
+    pub(super) fn of(entry: &'static Entry) -> Result<Self, Failure> {
+        if !entry.generates() {
+            return Err(Failure::Usage(format!(
+                "{} ids are made from names, which idgen bench does not measure",
+                entry.scheme.name
+            )));
+        }
+        Ok(Self { scheme: entry.scheme, about: entry.about, needs_node: entry.needs_node() })
+    }
+
+    /// A scheme from a file or from flags.
+    pub(super) fn own(scheme: Scheme) -> Result<Self, Failure> {
+        let is_slow = scheme.timebase.is_some_and(|base| base.tick() > LONGEST_TICK)
+            || scheme.capacity().ids_per_second.is_some_and(|it| it < LEAST_IDS_PER_SECOND);
+        if is_slow {
+            return Err(Failure::Usage(format!(
+                "{} would mostly wait for the clock; a measurement needs a tick of at most \
+                 {LONGEST_TICK:?}, and room for {LEAST_IDS_PER_SECOND} ids a second",
+                scheme.name
+            )));
+        }
+        Ok(Self { scheme, about: "your own scheme", needs_node: Recipe::of(scheme).needs_node() })
+    }
+}
+
 /// The results of a scheme.
 pub(super) struct SchemeResult {
     pub(super) scheme: Scheme,
@@ -84,7 +122,7 @@ pub(super) struct Limits {
 
 /// A scheme with its generator.
 struct Candidate {
-    entry: &'static Entry,
+    subject: Subject,
     ids: AnyIds,
     checked: usize,
 }
@@ -94,19 +132,19 @@ struct Candidate {
 /// A scheme whose generator cannot start is skipped. If `named` is true, the user asked for these
 /// schemes by name, so the function returns an error instead.
 pub(super) fn schemes(
-    entries: &[&'static Entry],
+    subjects: &[Subject],
     named: bool,
     quick: bool,
     progress: &ProgressBar,
 ) -> Result<Schemes, Failure> {
     let (mut candidates, mut left_out) = (Vec::new(), Vec::new());
-    for entry in entries {
-        progress.set_message(format!("{}: checking its ids", entry.scheme.name));
+    for &subject in subjects {
+        progress.set_message(format!("{}: checking its ids", subject.scheme.name));
         progress.inc(1);
-        match generator(entry) {
+        match generator(subject) {
             Ok(ids) => {
-                let checked = check(&entry.scheme, &ids)?;
-                candidates.push(Candidate { entry, ids, checked });
+                let checked = check(&subject.scheme, &ids)?;
+                candidates.push(Candidate { subject, ids, checked });
             }
             Err(Failure::Data(why)) if !named => left_out.push(why),
             Err(failure) => return Err(failure),
@@ -118,12 +156,12 @@ pub(super) fn schemes(
     let (one, addition) = in_rounds(&candidates, quick, progress, addition, |candidate| {
         let (ids, errors) = (&candidate.ids, &errors);
         let make = move |calls| timing::single_ids(ids, calls, errors);
-        Contender::timing(candidate.name(), 1, make).at_most(burst(candidate.entry))
+        Contender::timing(candidate.name(), 1, make).at_most(burst(candidate.subject))
     });
     progress.set_message("batches");
     let memset = timing::memset(BATCH);
     let (bulk, memset) = in_rounds(&candidates, quick, progress, memset, |candidate| {
-        let burst = burst(candidate.entry);
+        let burst = burst(candidate.subject);
         let batch = usize::try_from(burst).map_or(BATCH, |burst| burst.min(BATCH));
         let (ids, errors, mut words) = (&candidate.ids, &errors, vec![0; batch]);
         let fill = move |calls| timing::batches(ids, &mut words, calls, errors);
@@ -136,11 +174,11 @@ pub(super) fn schemes(
             progress.inc(1);
             sustained(&candidate.ids, &errors, threads, sustained_time(quick))
         });
-        let Candidate { entry, checked, .. } = *candidate;
+        let Candidate { subject, checked, .. } = *candidate;
         schemes.push(SchemeResult {
-            scheme: entry.scheme,
-            about: entry.about,
-            needs_node: entry.needs_node(),
+            scheme: subject.scheme,
+            about: subject.about,
+            needs_node: subject.needs_node,
             one,
             bulk,
             sustained,
@@ -157,7 +195,7 @@ pub(super) fn schemes(
 
 impl Candidate {
     fn name(&self) -> String {
-        self.entry.scheme.name.to_string()
+        self.subject.scheme.name.to_string()
     }
 }
 
@@ -175,8 +213,8 @@ fn in_rounds<'m>(
     contender: impl FnMut(&'m Candidate) -> Contender<'m>,
 ) -> (Vec<f64>, f64) {
     let mut contenders: Vec<_> = candidates.iter().map(contender).chain([limit]).collect();
-    let bounded = candidates.iter().filter(|candidate| burst(candidate.entry) < u64::MAX);
-    let ticks = bounded.filter_map(|candidate| candidate.entry.scheme.timebase);
+    let bounded = candidates.iter().filter(|candidate| burst(candidate.subject) < u64::MAX);
+    let ticks = bounded.filter_map(|candidate| candidate.subject.scheme.timebase);
     let tick =
         ticks.map(|base| base.tick_nanos()).max().map_or(Duration::ZERO, Duration::from_nanos);
     // Let the clock catch up: the generators may have run ahead of it while their ids were checked.
@@ -195,30 +233,25 @@ fn in_rounds<'m>(
     (nanos, limit)
 }
 
-fn generator(entry: &Entry) -> Result<AnyIds, Failure> {
-    let name = entry.scheme.name;
-    let numbered = entry.needs_node() && entry.scheme.layout.node_bits() > 0;
+fn generator(subject: Subject) -> Result<AnyIds, Failure> {
+    let numbered = subject.needs_node && subject.scheme.layout.node_bits() > 0;
     let mut settings = if numbered { Settings::with_node(0) } else { Settings::default() };
-    if numbered && entry.scheme.timebase.is_none() {
+    if numbered && subject.scheme.timebase.is_none() {
         // This scheme's ids contain a counter instead of a time. By default the counter follows the
         // clock, which would limit the measured rate. Granting a window, as a lease would, lifts
         // that limit.
         settings.start = Start::Granted(Window::from_start(0));
     }
-    let mut recipe = Recipe::named(name.as_str()).ok_or_else(|| {
-        Failure::Usage(format!(
-            "{name} ids are made from names, which idgen bench does not measure"
-        ))
-    })?;
+    let mut recipe = Recipe::of(subject.scheme);
     recipe.settings = settings;
     AnyIds::without_lease(recipe).map_err(|error| Failure::Data(error.to_string()))
 }
 
 /// Returns the maximum number of ids in one timed burst. This is half the capacity of a tick, so
 /// that the generator never has to wait for the clock.
-fn burst(entry: &Entry) -> u64 {
-    let per_tick = entry.scheme.capacity().ids_per_tick;
-    if entry.needs_node() && entry.scheme.timebase.is_some() {
+fn burst(subject: Subject) -> u64 {
+    let per_tick = subject.scheme.capacity().ids_per_tick;
+    if subject.needs_node && subject.scheme.timebase.is_some() {
         u64::try_from(per_tick / 2).unwrap_or(u64::MAX).max(1)
     } else {
         u64::MAX

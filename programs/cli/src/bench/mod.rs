@@ -14,10 +14,11 @@ use clap::Args;
 use idgen_bench::{Machine, digits};
 use indicatif::{ProgressBar, ProgressFinish};
 
-use crate::arguments::{generates, names_that};
-use crate::choice::entry;
+use crate::arguments::{Custom, generates, names_that};
+use crate::choice::{self, entry};
 use crate::exit::Failure;
 use crate::file::{self, cannot_write};
+use measure::Subject;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -29,6 +30,8 @@ Examples:
 This takes less than two minutes, or about ten seconds with --quick. The ids are thrown away, and \
 no node id is locked. Other work on the machine slows all schemes down equally, because they take \
 turns. For comparison, the command also measures an atomic addition and filling memory.
+
+Your own scheme is measured with the default settings, beside the schemes that you name.
 
 Exit codes:
   0  success
@@ -43,6 +46,8 @@ pub(crate) struct Arguments {
     /// Measure only this scheme. Repeat the flag for several schemes
     #[arg(long, value_name = "NAME", value_parser = names_that(generates))]
     pub(crate) scheme: Vec<String>,
+    #[command(flatten)]
+    pub(crate) custom: Custom,
     /// Print JSON instead of the table. With a file, write the JSON there, and print the table
     #[arg(long, value_name = "FILE")]
     pub(crate) json: Option<Option<PathBuf>>,
@@ -67,28 +72,24 @@ struct Report {
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     use idgen::clock::{Clock, SystemClock};
 
-    let named: Vec<_> =
-        arguments.scheme.iter().map(|name| entry(name)).collect::<Result<_, _>>()?;
-    let entries: Vec<_> = if named.is_empty() {
-        idgen::catalog().iter().filter(|entry| entry.generates()).collect()
-    } else {
-        named
-    };
+    let subjects = subjects(arguments)?;
     // Open the output files first, so that an unwritable file is reported before the long
     // measurement. Append mode leaves an existing file intact until the results replace it.
     let json_file = arguments.json.clone().flatten();
     for file in [&json_file, &arguments.html].into_iter().flatten() {
         OpenOptions::new().append(true).create(true).open(file).map_err(cannot_write(file))?;
     }
-    let length = measure::turns(entries.len(), arguments.quick);
+    let length = measure::turns(subjects.len(), arguments.quick);
     // `AndClear` removes the bar even if we return early with an error.
     let progress = ProgressBar::new(length).with_finish(ProgressFinish::AndClear);
     let style = crate::progress::style("{bar:30} {msg}, {eta} left");
     progress.set_style(style);
     let at = SystemClock.wall();
-    let named = !arguments.scheme.is_empty();
+    let named = !arguments.scheme.is_empty()
+        || arguments.custom.has_scheme()
+        || arguments.custom.sets_time();
     let measure::Schemes { schemes, left_out, limits } =
-        measure::schemes(&entries, named, arguments.quick, &progress)?;
+        measure::schemes(&subjects, named, arguments.quick, &progress)?;
     let forms = measure::forms(arguments.quick, &progress);
     progress.finish_and_clear();
     let report = Report {
@@ -111,6 +112,23 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         _ => table::text(&report),
     };
     Ok(anstream::stdout().lock().write_all(text.as_bytes())?)
+}
+
+/// The schemes to measure.
+fn subjects(Arguments { scheme: names, custom, .. }: &Arguments) -> Result<Vec<Subject>, Failure> {
+    let own = |name: &str| Subject::own(choice::recipe(name, custom)?.0.scheme);
+    let built_in = |name: &String| Subject::of(entry(name)?);
+    if custom.has_scheme() {
+        return [own("")].into_iter().chain(names.iter().map(built_in)).collect();
+    }
+    match (names.is_empty(), custom.sets_time()) {
+        (true, true) => Ok(vec![own("snowflake")?]),
+        (false, true) => names.iter().map(|name| own(name)).collect(),
+        (true, false) => {
+            idgen::catalog().iter().filter(|it| it.generates()).map(Subject::of).collect()
+        }
+        (false, false) => names.iter().map(built_in).collect(),
+    }
 }
 
 /// A rate with a metric prefix, such as `4.10 M`.

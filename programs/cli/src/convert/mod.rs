@@ -15,8 +15,8 @@ use idgen_loops::Quick;
 use idgen_loops::convert::{Converter, Side};
 use serde::Serialize;
 
-use self::sides::{SHORT_UUID, conversion, side_names, sides, usage};
-use crate::arguments::{SchemeNames, form, form_names};
+use self::sides::{SHORT_UUID, conversion, own_scheme, side_names, sides, usage};
+use crate::arguments::{Custom, SchemeNames, form, form_names};
 use crate::exit::{Failure, note};
 use crate::input::{self, Id, Source};
 use crate::plausible::swap_advice;
@@ -37,7 +37,7 @@ Examples:
   idgen convert hex uuid --from-bytes mysql 11ECFB5702D6C9809AB60242C0A80A0B
 
 Every 128-bit id converts to uuid and back with the same bits. If FROM or TO is a text form, only \
-the way the id is written changes.
+the way the id is written changes. For the scheme of --config or --layout, write custom.
 
 UUIDs of versions 1 and 6 have the same fields in a different order. A UUID of version 8 can hold \
 any 64-bit id, together with a 58-bit tag of its namespace. Converting it back checks the tag. The \
@@ -79,6 +79,8 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "ORDER")]
     pub(crate) to_bytes: Option<ByteOrder>,
     #[command(flatten)]
+    pub(crate) custom: Custom,
+    #[command(flatten)]
     pub(crate) source: Source,
     #[command(flatten)]
     pub(crate) new_column: NewColumn,
@@ -113,7 +115,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         SHORT_UUID => Codec::of_short_uuids(&[]).map(|(codec, _)| codec.name).into(),
         name => vec![name],
     };
-    let all = names.iter().map(|from| converter(arguments, from)).collect::<Result<Vec<_>, _>>()?;
+    let own = own_scheme([&arguments.from, &arguments.to], &arguments.custom)?;
+    let all =
+        names.iter().map(|from| converter(arguments, from, own)).collect::<Result<Vec<_>, _>>()?;
     let chosen = Chosen(Cell::new(all.first().filter(|_| all.len() == 1)));
     let quick: &dyn Quick = if all.len() == 1 { &all[0] } else { &chosen };
     let mut first = Vec::new();
@@ -149,8 +153,8 @@ impl Quick for Chosen<'_> {
     }
 }
 
-fn converter(arguments: &Arguments, from: &str) -> Result<Converter, Failure> {
-    let [mut from, mut to] = sides(from, &arguments.to, form(&arguments.form))?;
+fn converter(arguments: &Arguments, from: &str, own: Option<Scheme>) -> Result<Converter, Failure> {
+    let [mut from, mut to] = sides(from, &arguments.to, form(&arguments.form), own)?;
     let has_cases = matches!(to.scheme.text, Form::Base58 | Form::Base62);
     if arguments.upper && to.codec.map_or(has_cases, |codec| codec.has_cases()) {
         return Err(usage(

@@ -7,8 +7,8 @@ use idgen::uuid::Carrier;
 use idgen_guess::Codec;
 use idgen_loops::convert::{Conversion, Side};
 
-use crate::arguments::{codec_names, form, names};
-use crate::choice::scheme;
+use crate::arguments::{Custom, codec_names, form, names};
+use crate::choice::{CUSTOM, described, scheme};
 use crate::exit::Failure;
 
 /// The name for short UUIDs in either alphabet.
@@ -18,6 +18,8 @@ pub(super) const SHORT_UUID: &str = "shortuuid";
 #[derive(Clone, Copy)]
 enum Named<'a> {
     Ids(&'a str),
+    /// The scheme of `--config` or `--layout`.
+    Own(&'a Scheme),
     Form(Form),
     /// A codec that is only another way to write ids.
     Codec(&'static Codec),
@@ -28,23 +30,44 @@ pub(super) fn side_names() -> Vec<PossibleValue> {
     values.extend(codec_names(|_| true));
     let forms = Form::ALL.into_iter().filter(|form| *form != Form::Uuid);
     values.extend(forms.map(|form| PossibleValue::new(form.name()).help("a text form")));
+    values.push(PossibleValue::new(CUSTOM.as_str()).help("the scheme of --config or --layout"));
     values
 }
 
+/// The scheme that the flags describe. FROM or TO must stand for it.
+pub(super) fn own_scheme(names: [&str; 2], custom: &Custom) -> Result<Option<Scheme>, Failure> {
+    match (names.contains(&CUSTOM.as_str()), custom.has_scheme()) {
+        (true, true) => described(None, custom),
+        (true, false) => Err(usage("describe the scheme custom with --config or --layout")),
+        (false, true) => Err(usage("write custom as FROM or TO, for the scheme that you describe")),
+        _ if custom.sets_time() => {
+            Err(usage("a conversion changes no time; leave out --epoch and --tick"))
+        }
+        _ => Ok(None),
+    }
+}
+
 /// The sides of a conversion. `to_form` is the value of `--form`.
-pub(super) fn sides(from: &str, to: &str, to_form: Option<Form>) -> Result<[Side; 2], Failure> {
+pub(super) fn sides(
+    from: &str,
+    to: &str,
+    to_form: Option<Form>,
+    own: Option<Scheme>,
+) -> Result<[Side; 2], Failure> {
     if to == SHORT_UUID {
         return Err(usage(
             "short UUIDs have two alphabets; write base57 for Python's or flickr58 for npm's",
         ));
     }
-    let names = [from, to].map(|name| match (form(name), Codec::find(name)) {
-        (Some(form), _) if form != Form::Uuid => Named::Form(form),
-        (_, Some(codec)) if codec.is_form() => Named::Codec(codec),
+    let names = [from, to].map(|name| match (form(name), Codec::find(name), &own) {
+        (.., Some(own)) if name == CUSTOM.as_str() => Named::Own(own),
+        (Some(form), ..) if form != Form::Uuid => Named::Form(form),
+        (_, Some(codec), _) if codec.is_form() => Named::Codec(codec),
         _ => Named::Ids(name),
     });
     // A side that is only a way to write ids takes its scheme from the other side.
     let common = match names {
+        [Named::Own(own), _] | [_, Named::Own(own)] => plain(*own),
         [Named::Ids(name), _] | [_, Named::Ids(name)] => ids(name)?,
         [Named::Codec(codec), _] | [_, Named::Codec(codec)] => plain(codec.scheme),
         _ => {
@@ -54,6 +77,12 @@ pub(super) fn sides(from: &str, to: &str, to_form: Option<Form>) -> Result<[Side
     let from = written(common, names[0])?;
     let to = written(common, names[1])?;
     let to = to_form.map_or(Ok(to), |form| written(to, Named::Form(form)))?;
+    // A file may change a built-in scheme, and keep its name.
+    let [one, other] = [&from, &to].map(|side| (side.scheme.layout, side.scheme.timebase));
+    if own.is_some() && from.scheme.name == to.scheme.name && one != other {
+        let name = from.scheme.name;
+        return Err(usage(&format!("your scheme differs from {name}, so its ids do not convert")));
+    }
     let [from_tail, to_tail] = [&from, &to].map(|side| side.codec.is_some_and(|it| it.has_tail()));
     if from_tail != to_tail {
         return Err(usage("a KSUID has 160 bits, so it converts only to hex and back"));
@@ -76,6 +105,7 @@ fn plain(scheme: Scheme) -> Side {
 fn written(side: Side, how: Named<'_>) -> Result<Side, Failure> {
     match (how, side.codec) {
         (Named::Ids(name), _) => ids(name),
+        (Named::Own(own), _) => Ok(plain(*own)),
         (Named::Form(Form::Hex), Some(codec)) if !codec.is_form() => {
             Ok(Side { codec: Some(codec.in_hex()), ..side })
         }

@@ -229,5 +229,7 @@ fn is_scheme(text: &str) -> bool {
     idgen_guess::own_name(text).is_some()
 }
 
+#[cfg(all(test, unix, feature = "migrate", feature = "serve"))]
+mod advice;
 #[cfg(test)]
 mod tests;

@@ -27,6 +27,15 @@ fn has(command: &Command, id: &str) -> bool {
     command.get_arguments().any(|arg| arg.get_id() == id)
 }
 
+fn takes_scheme(command: &Command) -> bool {
+    let lists_schemes = |arg: &Arg| {
+        arg.get_possible_values().iter().any(|it| matches!(it.get_name(), "snowflake" | "uuid-v5"))
+    };
+    has(command, "scheme")
+        || has(command, "generators")
+        || command.get_arguments().any(lists_schemes)
+}
+
 /// The subcommand with all that it requires, except for a scheme.
 fn least(path: &str, command: &Command) -> String {
     let arguments =
@@ -70,15 +79,8 @@ fn scheme(path: &str) -> &'static str {
 fn a_scheme_is_an_argument_or_a_flag_and_has_the_same_names() {
     let (mut meaning, mut count) = (parser(), 0);
     for (path, command) in leaves() {
-        let lists_schemes = |arg: &&Arg| {
-            arg.get_possible_values()
-                .iter()
-                .any(|it| matches!(it.get_name(), "snowflake" | "uuid-v5"))
-        };
-        let takes_scheme =
-            has(&command, "scheme") || command.get_arguments().any(|it| lists_schemes(&it));
         // `convert` has two schemes, which only their places tell apart.
-        if !(takes_scheme || has(&command, "generators")) || path == "convert" {
+        if !takes_scheme(&command) || path == "convert" {
             continue;
         }
         let least = least(&path, &command);
@@ -95,6 +97,29 @@ fn a_scheme_is_an_argument_or_a_flag_and_has_the_same_names() {
     }
     assert!(count >= 14, "{count}");
     assert_eq!(meaning("convert v7 ULID".into()), meaning("convert uuid-v7 ulid".into()));
+}
+
+#[test]
+fn an_own_scheme_works_wherever_a_scheme_does() {
+    const EXCEPTIONS: [(&str, &str); 4] = [
+        ("name", "a standard fixes the layouts of its UUIDs"),
+        ("schemes", "it describes the catalog; `plan` describes an own scheme"),
+        ("serve", "its --config is the server's file; --generator takes the file of a scheme"),
+        ("migrate", "it has two schemes, and accepts only those of the catalog and the presets"),
+    ];
+    let (mut meaning, mut count) = (parser(), 0);
+    for (path, command) in leaves().into_iter().filter(|(_, it)| takes_scheme(it)) {
+        if let Some((_, why)) = EXCEPTIONS.iter().find(|it| path.split(' ').next() == Some(it.0)) {
+            assert!(!has(&command, "layout"), "{path} is listed because {why}");
+            continue;
+        }
+        let least = least(&path, &command);
+        assert!(meaning(format!("{least} --config own.toml")).contains("own.toml"));
+        let flags = "--layout 41:10:12 --epoch 2020-01-01";
+        assert!(meaning(format!("{least} {flags}")).contains("layout: Some"));
+        count += 1;
+    }
+    assert!(count >= 12, "{count}");
 }
 
 #[test]

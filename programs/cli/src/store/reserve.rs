@@ -3,6 +3,7 @@
 use clap::Args;
 use idgen::config::parse_duration;
 use idgen::lease::fleet::{Reserve, effects_of_reserve, shortfalls};
+use idgen::lease::shell::flag_for;
 use idgen::store::RemoteStore;
 
 use super::node_range::consequences;
@@ -82,14 +83,19 @@ fn open(store: &RemoteStore, reserve: Reserve, is_confirmed: bool) -> Result<(),
     }
     lines.iter().for_each(|line| note(line));
     let from = store.open_reserve(reserve).map_err(failed)?;
+    let address = deployed(store)?;
     for shortfall in shortfalls(records).map_err(failed)? {
-        note(&format!("{}; widen it with `idgen fleet propose --nodes all`", shortfall.fact));
+        note(&format!(
+            "{}; widen it with `idgen fleet propose --nodes all {}` and the flags of its scheme",
+            shortfall.fact,
+            flag_for(&address)
+        ));
     }
     if from > records.wall() {
         note(&format!("processes can use the reserve from {from} on"));
     }
     print(&format!("{place} has {reserve}\n"))?;
-    print(&deployment(store, &deployed(store)?))
+    print(&deployment(store, &address))
 }
 
 fn end(store: &RemoteStore) -> Result<(), Failure> {

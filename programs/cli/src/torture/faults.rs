@@ -1,5 +1,6 @@
 //! The worker processes, and the faults that are injected into them.
 
+use std::ffi::OsString;
 use std::fmt;
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
@@ -14,6 +15,7 @@ use serde::Serialize;
 
 use super::Arguments;
 use super::skew::{self, Skew};
+use crate::arguments::Custom;
 use crate::exit::Failure;
 
 /// Some workers are told to use a specific node id below this number. That forces the same few node
@@ -61,7 +63,8 @@ impl fmt::Display for Counts {
 
 /// The worker processes.
 pub(super) struct Herd {
-    scheme: String,
+    /// The arguments that select the scheme.
+    scheme: Vec<OsString>,
     folder: PathBuf,
     window: Duration,
     /// The server's address and the namespace to use on it. `None` for a state folder.
@@ -103,13 +106,14 @@ impl Herd {
     /// future.
     pub(super) fn start(
         arguments: &Arguments,
+        custom: &Custom,
         folder: &Path,
         random: &mut SmallRng,
     ) -> Result<Self, Failure> {
         fs::create_dir_all(folder.join("ids"))?;
         let skew = Skew::installed();
         let mut herd = Self {
-            scheme: arguments.scheme.clone(),
+            scheme: scheme_arguments(&arguments.scheme, custom),
             folder: folder.into(),
             window: arguments.window,
             store: arguments
@@ -211,7 +215,9 @@ impl Herd {
     fn command(&self, random: &mut SmallRng) -> Result<Command, Failure> {
         let mut command = Command::new(std::env::current_exe()?);
         command
-            .args(["torture-worker", &self.scheme, "--folder"])
+            .arg("torture-worker")
+            .args(&self.scheme)
+            .arg("--folder")
             .arg(&self.folder)
             .args(["--window", &format!("{}us", self.window.as_micros())])
             .args(["--seed", &random.random::<u64>().to_string()])
@@ -266,4 +272,19 @@ impl Drop for Herd {
     fn drop(&mut self) {
         self.workers.iter_mut().for_each(Worker::kill);
     }
+}
+
+/// The arguments that give a worker this scheme.
+fn scheme_arguments(name: &str, Custom { config, layout, epoch, tick }: &Custom) -> Vec<OsString> {
+    let flags = [
+        layout.map(|layout| format!("--layout={layout}")),
+        epoch.map(|epoch| format!("--epoch={epoch}")),
+        tick.map(|tick| format!("--tick={}ns", tick.as_nanos())),
+    ];
+    let file = config.iter().flat_map(|file| ["--config".into(), file.into()]);
+    [name.into()]
+        .into_iter()
+        .chain(flags.into_iter().flatten().map(Into::into))
+        .chain(file)
+        .collect()
 }

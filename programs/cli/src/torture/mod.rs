@@ -14,12 +14,15 @@ use std::time::Duration;
 use clap::Args;
 use idgen::catalog::Entry;
 use idgen::clock::{Clock, SystemClock};
+use idgen::{Recipe, Scheme};
 use indicatif::{ProgressBar, ProgressFinish};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
-use crate::arguments::{generates, names_that};
+use crate::arguments::{Custom, generates, has_ended, names_that};
+use crate::choice;
 use crate::exit::Failure;
+use crate::input::{configuration_text, parsed_configuration};
 use faults::Herd;
 use report::Report;
 
@@ -39,7 +42,7 @@ libfaketime is installed (Debian's package libfaketime), some clocks are wrong b
 
 The command uses its own state folder, not yours. With --store it keeps its records under the name \
 idgen_torture, and leaves them on the server. The command keeps all ids until the end, which takes \
-about 30 MB per second for 64-bit ids on two cores.
+about 30 MB per second for 64-bit ids on two cores. Of a configuration file, it takes only the scheme.
 
 Exit codes:
   0  no duplicates and no disorder
@@ -80,6 +83,8 @@ pub(crate) struct Arguments {
     /// Print JSON
     #[arg(long)]
     json: bool,
+    #[command(flatten)]
+    custom: Custom,
 }
 
 impl Arguments {
@@ -89,13 +94,6 @@ impl Arguments {
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let entry = crate::choice::entry(&arguments.scheme)?;
-    if !has_node_ids(entry) {
-        let name = entry.scheme.name;
-        return Err(Failure::Usage(format!(
-            "{name} generators use no node ids; see idgen schemes"
-        )));
-    }
     if let Some(address) = &arguments.server() {
         crate::state::real_server(address)?;
     }
@@ -110,11 +108,38 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
             temporary.path()
         }
     };
+    let custom = with_copied_file(&arguments.custom, folder)?;
     let seed = arguments.seed.unwrap_or_else(rand::random);
     let time = Duration::from_secs(arguments.seconds.unwrap_or(arguments.minutes * 60));
-    let report = torture(arguments, folder, time, seed)?;
+    let report = torture(arguments, &custom, folder, time, seed)?;
     report.print(arguments.json)?;
     report.verdict()
+}
+
+/// Copies the configuration file into the folder. Each worker reads it again, and the original may be
+/// a pipe, or may change.
+fn with_copied_file(custom: &Custom, folder: &Path) -> Result<Custom, Failure> {
+    let Some(file) = &custom.config else { return Ok(custom.clone()) };
+    let text = configuration_text(file)?;
+    parsed_configuration(file, &text)?;
+    let copy = folder.join("tortured.toml");
+    std::fs::write(&copy, text)?;
+    Ok(Custom { config: Some(copy), ..custom.clone() })
+}
+
+/// The scheme to test. It must have node ids, and must not have ended.
+fn scheme(name: &str, custom: &Custom) -> Result<Scheme, Failure> {
+    let scheme = choice::recipe(name, custom)?.0.scheme;
+    let name = scheme.name;
+    if has_ended(&scheme) {
+        return Err(Failure::Usage(format!("{name} ids have come to an end; see idgen schemes")));
+    }
+    if !Recipe::of(scheme).needs_node() {
+        return Err(Failure::Usage(format!(
+            "{name} generators use no node ids; see idgen schemes"
+        )));
+    }
+    Ok(scheme)
 }
 
 /// Whether the scheme's generators use node ids.
@@ -124,13 +149,15 @@ fn has_node_ids(entry: &Entry) -> bool {
 
 fn torture(
     arguments: &Arguments,
+    custom: &Custom,
     folder: &Path,
     time: Duration,
     seed: u64,
 ) -> Result<Report, Failure> {
+    let scheme = scheme(&arguments.scheme, custom)?;
     let clock = SystemClock;
     let mut random = SmallRng::seed_from_u64(seed);
-    let mut herd = Herd::start(arguments, folder, &mut random)?;
+    let mut herd = Herd::start(arguments, custom, folder, &mut random)?;
     let (bar, began) = (progress(time), clock.monotonic());
     loop {
         let passed = clock.monotonic().saturating_sub(began);
@@ -147,9 +174,9 @@ fn torture(
     bar.set_message("waiting for forked children");
     let counts = herd.end()?;
     bar.set_message("looking for duplicates");
-    let found = check::check(&crate::choice::entry(&arguments.scheme)?.scheme, folder)?;
+    let found = check::check(&scheme, folder)?;
     bar.finish_and_clear();
-    Ok(Report { scheme: arguments.scheme.clone(), seed, seconds: time.as_secs(), counts, found })
+    Ok(Report { scheme: scheme.name.to_string(), seed, seconds: time.as_secs(), counts, found })
 }
 
 fn progress(time: Duration) -> ProgressBar {

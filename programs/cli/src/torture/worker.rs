@@ -18,7 +18,7 @@ use idgen::{AnyIds, Name, Recipe};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
-use crate::choice::entry;
+use crate::arguments::Custom;
 use crate::exit::Failure;
 #[cfg(feature = "stores")]
 use crate::state;
@@ -39,6 +39,8 @@ const MAX_CHILD_BURSTS: u32 = 15;
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     scheme: String,
+    #[command(flatten)]
+    custom: Custom,
     #[arg(long)]
     folder: PathBuf,
     #[arg(long, value_parser = idgen::config::parse_duration)]
@@ -85,11 +87,12 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
 }
 
 fn lease(arguments: &Arguments) -> Result<Box<AnyIds>, Failure> {
-    let scheme = entry(&arguments.scheme)?.scheme;
+    let scheme = super::scheme(&arguments.scheme, &arguments.custom)?;
     let realm = Realm::of(scheme);
     let realm = arguments.namespace.map_or(realm, |namespace| realm.named(namespace));
     let mut recipe = Recipe::of(scheme);
-    recipe.settings.node = arguments.node;
+    // A layout without a node field has only node id 0.
+    recipe.settings.node = arguments.node.filter(|_| scheme.layout.node_bits() > 0);
     let lease = Lease::new(realm, store(arguments, &realm)?).settings(recipe.settings);
     AnyIds::start(recipe, lease).map(Box::new).map_err(|error| Failure::Data(error.to_string()))
 }

@@ -13,10 +13,12 @@ fn idgen(arguments: &[&str]) -> Command {
 }
 
 #[test]
-fn json_needs_no_file() {
-    let output = idgen(&["bench", "v4", "--quick", "--json"]).output().unwrap();
+fn an_own_scheme_is_measured_and_json_needs_no_file() {
+    let line = "bench --layout 41:8:14 --epoch 2023-01-01 --quick --json";
+    let output = idgen(&Vec::from_iter(line.split(' '))).output().unwrap();
     let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(figures["schemes"].as_array().unwrap().len(), 1);
+    assert_eq!(figures["schemes"][0]["capacity_per_second"], 16_384_000.0);
 }
 
 #[test]
@@ -52,6 +54,7 @@ fn results_are_printed_and_written() {
 fn unsuitable_schemes_and_files_are_errors() {
     let output = idgen(&["bench", "--scheme", "uuid-v5"]).assert().code(2).get_output().clone();
     assert!(String::from_utf8(output.stderr).unwrap().contains("made from names"));
+    idgen(&["bench", "--tick", "1h"]).assert().code(2);
     let output =
         idgen(&["bench", "--json", "/nowhere/f.json"]).assert().code(1).get_output().clone();
     assert!(String::from_utf8(output.stderr).unwrap().contains("/nowhere/f.json"));

@@ -95,7 +95,7 @@ fn each_summary_fits_a_screen_and_long_help_has_groups() {
         // A build without the server leaves its help to the other program.
         open.retain(|command| cfg!(feature = "serve") || command != " serve");
         let summary = run(&folder, &format!("{command} -h"), 0).0;
-        assert!(command.is_empty() || summary.lines().count() < 24, "{summary}");
+        assert!(summary.lines().count() < 24, "{summary}");
     }
 }
 
@@ -155,4 +155,100 @@ fn a_store_is_checked_by_its_address_and_numbers_come_as_json() {
     let (numbers, notes) = run(&folder, &format!("sequence next NAME --json {store}"), 0);
     let number: serde_json::Value = numbers.parse().unwrap();
     assert_eq!((number, &*notes), (serde_json::json!({ "sequence": "NAME", "id": "1" }), ""));
+}
+
+const OWN: &str =
+    "[scheme]\nname = 'orders'\nlayout = '41:8:14'\nepoch = '2023-01-01'\ntick = '1ms'\n";
+
+#[test]
+fn an_own_scheme_is_converted_and_encrypted() {
+    let folder = tempdir().unwrap();
+    fs::write(folder.path().join("own.toml"), OWN).unwrap();
+    let shown = |line: &str| run(&folder, line, 0).0;
+    let uuid = shown(&format!("convert custom uuid-v8 {ID} --config own.toml"));
+    assert_eq!(uuid, shown(&format!("convert twitter uuid-v8 {ID} --namespace orders")));
+    assert_eq!(shown(&format!("convert uuid-v8 custom {uuid} --config own.toml")).trim(), ID);
+    let layout = "--layout 41:8:14 --epoch 2023-01-01";
+    assert_eq!(shown(&format!("convert custom hex 255 {layout}")), "00000000000000ff\n");
+    assert!(run(&folder, "convert custom hex 255", 2).1.contains("--config or --layout"));
+    assert!(run(&folder, &format!("convert twitter hex 1 {layout}"), 2).1.contains("write custom"));
+    let public = shown(&format!("public encode order {ID} --config own.toml"));
+    assert_eq!(public, shown(&format!("public encode order {ID} --scheme own.toml")));
+    assert_eq!(shown(&format!("public decode order {public} {layout}")).trim(), ID);
+}
+
+#[test]
+#[cfg(unix)]
+fn an_own_scheme_reaches_the_workers_of_a_torture() {
+    let folder = tempdir().unwrap();
+    fs::write(folder.path().join("own.toml"), OWN).unwrap();
+    for (flags, name) in [
+        ("--config own.toml", "orders"),
+        ("--layout 40:9:14 --epoch 2023-01-01 --tick 2ms", "custom"),
+    ] {
+        let line = format!("torture {flags} --seconds 1 --processes 1 --keep {name} --json");
+        assert!(run(&folder, &line, 0).0.contains(&format!("\"{name}\"")));
+        // The ids have the present time only if the workers had the same scheme.
+        let files = fs::read_dir(folder.path().join(name).join("ids")).unwrap();
+        let word =
+            files.filter_map(|it| fs::read(it.unwrap().path()).unwrap().first_chunk().copied());
+        let id = word.map(u64::from_le_bytes).next().unwrap();
+        let ends = run(&folder, &format!("range {flags} --from yesterday --to now --json"), 0).0;
+        let ends: serde_json::Value = ends.parse().unwrap();
+        let end = |key: &str| ends[key]["id"].as_str().unwrap().parse::<u64>().unwrap();
+        assert!((end("first")..end("last") + (1 << 40)).contains(&id), "{id} {ends}");
+    }
+}
+
+#[test]
+fn the_advice_of_plan_and_range_can_be_followed() {
+    let folder = tempdir().unwrap();
+    assert!(follow(&folder, &run(&folder, "plan", 2).1).contains("idgen generate"));
+    let flags = "--at 2024-01-01";
+    let advice = run(&folder, &format!("range shortcode {flags} --sql id --column-type text"), 2).1;
+    run(&folder, &format!("{} {flags}", advice.split('`').nth(1).unwrap().replace("idgen", "")), 0);
+}
+
+#[test]
+#[cfg(feature = "stores")]
+fn the_advice_of_a_new_store_keeps_numbers_and_ids_going() {
+    let folder = tempdir().unwrap();
+    run(&folder, "sequence create orders --first 500", 0);
+    let advice = run(&folder, "store init sqlite:ids.db?mode=rwc", 0).1;
+    // The third command is for a server that has lost its data.
+    let steps: Vec<_> = advice.lines().filter(|line| !line.contains("store recover")).collect();
+    assert!(advice.contains("store reserve 1h") && advice.contains("store move"), "{advice}");
+    let shown = follow(&folder, &steps.concat());
+    let store = shown.rsplit("IDGEN_STORE=").next().unwrap().lines().next().unwrap();
+    run(&folder, &format!("generate {store}"), 0);
+    let number = run(&folder, &format!("sequence next orders {store}"), 0).0;
+    assert!(number.trim().parse::<u64>().unwrap() >= 500, "{number}");
+}
+
+#[test]
+#[cfg(feature = "stores")]
+fn the_advice_of_a_reserve_widens_the_range_of_its_own_store() {
+    let folder = tempdir().unwrap();
+    let setup = run(&folder, "store setup sqlite:ids.db?mode=rwc --no-reserve", 0).0;
+    let store = setup.trim().strip_prefix("IDGEN_STORE=").unwrap().trim_matches('\'');
+    run(&folder, &format!("fleet propose --nodes 0-99 --in 30d {store}"), 0);
+    let advice = run(&folder, &format!("store reserve 1h {store}"), 0).1;
+    // The first change has not begun, so the store refuses this one, and advises an abort.
+    let widen = advice.split('`').nth(1).unwrap().strip_prefix("idgen ").unwrap();
+    follow(&folder, &run(&folder, widen, 1).1);
+    let store = widen.rsplit(' ').next().unwrap();
+    assert!(!run(&folder, &format!("store check {store}"), 0).0.contains("none of the reserve"));
+}
+
+#[test]
+#[cfg(feature = "stores")]
+fn the_advice_for_a_missing_file_and_a_missing_sequence_creates_them() {
+    let folder = tempdir().unwrap();
+    let advice = run(&folder, "generate sqlite:ids.db", 1).1;
+    assert!(advice.contains("`idgen store setup` creates"), "{advice}");
+    let setup = run(&folder, "store setup sqlite:ids.db", 0).0;
+    let store = setup.trim().strip_prefix("IDGEN_STORE=").unwrap();
+    let next = format!("sequence next orders {store}");
+    follow(&folder, &run(&folder, &next, 1).1);
+    assert_eq!(run(&folder, &next, 0).0, "1\n");
 }

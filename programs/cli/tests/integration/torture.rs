@@ -30,8 +30,9 @@ fn a_short_torture_finds_no_duplicates() {
 }
 
 #[test]
-fn schemes_without_node_ids_are_rejected() {
+fn schemes_without_node_ids_or_time_left_are_rejected() {
     let output = Command::new(cargo_bin!("idgen")).args(["torture", "uuid-v4"]).output().unwrap();
     assert_eq!(output.status.code(), Some(2));
     assert!(String::from_utf8_lossy(&output.stderr).contains("uuid-v4 generators use no node ids"));
+    Command::new(cargo_bin!("idgen")).args(["torture", "baidu"]).assert().code(2);
 }

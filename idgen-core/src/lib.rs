@@ -87,6 +87,9 @@ mod contention;
     feature = "tokio-postgres"
 ))]
 pub mod db;
+#[cfg(all(feature = "alloc", feature = "jiff"))]
+#[doc(hidden)]
+pub mod duration;
 #[cfg(feature = "std")]
 #[doc(hidden)]
 pub mod environment;

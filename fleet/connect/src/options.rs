@@ -210,15 +210,13 @@ impl Options {
 /// Reads the value of an option such as `outage=90s`, `outage=10m` or `outage=1h`.
 fn duration(option: &str) -> Result<Duration, String> {
     let (name, value) = name_and_value(option);
-    let seconds = [("s", 1), ("m", 60), ("h", 3_600)].into_iter().find_map(|(unit, seconds)| {
-        Some(u64::from(value.strip_suffix(unit)?.parse::<u32>().ok()?) * seconds)
-    });
-    seconds
-        .filter(|seconds| (1..=168 * 3_600).contains(seconds))
-        .map(Duration::from_secs)
+    // `1,000s` would be one second.
+    let duration = idgen_core::duration::parse(value).ok().filter(|_| !value.contains(','));
+    duration
+        .filter(|it| it.subsec_nanos() == 0 && (1..=168 * 3_600).contains(&it.as_secs()))
         .ok_or_else(|| {
             format!(
-                "{name} is a whole number with s, m or h, from 1s to 168h; for example {name}=10m"
+                "{name} is a duration in whole seconds, from 1s to 168h; for example {name}=10m"
             )
         })
 }
@@ -238,6 +236,16 @@ mod tests {
 
     fn read(scheme: &str, query: &str) -> Result<Options, String> {
         Ok(Address::read(&format!("{scheme}://host?{query}"))?.options)
+    }
+
+    #[test]
+    fn a_duration_has_the_forms_of_a_flag_and_whole_seconds() {
+        for form in ["86400s", "+1440m", "024h", "1d", "23h60min", "PT24H"] {
+            assert_eq!(duration(&format!("outage={form}")), Ok(Duration::from_secs(86_400)));
+        }
+        for form in ["1500ms", "1,000s", "8d", "-1h", "h"] {
+            assert!(duration(&format!("outage={form}")).is_err(), "{form}");
+        }
     }
 
     #[test]

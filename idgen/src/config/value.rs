@@ -160,8 +160,8 @@ fn zone_offset(pieces: &Pieces<'_>, local: DateTime) -> Result<Offset, String> {
     }
 }
 
-/// Parses a duration with its unit: `1ms`, `10 ms`, `1s`, `100ns`, `2 minutes`, or ISO 8601's
-/// `PT1S`.
+/// Parses a duration with its unit: `1ms`, `10 ms`, `1s`, `100ns`, `2 minutes`, `90d`, or ISO
+/// 8601's `PT1S`. A year has 365.25 days, and a month is a twelfth of that.
 ///
 /// # Errors
 /// If the text is not a duration, or is negative. The error contains the text.
@@ -176,11 +176,7 @@ fn zone_offset(pieces: &Pieces<'_>, local: DateTime) -> Result<Offset, String> {
 /// assert!(parse_duration("10").is_err());
 /// ```
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
-    let duration: jiff::SignedDuration = text.parse().map_err(|_| {
-        format!("'{text}' is not a duration; write a number and a unit, such as 10ms or 1s")
-    })?;
-    Duration::try_from(duration)
-        .map_err(|_| format!("'{text}' is negative; write a positive duration"))
+    idgen_core::duration::parse(text)
 }
 
 /// Parses the length of a namespace's longest window, such as `60s`.

@@ -10,7 +10,6 @@ use idgen::catalog::Entry;
 use idgen::clock::{Clock, SystemClock};
 use idgen::config::parse_duration;
 use idgen::layout::Layout;
-use idgen::plan::{YEAR_SECONDS, parse_years};
 use idgen::text::Form;
 use idgen::{Scheme, UnixTime};
 use idgen_guess::{Codec, Format, PRESETS};
@@ -39,13 +38,14 @@ impl Custom {
     }
 }
 
-/// Parses a duration that may also be given in days or years.
+/// Parses a duration. `0` needs no unit, and a unit alone means one, as in `day`.
 pub(crate) fn span(text: &str) -> Result<Duration, &'static str> {
-    // `parse_years` reads a number without a unit as years.
-    let has_unit = text == "0" || text.ends_with(char::is_alphabetic);
-    let years = parse_years(text).ok().filter(|&years| has_unit && years <= 1e3);
-    let long = years.and_then(|it| Duration::try_from_secs_f64((it * YEAR_SECONDS).round()).ok());
-    parse_duration(text).ok().or(long).ok_or("write a span with its unit, such as 12h or 30d")
+    let spelled_out = match text {
+        "0" => "0s".into(),
+        _ if text.trim().chars().all(char::is_alphabetic) => format!("1{text}"),
+        _ => text.into(),
+    };
+    parse_duration(&spelled_out).map_err(|_| "write a span with its unit, such as 12h or 30d")
 }
 
 /// Returns the arguments of the process, prepared for clap.

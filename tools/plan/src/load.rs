@@ -10,7 +10,7 @@ use crate::spelling::amount;
 use crate::wish::Wish;
 
 /// Seconds in a year of 365.25 days.
-pub const YEAR_SECONDS: f64 = 31_557_600.0;
+pub const YEAR_SECONDS: f64 = idgen_core::duration::YEAR_SECONDS;
 
 /// A JavaScript number holds all integers below 2^53 exactly.
 pub(crate) const JAVASCRIPT_BITS: u32 = 53;

@@ -1,5 +1,7 @@
 //! Reads numbers, rates and spans of time as people write them.
 
+use idgen_core::duration::{self, number as scaled};
+
 use crate::load::{LoadError, YEAR_SECONDS};
 
 /// Reads a number that is not negative: `300`, `10,000`, `200k`, `1.5 million`, `1e9`, `25%`.
@@ -130,35 +132,14 @@ fn number(text: &str) -> Option<f64> {
     scaled(digits, exponent)
 }
 
-/// Parses `digits` and scales the result by 10^`exponent`. The exponent is appended to the text
-/// before parsing, because multiplying afterwards could add a rounding error. This keeps a value
-/// such as `1.1k` exact.
-fn scaled(digits: &str, exponent: i32) -> Option<f64> {
-    const SEPARATORS: [char; 3] = [',', '_', ' '];
-    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
-    let is_grouped_by_three = whole.split(SEPARATORS).skip(1).all(|group| group.len() == 3);
-    if !is_grouped_by_three || whole.starts_with("0,") || fraction.contains(',') {
-        return None;
-    }
-    let digits = digits.replace(SEPARATORS, "");
-    let text = if exponent == 0 { digits } else { format!("{digits}e{exponent}") };
-    text.parse().ok().filter(|number: &f64| number.is_finite() && number.is_sign_positive())
-}
-
+/// Reads a span of time. A unit alone means one, as in `200/day`.
 fn seconds(text: &str) -> Option<f64> {
     let (digits, unit) = split_unit(text);
-    let unit = match unit {
-        "ms" | "millisecond" | "milliseconds" => 0.001,
-        "s" | "sec" | "second" | "seconds" => 1.0,
-        "min" | "minute" | "minutes" => 60.0,
-        "h" | "hr" | "hour" | "hours" => 3_600.0,
-        "d" | "day" | "days" => 86_400.0,
-        "w" | "week" | "weeks" => 604_800.0,
-        "mo" | "month" | "months" => YEAR_SECONDS / 12.0,
-        "y" | "yr" | "year" | "years" => YEAR_SECONDS,
-        _ => return None,
-    };
-    Some(unit * if digits.is_empty() { 1.0 } else { scaled(digits, 0)? })
+    let text = if digits.is_empty() { &format!("1{unit}") } else { text };
+    // Here a comma is never a decimal point, and `m` could mean months.
+    let is_doubtful = text.contains(',') || unit == "m";
+    let other_form = || duration::parse(text).ok().filter(|_| !is_doubtful);
+    duration::seconds(text).or_else(|| Some(other_form()?.as_secs_f64()))
 }
 
 #[cfg(test)]
@@ -194,6 +175,8 @@ mod tests {
         assert!(parse_count("1.5").is_err());
         assert_eq!(parse_number("25%"), Ok(0.25));
         assert_eq!(parse_years("18 months"), parse_years("1.5"));
+        assert_eq!(parse_years("8,766h"), Ok(1.0));
+        assert_eq!(parse_years("8765h 60min"), Ok(1.0));
         assert!(parse_years("6m").is_err());
     }
 }

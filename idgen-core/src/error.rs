@@ -1,11 +1,13 @@
 //! The errors that a generator returns if it cannot issue an id within the allowed wait.
 
+use core::error::Error;
 use core::fmt;
+use core::panic::{RefUnwindSafe, UnwindSafe};
 use core::time::Duration;
 
 use crate::stall::TickCount;
 use crate::wraps::wraps;
-use crate::{Name, Stall, Timebase};
+use crate::{ErrorKind, Name, Stall, Timebase};
 
 /// The reason why a generator could not issue an id within the allowed wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,7 +35,14 @@ impl fmt::Display for GenerateError {
     }
 }
 
-impl core::error::Error for GenerateError {}
+impl Error for GenerateError {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
+        match self {
+            Self::WindowEnded(error) => error.source(),
+            _ => None,
+        }
+    }
+}
 
 wraps!(GenerateError: ClockSkew(ClockSkewError), SequenceOverflow(SequenceOverflowError));
 wraps!(GenerateError: WindowEnded(WindowEndedError), LayoutEnded(LayoutEndedError));
@@ -66,7 +75,7 @@ impl fmt::Display for ClockSkewError {
     }
 }
 
-impl core::error::Error for ClockSkewError {}
+impl Error for ClockSkewError {}
 
 /// The sequence was exhausted for longer than the allowed wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,7 +103,7 @@ impl fmt::Display for SequenceOverflowError {
     }
 }
 
-impl core::error::Error for SequenceOverflowError {}
+impl Error for SequenceOverflowError {}
 
 /// The generator's window (the range of ticks granted to it) ended, and no new window was granted
 /// within the allowed wait.
@@ -111,11 +120,36 @@ pub struct WindowEndedError {
     pub waited: Duration,
     /// A short reason from the store, if it gave one.
     pub why: Option<&'static str>,
+    kind: ErrorKind,
+    source: Source,
+}
+
+/// The store's error. It is a `'static` reference, because the errors of generators are `Copy`.
+/// `why` describes it, so comparisons and `Debug` leave it out.
+#[derive(Clone, Copy)]
+struct Source(Option<&'static (dyn Error + Send + Sync)>);
+
+// The reference is only read, and a panic cannot leave an error half changed.
+impl UnwindSafe for Source {}
+impl RefUnwindSafe for Source {}
+
+impl PartialEq for Source {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for Source {}
+
+impl fmt::Debug for Source {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("..")
+    }
 }
 
 impl fmt::Display for WindowEndedError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { scheme, now, end, waited, why } = self;
+        let Self { scheme, now, end, waited, why, .. } = self;
         write!(
             f,
             "{scheme}: the window of this node ended at tick {end} (now {now}), and no new window \
@@ -125,7 +159,11 @@ impl fmt::Display for WindowEndedError {
     }
 }
 
-impl core::error::Error for WindowEndedError {}
+impl Error for WindowEndedError {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
+        Some(self.source.0?)
+    }
+}
 
 impl WindowEndedError {
     /// The same error with the reason from the store.
@@ -133,6 +171,17 @@ impl WindowEndedError {
     pub const fn because(mut self, why: &'static str) -> Self {
         self.why = Some(why);
         self
+    }
+
+    /// The same error with the kind and the source that its lease knows.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn caused_by(
+        self,
+        kind: ErrorKind,
+        source: Option<&'static (dyn Error + Send + Sync)>,
+    ) -> Self {
+        Self { kind, source: Source(source), ..self }
     }
 }
 
@@ -159,7 +208,7 @@ impl fmt::Display for LayoutEndedError {
     }
 }
 
-impl core::error::Error for LayoutEndedError {}
+impl Error for LayoutEndedError {}
 
 impl GenerateError {
     /// Creates the error for a generator that has given up after waiting for `waited`. `stall` is
@@ -174,9 +223,29 @@ impl GenerateError {
                 SequenceOverflowError { scheme, now, last, waited }.into()
             }
             Stall::WindowEnded { now, end } => {
-                WindowEndedError { scheme, now, end, waited, why: None }.into()
+                let kind = stall.kind();
+                WindowEndedError { scheme, now, end, waited, why: None, kind, source: Source(None) }
+                    .into()
             }
             Stall::LayoutEnded { now, last } => LayoutEndedError { scheme, now, last }.into(),
+        }
+    }
+
+    /// What the caller can do about the error.
+    ///
+    /// | cause | kind |
+    /// |---|---|
+    /// | the layout's rate is used up, the clock is behind, or the store is away | `Unavailable` |
+    /// | the layout has ended, or the store refuses until an operator acts | `Refused` |
+    /// | the handle is closed | `Invalid` |
+    ///
+    /// If a store is the cause, [`source`](Error::source) is its error.
+    #[must_use]
+    pub const fn kind(&self) -> ErrorKind {
+        match self {
+            Self::ClockSkew(_) | Self::SequenceOverflow(_) => ErrorKind::Unavailable,
+            Self::WindowEnded(error) => error.kind,
+            Self::LayoutEnded(_) => ErrorKind::Refused,
         }
     }
 
@@ -243,8 +312,8 @@ pub struct DatedError {
     timebase: Option<Timebase>,
 }
 
-impl core::error::Error for DatedError {
-    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
+impl Error for DatedError {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
         Some(&self.error)
     }
 }
@@ -281,8 +350,8 @@ impl fmt::Display for FillError {
     }
 }
 
-impl core::error::Error for FillError {
-    fn source(&self) -> Option<&(dyn core::error::Error + 'static)> {
+impl Error for FillError {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
         Some(&self.error)
     }
 }
@@ -292,5 +361,11 @@ impl FillError {
     #[must_use]
     pub const fn new(filled: usize, asked: usize, error: GenerateError) -> Self {
         Self { filled, asked, error }
+    }
+
+    /// What the caller can do about the error: see [`GenerateError::kind`].
+    #[must_use]
+    pub const fn kind(&self) -> ErrorKind {
+        self.error.kind()
     }
 }

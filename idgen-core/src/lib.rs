@@ -1,4 +1,6 @@
 //! The engine of distributed unique ids: bit layouts, clocks, generators and text forms.
+//! Most programs need only the crate `idgen`, which re-exports this one. Depend on this one for a
+//! scheme in a crate of its own, or without std.
 //!
 //! An id starts as a *position*: its tick (time step) and sequence number, combined into one
 //! growing integer. A *layout* then combines the position with the node id into a *word*, the id as
@@ -94,6 +96,7 @@ pub mod duration;
 #[doc(hidden)]
 pub mod environment;
 mod error;
+mod error_kind;
 pub mod generator;
 mod held;
 #[doc(hidden)]
@@ -113,6 +116,7 @@ pub mod restore;
 #[cfg(any(feature = "schemars", feature = "utoipa"))]
 mod schema;
 mod scheme;
+#[doc(hidden)]
 pub mod sequencer;
 #[cfg(feature = "serde")]
 pub mod serde;
@@ -142,6 +146,7 @@ pub use error::{
     ClockSkewError, DatedError, FillError, GenerateError, LayoutEndedError, SequenceOverflowError,
     WindowEndedError,
 };
+pub use error_kind::ErrorKind;
 pub use id::{Id, Inspection, IntegerError, ReadyScheme};
 pub use line::Line;
 pub use name::{Name, NameError};

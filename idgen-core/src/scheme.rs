@@ -218,6 +218,14 @@ impl fmt::Display for ParseIdError {
     }
 }
 
+impl ParseIdError {
+    /// What the caller can do about the error: it is always `Invalid`.
+    #[must_use]
+    pub const fn kind(&self) -> crate::ErrorKind {
+        crate::ErrorKind::Invalid
+    }
+}
+
 impl core::error::Error for ParseIdError {}
 
 wraps!(ParseIdError: Text(ParseError), Word(WordError));

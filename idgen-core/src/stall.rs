@@ -2,6 +2,8 @@
 
 use core::fmt;
 
+use crate::ErrorKind;
+
 /// The reason why a generator has no id at the moment. All numbers are ticks.
 ///
 /// # Example
@@ -116,6 +118,16 @@ impl fmt::Display for NoWindow {
 }
 
 impl Stall {
+    /// What the caller can do. A stall does not know why a window has ended; the error of a call that
+    /// waits does.
+    #[must_use]
+    pub const fn kind(&self) -> ErrorKind {
+        match self {
+            Self::LayoutEnded { .. } => ErrorKind::Refused,
+            _ => ErrorKind::Unavailable,
+        }
+    }
+
     /// The tick at which another attempt can succeed. `None` if waiting alone does not help.
     #[must_use]
     pub const fn retry_tick(&self) -> Option<u64> {

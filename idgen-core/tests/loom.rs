@@ -1,4 +1,5 @@
-//! Tests the atomic loops of `Sequencer` and `Line` under all interleavings of threads.
+//! Tests the atomic loops of `Sequencer` and `Line`, and the queue of waiting callers, under
+//! all interleavings of threads.
 //!
 //! Run with `RUSTFLAGS="--cfg loom" cargo test -p idgen-core --test loom --release`.
 
@@ -16,6 +17,9 @@ use loom::thread;
 
 #[path = "../src/clock/ticker/word.rs"]
 mod word;
+
+#[path = "loom/queue.rs"]
+mod queue;
 
 #[path = "loom/switch.rs"]
 mod switch;

@@ -47,9 +47,25 @@ enum First {
     Folder(FileStore),
     #[cfg(feature = "store")]
     Server(RemoteStore),
-    /// A lender, and a stand-in for its store that refuses every request.
     #[cfg(feature = "store-idgen")]
-    Lender(Lender, RemoteStore),
+    Lender(Lender, Arc<StandIn>),
+}
+
+/// A store that refuses every request. It is made only if a program asks a lender's place for its
+/// `records` or its `present` store, because these calls cannot fail.
+#[cfg(feature = "store-idgen")]
+#[derive(Debug, Default)]
+struct StandIn(idgen_fork::List<RemoteStore>);
+
+#[cfg(feature = "store-idgen")]
+impl StandIn {
+    fn of(&self, lender: &Lender) -> &RemoteStore {
+        self.0.iter().next().unwrap_or_else(|| {
+            let store = RemoteStore::behind_lender(&lender.to_string())
+                .unwrap_or_else(|error| unreachable!("the place has read the address: {error}"));
+            self.0.get(self.0.push(store))
+        })
+    }
 }
 
 impl Place {
@@ -205,7 +221,7 @@ impl Place {
         let store = self.gossip.iter().fold(store, |store, gossip| gossip.store(store));
         // With either setting, `try_generate` never waits. A folder grants a window in milliseconds, so
         // an idle process can leave its disk alone. A server may be away when the next id is needed.
-        let idle = if self.folder().is_some() { Idle::Rest } else { Idle::Renew };
+        let idle = if self.folder().is_some() { Idle::RestIfCallsWait } else { Idle::Renew };
         Lease::new(Realm::of(recipe.scheme), store).settings(recipe.settings).when_idle(idle)
     }
 
@@ -243,7 +259,7 @@ impl Place {
     }
 
     /// The records of the fleet and of its namespaces. For a [lender](Self::is_lender), each request
-    /// fails, and says that it needs the real store.
+    /// fails, and says that it needs the real store. [`real_store`](Self::real_store) fails at once.
     #[must_use]
     pub fn records(&self) -> &dyn Records {
         #[cfg(feature = "store")]
@@ -255,8 +271,19 @@ impl Place {
             #[cfg(feature = "store")]
             First::Server(store) => store.records(),
             #[cfg(feature = "store-idgen")]
-            First::Lender(_, store) => store.records(),
+            First::Lender(lender, stand_in) => stand_in.of(lender).records(),
         }
+    }
+
+    /// The [label](Records::label) of the place, and then those of its other spellings.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn labels(&self) -> Vec<String> {
+        #[cfg(feature = "store-idgen")]
+        if let Some(lender) = self.lender() {
+            return RemoteStore::labels_of_lender(&lender.to_string()).unwrap_or_default();
+        }
+        self.records().labels()
     }
 
     /// What an operator should know about the server and its address. The call may wait a few
@@ -310,7 +337,7 @@ impl Place {
             (Some(store), _) | (None, First::Server(store)) => Source::Server(store.clone()),
             (None, First::Folder(store)) => Source::Folder(store.clone()),
             #[cfg(feature = "store-idgen")]
-            (None, First::Lender(_, store)) => Source::Server(store.clone()),
+            (None, First::Lender(lender, stand_in)) => Source::Server(stand_in.of(lender).clone()),
         }
     }
 
@@ -351,8 +378,8 @@ impl TryFrom<Lender> for Place {
     type Error = StoreError;
 
     fn try_from(lender: Lender) -> Result<Self, StoreError> {
-        let store = RemoteStore::behind_lender(&lender.to_string())?;
-        Ok(Self::of(First::Lender(lender, store)))
+        RemoteStore::labels_of_lender(&lender.to_string())?;
+        Ok(Self::of(First::Lender(lender, Arc::default())))
     }
 }
 

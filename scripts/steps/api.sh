@@ -8,6 +8,7 @@ releases=(c8a9c35 ec6ade7 5182362f 1cded443)
 # with one of these entries. Give the reason for each entry in a comment.
 harmless=(
     "idgen_sim " # a tool of this workspace, which no other program uses
+    "idgen_lease enum_missing enum idgen_lease::ErrorKind," # a re-export now, which names.py finds
 )
 
 # unpack_release COMMIT FOLDER: replaces the folder with the files of a release.
@@ -33,6 +34,8 @@ step_api() {
         count=$((count + 1))
     done
     while IFS= read -r line; do
+        # An item that has left the documentation still compiles.
+        [[ $line != *_now_doc_hidden\ * ]] || continue
         for start in "${harmless[@]}"; do
             [[ $line != "$start"* ]] || continue 2
         done

@@ -15,7 +15,8 @@ gc.disable()
 
 
 class Libraries:
-    def __init__(self, folder):
+    def __init__(self, folder, with_hidden):
+        self.with_hidden = with_hidden
         self.all = {path.stem: json.loads(path.read_text()) for path in Path(folder).glob("*.json")}
 
     def names(self, library, module=None, above=()):
@@ -27,7 +28,9 @@ class Libraries:
         above = (*above, (library, module))
         found = set()
         for item in (index.get(str(id)) for id in index[module]["inner"]["module"]["items"]):
-            if item is None or item["visibility"] != "public" or "doc(hidden)" in str(item["attrs"]):
+            if item is None or item["visibility"] != "public":
+                continue
+            if "doc(hidden)" in str(item["attrs"]) and not self.with_hidden:
                 continue
             inner, name, target = item["inner"], item["name"], str(item["id"])
             if use := inner.get("use"):
@@ -54,7 +57,9 @@ class Libraries:
         return {name.removeprefix(prefix) for name in names if name.startswith(prefix)}
 
 
-old, new = map(Libraries, sys.argv[1:])
+# A name that has left the documentation still compiles.
+old = Libraries(sys.argv[1], with_hidden=False)
+new = Libraries(sys.argv[2], with_hidden=True)
 for library in sorted(old.all):
     now = new.names(library) if library in new.all else set()
     for name in sorted(old.names(library) - now):

@@ -39,6 +39,10 @@ typedef struct idgen_error {
     char message[IDGEN_MESSAGE_SIZE]; /* what is wrong, and the way out; cut if it is longer */
 } idgen_error;
 
+/* What to do about the error of a failed call. It is the status, except that it is IDGEN_REFUSED where
+ * an IDGEN_UNAVAILABLE lasts until an operator acts. For NULL it is IDGEN_OK. */
+idgen_status idgen_error_kind(const idgen_error *error);
+
 /* A short description of a status. The text is static. */
 const char *idgen_status_text(idgen_status status);
 

@@ -11,8 +11,10 @@ pub(crate) type Status = c_int;
 /// A pointer to a result. C need not have initialised the memory.
 pub(crate) type Out<'a, T> = Option<&'a mut MaybeUninit<T>>;
 
-/// `IDGEN_MESSAGE_SIZE` bytes.
-pub(crate) type Message = Chars<1024>;
+/// `IDGEN_MESSAGE_SIZE`.
+const MESSAGE_SIZE: usize = 1024;
+
+pub(crate) type Message = Chars<MESSAGE_SIZE>;
 
 /// `IDGEN_TEXT_SIZE` bytes.
 pub(crate) type IdText = Chars<40>;
@@ -21,7 +23,18 @@ pub(crate) type IdText = Chars<40>;
 #[repr(C)]
 pub(crate) struct Failure {
     status: Status,
+    /// Programs allocate this struct, so it cannot grow. If the kind differs from the status, the
+    /// message's last byte holds it, after the zero byte.
     message: Message,
+}
+
+impl Failure {
+    pub(crate) fn kind(&self) -> Status {
+        match self.message.0[MESSAGE_SIZE - 1] {
+            0 => self.status,
+            kind => kind.into(),
+        }
+    }
 }
 
 /// `idgen_id`.
@@ -169,15 +182,25 @@ pub(crate) fn free<T>(handle: Option<Box<T>>) {
 #[cold]
 #[inline(never)]
 fn report(failure: Error, error: Out<'_, Failure>) -> Status {
-    let status = match failure.kind {
+    let status = number(failure.code);
+    if let Some(error) = error {
+        let mut message = Message::new(&failure.message);
+        if failure.kind != failure.code {
+            let shorter = Chars::<{ MESSAGE_SIZE - 1 }>::new(&failure.message);
+            message = Message::of_bytes(&shorter.0);
+            message.0[MESSAGE_SIZE - 1] = number(failure.kind);
+        }
+        error.write(Failure { status: status.into(), message });
+    }
+    status.into()
+}
+
+const fn number(kind: Kind) -> u8 {
+    match kind {
         Kind::Invalid => 1,
         Kind::Unavailable => 2,
         Kind::Refused => 3,
         Kind::Closed => 4,
         Kind::Internal => 5,
-    };
-    if let Some(error) = error {
-        error.write(Failure { status, message: Message::new(&failure.message) });
     }
-    status
 }

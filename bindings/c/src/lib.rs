@@ -33,6 +33,11 @@ extern "C" fn idgen_status_text(status: c_int) -> *const c_char {
 }
 
 #[unsafe(no_mangle)]
+extern "C" fn idgen_error_kind(error: Option<&boundary::Failure>) -> c_int {
+    error.map_or(0, boundary::Failure::kind)
+}
+
+#[unsafe(no_mangle)]
 extern "C" fn idgen_close_all() {
     idgen_binding::close_all();
 }

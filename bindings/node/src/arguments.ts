@@ -13,6 +13,9 @@ export type ErrorCode =
   /** idgen has a bug. */
   | "ERR_IDGEN_INTERNAL";
 
+/** The result of {@link errorKind}. */
+export type ErrorKind = "invalid" | "unavailable" | "refused" | "closed" | "internal";
+
 /** An error from idgen. */
 export interface IdgenError extends Error {
   code: ErrorCode;
@@ -22,6 +25,15 @@ export interface IdgenError extends Error {
 export function isIdgenError(error: unknown): error is IdgenError {
   // `instanceof` would fail in a test runner that gives each file its own `Error`.
   return String((error as IdgenError | undefined)?.code).startsWith("ERR_IDGEN_");
+}
+
+/**
+ * What to do about an error. It matches the error's `code`, except that it is `refused` where an
+ * `ERR_IDGEN_UNAVAILABLE` lasts until an operator acts.
+ */
+export function errorKind(error: IdgenError): ErrorKind {
+  const ofCode = error.code.replace("ERR_IDGEN_", "").toLowerCase() as ErrorKind;
+  return (error as { kind?: ErrorKind }).kind ?? ofCode;
 }
 
 /** A whole number. A `number` must be a safe integer, and a string must have only digits. */

@@ -1,4 +1,11 @@
-export { type ErrorCode, type IdgenError, type Integer, isIdgenError } from "./arguments.js";
+export {
+  type ErrorCode,
+  type ErrorKind,
+  errorKind,
+  type IdgenError,
+  type Integer,
+  isIdgenError,
+} from "./arguments.js";
 export { type Health, Ids, type IdsOptions } from "./ids.js";
 export { afterRestore, shared } from "./process.js";
 export { PublicIds, type PublicIdsOptions } from "./public.js";

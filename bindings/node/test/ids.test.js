@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import test from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import idgen, { Ids, isIdgenError, Scheme, Sequence, ulid, uuid4, uuid7 } from "idgen";
+import idgen, { errorKind, Ids, isIdgenError, Scheme, Sequence, ulid, uuid4, uuid7 } from "idgen";
 import { code, newFolder } from "./support.js";
 
 const store = newFolder();
@@ -61,6 +61,13 @@ test("UUIDs and ULIDs need no handle", () => {
   assert.match(ulid(), /^[\dA-Z]{26}$/);
   assertIncreasing(Array.from({ length: 10_000 }, uuid7));
   assertIncreasing(Array.from({ length: 10_000 }, ulid));
+});
+
+test("an error's kind says whether a retry helps, beside its released code", async () => {
+  const told = (opening) => opening.then(assert.fail, (error) => [error.code, errorKind(error)]);
+  const noFolder = Ids.open("snowflake", { store: "/dev/null/state" });
+  assert.deepEqual(await told(noFolder), ["ERR_IDGEN_UNAVAILABLE", "refused"]);
+  assert.deepEqual(await told(Ids.open("snowflak")), ["ERR_IDGEN_INVALID", "invalid"]);
 });
 
 test("a closed handle is an error, and its node id is free", async () => {

@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
-import { Ids } from "idgen";
-import { code, newFolder, until } from "./support.js";
+import { errorKind, Ids } from "idgen";
+import { newFolder, until } from "./support.js";
 
 test("a handle borrows, and says when its token is revoked", async () => {
   const [command, cwd] = [process.env.IDGEN_TEST_COMMAND, newFolder()];
@@ -29,9 +29,13 @@ test("a handle borrows, and says when its token is revoked", async () => {
     writeFileSync(join(cwd, "accepted"), "the-second-token");
     lender.kill("SIGHUP");
     await until(() => !ids.canGenerate() && ids.health().message.includes("an operator must act"));
-    const refusal = { ...code("REFUSED"), message: /does not know the token/ };
+    const refusal = (error) => {
+      assert.deepEqual([error.code, errorKind(error)], ["ERR_IDGEN_UNAVAILABLE", "refused"]);
+      return /does not know the token/.test(error.message);
+    };
     await assert.rejects(ids.generateAsync(), refusal);
     assert.throws(() => ids.generate(), refusal);
+    assert.throws(() => ids.generateBatch(2), refusal);
 
     writeFileSync(join(cwd, "sent"), "the-second-token");
     await until(() => ids.health().state === "good");

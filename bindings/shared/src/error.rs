@@ -3,7 +3,7 @@
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use idgen::lease::{ErrorKind, Health, LeaseError, StoreError};
+use idgen::lease::{ErrorKind, LeaseError, StoreError};
 use idgen::{GenerateError, OpenError, sequence};
 
 /// What the caller can do about an [`Error`].
@@ -47,12 +47,15 @@ pub struct Error {
     /// A second kind: the one that an earlier release gave this error, or that other calls give it.
     /// Programs have handlers for either.
     pub former: Option<Kind>,
+    /// The code in Node and in C. An error has only one code there, so it stays as it was released,
+    /// even if `kind` tells more.
+    pub code: Kind,
 }
 
 impl Error {
     /// An error of this kind.
     pub fn new(kind: Kind, message: impl fmt::Display) -> Self {
-        Self { kind, message: message.to_string(), former: None }
+        Self { kind, message: message.to_string(), former: None, code: kind }
     }
 
     /// The error for a wrong argument.
@@ -79,13 +82,9 @@ impl Error {
         if is_rejected { Self::from(error).formerly(Kind::Refused) } else { error.into() }
     }
 
-    /// The error of a call that got no id from a lease with this health.
-    pub(crate) fn of_call(error: GenerateError, health: &Health) -> Self {
-        let is_refused = health.error().is_some_and(|cause| cause.kind() != ErrorKind::Unavailable);
-        if error.is_window_ended() && is_refused {
-            return Self::new(Kind::Refused, error).formerly(Kind::Unavailable);
-        }
-        error.into()
+    /// An error that all releases have called `Unavailable`, whatever its kind is.
+    fn released_as_unavailable(self) -> Self {
+        Self { code: Kind::Unavailable, ..self.formerly(Kind::Unavailable) }
     }
 
     /// Adds the ways out for a folder that cannot be used.
@@ -131,18 +130,22 @@ impl From<OpenError> for Error {
     fn from(error: OpenError) -> Self {
         let failed = Self::new(error.kind().into(), &error);
         match &error {
-            OpenError::Lease(LeaseError::Store(cause)) => {
-                failed.of_folder(cause.remedy()).formerly(former_kind(cause))
+            OpenError::Lease(LeaseError::Store(cause)) if is_io(cause) => {
+                failed.of_folder(cause.remedy()).released_as_unavailable()
             }
+            OpenError::Lease(LeaseError::Store(cause)) => failed.formerly(former_kind(cause)),
             _ => failed,
         }
     }
 }
 
+const fn is_io(error: &StoreError) -> bool {
+    matches!(error, StoreError::Io { .. })
+}
+
 const fn former_kind(error: &StoreError) -> Kind {
     match error {
-        StoreError::Io { .. }
-        | StoreError::Held { .. }
+        StoreError::Held { .. }
         | StoreError::NoneFree { .. }
         | StoreError::NotStarted { .. }
         | StoreError::Lost { .. }
@@ -166,8 +169,12 @@ impl From<ErrorKind> for Kind {
 
 impl From<GenerateError> for Error {
     fn from(error: GenerateError) -> Self {
-        let has_ended = matches!(error, GenerateError::LayoutEnded(_));
-        Self::new(if has_ended { Kind::Refused } else { Kind::Unavailable }, error)
+        match error.kind() {
+            ErrorKind::Refused if error.is_layout_ended() => Self::new(Kind::Refused, error),
+            ErrorKind::Refused => Self::new(Kind::Refused, error).released_as_unavailable(),
+            // The handles report themselves that they are closed.
+            ErrorKind::Unavailable | ErrorKind::Invalid => Self::new(Kind::Unavailable, error),
+        }
     }
 }
 
@@ -175,6 +182,9 @@ impl From<sequence::Error> for Error {
     fn from(error: sequence::Error) -> Self {
         let failed = Self::new(error.kind().into(), &error);
         match error {
+            sequence::Error::Unavailable(cause) if cause.downcast_ref().is_some_and(is_io) => {
+                failed.released_as_unavailable()
+            }
             sequence::Error::Unavailable(_) => failed.formerly(Kind::Unavailable),
             _ => failed,
         }

@@ -8,7 +8,7 @@ use idgen::clock::{Clock as _, SystemClock};
 use idgen::generator::ErasedGenerator;
 use idgen::metrics::{Meter, Metered, Metrics};
 use idgen::succession::Succession;
-use idgen::{AnyIds, GenerateError, Place, Recipe, lease};
+use idgen::{AnyIds, Place, Recipe, Stall, lease};
 
 use crate::ending::Ending;
 use crate::exit::{Close, Listed};
@@ -19,9 +19,6 @@ use crate::{Error, Health, Options, Pending, SLICE, Scheme, TextBuf, log};
 
 /// How many ids [`Ids::fill`] makes at a time. They fit into the processor's first cache.
 const CHUNK: usize = 1_024;
-
-/// The pause of [`Ids::generate_without_store`] after a wait that the handle's `max_wait` has ended.
-const CLOCK_POLL: Duration = Duration::from_micros(100);
 
 /// Makes ids of one scheme.
 #[derive(Clone, Debug)]
@@ -350,38 +347,31 @@ impl Ids {
             }
         }
         self.check_open()?;
-        filled.map_err(|failed| Error::of_call(failed.error, &self.0.ids.health()))
+        filled.map_err(|failed| failed.error.into())
     }
 
     #[cold]
     fn wait_for_clock(&self) -> Result<u128, Error> {
-        let (ids, begun) = (&self.0.ids, SystemClock.monotonic());
+        self.check_open()?;
+        let ids = self.0.ids.clone();
         // Another thread can be ahead in the queue, and use up one more tick.
         let tick = ids.scheme().timebase.map_or(Duration::ZERO, |base| base.tick());
         let limit = SLICE + tick.min(SLICE);
-        loop {
-            self.check_open()?;
-            let waited = SystemClock.monotonic().saturating_sub(begun);
-            let stall = match ids.try_generate_word() {
-                Ok(id) => return Ok(id),
-                Err(stall) => stall,
-            };
-            if stall.retry_tick().is_some() && waited < limit {
-                match self.generate().wait(limit - waited) {
-                    Some(Ok(id)) => return Ok(id),
-                    Some(Err(_)) => SystemClock.wait(CLOCK_POLL),
-                    None => {}
-                }
-                continue;
-            }
-            let error = GenerateError::from_stall(ids.scheme().name, stall, waited);
-            let health = ids.health();
-            let mut error = Error::of_call(error, &health);
+        let max_wait = move |stall: Stall| stall.retry_tick().map_or(Duration::ZERO, |_| limit);
+        let in_turn = Pending::new(async move {
+            let mut word = [0];
+            ids.fill_part_async(&mut word, max_wait).await?;
+            Ok(word[0])
+        });
+        let made = in_turn.block();
+        self.check_open()?;
+        made.map_err(|mut error| {
+            let health = self.0.ids.health();
             if !health.is_good() {
                 error.message += &format!("; {health}");
             }
-            return Err(error);
-        }
+            error
+        })
     }
 
     #[cold]

@@ -1,6 +1,7 @@
 //! What idgen's packages for Python, Node, Java and C have in common. This crate has no rule about
 //! ids, leases or clocks: it only gives [`idgen::AnyIds`] and sequences a shape that each language
 //! can wrap.
+//! Users do not need this crate: it is a part of those packages.
 //!
 //! ```
 //! use idgen_binding::{Error, Ids, Options};
@@ -22,8 +23,8 @@
 //! - Call a `try_` method first. It never waits, and never says why it has failed. The method of
 //!   the same name without `try_` returns a [`Pending`], which waits and has the [`Error`].
 //! - Open handles [within](Pending::within) its language's view of the environment.
-//! - Map each [`Kind`] of error to one exception, or one code. A handler for [`Error::former`] must
-//!   catch the error too.
+//! - Map each [`Kind`] of error to one exception. A handler for [`Error::former`] must catch the
+//!   error too. Without exceptions, give [`Error::code`], and the kind beside it.
 //! - Send a handle to another process as its options and its [origin](Ids::origin). There, open it
 //!   once, and [share](Ids::share) it among equal copies.
 //! - Pass the events of [`log`] to its language's logging.

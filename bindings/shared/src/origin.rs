@@ -83,7 +83,7 @@ impl Home {
         let origin = Origin {
             format: FORMAT,
             store: if is_whole { self.store.clone() } else { without_password(&self.store) },
-            label: self.place.records().label(),
+            label: self.label(),
             fleet: self.fleet(),
             witness: self.witness()?,
             lenders_fleet: self.lenders_fleet(),
@@ -91,6 +91,10 @@ impl Home {
             assigned: self.assigned.clone(),
         };
         serde_json::to_string(&origin).map_err(|error| Error::new(Kind::Internal, error))
+    }
+
+    fn label(&self) -> String {
+        self.place.labels().into_iter().next().unwrap_or_default()
     }
 
     fn fleet(&self) -> Option<String> {
@@ -104,9 +108,7 @@ impl Home {
         }
         let found = match self.path() {
             Some(path) => Some(stamp(path).unwrap_or_default()),
-            None if self.fleet().is_none() && is_loopback(&self.place.records().label()) => {
-                Some(self.identity()?)
-            }
+            None if self.fleet().is_none() && is_loopback(&self.label()) => Some(self.identity()?),
             None => None,
         };
         Ok(self.witness.get_or_init(|| Box::new(found)).clone())
@@ -115,7 +117,7 @@ impl Home {
     /// The identity of the fleet behind a lender on this machine. It is `None` if the lender is away,
     /// or too old to tell.
     fn lenders_fleet(&self) -> Option<String> {
-        let lender = self.place.lender().filter(|_| is_loopback(&self.place.records().label()))?;
+        let lender = self.place.lender().filter(|_| is_loopback(&self.label()))?;
         let ask = || lender.fleet_identity().map(Box::new).ok_or(());
         self.lenders_fleet.get_or_try_init(ask).ok().cloned()
     }
@@ -164,7 +166,7 @@ impl Origin {
         if self.fleet.is_some() && self.witness.is_none() {
             return Ok(own.fleet() == self.fleet);
         }
-        Ok(own.place.records().labels().contains(&self.label) && self.is_found_at(own)?)
+        Ok(own.place.labels().contains(&self.label) && self.is_found_at(own)?)
     }
 
     fn is_found_at(&self, home: &Home) -> Result<bool, Error> {

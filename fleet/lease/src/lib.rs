@@ -1,4 +1,6 @@
 //! Leases node ids from a store, so that ids stay unique across processes and restarts.
+//! Most programs do not need this crate, because `idgen::Ids` holds a lease for them. Use it, as
+//! `idgen::lease`, for other settings or a store of your own.
 //!
 //! A *window* is a range of ticks in which one holder of a node id may issue ids. The store records
 //! a window durably before any id from the window is issued. The next window of that node id starts
@@ -77,15 +79,19 @@ pub use holder::lease::Lease;
 pub use holder::leased::Leased;
 pub use holder::rest::Idle;
 pub use holder::timer::pause;
+pub use idgen_core::ErrorKind;
 pub use operator::{change, fleet, moving};
 pub use rules::dated_tick::DatedTick;
 pub use rules::error::{LeaseError, StoreError};
 pub use rules::health::{Event, Health, ReserveHealth, Watch};
+#[doc(hidden)]
 pub use rules::process::PerProcess;
 pub use rules::realm::{Block, Realm};
-pub use rules::remedy::{ErrorKind, Remedy};
+pub use rules::remedy::Remedy;
 pub use rules::store::{Ask, Hold, NodeState, ReserveStore, Store, Wanted};
-pub use rules::{choice, grant, password, shell, verdict};
+pub use rules::{choice, grant};
+#[doc(hidden)]
+pub use rules::{password, shell, verdict};
 #[cfg(feature = "conformance")]
 pub use stores::conformance;
 pub use stores::folder::{Disk, FileStore, Folder, Lock, SystemDisk};

@@ -43,6 +43,12 @@ impl RemoteStore {
         scheme.eq_ignore_ascii_case("http") || scheme.eq_ignore_ascii_case("https")
     }
 
+    /// The labels of the lender at `place`, as a store has them.
+    #[doc(hidden)]
+    pub fn labels_of_lender(place: &str) -> Result<Vec<String>, StoreError> {
+        Ok(Address::read(place).map_err(|why| StoreError::Unsupported { why })?.labels())
+    }
+
     /// Stands for the store behind the lender at `place`. Each request fails, and says that it needs
     /// the real store.
     #[doc(hidden)]

@@ -79,6 +79,10 @@ impl ErasedGenerator for AnyGenerator {
         self.erased().fill_words(out)
     }
 
+    fn waiting_callers(&self) -> Option<&super::queue::Queue> {
+        self.erased().waiting_callers()
+    }
+
     fn windowed(&self) -> Option<&dyn Windowed> {
         self.erased().windowed()
     }

@@ -54,7 +54,12 @@ impl<W: Word, T: Ticks, O: Observer> ErasedGenerator for Custom<W, T, O> {
     }
 
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
-        self.engine.fill(out, |rest| self.engine.try_fill(rest, Into::into))
+        self.engine.fill_words(out, |rest| self.engine.try_fill(rest, Into::into))
+    }
+
+    #[cfg(feature = "std")]
+    fn waiting_callers(&self) -> Option<&super::queue::Queue> {
+        Some(&self.engine.queue)
     }
 
     fn windowed(&self) -> Option<&dyn Windowed> {

@@ -7,15 +7,19 @@
 use core::marker::PhantomData;
 use core::time::Duration;
 
+#[cfg(not(feature = "std"))]
 use super::patience::Patience;
 #[cfg(feature = "std")]
 use super::queue::{Queue, Served, Wants};
+#[cfg(feature = "std")]
+use super::wait::Call;
+use super::wait::fill_in_parts;
 use crate::clock::Ticks;
 use crate::hint::likely;
 use crate::layout::{Cut, Dressing};
 use crate::observer::Observer;
 use crate::word::Plain;
-use crate::{FillError, GenerateError, IdScheme, Line, Name, Stall, Word};
+use crate::{FillError, GenerateError, Id, IdScheme, Line, Name, Stall, Word};
 
 /// Batches larger than this number of bytes are written straight to memory, bypassing the CPU
 /// caches. They would not fit in the caches, so a reader has to fetch them from memory anyway.
@@ -173,58 +177,80 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
     }
 
     /// Fills `out` by calling `attempt` repeatedly. Each call fills a part. After a stall, waits
-    /// before the next call.
+    /// before the next call. `words` and `given` are as for `until`.
     #[inline]
     pub(super) fn fill<I>(
         &self,
+        words: impl Fn(&mut [u128]) -> Result<usize, Stall>,
         out: &mut [I],
+        given: impl Fn(u128) -> I,
         attempt: impl Fn(&mut [I]) -> Result<usize, Stall>,
     ) -> Result<(), FillError> {
-        let mut filled = 0;
-        while filled < out.len() {
-            let rest = &mut out[filled..];
-            filled += attempt(rest)
-                .or_else(|stall| self.until(stall, || attempt(rest)))
-                .map_err(|error| FillError::new(filled, out.len(), error))?;
-        }
-        Ok(())
+        fill_in_parts(out, &attempt, |stall, rest| {
+            self.part_after(stall, &words, rest, &given, &attempt)
+        })
     }
 
-    /// Waits for the caller's turn, and retries until an attempt succeeds or the limit on waits is
-    /// reached.
+    /// Like `fill`, for integers.
+    #[inline]
+    pub(super) fn fill_words(
+        &self,
+        out: &mut [u128],
+        attempt: impl Fn(&mut [u128]) -> Result<usize, Stall>,
+    ) -> Result<(), FillError> {
+        self.fill(&attempt, out, |word| word, &attempt)
+    }
+
+    /// Waits in turn for the next part of a batch, and returns its length.
     #[cold]
     #[inline(never)]
+    #[cfg_attr(not(feature = "std"), expect(unused_variables, reason = "there is no queue"))]
+    fn part_after<I>(
+        &self,
+        stall: Stall,
+        words: impl Fn(&mut [u128]) -> Result<usize, Stall>,
+        out: &mut [I],
+        given: impl Fn(u128) -> I,
+        attempt: impl Fn(&mut [I]) -> Result<usize, Stall>,
+    ) -> Result<usize, GenerateError> {
+        #[cfg(not(feature = "std"))]
+        return self.patience().until(stall, || attempt(out));
+        #[cfg(feature = "std")]
+        self.in_turn(Wants::of(out.len()), stall, words, || attempt(out))
+            .map(|served| served.fill(out, given))
+    }
+
+    /// Waits in turn for one id. `words` makes the ids of other callers, and `given` converts an id
+    /// that another caller has made.
+    #[cold]
+    #[inline(never)]
+    #[cfg_attr(not(feature = "std"), expect(unused_variables, reason = "there is no queue"))]
     pub(super) fn until<R>(
         &self,
         stall: Stall,
+        words: impl Fn(&mut [u128]) -> Result<usize, Stall>,
         attempt: impl FnMut() -> Result<R, Stall>,
+        given: impl FnOnce(u128) -> R,
     ) -> Result<R, GenerateError> {
         #[cfg(not(feature = "std"))]
         return self.patience().until(stall, attempt);
         #[cfg(feature = "std")]
-        self.in_turn(Wants::Turn, stall, attempt)
-            .map(|served| served.or_given(|_| unreachable!("the caller wants a turn")))
+        self.in_turn(Wants::One, stall, words, attempt).map(|served| served.or_given(given))
     }
 
-    /// Like `until`, for one id that is nothing but a dressed position. Another waiting thread may
-    /// make it, and `wrap` then converts it.
+    /// Like `until`, for a generator whose ids are nothing but dressed positions.
     #[cold]
     #[inline(never)]
-    #[cfg_attr(not(feature = "std"), expect(unused_variables, reason = "there is no queue"))]
     pub(super) fn one_after<R>(
         &self,
         stall: Stall,
         attempt: impl FnMut() -> Result<R, Stall>,
         wrap: impl FnOnce(W) -> R,
     ) -> Result<R, GenerateError> {
-        #[cfg(not(feature = "std"))]
-        return self.patience().until(stall, attempt);
-        #[cfg(feature = "std")]
-        self.in_turn(Wants::One, stall, attempt).map(|served| {
-            served.or_given(|word| {
-                wrap(W::from_u128(word).unwrap_or_else(|| unreachable!("this engine has made it")))
-            })
-        })
+        let given = |word| {
+            wrap(W::from_u128(word).unwrap_or_else(|| unreachable!("this engine has made it")))
+        };
+        self.until(stall, |words| self.try_fill(words, Into::into), attempt, given)
     }
 
     #[cfg(feature = "std")]
@@ -232,14 +258,24 @@ impl<W: Word, T: Ticks, O: Observer> Engine<W, T, O> {
         &self,
         wants: Wants,
         stall: Stall,
-        mut attempt: impl FnMut() -> Result<R, Stall>,
+        words: impl Fn(&mut [u128]) -> Result<usize, Stall>,
+        attempt: impl FnMut() -> Result<R, Stall>,
     ) -> Result<Served<R>, GenerateError> {
-        self.patience().in_turn(&mut self.queue.join(wants), stall, |place, is_last| {
-            place.attempt(is_last, |words| self.try_fill(words, Into::into), &mut attempt)
-        })
+        let max_wait = |_| self.max_wait;
+        let wait_for = |tick, at_most| self.line.ticks().wait_for(tick, at_most);
+        let call = Call { queue: &self.queue, scheme: self.scheme, stall, wants, words, max_wait };
+        call.block(wait_for, Duration::MAX, attempt)
     }
 
+    #[cfg(not(feature = "std"))]
     fn patience(&self) -> Patience<'_, T> {
         Patience::new(self.line.ticks(), self.max_wait, self.scheme)
     }
+}
+
+/// Wraps an integer that a generator of the scheme has made.
+#[inline]
+pub(super) fn id_of<S: IdScheme>(word: u128) -> Id<S> {
+    // The integer is as wide as the layout, so the conversion always succeeds.
+    Id::dressed(S::Word::from_u128(word).unwrap_or_default())
 }

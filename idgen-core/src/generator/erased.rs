@@ -67,6 +67,14 @@ pub trait ErasedGenerator: Send + Sync {
         self.windowed().map(Windowed::now)
     }
 
+    /// The queue of the threads that wait in this generator, so that tasks can join it. Its callers
+    /// get the ids of [`try_fill_words`](Self::try_fill_words).
+    #[cfg(feature = "std")]
+    #[doc(hidden)]
+    fn waiting_callers(&self) -> Option<&super::queue::Queue> {
+        None
+    }
+
     /// Returns the next id, as an integer. It waits no more than
     /// [`try_fill_words`](Self::try_fill_words) does.
     ///
@@ -106,7 +114,12 @@ impl<S: IdScheme, T: Ticks, O: Observer> ErasedGenerator for Shared<S, T, O> {
     }
 
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
-        self.engine.fill(out, |rest| self.engine.try_fill(rest, Into::into))
+        self.engine.fill_words(out, |rest| self.engine.try_fill(rest, Into::into))
+    }
+
+    #[cfg(feature = "std")]
+    fn waiting_callers(&self) -> Option<&super::queue::Queue> {
+        Some(&self.engine.queue)
     }
 
     fn windowed(&self) -> Option<&dyn Windowed> {
@@ -139,6 +152,10 @@ impl<S: IdScheme, T: Ticks, O: Observer> ErasedGenerator for Laned<S, T, O> {
         self.shared.fill_words(out)
     }
 
+    fn waiting_callers(&self) -> Option<&super::queue::Queue> {
+        self.shared.waiting_callers()
+    }
+
     fn windowed(&self) -> Option<&dyn Windowed> {
         Some(self.line())
     }
@@ -165,6 +182,11 @@ impl<G: ErasedGenerator + ?Sized> ErasedGenerator for Box<G> {
 
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
         (**self).fill_words(out)
+    }
+
+    #[cfg(feature = "std")]
+    fn waiting_callers(&self) -> Option<&super::queue::Queue> {
+        (**self).waiting_callers()
     }
 
     fn windowed(&self) -> Option<&dyn Windowed> {

@@ -175,7 +175,15 @@ impl<W: Word> Cursor<W> {
         &mut self,
         engine: &Engine<W, T, O>,
     ) -> Result<W, GenerateError> {
-        self.refill(engine).or_else(|stall| engine.until(stall, || self.refill(engine)))
+        self.refill(engine).or_else(|stall| {
+            let own = || self.refill(engine).map(|word| (word, false));
+            let (word, is_given) = engine.one_after(stall, own, |word| (word, true))?;
+            if is_given {
+                // The ids that are left in the range are lower than the given one.
+                self.run = LaneRun::EMPTY;
+            }
+            Ok(word)
+        })
     }
 }
 

@@ -53,6 +53,8 @@ mod start;
 #[cfg(feature = "random")]
 mod tailed;
 mod ticked;
+#[doc(hidden)]
+pub mod wait;
 
 #[cfg(feature = "std")]
 pub use any::AnyGenerator;

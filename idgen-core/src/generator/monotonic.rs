@@ -4,13 +4,14 @@
 use core::fmt;
 use core::marker::PhantomData;
 
+use super::engine::id_of;
 use super::{BuildError, DefaultTicks};
 use crate::clock::{Clock, ClockTicks, Ticks};
 use crate::layout::Parts;
 use crate::line::IDS_PER_CLOCK_READ;
 use crate::random::{RandomSource, SystemRandom, word_after};
 use crate::sync::{ForkCell, Ordering, Restore};
-use crate::{Id, IdScheme, Scheme, Stall, Word};
+use crate::{Id, IdScheme, Scheme, Stall};
 
 /// A generator for one owner. Its ids consist of a tick and random bits, and are strictly
 /// increasing.
@@ -204,13 +205,6 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
 #[inline]
 const fn is_clock_read_due(last: u128, want: usize) -> bool {
     last.wrapping_add(1).wrapping_neg() % (IDS_PER_CLOCK_READ as u128) < want as u128
-}
-
-/// Wraps an integer from a [`Source`] as an `Id`.
-#[inline]
-pub(super) fn id_of<S: IdScheme>(word: u128) -> Id<S> {
-    // The integer is as wide as the layout, so the conversion always succeeds.
-    Id::dressed(S::Word::from_u128(word).unwrap_or_default())
 }
 
 /// The ticks and the random source. Both monotonic generators use this type to compute the next id

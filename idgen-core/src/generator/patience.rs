@@ -2,18 +2,10 @@
 
 use core::time::Duration;
 
-#[cfg(feature = "std")]
-use super::queue::{Place, Served};
+use super::wait::blocking::block_alone;
+use super::wait::fill_in_parts;
 use crate::clock::Ticks;
 use crate::{FillError, GenerateError, Name, Stall};
-
-/// How often a waiting generator checks for a new window.
-const WINDOW_POLL: Duration = Duration::from_millis(1);
-
-/// The largest number of pauses in one wait. A wait ends when its pauses add up to `max_wait`. If
-/// the clock stands still, a pause may seem to take no time, and the wait would never end. So every
-/// pause counts as at least `max_wait / MOST_PAUSES`.
-const MOST_PAUSES: u32 = 1_000_000;
 
 /// Waits and retries when a generator cannot issue an id at the moment.
 ///
@@ -66,16 +58,7 @@ impl<'a, T: Ticks> Patience<'a, T> {
         out: &mut [I],
         attempt: impl Fn(&mut [I]) -> Result<usize, Stall>,
     ) -> Result<(), FillError> {
-        let mut filled = 0;
-        while filled < out.len() {
-            filled += match attempt(&mut out[filled..]) {
-                Ok(len) => len,
-                Err(stall) => self
-                    .until(stall, || attempt(&mut out[filled..]))
-                    .map_err(|error| FillError::new(filled, out.len(), error))?,
-            };
-        }
-        Ok(())
+        fill_in_parts(out, &attempt, |stall, rest| self.until(stall, || attempt(rest)))
     }
 
     /// Waits and retries until an attempt succeeds or the limit is reached.
@@ -85,61 +68,11 @@ impl<'a, T: Ticks> Patience<'a, T> {
     #[cold]
     pub fn until<R>(
         &self,
-        mut stall: Stall,
-        mut attempt: impl FnMut() -> Result<R, Stall>,
+        stall: Stall,
+        attempt: impl FnMut() -> Result<R, Stall>,
     ) -> Result<R, GenerateError> {
-        let mut waited = Duration::ZERO;
-        loop {
-            waited += self.counted(self.pause(stall, self.time_left(stall, waited)?));
-            match attempt() {
-                Ok(made) => return Ok(made),
-                Err(again) => stall = again,
-            }
-        }
-    }
-
-    /// Like `until`, for a caller in a queue. `attempt` calls [`Place::attempt`] with its arguments.
-    #[cfg(feature = "std")]
-    #[doc(hidden)]
-    #[cold]
-    pub fn in_turn<'q, R>(
-        &self,
-        place: &mut Place<'q>,
-        mut stall: Stall,
-        mut attempt: impl FnMut(&mut Place<'q>, bool) -> Option<Result<Served<R>, Stall>>,
-    ) -> Result<Served<R>, GenerateError> {
-        let mut waited = Duration::ZERO;
-        loop {
-            let left = self.time_left(stall, waited)?;
-            let paused = if place.is_first() { self.pause(stall, left) } else { place.sleep(left) };
-            waited += self.counted(paused);
-            match attempt(place, waited >= self.max_wait) {
-                Some(Ok(served)) => return Ok(served),
-                Some(Err(again)) => stall = again,
-                None => {}
-            }
-        }
-    }
-
-    /// Fails if the time is over, or if waiting cannot help.
-    fn time_left(&self, stall: Stall, waited: Duration) -> Result<Duration, GenerateError> {
-        let left = self.max_wait.saturating_sub(waited);
-        if left.is_zero() || matches!(stall, Stall::LayoutEnded { .. }) {
-            return Err(GenerateError::from_stall(self.scheme, stall, waited));
-        }
-        Ok(left)
-    }
-
-    fn pause(&self, stall: Stall, left: Duration) -> Duration {
-        match stall.retry_tick() {
-            Some(tick) => self.ticks.wait_for(tick, left),
-            None => self.ticks.wait_for(u64::MAX, left.min(WINDOW_POLL)),
-        }
-    }
-
-    /// How much of `max_wait` a pause has used.
-    fn counted(&self, paused: Duration) -> Duration {
-        paused.max(self.max_wait / MOST_PAUSES).max(Duration::from_nanos(1))
+        let wait_for = |tick, at_most| self.ticks.wait_for(tick, at_most);
+        block_alone(self.scheme, stall, self.max_wait, wait_for, attempt)
     }
 }
 

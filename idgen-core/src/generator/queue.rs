@@ -3,36 +3,37 @@
 //! A call that need not wait never looks at the queue. So a thread that has just been served can
 //! take the rest of a tick before the next caller has woken up, and waking callers one by one would
 //! serve one for each tick. Instead, only the first caller waits for the clock. When ids are
-//! available again, it also makes one for each of the next callers that want a single id.
+//! available again, it also makes those of the next callers.
 //!
 //! The first caller also gets most of the tick, and stalls before the others have run. It would be
 //! the first again in each tick. So it leaves the last caller in the queue, to take that part next.
 //!
 //! **Invariant:** the queue decides only the order. Every id comes from the generator, after its
-//! caller has joined. If the first caller is not running, another one takes its part after
-//! [`Place::LONGEST_SLEEP`].
+//! caller has joined.
+//!
+//! **Invariant:** a caller keeps its place until it is served or leaves. If the first caller is not
+//! running, another one serves it.
 
-use core::future::poll_fn;
-use core::pin::pin;
-use core::task::{Poll, Waker};
-use core::time::Duration;
+use core::ops::Range;
+use core::task::Waker;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::task::Wake;
+use std::sync::PoisonError;
+#[cfg(not(loom))]
+use std::sync::{Mutex, MutexGuard};
 use std::vec::Vec;
 
 use idgen_fork::{PerProcess, era, generation};
+#[cfg(loom)]
+use loom::sync::{Mutex, MutexGuard};
 
 use crate::Stall;
-use crate::clock::{Clock, SystemClock};
 
-/// The first caller serves this many others, or an eighth of the queue if that is more. Each one
-/// costs a wake-up, so serving all in every tick would keep the processors busy.
+/// A caller serves this many others, or an eighth of the queue if that is more, and all urgent ones.
+/// Each one costs a wake-up, so serving all in every tick would keep the processors busy.
 const LEAST_SERVED: usize = 16;
 
-/// By how much a sleep may overrun and still count as waiting. If it takes longer, the process was
-/// stopped, and no other thread had a chance to end the stall.
-const LONGEST_OVERRUN: Duration = Duration::from_millis(10);
+/// The most ids that a caller gets from another one.
+const SHARE: usize = 16;
 
 /// The callers that wait for one generator. A forked child begins with an empty queue.
 ///
@@ -44,32 +45,35 @@ pub struct Queue(PerProcess<Mutex<Waiting>>);
 struct Waiting {
     /// The callers by their tickets, which count upwards.
     callers: BTreeMap<u64, Caller>,
-    /// The ids for callers that have not woken up yet, each with the era in which it was made.
-    given: BTreeMap<u64, (u128, u64)>,
+    /// The ids for callers that have not woken up yet, with the era in which they were made.
+    given: BTreeMap<u64, (Vec<u128>, u64)>,
     next_ticket: u64,
 }
 
 struct Caller {
     wants: Wants,
+    is_urgent: bool,
     waker: Option<Waker>,
 }
 
 /// What a caller waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wants {
-    /// One id, which another caller may make for it.
+    /// One id.
     One,
-    /// An attempt of its own, as for a batch.
+    /// A small batch, all of which another caller may make.
+    Few(usize),
+    /// The rest of a tick, for a large batch. Another caller makes only its first ids.
     Turn,
 }
 
 /// How a wait has ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Served<R> {
     /// The caller's own attempt has succeeded.
     Own(R),
-    /// Another caller has made this id.
-    Given(u128),
+    /// Another caller has made these ids: at least one, and no more than the caller wants.
+    Given(Vec<u128>),
 }
 
 /// One caller's place in a [`Queue`]. Dropping it lets the next caller move up.
@@ -82,7 +86,8 @@ pub struct Place<'a> {
     ticket: u64,
     /// The first ticket of the queue when the caller last looked.
     first: u64,
-    has_served_others: bool,
+    is_urgent: bool,
+    has_let_others_pass: bool,
 }
 
 impl Queue {
@@ -96,10 +101,17 @@ impl Queue {
     #[must_use]
     pub fn join(&self, wants: Wants) -> Place<'_> {
         let mut waiting = self.lock();
-        let ticket = waiting.add(wants);
-        let first = waiting.first().unwrap_or(ticket);
-        let generation = generation();
-        Place { queue: self, wants, generation, ticket, first, has_served_others: false }
+        let ticket = waiting.new_ticket();
+        waiting.caller(ticket, wants);
+        Place {
+            queue: self,
+            wants,
+            generation: generation(),
+            ticket,
+            first: waiting.first().unwrap_or(ticket),
+            is_urgent: false,
+            has_let_others_pass: false,
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, Waiting> {
@@ -111,35 +123,55 @@ impl Wants {
     /// What a caller wants that still lacks this many ids.
     #[must_use]
     pub const fn of(count: usize) -> Self {
-        if count == 1 { Self::One } else { Self::Turn }
+        match count {
+            0..=1 => Self::One,
+            2..=SHARE => Self::Few(count),
+            _ => Self::Turn,
+        }
+    }
+
+    /// How many ids another caller makes for this one.
+    const fn share(self) -> usize {
+        match self {
+            Self::One => 1,
+            Self::Few(count) => count,
+            Self::Turn => SHARE,
+        }
     }
 }
 
 impl<R> Served<R> {
-    /// The caller's result. `given` converts an id that another caller has made.
+    /// The result of a caller that wants one id. `given` converts an id that another caller has made.
     pub fn or_given(self, given: impl FnOnce(u128) -> R) -> R {
         match self {
             Self::Own(made) => made,
-            Self::Given(word) => given(word),
+            Self::Given(words) => given(words[0]),
         }
     }
 }
 
 impl Served<usize> {
     /// How many ids the front of `out` has now. `given` converts an id that another caller has made.
-    pub fn fill<I>(self, out: &mut [I], given: impl FnOnce(u128) -> I) -> usize {
-        self.or_given(|word| {
-            out[0] = given(word);
-            1
-        })
+    pub fn fill<I>(self, out: &mut [I], given: impl Fn(u128) -> I) -> usize {
+        match self {
+            Self::Own(count) => count,
+            Self::Given(words) => {
+                out.iter_mut().zip(&words).for_each(|(id, &word)| *id = given(word));
+                words.len()
+            }
+        }
     }
 }
 
 impl Waiting {
-    fn add(&mut self, wants: Wants) -> u64 {
+    fn new_ticket(&mut self) -> u64 {
         self.next_ticket += 1;
-        self.callers.insert(self.next_ticket, Caller { wants, waker: None });
         self.next_ticket
+    }
+
+    /// The caller with this ticket. It is added if it is missing.
+    fn caller(&mut self, ticket: u64, wants: Wants) -> &mut Caller {
+        self.callers.entry(ticket).or_insert(Caller { wants, is_urgent: false, waker: None })
     }
 
     fn first(&self) -> Option<u64> {
@@ -152,9 +184,6 @@ impl Waiting {
 }
 
 impl Place<'_> {
-    /// How long a caller that is not the first may sleep before its next attempt.
-    pub const LONGEST_SLEEP: Duration = Duration::from_millis(50);
-
     /// Whether the caller must wait for the generator. Otherwise it waits for
     /// [news](Self::has_news).
     #[must_use]
@@ -177,28 +206,12 @@ impl Place<'_> {
         }
     }
 
-    /// Awaits `timer`, or news if that comes first.
-    pub async fn sleep_async(&self, timer: impl Future<Output = ()>) {
-        let mut timer = pin!(timer);
-        poll_fn(|context| match self.has_news(context.waker()) {
-            true => Poll::Ready(()),
-            false => timer.as_mut().poll(context),
-        })
-        .await;
+    /// An urgent caller is served as soon as there are ids. The others learn of it in `attempt`.
+    pub(super) const fn set_urgent(&mut self, is_urgent: bool) {
+        self.is_urgent = is_urgent;
     }
 
-    /// Blocks until there is news, for at most this long. Returns how long the caller has waited.
-    pub(super) fn sleep(&self, at_most: Duration) -> Duration {
-        let at_most = at_most.min(Self::LONGEST_SLEEP);
-        let began = SystemClock.monotonic();
-        let bell = Arc::new(Bell::default());
-        if !self.has_news(&Arc::clone(&bell).into()) {
-            bell.wait(at_most);
-        }
-        SystemClock.monotonic().saturating_sub(began).min(at_most + LONGEST_OVERRUN)
-    }
-
-    /// Call this after each sleep. Returns `None` if other callers are ahead, unless this attempt
+    /// Call this after each sleep. Returns `None` if the callers ahead are moving, unless this attempt
     /// `is_last`. `own` makes what the caller wants, and `words` makes ids for the others.
     pub fn attempt<R>(
         &mut self,
@@ -206,90 +219,115 @@ impl Place<'_> {
         words: impl Fn(&mut [u128]) -> Result<usize, Stall>,
         own: impl FnOnce() -> Result<R, Stall>,
     ) -> Option<Result<Served<R>, Stall>> {
+        // A caller that is woken at once could take the ids of those that are not served yet.
+        let mut woken = Vec::new();
+        let result = self.attempt_quietly(is_last, words, own, &mut woken);
+        woken.into_iter().for_each(Waker::wake);
+        result
+    }
+
+    fn attempt_quietly<R>(
+        &mut self,
+        is_last: bool,
+        words: impl Fn(&mut [u128]) -> Result<usize, Stall>,
+        own: impl FnOnce() -> Result<R, Stall>,
+        woken: &mut Vec<Waker>,
+    ) -> Option<Result<Served<R>, Stall>> {
         let first_before = self.first;
-        if let Some(word) = self.look() {
-            // An empty batch ends this thread's lane, whose ids could be lower than the given one.
+        if let Some(given) = self.look() {
+            // This caller may go on to take the rest of the tick, so urgent ones come first.
+            if self.queue.lock().callers.values().next().is_some_and(|it| it.is_urgent) {
+                self.serve(0..u64::MAX, true, &words, woken);
+            }
+            // An empty batch ends this thread's lane, whose ids could be lower than the given ones.
             _ = words(&mut []);
-            return Some(Ok(Served::Given(word)));
+            return Some(Ok(Served::Given(given)));
         }
-        let is_stuck = !self.is_first() && self.first == first_before;
-        if !(self.is_first() || is_stuck || is_last) {
-            return None;
-        }
-        // A batch would leave nothing for the others, so they come first, but only once.
-        let is_single_at_front = self.is_first() && self.wants == Wants::One;
-        if !is_single_at_front && !self.has_served_others {
-            self.has_served_others = self.serve_others(&words, 0);
+        let behind = self.ticket + 1..u64::MAX;
+        if !self.is_first() {
+            if self.first != first_before && !is_last {
+                return None;
+            }
+            self.serve(0..self.ticket, false, &words, woken);
+        } else if self.wants == Wants::Turn && !self.has_let_others_pass {
+            // A large batch would leave nothing for the others, so they come first, but only once.
+            self.has_let_others_pass = self.serve(behind, false, &words, woken);
+            return Some(own().map(Served::Own));
         }
         let made = own();
-        if made.is_ok() && is_single_at_front {
-            self.serve_others(&words, 1);
-        }
-        if made.is_ok() && is_stuck {
-            // The first caller has left ids unused. It joins again when it runs.
-            self.remove(first_before);
+        if made.is_ok() {
+            self.serve(behind, true, &words, woken);
         }
         Some(made.map(Served::Own))
     }
 
-    /// Takes the id that another caller has made, or else notes which caller is the first.
-    fn look(&mut self) -> Option<u128> {
+    /// Takes the ids that another caller has made, or else notes which caller is the first.
+    fn look(&mut self) -> Option<Vec<u128>> {
         let mut waiting = self.queue.lock();
-        let is_here = self.generation == generation();
-        let given = is_here.then(|| waiting.given.remove(&self.ticket)).flatten();
-        // Each copy of a restored snapshot would have the same id.
-        if let Some((word, _)) = given.filter(|&(_, made_in)| made_in == era()) {
-            return Some(word);
-        }
-        if !is_here || !waiting.callers.contains_key(&self.ticket) {
+        if self.generation != generation() {
             self.generation = generation();
-            self.ticket = waiting.add(self.wants);
+            self.ticket = waiting.new_ticket();
         }
-        self.first = waiting.first().unwrap_or(self.ticket);
-        None
+        // Each copy of a restored snapshot would have the same ids.
+        let given = waiting.given.remove(&self.ticket).filter(|(_, made_in)| *made_in == era());
+        if given.is_none() {
+            waiting.caller(self.ticket, self.wants).is_urgent = self.is_urgent;
+            self.first = waiting.first().unwrap_or(self.ticket);
+        }
+        given.map(|(words, _)| words)
     }
 
-    /// Makes an id for each of the next callers that want one, but leaves at least `staying` other
-    /// callers in the queue. Returns whether it has made any.
-    fn serve_others(
+    /// Makes ids for the next callers with these tickets, until the generator stalls. If `leaves_last`,
+    /// the last caller of the queue stays unless it is urgent. Returns whether it has made any ids.
+    fn serve(
         &self,
+        mut tickets: Range<u64>,
+        leaves_last: bool,
         words: impl Fn(&mut [u128]) -> Result<usize, Stall>,
-        staying: usize,
+        woken: &mut Vec<Waker>,
     ) -> bool {
-        let tickets: Vec<u64> = {
-            let callers = &self.queue.lock().callers;
-            let singles = callers.iter().filter(|(_, caller)| caller.wants == Wants::One);
-            let others = singles.map(|(&ticket, _)| ticket).filter(|&it| it != self.ticket);
-            let most = LEAST_SERVED.max(callers.len() / 8);
-            others.take(most.min(callers.len().saturating_sub(1 + staying))).collect()
-        };
-        if tickets.is_empty() {
-            return false;
-        }
-        // The generator and the wakers may run any code, so the lock is not held for them.
-        let made_in = era();
-        let mut made = std::vec![0; tickets.len()];
-        let Ok(count @ 1..) = words(&mut made) else { return false };
-        let mut wakers = Vec::new();
         let mut waiting = self.queue.lock();
-        for (ticket, &word) in tickets.into_iter().zip(&made[..count]) {
-            // If the caller has left meanwhile, its id is a gap.
-            if let Some(caller) = waiting.callers.remove(&ticket) {
-                waiting.given.insert(ticket, (word, made_in));
-                wakers.extend(caller.waker);
+        let others = waiting.callers.len().saturating_sub(1 + usize::from(leaves_last));
+        let most = LEAST_SERVED.max(waiting.callers.len() / 8).min(others);
+        tickets.end = tickets.end.min(waiting.next_ticket + 1);
+        let mut served = 0;
+        while let Some((&ticket, caller)) =
+            waiting.callers.range(tickets.clone()).find(|(_, it)| served < most || it.is_urgent)
+        {
+            let mut made = std::vec![0; caller.wants.share()];
+            // The generator may run any code, so the lock is not held for it.
+            drop(waiting);
+            let made_in = era();
+            let count = words(&mut made).unwrap_or(0);
+            made.truncate(count);
+            waiting = self.queue.lock();
+            if made.is_empty() {
+                break;
             }
+            // If the caller has left meanwhile, its ids are a gap.
+            if let Some(caller) = waiting.callers.remove(&ticket) {
+                waiting.given.insert(ticket, (made, made_in));
+                woken.extend(caller.waker);
+            }
+            served += 1;
+            tickets.start = ticket + 1;
         }
-        wakers.extend(waiting.waker_of_first().filter(|_| !self.is_first()));
-        drop(waiting);
-        wakers.into_iter().for_each(Waker::wake);
-        true
+        if served > 0 && waiting.first() != Some(self.ticket) {
+            woken.extend(waiting.waker_of_first());
+        }
+        served > 0
     }
+}
 
-    /// Takes a caller out of the queue. If it was the first, wakes the next.
-    fn remove(&self, ticket: u64) {
+impl Drop for Place<'_> {
+    fn drop(&mut self) {
+        if self.generation != generation() {
+            return;
+        }
         let mut waiting = self.queue.lock();
-        let was_first = waiting.first() == Some(ticket);
-        let removed = waiting.callers.remove(&ticket);
+        let was_first = waiting.first() == Some(self.ticket);
+        let removed = waiting.callers.remove(&self.ticket);
+        waiting.given.remove(&self.ticket);
         let next = if was_first { waiting.waker_of_first() } else { None };
         drop(waiting);
         drop(removed);
@@ -297,35 +335,7 @@ impl Place<'_> {
     }
 }
 
-impl Drop for Place<'_> {
-    fn drop(&mut self) {
-        if self.generation == generation() {
-            self.remove(self.ticket);
-            self.queue.lock().given.remove(&self.ticket);
-        }
-    }
-}
-
-/// Wakes a blocked thread. Parking would use up an `unpark` that is meant for the caller's own code.
-#[derive(Default)]
-struct Bell {
-    has_rung: Mutex<bool>,
-    changed: Condvar,
-}
-
-impl Bell {
-    fn wait(&self, at_most: Duration) {
-        let has_rung = self.has_rung.lock().unwrap_or_else(PoisonError::into_inner);
-        drop(self.changed.wait_timeout_while(has_rung, at_most, |has_rung| !*has_rung));
-    }
-}
-
-impl Wake for Bell {
-    fn wake(self: Arc<Self>) {
-        *self.has_rung.lock().unwrap_or_else(PoisonError::into_inner) = true;
-        self.changed.notify_one();
-    }
-}
-
-#[cfg(test)]
+#[cfg(all(test, not(loom)))]
+mod crowd;
+#[cfg(all(test, not(loom)))]
 mod tests;

@@ -2,7 +2,7 @@
 
 use core::fmt;
 
-use super::engine::{Engine, OfLine};
+use super::engine::{Engine, OfLine, id_of};
 use super::{DefaultTicks, Generator};
 use crate::clock::Ticks;
 use crate::observer::{Observer, Silent};
@@ -93,7 +93,8 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Shared<S, T, O> {
 
     #[inline]
     fn fill(&self, out: &mut [Id<S>]) -> Result<(), FillError> {
-        self.engine.fill(out, |rest| self.engine.try_fill(rest, Id::dressed))
+        let words = |words: &mut [u128]| self.engine.try_fill(words, Into::into);
+        self.engine.fill(words, out, id_of, |rest| self.engine.try_fill(rest, Id::dressed))
     }
 }
 

@@ -4,9 +4,10 @@ use core::fmt;
 use core::marker::PhantomData;
 use core::time::Duration;
 
-use super::monotonic::{Last, Monotonic, Source, id_of};
-use super::patience::Patience;
+use super::engine::id_of;
+use super::monotonic::{Last, Monotonic, Source};
 use super::queue::{Queue, Served, Wants};
+use super::wait::{Call, fill_in_parts};
 use super::{DefaultTicks, ErasedGenerator, Generator};
 use crate::clock::Ticks;
 use crate::random::{RandomSource, SystemRandom};
@@ -145,19 +146,11 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
     }
 
     fn fill_as<I>(&self, out: &mut [I], wrap: impl Fn(Id<S>) -> I) -> Result<(), FillError> {
-        let (mut filled, asked) = (0, out.len());
-        while filled < asked {
-            let rest = &mut out[filled..];
-            filled += self
-                .try_fill_as(rest, &wrap)
-                .or_else(|stall| {
-                    let wants = Wants::of(rest.len());
-                    let served = self.wait(wants, stall, || self.try_fill_as(rest, &wrap))?;
-                    Ok(served.fill(rest, |word| wrap(id_of(word))))
-                })
-                .map_err(|error| FillError::new(filled, asked, error))?;
-        }
-        Ok(())
+        let attempt = |rest: &mut [I]| self.try_fill_as(rest, &wrap);
+        fill_in_parts(out, attempt, |stall, rest| {
+            let served = self.wait(Wants::of(rest.len()), stall, || attempt(rest))?;
+            Ok(served.fill(rest, |word| wrap(id_of(word))))
+        })
     }
 
     /// Waits in the queue. Only a scheme with few random bits has ticks that fill up often.
@@ -166,12 +159,17 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
         &self,
         wants: Wants,
         stall: Stall,
-        mut attempt: impl FnMut() -> Result<X, Stall>,
+        attempt: impl FnMut() -> Result<X, Stall>,
     ) -> Result<Served<X>, GenerateError> {
-        let patience = Patience::new(&self.ticks, self.max_wait, const { Name::new(S::NAME) });
-        patience.in_turn(&mut self.queue.join(wants), stall, |place, is_last| {
-            place.attempt(is_last, |words| self.try_fill_as(words, Into::into), &mut attempt)
-        })
+        let call = Call {
+            queue: &self.queue,
+            scheme: const { Name::new(S::NAME) },
+            stall,
+            wants,
+            words: |words: &mut [u128]| self.try_fill_words(words),
+            max_wait: |_| self.max_wait,
+        };
+        call.block(|tick, at_most| self.ticks.wait_for(tick, at_most), Duration::MAX, attempt)
     }
 }
 
@@ -240,6 +238,10 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> ErasedGenerator for SharedMonotonic
 
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
         self.fill_as(out, Into::into)
+    }
+
+    fn waiting_callers(&self) -> Option<&Queue> {
+        Some(&self.queue)
     }
 
     fn try_generate_word(&self) -> Result<u128, Stall> {

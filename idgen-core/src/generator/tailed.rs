@@ -3,7 +3,7 @@
 
 use core::fmt;
 
-use super::engine::{Engine, OfLine};
+use super::engine::{Engine, OfLine, id_of};
 use super::{DefaultTicks, ErasedGenerator, Generator};
 use crate::clock::Ticks;
 use crate::observer::{Observer, Silent};
@@ -111,7 +111,12 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Tailed<S, T, O, R> {
     fn generate_again(&self, stall: Stall) -> Result<Id<S>, GenerateError> {
         match self.try_again(stall) {
             Ok(id) => Ok(id),
-            Err(stall) => self.engine.until(stall, || self.try_generate()),
+            Err(stall) => self.engine.until(
+                stall,
+                |words| self.try_fill_words(words),
+                || self.try_generate(),
+                id_of,
+            ),
         }
     }
 
@@ -158,7 +163,8 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> Generator for Tailed<S
 
     #[inline]
     fn fill(&self, out: &mut [Id<S>]) -> Result<(), FillError> {
-        self.engine.fill(out, |rest| self.try_fill_as(rest, |id| id))
+        let words = |words: &mut [u128]| self.try_fill_words(words);
+        self.engine.fill(words, out, id_of, |rest| self.try_fill_as(rest, |id| id))
     }
 }
 
@@ -177,7 +183,12 @@ impl<S: IdScheme, T: Ticks, O: Observer, R: RandomSource> ErasedGenerator for Ta
     }
 
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
-        self.engine.fill(out, |rest| self.try_fill_as(rest, Into::into))
+        self.engine.fill_words(out, |rest| self.try_fill_as(rest, Into::into))
+    }
+
+    #[cfg(feature = "std")]
+    fn waiting_callers(&self) -> Option<&super::queue::Queue> {
+        Some(&self.engine.queue)
     }
 
     fn try_generate_word(&self) -> Result<u128, Stall> {

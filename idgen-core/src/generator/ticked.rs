@@ -2,7 +2,7 @@
 
 use core::fmt;
 
-use super::engine::{Engine, OfTicks};
+use super::engine::{Engine, OfTicks, id_of};
 use super::{DefaultTicks, ErasedGenerator, Generator};
 use crate::clock::Ticks;
 use crate::layout::{Dressing, Layout};
@@ -81,7 +81,12 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Ticked<S, T, O> {
     fn generate(&self) -> Result<Id<S>, GenerateError> {
         match take(self.line()) {
             Ok(position) => Ok(Id::dressed(self.engine.dress::<OfTicks<S>>(position))),
-            Err(stall) => self.engine.until(stall, || self.try_generate()),
+            Err(stall) => self.engine.until(
+                stall,
+                |words| self.try_fill_words(words),
+                || self.try_generate(),
+                id_of,
+            ),
         }
     }
 
@@ -92,7 +97,8 @@ impl<S: IdScheme, T: Ticks, O: Observer> Generator for Ticked<S, T, O> {
 
     #[inline]
     fn fill(&self, out: &mut [Id<S>]) -> Result<(), FillError> {
-        self.engine.fill(out, |rest| self.try_fill_as(rest, |id| id))
+        let words = |words: &mut [u128]| self.try_fill_words(words);
+        self.engine.fill(words, out, id_of, |rest| self.try_fill_as(rest, |id| id))
     }
 }
 
@@ -106,7 +112,12 @@ impl<S: IdScheme, T: Ticks, O: Observer> ErasedGenerator for Ticked<S, T, O> {
     }
 
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
-        self.engine.fill(out, |rest| self.try_fill_as(rest, Into::into))
+        self.engine.fill_words(out, |rest| self.try_fill_as(rest, Into::into))
+    }
+
+    #[cfg(feature = "std")]
+    fn waiting_callers(&self) -> Option<&super::queue::Queue> {
+        Some(&self.engine.queue)
     }
 
     fn windowed(&self) -> Option<&dyn Windowed> {
@@ -149,7 +160,12 @@ impl<T: Ticks, O: Observer> ErasedGenerator for CustomTicked<T, O> {
     }
 
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
-        self.engine.fill(out, |rest| self.try_fill_words(rest))
+        self.engine.fill_words(out, |rest| self.try_fill_words(rest))
+    }
+
+    #[cfg(feature = "std")]
+    fn waiting_callers(&self) -> Option<&super::queue::Queue> {
+        Some(&self.engine.queue)
     }
 
     fn windowed(&self) -> Option<&dyn Windowed> {
@@ -163,7 +179,9 @@ impl<T: Ticks, O: Observer> ErasedGenerator for CustomTicked<T, O> {
 
     fn generate_word(&self) -> Result<u128, GenerateError> {
         let attempt = || self.try_generate_word();
-        attempt().or_else(|stall| self.engine.until(stall, attempt))
+        attempt().or_else(|stall| {
+            self.engine.until(stall, |words| self.try_fill_words(words), attempt, |word| word)
+        })
     }
 }
 

@@ -13,12 +13,9 @@ use idgen_lease::{Health, Lease, LeaseError, Leased, ReserveHealth};
 
 use super::any_id::{AnyId, interned};
 use super::repeatable::Repeatable;
-use super::tasks::Tasks;
+use super::tasks::{Tasks, explained};
 use super::{clock, installed, setup};
 use crate::{OpenError, Place, Recipe};
-
-/// How long a generator without a lease waits for an id by default.
-const MAX_WAIT: Duration = Duration::from_secs(1);
 
 /// Makes ids of a scheme that is chosen at run time. In all else it works as [`Ids`](crate::Ids)
 /// does.
@@ -205,6 +202,22 @@ impl AnyIds {
         }
     }
 
+    /// Fills the front of `out`, and returns the number of ids. If there are none, waits in turn.
+    /// `max_wait` gives the limit for each stall, in place of the handle's own.
+    #[doc(hidden)]
+    pub async fn fill_part_async(
+        &self,
+        out: &mut [u128],
+        max_wait: impl Fn(Stall) -> Duration,
+    ) -> Result<usize, GenerateError> {
+        match &self.engine {
+            Engine::Leased(leased) => leased.fill_part_async(out, max_wait).await,
+            Engine::Unleased { generator, tasks } => {
+                tasks.fill_part(generator, out, max_wait).await
+            }
+        }
+    }
+
     /// Reads an id from the scheme's text form.
     ///
     /// # Errors
@@ -323,7 +336,7 @@ impl AnyIds {
 
     pub(super) fn unleased(generator: AnyGenerator, wait: Option<Duration>) -> Self {
         let scheme = interned(generator.scheme());
-        let tasks = Tasks::new(wait.unwrap_or(MAX_WAIT)).into();
+        let tasks = Tasks::new(scheme, wait).into();
         Self { engine: Engine::Unleased { generator: generator.into(), tasks }, scheme }
     }
 
@@ -362,7 +375,7 @@ impl AnyIds {
     pub(super) fn wait_for_word(&self) -> Result<u128, GenerateError> {
         match &self.engine {
             Engine::Leased(leased) => leased.generate_word(),
-            Engine::Unleased { generator, .. } => generator.generate_word(),
+            Engine::Unleased { generator, .. } => generator.generate_word().map_err(explained),
         }
     }
 
@@ -401,7 +414,9 @@ impl ErasedGenerator for AnyIds {
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
         match &self.engine {
             Engine::Leased(leased) => leased.fill_words(out),
-            Engine::Unleased { generator, .. } => generator.fill_words(out),
+            Engine::Unleased { generator, .. } => generator.fill_words(out).map_err(|failed| {
+                FillError::new(failed.filled, failed.asked, explained(failed.error))
+            }),
         }
     }
 

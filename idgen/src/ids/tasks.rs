@@ -1,66 +1,75 @@
-//! The asynchronous calls that wait for a generator without a lease.
+//! The asynchronous calls that wait for a generator without a lease, and the errors of all its calls.
 
 use std::convert::identity;
 use std::time::Duration;
 
-use idgen_core::clock::{Clock, SystemClock};
-use idgen_core::generator::queue::{Place, Queue, Wants};
+use idgen_core::clock::SystemClock;
+use idgen_core::generator::queue::{Queue, Wants};
+use idgen_core::generator::wait::{Call, Timer};
 use idgen_core::generator::{AnyGenerator, ErasedGenerator};
-use idgen_core::{FillError, GenerateError, Stall};
+use idgen_core::{ErrorKind, FillError, GenerateError, Scheme, Stall};
 
-/// The pause between two attempts of the first task in the queue.
-const POLL: Duration = Duration::from_millis(1);
+/// How long a call waits for an id by default, unless two ticks are longer.
+const MAX_WAIT: Duration = Duration::from_secs(1);
+
+const NO_LEASE: &str = "this handle has no lease, so it makes no ids in a forked child or a \
+    restored snapshot; open it with a store";
 
 pub(super) struct Tasks {
+    /// For a generator that has no queue of its own.
     queue: Queue,
     max_wait: Duration,
 }
 
 impl Tasks {
-    pub(super) const fn new(max_wait: Duration) -> Self {
-        Self { queue: Queue::new(), max_wait }
+    pub(super) fn new(scheme: &Scheme, max_wait: Option<Duration>) -> Self {
+        let two_ticks = scheme.timebase.map_or(Duration::ZERO, |base| base.tick() * 2);
+        Self { queue: Queue::new(), max_wait: max_wait.unwrap_or(MAX_WAIT.max(two_ticks)) }
     }
 
     pub(super) async fn fill(&self, ids: &AnyGenerator, out: &mut [u128]) -> Result<(), FillError> {
         let (mut filled, asked) = (0, out.len());
         while filled < asked {
-            let rest = &mut out[filled..];
-            filled += match ids.try_fill_words(rest) {
-                Ok(made) => made,
-                Err(stall) => Box::pin(self.wait(ids, stall, rest))
-                    .await
-                    .map_err(|error| FillError::new(filled, asked, error))?,
-            };
+            let part = self.fill_part(ids, &mut out[filled..], |_| self.max_wait).await;
+            filled += part.map_err(|error| FillError::new(filled, asked, error))?;
         }
         Ok(())
     }
 
-    /// Waits in the queue, and returns how many ids the front of `out` has then.
-    async fn wait(
+    /// Fills the front of `out`, and returns the number of ids. After a stall, waits in the queue.
+    pub(super) async fn fill_part(
         &self,
         ids: &AnyGenerator,
-        mut stall: Stall,
         out: &mut [u128],
+        max_wait: impl Fn(Stall) -> Duration,
     ) -> Result<usize, GenerateError> {
-        let mut place = self.queue.join(Wants::of(out.len()));
-        let mut waited = Duration::ZERO;
-        while waited < self.max_wait && !matches!(stall, Stall::LayoutEnded { .. }) {
-            let sleep = if place.is_first() { POLL } else { Place::LONGEST_SLEEP };
-            let sleep = sleep.min(self.max_wait - waited);
-            let began = SystemClock.monotonic();
-            place.sleep_async(idgen_lease::pause(sleep)).await;
-            waited += SystemClock.monotonic().saturating_sub(began).min(sleep);
-            let is_last = waited >= self.max_wait;
-            match place.attempt(
-                is_last,
-                |words| ids.try_fill_words(words),
-                || ids.try_fill_words(out),
-            ) {
-                Some(Ok(served)) => return Ok(served.fill(out, identity)),
-                Some(Err(again)) => stall = again,
-                None => {}
-            }
+        let stall = match ids.try_fill_words(out) {
+            Ok(made) => return Ok(made),
+            Err(stall) => stall,
+        };
+        let call = Call {
+            queue: ids.waiting_callers().unwrap_or(&self.queue),
+            scheme: ids.scheme().name,
+            stall,
+            wants: Wants::of(out.len()),
+            words: |words: &mut [u128]| ids.try_fill_words(words),
+            max_wait,
+        };
+        let timebase = ids.scheme().timebase;
+        let timer = Timer { clock: SystemClock, pause: idgen_lease::pause, timebase };
+        // The box keeps the future small for calls that need not wait.
+        let served = Box::pin(call.wait(timer, || ids.try_fill_words(out))).await;
+        Ok(served.map_err(explained)?.fill(out, identity))
+    }
+}
+
+/// Without a lease, nothing grants a new window, so a retry cannot help.
+#[cold]
+pub(super) fn explained(error: GenerateError) -> GenerateError {
+    match error {
+        GenerateError::WindowEnded(ended) if ended.end == 0 => {
+            ended.because(NO_LEASE).caused_by(ErrorKind::Invalid, None).into()
         }
-        Err(GenerateError::from_stall(ids.scheme().name, stall, waited))
+        _ => error,
     }
 }

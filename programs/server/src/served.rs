@@ -6,9 +6,9 @@ use idgen::clock::{Clock, SystemClock};
 use idgen::generator::ErasedGenerator;
 use idgen::lease::fleet::overlaps;
 use idgen::lease::{ErrorKind, Event, Health, Idle, LeaseError, ReserveHealth, StoreError, Watch};
-use idgen::{AnyIds, Name, Place, Recipe, Scheme, Stall};
+use idgen::{AnyIds, GenerateError, Name, Place, Recipe, Scheme, Stall};
 use idgen_metrics::{Meter, Metrics};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::Instant;
 use tracing::warn;
 
 use crate::access::{Caller, Charge};
@@ -19,9 +19,6 @@ use crate::refusal::{Reason, Refusal};
 /// Ids are generated and written in chunks of this many, so that a chunk fits in the processor's L1
 /// cache.
 const PIECE: usize = 1_024;
-
-/// The longest pause between two attempts while the generator has no window.
-const MAX_PAUSE: Duration = Duration::from_millis(5);
 
 pub(crate) struct Served {
     /// The generator under the name that clients use. Its fleet may have changed the layout since.
@@ -111,28 +108,28 @@ impl Served {
         total.count + total.errors > 0
     }
 
-    /// Decides whether a request should give up when the generator cannot issue ids. Returns the
-    /// refusal to send, or `None` if the request should keep waiting.
-    fn refusal(&self, stall: Stall, is_overdue: bool) -> Option<Refusal> {
+    /// The refusal for a request that has stopped waiting.
+    fn refusal(&self, error: GenerateError) -> Refusal {
         let name = self.scheme().name;
-        let message = || format!("{name} cannot issue ids right now");
-        let cause = match (stall, self.health().error()) {
-            (Stall::LayoutEnded { .. }, _) => {
-                return Some(Reason::Exhausted.because(format!("{name}: {stall}")));
+        let message = format!("{name} cannot issue ids right now");
+        let cause = match (error, self.health().error()) {
+            (GenerateError::LayoutEnded(ended), _) => {
+                let stall = Stall::LayoutEnded { now: ended.now, last: ended.last };
+                return Reason::Exhausted.because(format!("{name}: {stall}"));
             }
-            // The store is failing. Refuse at once, so that the client can try another replica.
-            (Stall::WindowEnded { .. }, Some(error)) => {
-                return Some(Reason::Unavailable.because(message()).caused_by(error));
+            (GenerateError::WindowEnded(_), Some(cause)) => {
+                return Reason::Unavailable.because(message).caused_by(cause);
             }
-            _ if !is_overdue => return None,
-            (Stall::WindowEnded { .. }, None) => "the store did not grant a window in time".into(),
-            (Stall::SequenceExhausted { .. }, _) => {
+            (GenerateError::WindowEnded(_), None) => {
+                "the store did not grant a window in time".into()
+            }
+            (GenerateError::SequenceOverflow(_), _) => {
                 "the layout's maximum rate is reached; ask for fewer ids, or raise block-bits"
                     .into()
             }
-            _ => stall.to_string(),
+            _ => error.to_string(),
         };
-        Some(Reason::Unavailable.because(format!("{}: {cause}", message())))
+        Reason::Unavailable.because(format!("{message}: {cause}"))
     }
 }
 
@@ -154,16 +151,12 @@ impl<'a> Order<'a> {
         let (mut left, mut first_stall) = (self.count, None);
         while left > 0 {
             let began = Instant::now();
-            let made = loop {
-                let piece = &mut words[..left.min(PIECE)];
-                let made = match ids.try_fill_words(piece) {
-                    Ok(made) => made,
-                    Err(stall) => {
-                        self.wait(stall, *first_stall.get_or_insert(began), piece).await?
-                    }
-                };
-                if made > 0 {
-                    break made;
+            let piece = &mut words[..left.min(PIECE)];
+            let made = match ids.try_fill_words(piece) {
+                Ok(made) => made,
+                Err(stall) => {
+                    meter.stalled(&stall);
+                    Box::pin(self.wait(*first_stall.get_or_insert(began), piece)).await?
                 }
             };
             meter.issued(&words[..made], began.elapsed());
@@ -174,33 +167,19 @@ impl<'a> Order<'a> {
         Ok(())
     }
 
-    /// Waits after a stall, or gives up. Returns how many ids the front of `piece` has then.
-    async fn wait(
-        &self,
-        stall: Stall,
-        first_stall: Instant,
-        piece: &mut [u128],
-    ) -> Result<usize, Refusal> {
-        let (meter, waited) = (&self.served.meter, first_stall.elapsed());
-        meter.stalled(&stall);
-        if let Some(refusal) = self.served.refusal(stall, waited >= self.max_wait) {
+    /// Waits in the generator's queue, and returns how many ids the front of `piece` has then. All
+    /// waits of a request share one `max_wait`.
+    async fn wait(&self, first_stall: Instant, piece: &mut [u128]) -> Result<usize, Refusal> {
+        let Served { ids, meter, .. } = self.served;
+        let left = self.max_wait.saturating_sub(first_stall.elapsed());
+        let max_wait = |stall| match stall {
+            // The store is failing. Refuse at once, so that the client can try another replica.
+            Stall::WindowEnded { .. } if ids.health().error().is_some() => Duration::ZERO,
+            _ => left,
+        };
+        ids.fill_part_async(piece, max_wait).await.map_err(|error| {
             meter.failed();
-            return Err(self.caller.refused(refusal));
-        }
-        if !matches!(stall, Stall::SequenceExhausted { .. }) {
-            sleep((waited / 4).min(MAX_PAUSE)).await; // tokio rounds up to the next millisecond
-            return Ok(0);
-        }
-        // Requests compete for the next ticks, so they wait in the generator's queue.
-        let in_turn = Box::pin(self.served.ids.fill_words_async(piece));
-        Ok(match timeout(self.max_wait - waited, in_turn).await {
-            Ok(Ok(())) => piece.len(),
-            Ok(Err(failed)) => {
-                // The generator's own `max_wait` may be zero.
-                sleep(Duration::from_millis(1)).await;
-                failed.filled
-            }
-            Err(_) => 0,
+            self.caller.refused(self.served.refusal(error))
         })
     }
 }

@@ -4,6 +4,8 @@ use std::error::Error;
 use std::fmt;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use idgen_core::{ErrorKind, GenerateError, Stall};
+
 use crate::shadow::Counters;
 use crate::source::{AnySource, Cause, erase};
 use crate::{
@@ -188,7 +190,7 @@ impl<O, N> fmt::Debug for Dual<O, N> {
 }
 
 /// Why a record gets no ids. Each variant has the generator's own error, such as a
-/// [`GenerateError`](idgen_core::GenerateError).
+/// [`GenerateError`].
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum MintError {
@@ -196,6 +198,20 @@ pub enum MintError {
     Old(Cause),
     /// The generator of new ids failed.
     New(Cause),
+}
+
+impl MintError {
+    /// What the caller can do about the error. It is the kind of the [`GenerateError`] or [`Stall`]
+    /// among its sources. Any other error of a [`Fallible`](crate::Fallible) counts as `Unavailable`.
+    #[must_use]
+    pub fn kind(&self) -> ErrorKind {
+        let known = |cause: &(dyn Error + 'static)| {
+            let of_wait = cause.downcast_ref().map(GenerateError::kind);
+            of_wait.or_else(|| cause.downcast_ref().map(Stall::kind))
+        };
+        let mut sources = std::iter::successors(self.source(), |&cause| cause.source());
+        sources.find_map(known).unwrap_or(ErrorKind::Unavailable)
+    }
 }
 
 impl fmt::Display for MintError {

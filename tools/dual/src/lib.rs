@@ -1,4 +1,5 @@
 //! Writes old and new ids while an app changes its id scheme, and reads by either.
+//! Most programs get this crate through `idgen`, with its feature `dual`.
 //!
 //! The app gives [`Dual`] two generators, and the [`Phase`] from its own settings. It does all reads
 //! and writes itself, so any store works, with or without `async`.

@@ -188,6 +188,14 @@ impl fmt::Display for Untimely {
     }
 }
 
+impl Untimely {
+    /// What the caller can do about the error: it is always `Invalid`.
+    #[must_use]
+    pub const fn kind(&self) -> idgen_core::ErrorKind {
+        idgen_core::ErrorKind::Invalid
+    }
+}
+
 impl std::error::Error for Untimely {}
 
 #[cfg(test)]

@@ -268,6 +268,14 @@ impl fmt::Display for PhaseError {
     }
 }
 
+impl PhaseError {
+    /// What the caller can do about the error: it is always `Invalid`.
+    #[must_use]
+    pub const fn kind(&self) -> idgen_core::ErrorKind {
+        idgen_core::ErrorKind::Invalid
+    }
+}
+
 impl std::error::Error for PhaseError {}
 
 #[cfg(test)]

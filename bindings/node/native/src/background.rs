@@ -10,11 +10,11 @@ use futures::StreamExt as _;
 use futures::channel::mpsc::{self, UnboundedSender};
 use futures::future::BoxFuture;
 use idgen_binding::{Error, Kind, Pending};
+use napi::Env;
 use napi::bindgen_prelude::{Object, ToNapiValue};
-use napi::{Env, JsError};
 use napi_derive::napi;
 
-use crate::value::exception;
+use crate::value::rejection;
 
 static CALLS: Mutex<Option<UnboundedSender<BoxFuture<'static, ()>>>> = Mutex::new(None);
 
@@ -57,10 +57,6 @@ pub(crate) fn discard(handle: impl Send + 'static) {
     });
     // If no thread starts, the handle is dropped here.
     let _ = spawn(async move { drop(call.await) });
-}
-
-pub(crate) fn rejection(env: Env, error: Error) -> napi::Error {
-    JsError::from(exception(error)).into_unknown(env).into()
 }
 
 fn spawn(call: impl Future<Output = ()> + Send + 'static) -> Result<(), Error> {

@@ -5,16 +5,16 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use idgen_binding::{Error, Ids, Options, Pending, batch_size};
+use idgen_binding::{Error, Ids, Options, Pending, batch_size, guard};
 use napi::Env;
 use napi::bindgen_prelude::{BigInt, Object};
 use napi_derive::napi;
 
-use crate::background::{promise, rejection};
+use crate::background::promise;
 use crate::next::Next;
 use crate::scheme::NativeScheme;
 use crate::slot::Slot;
-use crate::value::{Code, Id, Variables, throwing, unsigned};
+use crate::value::{Code, Id, Variables, rejection, throwing, unsigned};
 
 #[napi]
 pub struct NativeIds {
@@ -117,8 +117,8 @@ impl NativeIds {
     }
 
     #[napi]
-    pub fn generate_batch(&self, count: i64) -> napi::Result<Vec<Id>, Code> {
-        throwing(|| {
+    pub fn generate_batch(&self, env: &Env, count: i64) -> napi::Result<Vec<Id>> {
+        guard(|| {
             let (ids, count) = (self.slot.get()?, batch_size(count)?);
             let mut words = vec![0; count];
             let mut made = 0;
@@ -128,6 +128,7 @@ impl NativeIds {
             }
             Ok(values(&ids, words, self.is_bigint))
         })
+        .map_err(|error| rejection(*env, error))
     }
 
     #[napi(catch_unwind)]

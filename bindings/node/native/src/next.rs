@@ -10,7 +10,7 @@ use napi::bindgen_prelude::ToNapiValue;
 use napi::{JsError, check_status, sys};
 
 use crate::slot::Slot;
-use crate::value::{bigint, exception, string};
+use crate::value::{bigint, rejection, string};
 
 /// Becomes a function without arguments that returns the next id, and keeps the slot alive.
 pub struct Next {
@@ -64,7 +64,7 @@ unsafe extern "C" fn generate<const IS_BIGINT: bool>(
     });
     made.unwrap_or_else(|error| {
         // SAFETY: Node passes a valid `env`.
-        unsafe { JsError::from(exception(error)).throw_into(env) };
+        unsafe { JsError::from(rejection(env.into(), error)).throw_into(env) };
         ptr::null_mut()
     })
 }

@@ -5,9 +5,9 @@ use napi::Env;
 use napi::bindgen_prelude::{BigInt, Object};
 use napi_derive::napi;
 
-use crate::background::{promise, rejection};
+use crate::background::promise;
 use crate::slot::Slot;
-use crate::value::{Id, Variables, unsigned};
+use crate::value::{Id, Variables, rejection, unsigned};
 
 #[napi]
 pub struct NativeSequence {

@@ -6,7 +6,8 @@ use idgen_binding::{Error, Pending};
 use napi::Env;
 use napi::bindgen_prelude::{Object, ToNapiValue};
 
-use crate::background::{discard, promise, rejection};
+use crate::background::{discard, promise};
+use crate::value::rejection;
 
 /// Holds a handle until it is closed. Closing frees the handle's memory and connection, and
 /// does not leave them to the garbage collector.

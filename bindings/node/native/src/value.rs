@@ -4,7 +4,7 @@ use std::ptr;
 
 use idgen_binding::{Environment, Error, TextBuf, guard};
 use napi::bindgen_prelude::{BigInt, ToNapiValue};
-use napi::sys;
+use napi::{Env, JsError, JsValue as _, sys};
 use napi_derive::napi;
 
 /// The status of an error, which becomes its `code` in JavaScript.
@@ -28,8 +28,19 @@ pub(crate) fn throwing<T>(call: impl FnOnce() -> Result<T, Error>) -> napi::Resu
     guard(call).map_err(exception)
 }
 
-pub(crate) fn exception(error: Error) -> napi::Error<Code> {
-    napi::Error::new(format!("ERR_IDGEN_{}", error.kind.name().to_uppercase()), error.message)
+fn exception(error: Error) -> napi::Error<Code> {
+    napi::Error::new(format!("ERR_IDGEN_{}", error.code.name().to_uppercase()), error.message)
+}
+
+/// The exception for an error whose kind may differ from its code. `errorKind` reads the property.
+pub(crate) fn rejection(env: Env, error: Error) -> napi::Error {
+    let kind = (error.kind != error.code).then(|| error.kind.name());
+    let thrown = JsError::from(exception(error)).into_unknown(env);
+    if let Some(kind) = kind {
+        // Node refuses only while it terminates the thread.
+        _ = thrown.coerce_to_object().and_then(|mut it| it.set("kind", kind));
+    }
+    thrown.into()
 }
 
 /// Reads a `bigint` argument. A number that `T` cannot hold is an error.

@@ -180,6 +180,9 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
         let before = std::mem::replace(&mut *lock(&self.process.here().health), health);
         #[cfg(feature = "tracing")]
         super::trace::health(&self.lease().realm, &before, &self.health());
+        if before.is_good() && !self.health().is_good() {
+            self.changed.raise();
+        }
         before
     }
 

@@ -209,6 +209,7 @@ impl Lease {
         let rests = match self.idle {
             Idle::Auto => self.kept && self.max_wait() >= MAX_WAIT,
             Idle::Rest => true,
+            Idle::RestIfCallsWait => self.max_wait() >= MAX_WAIT,
             Idle::Renew => false,
         };
         // The keeper thread sees activity only when the generator moves on to a new tick. So within

@@ -33,6 +33,9 @@ pub enum Idle {
     /// Never rests. The window is always renewed in advance, so calls wait for a window only if the
     /// store fails. Calls such as `try_generate` never block.
     Renew,
+    /// `Rest`, or `Renew` if `max_wait` is too short to wait for a window.
+    #[doc(hidden)]
+    RestIfCallsWait,
 }
 
 /// A sample of a generator's progress, from which the keeper thread detects an idle lease.

@@ -30,7 +30,8 @@ pub(crate) struct Tenancy<G> {
     /// Whether unused ticks stay unreturned at the end. It is set before the switch is closed, and
     /// read after that, so the switch's lock orders the two.
     given_up: AtomicBool,
-    /// Wakes the waiting tasks when there is a new window, or the lease has ended.
+    /// Wakes the waiting tasks when there is a new window, renewals begin to fail, or the lease has
+    /// ended.
     pub(crate) changed: Signal,
     /// The threads and tasks that wait for an id, from whichever generator.
     pub(crate) queue: Queue,

@@ -4,18 +4,6 @@ use super::nodes::Nodes;
 use super::reserve::Reserve;
 use super::shell::quoted;
 
-/// Whether an error calls for a retry, for an operator, or for another call. The command, the server
-/// and the packages for other languages all go by it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ErrorKind {
-    /// An argument or a setting is wrong.
-    Invalid,
-    /// A retry may help.
-    Unavailable,
-    /// An operator must act.
-    Refused,
-}
-
 /// A way out of an error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]

@@ -2,8 +2,13 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
+use core::time::Duration;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::task::Wake;
+
 use super::*;
-use crate::clock::{ClockTicks, ScriptedClock};
+use crate::clock::{Clock, ClockTicks, ScriptedClock};
 use crate::layout::{Dressing, Layout};
 use crate::{Line, Timebase, UnixTime, Window};
 
@@ -34,6 +39,14 @@ impl<'a> Full<'a> {
     fn attempt(&self, place: &mut Place<'_>, count: u64) -> Option<u128> {
         let own = || self.0.reserve(count).map(|run| run.start.into());
         Some(place.attempt(false, |out| self.words(out), own)?.ok()?.or_given(|word| word))
+    }
+
+    /// The ids that another caller has made for this one.
+    fn given(&self, place: &mut Place<'_>) -> Vec<u128> {
+        match place.attempt(false, |out| self.words(out), || Ok(())) {
+            Some(Ok(Served::Given(words))) => words,
+            other => panic!("the caller was not served: {other:?}"),
+        }
     }
 }
 
@@ -81,30 +94,88 @@ fn busy_callers_take_turns_at_getting_the_rest_of_a_tick() {
 }
 
 #[test]
-fn a_batch_serves_single_calls_first_and_then_gets_its_own_turn() {
+fn a_large_batch_serves_the_others_first_and_then_gets_the_rest_of_the_tick() {
     let clock = clock();
     let (line, queue) = (Full::on(&clock), Queue::new());
-    let [mut batch, later_batch, mut single] =
-        [Wants::Turn, Wants::Turn, Wants::One].map(|wants| queue.join(wants));
+    let [mut batch, mut later_batch, mut single] =
+        [1_000, 1_000, 1].map(|count| queue.join(Wants::of(count)));
     clock.wait(TICK);
-    assert_eq!(line.attempt(&mut batch, 1_000), Some(65));
-    assert!(single.has_news(Waker::noop()) && !later_batch.has_news(Waker::noop()));
-    assert_eq!(line.attempt(&mut single, 1), Some(64));
-    drop(batch);
-    assert!(later_batch.has_news(Waker::noop()));
+    assert_eq!(line.attempt(&mut batch, 1_000), Some(81));
+    assert!(single.has_news(Waker::noop()) && later_batch.has_news(Waker::noop()));
+    assert_eq!(line.given(&mut later_batch), Vec::from_iter(64..80));
+    assert_eq!(line.given(&mut single), [80]);
 }
 
 #[test]
-fn a_first_caller_that_does_not_run_holds_up_no_other() {
+fn small_batches_are_served_together_like_single_ids() {
     let clock = clock();
     let (line, queue) = (Full::on(&clock), Queue::new());
-    let [mut absent, mut second, third] = [Wants::Turn; 3].map(|wants| queue.join(wants));
+    let [mut first, mut pair, mut single, mut five, _last] =
+        [2, 2, 1, 5, 1].map(|count| queue.join(Wants::of(count)));
     clock.wait(TICK);
-    assert_eq!(line.attempt(&mut second, 2), Some(64));
-    drop(second);
-    assert!(third.has_news(Waker::noop()));
+    assert_eq!(line.attempt(&mut first, 2), Some(64));
+    assert_eq!(line.given(&mut pair), [66, 67]);
+    assert_eq!(line.given(&mut single), [68]);
+    assert_eq!(line.given(&mut five), [69, 70, 71, 72, 73]);
+}
+
+/// On long ticks, the others wake up before the first caller does.
+#[test]
+fn a_first_caller_that_does_not_run_keeps_its_place_and_holds_up_no_other() {
+    let clock = clock();
+    let (line, queue) = (Full::on(&clock), Queue::new());
+    let [mut batch, mut second, mut third, last] =
+        [4, 1, 1, 1].map(|count| queue.join(Wants::of(count)));
+    assert_eq!(line.attempt(&mut third, 1), None);
+    clock.wait(TICK);
+    assert_eq!(line.attempt(&mut third, 1), Some(69));
     drop(third);
-    assert_eq!(line.attempt(&mut absent, 2), Some(66));
+    _ = line.0.reserve(64);
+    assert_eq!(line.given(&mut batch), [64, 65, 66, 67]);
+    assert_eq!(line.given(&mut second), [68]);
+    assert!(last.has_news(Waker::noop()));
+}
+
+#[test]
+fn no_caller_is_woken_while_others_are_still_being_served() {
+    struct Greedy(AtomicBool);
+
+    impl Wake for Greedy {
+        fn wake(self: Arc<Self>) {
+            self.0.store(true, Ordering::Relaxed);
+        }
+    }
+
+    let clock = clock();
+    let (line, queue) = (Full::on(&clock), Queue::new());
+    let [first, mut second, mut third, _last] = [Wants::One; 4].map(|wants| queue.join(wants));
+    let greedy = Arc::new(Greedy(AtomicBool::new(false)));
+    assert!(!first.has_news(&Arc::clone(&greedy).into()));
+    clock.wait(TICK);
+    let words = |out: &mut [u128]| {
+        if greedy.0.load(Ordering::Relaxed) {
+            _ = line.0.reserve(64);
+        }
+        line.words(out)
+    };
+    assert_eq!(second.attempt(false, words, || words(&mut [0])), Some(Ok(Served::Own(1))));
+    assert!(greedy.0.load(Ordering::Relaxed));
+    assert_eq!(line.given(&mut third), [66]);
+}
+
+#[test]
+fn urgent_callers_are_served_wherever_they_are() {
+    let clock = clock();
+    let (line, queue) = (Full::on(&clock), Queue::new());
+    let mut places = [(); 40].map(|()| queue.join(Wants::One));
+    for place in &mut places[38..] {
+        place.set_urgent(true);
+        assert_eq!(line.attempt(place, 1), None);
+    }
+    clock.wait(TICK);
+    assert_eq!(line.attempt(&mut places[0], 1), Some(64));
+    assert_eq!([38, 39].map(|it| line.given(&mut places[it])), [[81], [82]]);
+    assert!(!places[37].has_news(Waker::noop()));
 }
 
 #[test]

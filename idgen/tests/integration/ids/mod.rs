@@ -1,6 +1,7 @@
 //! `Ids` and `AnyIds`: the same calls work for every scheme.
 
 mod dual;
+mod errors;
 mod processes;
 
 use std::collections::HashSet;

@@ -1,25 +1,17 @@
 //! The calls of a leased generator that wait without blocking the thread.
 
 use core::convert::identity;
+use core::mem;
 use core::time::Duration;
 
-use idgen_core::clock::{Clock, SystemClock};
-use idgen_core::generator::queue::{Place, Served, Wants};
+use idgen_core::clock::SystemClock;
+use idgen_core::generator::queue::{Served, Wants};
+use idgen_core::generator::wait::Timer;
 use idgen_core::generator::{ErasedGenerator, Generator};
 use idgen_core::{FillError, GenerateError, Id, Stall};
 
 use super::Leased;
 use super::stalls::typed;
-
-/// The shortest and the longest sleep between two attempts, unless a tick is due sooner.
-const SLEEPS: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(250));
-
-/// The shortest sleep for a tick. It keeps a task from spinning on a layout with very short ticks.
-const SHORTEST_SLEEP: Duration = Duration::from_micros(100);
-
-/// By how much a sleep may overrun and still count towards `max_wait`. If it takes longer, the
-/// process was stopped, and the keeper thread had no chance to renew the window.
-const LONGEST_OVERRUN: Duration = Duration::from_millis(10);
 
 impl<G: Generator + ErasedGenerator + 'static> Leased<G> {
     /// [`generate`](Generator::generate) for any async runtime. It never blocks the thread.
@@ -47,7 +39,7 @@ impl<G: Generator + ErasedGenerator + 'static> Leased<G> {
             Ok(id) => Ok(id),
             // The box keeps the future small for calls that need not wait.
             Err(_) => {
-                Ok(Box::pin(self.wait_async(Wants::One, G::try_generate)).await?.or_given(typed))
+                Ok(Box::pin(self.in_turn(Wants::One, G::try_generate)).await?.or_given(typed))
             }
         }
     }
@@ -73,7 +65,7 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     pub async fn generate_word_async(&self) -> Result<u128, GenerateError> {
         match self.generator().try_generate_word() {
             Ok(word) => Ok(word),
-            Err(_) => Ok(Box::pin(self.wait_async(Wants::One, G::try_generate_word))
+            Err(_) => Ok(Box::pin(self.in_turn(Wants::One, G::try_generate_word))
                 .await?
                 .or_given(identity)),
         }
@@ -100,72 +92,53 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
             let rest = &mut out[filled..];
             filled += match attempt(self.generator(), rest) {
                 Ok(len) => len,
-                Err(_) => {
-                    Box::pin(self.wait_async(Wants::of(rest.len()), |ids| attempt(ids, rest)))
-                        .await
-                        .map_err(|error| FillError::new(filled, asked, error))?
-                        .fill(rest, given)
-                }
+                Err(_) => Box::pin(self.in_turn(Wants::of(rest.len()), |ids| attempt(ids, rest)))
+                    .await
+                    .map_err(|error| FillError::new(filled, asked, error))?
+                    .fill(rest, given),
             };
         }
         Ok(())
     }
 
+    /// Fills the front of `out`, and returns the number of ids. The caller sets the limit of the wait
+    /// for each stall, as the server does for its requests, and reports a failure itself.
+    #[doc(hidden)]
+    pub async fn fill_part_async(
+        &self,
+        out: &mut [u128],
+        max_wait: impl Fn(Stall) -> Duration,
+    ) -> Result<usize, GenerateError> {
+        let wants = Wants::of(out.len());
+        let served = self.in_turn_within(wants, max_wait, |ids| ids.try_fill_words(out)).await;
+        Ok(served.map_err(|error| self.explained(error))?.fill(out, identity))
+    }
+
     /// Waits in the queue until the caller is served, the lease is closed, or `max_wait` has passed.
-    async fn wait_async<R>(
+    async fn in_turn<R>(
         &self,
         wants: Wants,
+        attempt: impl FnMut(&G) -> Result<R, Stall>,
+    ) -> Result<Served<R>, GenerateError> {
+        let served = self.in_turn_within(wants, self.max_wait(), attempt).await;
+        served.map_err(|error| self.give_up(error))
+    }
+
+    async fn in_turn_within<R>(
+        &self,
+        wants: Wants,
+        max_wait: impl Fn(Stall) -> Duration,
         mut attempt: impl FnMut(&G) -> Result<R, Stall>,
     ) -> Result<Served<R>, GenerateError> {
-        let tenancy = self.tenancy();
-        let (mut limit, mut waited) = (tenancy.lease().max_wait(), Duration::ZERO);
-        let mut extension = Some(self.extension());
-        let mut seen = tenancy.changed.count();
-        let mut stall = match self.attempt(&mut attempt) {
+        // Each pause gets a count from before the attempt that has failed, so it misses no window.
+        let changed = &self.tenancy().changed;
+        let mut seen = changed.count();
+        let stall = match self.attempt(&mut attempt) {
             Ok(made) => return Ok(Served::Own(made)),
             Err(stall) => stall,
         };
-        let mut place = tenancy.queue.join(wants);
-        loop {
-            if waited >= limit
-                && let Some(more) = extension.take().and_then(|extension| extension())
-            {
-                limit = limit.saturating_add(more);
-            }
-            if waited >= limit || self.is_closed() || matches!(stall, Stall::LayoutEnded { .. }) {
-                let error = GenerateError::from_stall(self.scheme().name, stall, waited);
-                return Err(self.give_up(error));
-            }
-            // A new window wakes all tasks, so none of them depends on the first.
-            let sleep = match place.is_first() || stall.retry_tick().is_none() {
-                true => self.next_sleep(stall),
-                false => Place::LONGEST_SLEEP,
-            };
-            let sleep = sleep.min(limit - waited);
-            let began = SystemClock.monotonic();
-            place.sleep_async(tenancy.changed.pause(seen, sleep)).await;
-            waited += SystemClock.monotonic().saturating_sub(began).min(sleep + LONGEST_OVERRUN);
-            seen = tenancy.changed.count();
-            let words = |words: &mut [u128]| self.words_for_others(words);
-            match place.attempt(waited >= limit, words, || self.attempt(&mut attempt)) {
-                Some(Ok(served)) => return Ok(served),
-                Some(Err(again)) => stall = again,
-                None => {}
-            }
-        }
-    }
-
-    /// How long a task sleeps for the generator, unless the lease wakes it.
-    fn next_sleep(&self, stall: Stall) -> Duration {
-        let tenancy = self.tenancy();
-        let (Some(retry), Some(base)) = (stall.retry_tick(), self.scheme().timebase) else {
-            // A new window wakes the task. These attempts restart a keeper thread that has ended.
-            return (tenancy.lease().max_wait() / 8).clamp(SLEEPS.0, SLEEPS.1);
-        };
-        // The current tick may be nearly over, so only a part of it counts.
-        let whole = retry.saturating_sub(tenancy.line().now()).saturating_sub(1);
-        let due =
-            Duration::from_nanos(whole.saturating_mul(base.tick_nanos())).max(base.tick() / 4);
-        due.clamp(SHORTEST_SLEEP, SLEEPS.1)
+        let pause = |at_most| changed.pause(mem::replace(&mut seen, changed.count()), at_most);
+        let timer = Timer { clock: SystemClock, pause, timebase: self.scheme().timebase };
+        self.call(wants, stall, max_wait).wait(timer, || self.attempt(&mut attempt)).await
     }
 }

@@ -2,11 +2,12 @@
 //! thread, waits, and explains why no id came.
 
 use core::time::Duration;
+use std::sync::Arc;
 
-use idgen_core::clock::Ticks;
-use idgen_core::generator::queue::{Place, Served, Wants};
-use idgen_core::generator::{ErasedGenerator, Generator, Patience};
-use idgen_core::{FillError, GenerateError, Id, IdScheme, Stall, Word, restore};
+use idgen_core::generator::queue::{Served, Wants};
+use idgen_core::generator::wait::{Call, fill_in_parts};
+use idgen_core::generator::{ErasedGenerator, Generator};
+use idgen_core::{ErrorKind, FillError, GenerateError, Id, IdScheme, Stall, Word, restore};
 
 use super::Leased;
 use crate::holder::tenancy::Tenancy;
@@ -14,13 +15,6 @@ use crate::{Idle, StoreError};
 
 /// How often a stalled generator checks whether a new generator has replaced it, as after a fork.
 const POLL: Duration = Duration::from_millis(1);
-
-/// Limits how much of the caller's `max_wait` a single sleep can use up.
-///
-/// A sleep should last only [`POLL`]. If it takes far longer, the process was stopped or the
-/// machine was suspended. The keeper thread had no chance to renew the window meanwhile, so the
-/// lost time should not make the caller give up.
-const LONGEST_POLL: Duration = Duration::from_millis(10);
 
 /// How often one call tries the current generator. It can change, or a slice of the reserve can end,
 /// before the caller has used it.
@@ -131,11 +125,6 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         })
     }
 
-    /// Makes ids for the other callers in the queue.
-    pub(super) fn words_for_others(&self, words: &mut [u128]) -> Result<usize, Stall> {
-        self.attempt(|ids| ids.try_fill_words(words))
-    }
-
     /// Waits in the queue until the caller is served, the lease is closed, or its `max_wait` has
     /// passed.
     #[cold]
@@ -143,45 +132,44 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         &self,
         wants: Wants,
         stall: Stall,
-        mut attempt: impl FnMut() -> Result<R, Stall>,
+        attempt: impl FnMut() -> Result<R, Stall>,
     ) -> Result<Served<R>, GenerateError> {
-        let (ticks, name) = (LastLine(self), self.scheme().name);
-        let closed = |stall| GenerateError::from_stall(name, stall, Duration::ZERO);
-        if self.is_closed() {
-            return Err(self.explained(closed(stall)));
-        }
-        let mut attempt = || match attempt() {
-            Err(stall) if self.is_closed() => Ok(Err(closed(stall))),
-            tried => tried.map(Ok),
-        };
-        let mut attempt = |place: &mut Place<'_>, is_last| {
-            place.attempt(is_last, |words| self.words_for_others(words), &mut attempt)
-        };
-        let mut place = self.tenancy().queue.join(wants);
-        let mut wait =
-            |most| Patience::new(&ticks, most, name).in_turn(&mut place, stall, &mut attempt);
-        let extension = self.extension();
-        wait(self.tenancy().lease().max_wait())
-            .or_else(|error| extension().map_or(Err(error), wait))
-            .and_then(|served| match served {
-                Served::Own(made) => made.map(Served::Own),
-                Served::Given(word) => Ok(Served::Given(word)),
-            })
-            .map_err(|error| self.give_up(error))
+        let wait_for = |tick, at_most| self.tenancy().line().wait_for(tick, at_most);
+        let served = self.call(wants, stall, self.max_wait()).block(wait_for, POLL, attempt);
+        served.map_err(|error| self.give_up(error))
     }
 
-    /// Call this when a wait begins. When `max_wait` has passed, the returned closure says how much
-    /// longer the call waits.
+    /// A stalled call in the lease's queue. It waits no longer once the lease is closed.
+    #[expect(clippy::type_complexity, reason = "an alias cannot name closures")]
+    pub(super) fn call(
+        &self,
+        wants: Wants,
+        stall: Stall,
+        max_wait: impl Fn(Stall) -> Duration,
+    ) -> Call<'_, impl Fn(&mut [u128]) -> Result<usize, Stall>, impl Fn(Stall) -> Duration> {
+        Call {
+            queue: &self.tenancy().queue,
+            scheme: self.scheme().name,
+            stall,
+            wants,
+            words: |words: &mut [u128]| self.attempt(|ids| ids.try_fill_words(words)),
+            max_wait: move |stall| if self.is_closed() { Duration::ZERO } else { max_wait(stall) },
+        }
+    }
+
+    /// Call this when a wait begins. The returned closure gives the limit of that wait.
     ///
     /// A step of the clock can drop the window, and must not make calls fail. So unless the program
     /// has set `max_wait`, the call also waits for the end of a dropped window.
-    pub(super) fn extension(&self) -> impl FnOnce() -> Option<Duration> {
+    pub(super) fn max_wait(&self) -> impl Fn(Stall) -> Duration {
         let period = self.tenancy().present();
         let (lease, era) = (&period.lease, period.link().map(|link| link.era()));
-        move || {
-            let is_dropped = era.is_some_and(|era| era != restore::era());
-            (is_dropped && lease.settings.max_wait.is_none())
-                .then(|| lease.max_wait().saturating_add(lease.longest_window()))
+        move |_| {
+            let is_dropped = || era.is_some_and(|era| era != restore::era());
+            if lease.settings.max_wait.is_none() && is_dropped() {
+                return lease.max_wait().saturating_mul(2).saturating_add(lease.longest_window());
+            }
+            lease.max_wait()
         }
     }
 
@@ -208,17 +196,9 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         attempt: impl Fn(&mut [I]) -> Result<usize, Stall>,
         given: fn(u128) -> I,
     ) -> Result<(), FillError> {
-        let (mut filled, asked) = (0, out.len());
-        while filled < asked {
-            let rest = &mut out[filled..];
-            filled += attempt(rest)
-                .or_else(|stall| {
-                    let served = self.wait(Wants::of(rest.len()), stall, || attempt(rest))?;
-                    Ok(served.fill(rest, given))
-                })
-                .map_err(|error| FillError::new(filled, asked, error))?;
-        }
-        Ok(())
+        fill_in_parts(out, &attempt, |stall, rest| {
+            Ok(self.wait(Wants::of(rest.len()), stall, || attempt(rest))?.fill(rest, given))
+        })
     }
 
     /// The error for a call that has stopped waiting.
@@ -232,15 +212,24 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
     }
 
     /// If the error is that the window has ended, adds the reason why it was not renewed.
-    fn explained(&self, error: GenerateError) -> GenerateError {
+    pub(super) fn explained(&self, error: GenerateError) -> GenerateError {
         let GenerateError::WindowEnded(ended) = error else { return error };
         let link = self.tenancy().present().link();
+        let caused_by = |cause: &Arc<StoreError>| {
+            // A running handle has no wrong argument. If the store now rejects its settings, an
+            // operator has changed something.
+            let kind = match cause.kind() {
+                ErrorKind::Unavailable => ErrorKind::Unavailable,
+                ErrorKind::Invalid | ErrorKind::Refused => ErrorKind::Refused,
+            };
+            ended.because(cause.in_short()).caused_by(kind, cause.kept()).into()
+        };
         match self.tenancy().health().error() {
-            _ if self.is_closed() => ended.because(CLOSED).into(),
-            Some(why) => ended.because(why.in_short()).into(),
-            None if self.tenancy().is_inherited() => {
-                ended.because(StoreError::Forked.in_short()).into()
+            _ if self.is_closed() => {
+                ended.because(CLOSED).caused_by(ErrorKind::Invalid, None).into()
             }
+            Some(cause) => caused_by(cause),
+            None if self.tenancy().is_inherited() => caused_by(&Arc::new(StoreError::Forked)),
             None if link.as_ref().is_some_and(|it| it.is_renewing()) => {
                 ended.because(STORE_HANGS).into()
             }
@@ -257,22 +246,5 @@ pub(super) fn typed<S: IdScheme>(word: u128) -> Id<S> {
     match S::Word::from_u128(word).map(Id::from_word) {
         Some(Ok(id)) => id,
         _ => unreachable!("a generator makes only ids of its scheme"),
-    }
-}
-
-/// The clock on which a stalled caller waits. It reads the time from this process's newest
-/// generator.
-///
-/// It sleeps for at most [`POLL`] at a time, so that the caller soon notices if a new generator
-/// takes over.
-struct LastLine<'a, G: ErasedGenerator + 'static>(&'a Leased<G>);
-
-impl<G: ErasedGenerator + 'static> Ticks for LastLine<'_, G> {
-    fn now(&self) -> u64 {
-        self.0.tenancy().line().now()
-    }
-
-    fn wait_for(&self, tick: u64, at_most: Duration) -> Duration {
-        self.0.tenancy().line().wait_for(tick, at_most.min(POLL)).min(LONGEST_POLL)
     }
 }

@@ -1,6 +1,8 @@
 //! The static text of each error, with which a generator explains why a call gets no id.
 
+use std::error::Error;
 use std::io;
+use std::sync::Arc;
 
 use idgen_fork::List;
 
@@ -14,6 +16,17 @@ const MAX_TEXTS: usize = 1_024;
 const MAX_CAUSE_CHARS: usize = 400;
 
 impl StoreError {
+    /// This error, or an earlier one with the same message, as the source of a generator's error. It
+    /// is never freed. Returns `None` if the process has kept too many.
+    pub(crate) fn kept(self: &Arc<Self>) -> Option<&'static (dyn Error + Send + Sync)> {
+        static ERRORS: List<(String, Arc<StoreError>)> = List::new();
+        let text = self.to_string();
+        let known = ERRORS.iter().find(|(known, _)| *known == text);
+        let new = || ERRORS.get(ERRORS.push((text, Arc::clone(self))));
+        let (_, error) = known.or_else(|| (ERRORS.iter().count() < MAX_TEXTS).then(new))?;
+        Some(&**error)
+    }
+
     /// Returns a short description of this error as a static string. Generators use it, because
     /// their errors can only hold static text.
     #[must_use]

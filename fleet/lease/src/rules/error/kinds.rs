@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::io;
 use std::sync::Mutex;
 
 use super::{LeaseError, StoreError};
@@ -17,6 +18,17 @@ const KEPT: usize = 4_096;
 
 fn key(place: &str, why: &str) -> u64 {
     BuildHasherDefault::<DefaultHasher>::new().hash_one((place, why))
+}
+
+/// Whether a folder is unusable until a person changes it, or the path.
+fn is_lasting(error: &io::Error) -> bool {
+    use io::ErrorKind::{
+        AlreadyExists, InvalidFilename, IsADirectory, NotADirectory, PermissionDenied,
+        ReadOnlyFilesystem,
+    };
+    let is_wrong_path =
+        matches!(error.kind(), AlreadyExists | InvalidFilename | IsADirectory | NotADirectory);
+    is_wrong_path || matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem)
 }
 
 impl Remedy {
@@ -37,6 +49,7 @@ impl StoreError {
     #[must_use]
     pub fn way_out(&self) -> Option<Remedy> {
         match self {
+            Self::Io { source, .. } if is_lasting(source) => None,
             Self::Io { .. } | Self::Server { .. } | Self::NotStarted { .. } => Some(Remedy::Wait),
             Self::Held { .. } | Self::NoneFree { .. } | Self::Lost { .. } => Some(Remedy::Wait),
             Self::Reassigned { .. } | Self::Forked => Some(Remedy::Wait),

@@ -1,0 +1,139 @@
+//! The driver for a call that blocks its thread.
+
+use core::time::Duration;
+
+use super::machine::{LONGEST_TURN, Retry, Until, Wait};
+use crate::{GenerateError, Name, Stall};
+
+/// How often the first caller checks for a new window.
+const WINDOW_POLL: Duration = Duration::from_millis(1);
+
+/// A caller's place among the others.
+trait Turn {
+    fn is_first(&self) -> bool;
+
+    /// Blocks until there is news from the callers ahead. Returns how long that took.
+    fn sleep(&self, at_most: Duration) -> Duration;
+}
+
+/// The place of a caller that has no queue.
+struct Alone;
+
+impl Turn for Alone {
+    fn is_first(&self) -> bool {
+        true
+    }
+
+    fn sleep(&self, _: Duration) -> Duration {
+        Duration::ZERO
+    }
+}
+
+/// Waits without a queue. `wait_for` is that of the generator's `Ticks`.
+pub(in crate::generator) fn block_alone<R>(
+    scheme: Name,
+    stall: Stall,
+    max_wait: Duration,
+    wait_for: impl Fn(u64, Duration) -> Duration,
+    mut attempt: impl FnMut() -> Result<R, Stall>,
+) -> Result<R, GenerateError> {
+    let wait = Wait::new(scheme, stall);
+    drive(wait, Alone, |_| max_wait, wait_for, Duration::MAX, |_, _| Some(attempt()))
+}
+
+fn drive<P: Turn, R>(
+    mut wait: Wait,
+    mut place: P,
+    max_wait: impl Fn(Stall) -> Duration,
+    wait_for: impl Fn(u64, Duration) -> Duration,
+    poll: Duration,
+    mut attempt: impl FnMut(&mut P, Retry) -> Option<Result<R, Stall>>,
+) -> Result<R, GenerateError> {
+    loop {
+        let (until, at_most) = wait.sleep(place.is_first(), max_wait(wait.stall))?;
+        let planned = at_most.min(match until {
+            Until::Tick(_) => poll,
+            Until::Window => WINDOW_POLL,
+            Until::Turn => LONGEST_TURN,
+        });
+        let elapsed = match until {
+            Until::Tick(tick) => wait_for(tick, planned),
+            Until::Window => wait_for(u64::MAX, planned),
+            Until::Turn => place.sleep(planned),
+        };
+        match attempt(&mut place, wait.woke(planned, elapsed, max_wait(wait.stall))) {
+            Some(Ok(made)) => return Ok(made),
+            Some(Err(again)) => wait.stall = again,
+            None => {}
+        }
+    }
+}
+
+#[cfg(feature = "std")]
+mod queued {
+    use core::time::Duration;
+    use std::sync::{Arc, Condvar, Mutex, PoisonError};
+    use std::task::Wake;
+
+    use super::{Retry, Turn, Wait, drive};
+    use crate::clock::{Clock, SystemClock};
+    use crate::generator::queue::{Place, Served};
+    use crate::generator::wait::Call;
+    use crate::{GenerateError, Stall};
+
+    impl<W, L> Call<'_, W, L>
+    where
+        W: Fn(&mut [u128]) -> Result<usize, Stall>,
+        L: Fn(Stall) -> Duration,
+    {
+        /// Blocks until the caller is served. `own` makes what it wants. `wait_for` is that of the
+        /// generator's `Ticks`, and is asked to sleep for at most `poll` at a time.
+        ///
+        /// # Errors
+        /// If `max_wait` has passed, or waiting cannot help.
+        pub fn block<R>(
+            self,
+            wait_for: impl Fn(u64, Duration) -> Duration,
+            poll: Duration,
+            mut own: impl FnMut() -> Result<R, Stall>,
+        ) -> Result<Served<R>, GenerateError> {
+            let wait = Wait::new(self.scheme, self.stall);
+            let attempt = |place: &mut Place<'_>, retry: Retry| {
+                place.set_urgent(retry.is_urgent);
+                place.attempt(retry.is_last, &self.words, &mut own)
+            };
+            drive(wait, self.queue.join(self.wants), &self.max_wait, wait_for, poll, attempt)
+        }
+    }
+
+    impl Turn for Place<'_> {
+        fn is_first(&self) -> bool {
+            self.is_first()
+        }
+
+        fn sleep(&self, at_most: Duration) -> Duration {
+            let began = SystemClock.monotonic();
+            let bell = Arc::new(Bell::default());
+            if !self.has_news(&Arc::clone(&bell).into()) {
+                let has_rung = bell.has_rung.lock().unwrap_or_else(PoisonError::into_inner);
+                drop(bell.changed.wait_timeout_while(has_rung, at_most, |has_rung| !*has_rung));
+            }
+            SystemClock.monotonic().saturating_sub(began)
+        }
+    }
+
+    /// Wakes a blocked thread. Parking would use up an `unpark` that is meant for the caller's own
+    /// code.
+    #[derive(Default)]
+    struct Bell {
+        has_rung: Mutex<bool>,
+        changed: Condvar,
+    }
+
+    impl Wake for Bell {
+        fn wake(self: Arc<Self>) {
+            *self.has_rung.lock().unwrap_or_else(PoisonError::into_inner) = true;
+            self.changed.notify_one();
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! The state machine of one wait. The stall, the caller's place and the elapsed time go in, and a
+//! sleep, a retry or a failure comes out.
+//!
+//! **Invariant:** only this module counts `max_wait`.
+
+use core::time::Duration;
+
+use crate::{GenerateError, Name, Stall};
+
+/// How long a caller relies on those ahead of it. It then checks whether they have left ids unused.
+pub(super) const LONGEST_TURN: Duration = Duration::from_millis(50);
+
+/// The limits of a sleep for a window. A lease ends such a sleep early, so the retries only restart
+/// a keeper thread that has ended.
+const WINDOW_SLEEPS: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(250));
+
+/// By how much a sleep may overrun and still count as waiting. If it takes longer, the process was
+/// stopped, and no other thread had a chance to end the stall.
+const LONGEST_OVERRUN: Duration = Duration::from_millis(10);
+
+/// If the clock stands still, a sleep may seem to take no time, and the wait would never end. So
+/// each sleep counts as at least a millionth of `max_wait`, within these limits.
+const LEAST_COUNTED: (Duration, Duration) = (Duration::from_nanos(1), Duration::from_micros(1));
+
+#[derive(Debug)]
+pub(super) struct Wait {
+    scheme: Name,
+    /// The result of the caller's latest attempt.
+    pub(super) stall: Stall,
+    pub(super) waited: Duration,
+}
+
+/// What a driver sleeps for. It may wake up earlier.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Until {
+    /// The start of this tick.
+    Tick(u64),
+    /// A new window.
+    Window,
+    /// News from the callers ahead.
+    Turn,
+}
+
+/// The attempt that follows a sleep.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(feature = "std"), allow(dead_code, reason = "only a queue reads it"))]
+pub(super) struct Retry {
+    /// The caller has used a quarter of its time, so the queue must not put it off.
+    pub(super) is_urgent: bool,
+    /// The call fails after this attempt, so the caller makes it wherever it is in the queue.
+    pub(super) is_last: bool,
+}
+
+impl Wait {
+    pub(super) const fn new(scheme: Name, stall: Stall) -> Self {
+        Self { scheme, stall, waited: Duration::ZERO }
+    }
+
+    /// Returns what to sleep for, and how long at most. Fails if the time is over, or if waiting
+    /// cannot help.
+    pub(super) fn sleep(
+        &self,
+        is_first: bool,
+        max_wait: Duration,
+    ) -> Result<(Until, Duration), GenerateError> {
+        let left = max_wait.saturating_sub(self.waited);
+        if left.is_zero() || matches!(self.stall, Stall::LayoutEnded { .. }) {
+            return Err(GenerateError::from_stall(self.scheme, self.stall, self.waited));
+        }
+        let for_window = (max_wait / 8).clamp(WINDOW_SLEEPS.0, WINDOW_SLEEPS.1);
+        let (until, at_most) = match (self.stall.retry_tick(), is_first) {
+            (Some(tick), true) => (Until::Tick(tick), left),
+            (Some(_), false) => (Until::Turn, LONGEST_TURN),
+            (None, true) => (Until::Window, for_window),
+            (None, false) => (Until::Turn, for_window),
+        };
+        Ok((until, at_most.min(left)))
+    }
+
+    /// Counts a sleep that was to take at most `planned`, and took `elapsed`.
+    pub(super) fn woke(
+        &mut self,
+        planned: Duration,
+        elapsed: Duration,
+        max_wait: Duration,
+    ) -> Retry {
+        let least = (max_wait / 1_000_000).clamp(LEAST_COUNTED.0, LEAST_COUNTED.1);
+        let counted = elapsed.clamp(least, planned.saturating_add(LONGEST_OVERRUN));
+        self.waited = self.waited.saturating_add(counted);
+        Retry { is_urgent: self.waited >= max_wait / 4, is_last: self.waited >= max_wait }
+    }
+}

@@ -1,0 +1,59 @@
+//! How a call waits when its generator stalls. This serves idgen's own crates, and may change in
+//! any release.
+//!
+//! `machine` decides, and has no clock and no thread. `blocking` and `asynchronous` are its drivers:
+//! they sleep and retry as it says. A call that need not wait never gets here.
+
+#[cfg(feature = "std")]
+mod asynchronous;
+pub(super) mod blocking;
+mod machine;
+
+#[cfg(feature = "std")]
+pub use asynchronous::Timer;
+
+#[cfg(feature = "std")]
+use super::queue::{Queue, Wants};
+use crate::{FillError, GenerateError, Stall};
+
+/// A call that has stalled, and waits in a queue. It blocks in `block`, or awaits `wait`.
+#[cfg(feature = "std")]
+#[derive(Debug)]
+pub struct Call<'a, W, L> {
+    /// The queue of the generator.
+    pub queue: &'a Queue,
+    /// The name for errors.
+    pub scheme: crate::Name,
+    /// Why the call has found no id.
+    pub stall: Stall,
+    /// How many ids the call lacks.
+    pub wants: Wants,
+    /// Makes ids for other callers, as `try_fill_words` does.
+    pub words: W,
+    /// Returns `max_wait` for the latest stall. The limit may change during the wait, and zero ends
+    /// the wait at once.
+    pub max_wait: L,
+}
+
+/// Fills `out` in parts. `attempt` fills the front of the rest, and after a stall `wait` does.
+///
+/// # Errors
+/// The error of `wait`, with the number of ids so far.
+#[inline]
+pub fn fill_in_parts<I>(
+    out: &mut [I],
+    attempt: impl Fn(&mut [I]) -> Result<usize, Stall>,
+    wait: impl Fn(Stall, &mut [I]) -> Result<usize, GenerateError>,
+) -> Result<(), FillError> {
+    let mut filled = 0;
+    while filled < out.len() {
+        let rest = &mut out[filled..];
+        filled += attempt(rest)
+            .or_else(|stall| wait(stall, rest))
+            .map_err(|error| FillError::new(filled, out.len(), error))?;
+    }
+    Ok(())
+}
+
+#[cfg(all(test, feature = "std", not(loom)))]
+mod tests;

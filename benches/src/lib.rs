@@ -1,4 +1,5 @@
 //! Compares this workspace with other libraries at the same tasks, side by side.
+//! Users do not need this crate: it measures idgen itself.
 //!
 //! A [`Case`] is one implementation of one task, named `scheme/task/variant/implementation`. Cases
 //! form a group, and are compared with each other, if their names differ only in the last part.

@@ -1,4 +1,5 @@
 //! Ids of 128 bits that are not UUIDs.
+//! Most programs get this crate through `idgen`, with its feature `wide`.
 //!
 //! | scheme | made of | needs |
 //! |---|---|---|

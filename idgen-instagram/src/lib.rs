@@ -1,4 +1,5 @@
 //! Instagram's ids, which consist of a tick, a logical shard and a sequence, and use all 64 bits.
+//! Most programs get this crate through `idgen`, with its feature `instagram`.
 //!
 //! | to | see |
 //! |---|---|

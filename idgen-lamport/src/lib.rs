@@ -1,4 +1,5 @@
 //! Ids from logical clocks: if one event happened before another, its id is smaller.
+//! Most programs get this crate through `idgen`, with its feature `lamport`.
 //!
 //! | scheme | contents | needs |
 //! |---|---|---|

@@ -1,4 +1,5 @@
 //! Snowflake ids: a tick, a node id and a sequence in 64 bits.
+//! Most programs get this crate through `idgen`, with its feature `snowflake`.
 //!
 //! [`Snowflake`] is this workspace's own layout. The presets read and write the ids of existing
 //! systems: [`Twitter`], [`Discord`], [`Mastodon`], [`Leaf`] and [`Baidu`]. Ids of [`Js53`] have at

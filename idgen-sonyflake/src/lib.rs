@@ -1,4 +1,5 @@
 //! Sonyflake ids: a tick of 10 ms, a sequence and a machine id in 63 bits.
+//! Most programs get this crate through `idgen`, with its feature `sonyflake`.
 //!
 //! [`Sonyflake`] has the layout and epoch of version 1 of Sony's library. [`SonyflakeV2`] has the
 //! defaults of its version 2. [`Settings`] let you choose the field widths, the tick length and the

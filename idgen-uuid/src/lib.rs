@@ -1,4 +1,5 @@
 //! UUIDs of RFC 9562. Each version has its own source file.
+//! Most programs get this crate through `idgen`, with its feature `uuid`.
 //!
 //! | version | contents | order |
 //! |---|---|---|

@@ -1,5 +1,5 @@
-//! Distributed unique ids. Each family of id schemes is behind a Cargo feature, and a catalog lists
-//! all schemes.
+//! Distributed unique ids. This is the one crate that most programs need. Each family of id schemes
+//! is behind a Cargo feature.
 //!
 //! [`Ids`] makes the ids of any scheme. If the scheme needs a node id, as 64-bit ids do, it takes
 //! one from where the environment says:
@@ -14,21 +14,42 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! [`AnyIds`] does the same for a scheme that is chosen at run time. [`Ids::install`] keeps a
-//! handle for the whole process, and [`Ids::for_test`] makes the same ids in every run.
+//! Five names serve most programs:
 //!
-//! Ids with random bits also take one call, without any set-up:
+//! | name | is |
+//! |---|---|
+//! | [`Ids`] | the handle that makes ids; its clones share one generator |
+//! | [`AnyIds`] | the same for a scheme that is chosen at run time |
+//! | [`Id`] | an id, which prints, parses and shows its parts |
+//! | [`IdScheme`] | the trait of all schemes; implement it for a scheme of your own |
+//! | [`Dual`](dual::Dual) | writes old and new ids while an app changes its scheme |
+//!
+//! Each of their errors has a [kind](ErrorKind), which says what to do:
 //!
 //! ```
-//! # #[cfg(all(feature = "uuid", feature = "wide"))] {
-//! use idgen::prelude::*;
+//! use idgen::{ErrorKind, GenerateError};
 //!
-//! println!("{} {} {}", UuidV7::generate(), UuidV4::generate(), Ulid::generate());
-//! # }
+//! fn http_status(error: &GenerateError) -> u16 {
+//!     match error.kind() {
+//!         ErrorKind::Unavailable => 503, // a retry may help
+//!         ErrorKind::Refused => 502,     // an operator must act
+//!         ErrorKind::Invalid => 500,     // the call is wrong, for example on a closed handle
+//!     }
+//! }
 //! ```
 //!
-//! The module [`generator`] has the generators behind these calls. Use them for the last
-//! nanosecond, or without a store.
+//! # Behind the handles
+//!
+//! | to | see |
+//! |---|---|
+//! | make a UUID or a ULID without a handle | `UuidV7::generate()`, `UuidV4::generate()`, `Ulid::generate()` |
+//! | keep one handle for the whole process | [`Ids::install`] |
+//! | get the same ids in every test run | [`Ids::for_test`] |
+//! | change a setting, such as `max_wait` | [`Recipe`], [`Place::lease`] and [`Ids::start`] |
+//! | give order ids and user ids different types | [`typed`] |
+//! | save the last nanosecond, or assign node ids without a store | [`generator`] |
+//! | lease a node id for such a generator, or write a store | [`lease`] |
+//! | list the schemes of the enabled features | [`catalog()`] |
 //!
 //! If your platform restores snapshots of the process, call [`after_restore`] from its restore
 //! hook.
@@ -50,12 +71,11 @@
 //!
 //! `instagram`: ids that contain the shard of their row.
 //! ```
-//! # #[cfg(feature = "instagram")] {
-//! use idgen::generator::{Generator, Shared};
-//! use idgen::instagram::Instagram;
+//! # #[cfg(all(feature = "instagram", feature = "lease"))] {
+//! use idgen::prelude::*;
 //!
-//! let ids = Shared::<Instagram>::builder().node(1_341).shared()?;
-//! assert_eq!(ids.generate()?.field("shard"), Some(1_341));
+//! let ids = Ids::<Instagram>::from_env()?; // IDGEN_NODE chooses the shard
+//! assert_eq!(ids.generate()?.field("shard"), ids.node());
 //! # }
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
@@ -240,8 +260,7 @@
 //!
 //! `js`: in WebAssembly, takes the time and random bits from JavaScript. See docs/reference/systems.md.
 //!
-//! This crate re-exports all of `idgen-core` under the same names. `catalog` lists the schemes of
-//! the enabled features.
+//! This crate re-exports all of `idgen-core` under the same names.
 //!
 //! The examples in the re-exported modules use the names of their original crates. To use them with
 //! this crate, replace `idgen_core` with `idgen`, and `idgen_uuid` with `idgen::uuid`.
@@ -277,15 +296,19 @@ pub mod ulid;
 pub use idgen_core::*;
 #[doc(inline)]
 pub use idgen_core::{
-    FillError, GenerateError, Id, IdScheme, ParseIdError, Scheme, Timebase, UnixTime,
+    ErrorKind, FillError, GenerateError, Id, IdScheme, ParseIdError, Scheme, Timebase, UnixTime,
     after_restore, generator, layout, text, typed,
 };
 pub use recipe::Recipe;
 pub use schemes::{catalog, find, presets};
 
 #[cfg(feature = "lease")]
+#[doc(hidden)]
+#[allow(deprecated, reason = "released programs call it")]
 pub use connect::leased_in;
 #[cfg(feature = "store")]
+#[doc(hidden)]
+#[allow(deprecated, reason = "released programs call them")]
 pub use connect::{connect, connect_async};
 #[cfg(feature = "lease")]
 pub use ids::{AnyId, AnyIds, Ids, NODE_VARIABLE};

@@ -13,12 +13,12 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! The prelude has the traits, the generators that suit most programs, and the main schemes of each
-//! enabled family. If another `*` import has one of these names too, such as `sonyflake::*`, import
-//! the one that you mean by its name.
+//! The prelude has the handles `Ids` and `AnyIds`, the types and traits of ids, and the main schemes
+//! of each enabled family. If another `*` import has one of these names too, such as `sonyflake::*`,
+//! import the one that you mean by its name.
 
 #[doc(no_inline)]
-pub use idgen_core::generator::{Generator, Lazy, Shared};
+pub use idgen_core::generator::Generator;
 #[doc(no_inline)]
 pub use idgen_core::typed::{Entity, TypedId};
 #[doc(no_inline)]
@@ -28,7 +28,7 @@ pub use idgen_core::{Id, IdScheme};
 pub use crate::public::PublicIds;
 #[cfg(feature = "lease")]
 #[doc(no_inline)]
-pub use crate::{AnyIds, Ids, leased_in};
+pub use crate::{AnyIds, Ids};
 #[cfg(feature = "wide")]
 #[doc(no_inline)]
 pub use idgen_128::{Nano128, Ulid};
@@ -38,9 +38,6 @@ pub use idgen_instagram::Instagram;
 #[cfg(feature = "lamport")]
 #[doc(no_inline)]
 pub use idgen_lamport::Lamport;
-#[cfg(feature = "lease")]
-#[doc(no_inline)]
-pub use idgen_lease::Leased;
 #[cfg(feature = "snowflake")]
 #[doc(no_inline)]
 pub use idgen_snowflake::Snowflake;
@@ -50,3 +47,11 @@ pub use idgen_sonyflake::Sonyflake;
 #[cfg(feature = "uuid")]
 #[doc(no_inline)]
 pub use idgen_uuid::{UuidV1, UuidV4, UuidV7};
+
+// Released programs import these from here.
+#[cfg(feature = "lease")]
+#[doc(hidden)]
+#[allow(deprecated, reason = "released programs call it")]
+pub use crate::{lease::Leased, leased_in};
+#[doc(hidden)]
+pub use idgen_core::generator::{Lazy, Shared};

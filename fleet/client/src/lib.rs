@@ -1,4 +1,5 @@
 //! Ids and numbers from `idgen serve`, fetched in batches before the program needs them.
+//! You need this crate only to ask that server for ids; `idgen::Ids` makes them in memory.
 //!
 //! ```no_run
 //! use idgen_client::Client;

@@ -1,4 +1,5 @@
 //! Reads the address of a database, and connects to it.
+//! Users do not need this crate: it serves idgen's stores and migrations.
 //!
 //! An [`Address`] takes what a dashboard or an ORM prints. Each of its options is honoured, or is
 //! harmless and ignored, or gives a warning, or is refused.

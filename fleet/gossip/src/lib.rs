@@ -1,4 +1,5 @@
 //! Finds what no store can see: two processes with one node id, and clocks that are apart.
+//! Most programs get this crate through `idgen`, with its feature `gossip`.
 //!
 //! The processes of a fleet tell each other over UDP which node ids they hold, with their windows,
 //! rates and clocks. If two hold the same node id, the younger gives it up, and both report the

@@ -1,4 +1,5 @@
 //! Measures generators, leases and sequences, and encodes the results for Prometheus.
+//! Most programs get this crate through `idgen`, with its feature `metrics`.
 //!
 //! ```
 //! # let folder = tempfile::tempdir()?;

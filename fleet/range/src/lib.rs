@@ -1,4 +1,5 @@
 //! Named sequences of plain numbers, reserved in ranges from a store and issued from memory.
+//! Most programs get this crate through `idgen`, with its feature `sequence`.
 //!
 //! ```
 //! use idgen_range::{FileSequences, Options, Sequences};

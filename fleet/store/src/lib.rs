@@ -1,5 +1,7 @@
 //! Leases node ids to many machines. The leases are kept on a server that you already run, such as
 //! PostgreSQL or Redis. All machines use the same URL for that server.
+//! Most programs do not need this crate: they give the URL to `idgen::Ids`, with a feature such as
+//! `store-postgres`.
 //!
 //! ```no_run
 //! use idgen_core::generator::{Builder, Generator};

@@ -12,6 +12,7 @@ use idgen::snowflake::Snowflake;
 fn new_folders_begin_at_different_node_ids() {
     let first_node = || {
         let folder = tempfile::tempdir().unwrap();
+        #[expect(deprecated, reason = "released programs call it")]
         idgen::leased_in::<Snowflake>(folder.path()).unwrap().generate().unwrap().node()
     };
     let threads: Vec<_> = (0..5).map(|_| thread::spawn(first_node)).collect();

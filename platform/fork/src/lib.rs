@@ -1,4 +1,5 @@
 //! Detects that the process is a forked child, without a system call for each check.
+//! Users do not need this crate: it serves idgen's other crates.
 //!
 //! A child of `fork` starts with a copy of its parent's memory. So it would issue the same ids as
 //! the parent. This crate prevents that with two values:

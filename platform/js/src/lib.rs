@@ -1,4 +1,5 @@
 //! JavaScript's clocks, for `wasm32-unknown-unknown`. On other targets this crate is empty.
+//! Users do not need this crate: the feature `js` of `idgen` enables it.
 //!
 //! The crate also makes `getrandom` take its bits from `crypto.getRandomValues`.
 

@@ -1,4 +1,5 @@
 //! Asks the kernel whether its clock is synchronised: one read-only call with a safe interface.
+//! Users do not need this crate: it serves `idgen-core`.
 //!
 //! A time service (chrony, ntpd, systemd-timesyncd) tells the kernel whether the clock is
 //! synchronised. Some services also report how much is still to be corrected; chrony does not.

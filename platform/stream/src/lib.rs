@@ -1,4 +1,5 @@
 //! SIMD routines for making and formatting ids, behind a safe interface.
+//! Users do not need this crate: it serves `idgen-core`.
 //!
 //! | item | job | x86-64 | aarch64 |
 //! |---|---|---|---|

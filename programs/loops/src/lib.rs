@@ -1,4 +1,5 @@
 //! The loops of the command `idgen` that run once for each id.
+//! Users do not need this crate: it is a part of that command.
 //!
 //! `cargo idgen` compiles the command without optimisation, which shortens the build. It
 //! optimises this crate, so ids are written, converted and measured as fast as in a release build.

@@ -1,4 +1,5 @@
 //! Ids and number ranges for programs in any language: the server behind `idgen serve`.
+//! You need this crate only to run that server inside a program of your own.
 //!
 //! Every id comes from a generator in memory, and every number from a buffer. The server uses the
 //! store only to reserve windows of time and ranges of numbers, so any number of replicas can share

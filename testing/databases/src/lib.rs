@@ -1,4 +1,5 @@
 //! Provides ids for tests on databases, and runs the examples of `docs/guides/databases.md`.
+//! Users do not need this crate: it tests idgen itself.
 //!
 //! Each library has one module in `tests/`, which checks each scheme on each database. To add a
 //! scheme, add its name to [`each_narrow`], [`each_full`] or [`each_wide`].

@@ -1,4 +1,5 @@
 //! Small models of leases and windows. A model checker explores every order of their events.
+//! Users do not need this crate: it tests idgen itself.
 //!
 //! Each model follows one node id and two generators that want it. A model has few ticks, and each
 //! tick holds one id. So a tick that is issued twice is a duplicate id. Small models are explored

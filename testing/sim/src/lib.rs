@@ -1,4 +1,5 @@
 //! A deterministic simulator that checks ids while everything around them fails.
+//! Users do not need this crate: it tests idgen itself.
 //!
 //! Each seed makes a *world*: hosts with their own clocks, and processes on them that lease node
 //! ids and make ids. The leases are recorded in a folder on a shared disk, or on a server that can

@@ -1,4 +1,5 @@
 //! A conformance suite for id schemes and generators, with scripted time.
+//! Add it to your dev-dependencies to test a scheme or a generator of your own.
 //!
 //! With a few lines, a test can check any scheme or generator, including one from another crate:
 //!

@@ -1,4 +1,5 @@
 //! Compares the speed of functions, even on a machine that is busy with other work.
+//! You need this crate only to write a benchmark of your own.
 //!
 //! The functions, called *contenders*, take turns: in each round, each one runs for a few
 //! milliseconds. If other work slows the machine down, it slows all contenders of that round about

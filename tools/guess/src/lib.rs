@@ -1,4 +1,5 @@
 //! Identifies and decodes unknown ids.
+//! You need this crate only to do in a program what `idgen inspect` does.
 //!
 //! - A [`Format`] is a kind of id. It can be a scheme or preset of this workspace, or come from
 //!   another system, such as MongoDB.

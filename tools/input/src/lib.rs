@@ -1,5 +1,6 @@
 //! Extracts ids from text: plain lines, CSV, the tables of SQL clients, SQL dumps, JSON or logs.
 //! With the feature `compressed`, the text may be compressed with gzip, Zstandard, xz or bzip2.
+//! Most programs get this crate through `idgen`, with its feature `input`.
 //!
 //! ```
 //! use idgen_input::{Options, Reader};

@@ -1,4 +1,6 @@
 //! Changes the ids of a running system: dual writing, backfill, verification and cut-over.
+//! Operators use it through `idgen migrate`. A program needs it to drive a migration, or to follow
+//! its phases.
 //!
 //! The keys of a table get new values, and so does every foreign key that points at them. Apps read
 //! and write the whole time. A migration has eleven [phases](Phase). Each phase has a *gate*

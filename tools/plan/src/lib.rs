@@ -1,4 +1,5 @@
 //! Chooses an id scheme for a load, and computes its capacity, collisions and cost.
+//! Most programs get this crate through `idgen`, with its feature `plan`.
 //!
 //! A [`Load`] describes a workload: how many ids are needed, and which requirements ([`Wish`]) they
 //! should meet. The [`Planner`] ranks the candidate schemes by the wishes that they fail to meet,

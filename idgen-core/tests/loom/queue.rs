@@ -3,6 +3,7 @@
 //! The first caller's tick begins at once, but the timer of any other caller never ends. So a caller
 //! that the queue forgets sleeps for ever, and loom reports a deadlock.
 
+use std::cell::Cell;
 use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
@@ -147,5 +148,21 @@ fn loom_two_callers_that_serve_at_once_hand_out_no_id_twice() {
         let world = World::new();
         let threads = [world.spawn(1, true), world.spawn(2, true)];
         assert_all_served(world.call(1, false), threads);
+    });
+}
+
+/// The tick has one id, which the leaving caller makes for the absent one.
+#[test]
+fn loom_a_caller_that_serves_only_the_first_wakes_the_next() {
+    explore(|| {
+        let world = World::new();
+        let _absent = world.queue.join(Wants::One);
+        let next = world.spawn(1, false);
+        let mut leaving = world.queue.join(Wants::One);
+        let has_id = Cell::new(true);
+        let words = |out: &mut [u128]| if has_id.take() { world.words(out) } else { Err(STALL) };
+        leaving.attempt(true, words, || Err::<(), _>(STALL));
+        drop(leaving);
+        assert_eq!(next.join().unwrap(), [1]);
     });
 }

@@ -4,8 +4,9 @@
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
 use core::time::Duration;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
+use std::thread::{self, ThreadId};
 use std::vec::Vec;
 
 use crate::clock::{Clock, ClockTicks, ScriptedClock, SystemClock, Ticks};
@@ -20,8 +21,8 @@ const TICK: Duration = Duration::from_millis(10);
 /// Half of the default `max_wait`.
 const LONGEST_WAIT: Duration = Duration::from_millis(500);
 
-/// For how long the threads begin new calls.
-const BUSY: Duration = Duration::from_millis(300);
+/// For how long the threads begin new calls. It exceeds `LONGEST_WAIT`, because the queue then empties.
+const BUSY: Duration = Duration::from_millis(700);
 
 const TIMEBASE: Timebase = Timebase::new(UnixTime::EPOCH, TICK);
 const TICKS: Field = Field::new(Kind::Tick, 40);
@@ -37,16 +38,35 @@ impl IdScheme for Plain {
     const TEXT: Form = Form::Decimal;
 }
 
-/// A clock that no caller moves.
-struct Held(ScriptedClock);
+/// A clock that no caller moves. The first thread that reads a tick has it alone, and the others
+/// still see the tick before. That is the worst schedule: no woken thread runs before the tick is full.
+struct Held {
+    time: ScriptedClock,
+    owner: Mutex<Option<ThreadId>>,
+}
+
+impl Held {
+    fn next_tick(&self) {
+        let mut owner = self.owner.lock().unwrap();
+        self.time.advance(TICK);
+        *owner = None;
+    }
+
+    fn leave(&self) {
+        self.owner.lock().unwrap().take_if(|owner| *owner == thread::current().id());
+    }
+}
 
 impl Clock for Held {
     fn wall(&self) -> UnixTime {
-        self.0.wall()
+        let mut owner = self.owner.lock().unwrap();
+        let is_owner = *owner.get_or_insert(thread::current().id()) == thread::current().id();
+        let lag = if is_owner { 0 } else { TICK.as_nanos().cast_signed() };
+        UnixTime::from_nanos(self.time.wall().as_nanos() - lag)
     }
 
     fn monotonic(&self) -> Duration {
-        self.0.monotonic()
+        self.time.monotonic()
     }
 
     fn wait(&self, _: Duration) {
@@ -55,7 +75,7 @@ impl Clock for Held {
 }
 
 fn clock() -> Held {
-    Held(ScriptedClock::at(UnixTime::from_seconds(1_000)))
+    Held { time: ScriptedClock::at(UnixTime::from_seconds(1_000)), owner: Mutex::default() }
 }
 
 fn builder<S: IdScheme>(clock: &Held) -> Builder<S, ClockTicks<&Held>> {
@@ -73,8 +93,9 @@ fn assert_served_in_time<C: FnMut() -> Vec<u128>>(
     clock: &Held,
     caller: impl Fn() -> C + Sync,
 ) -> Vec<u128> {
+    clock.leave();
     let end = clock.monotonic() + BUSY;
-    let is_full = || line.axis().tick_of(line.next()) > line.ticks().now();
+    let is_full = || line.axis().tick_of(line.next()) > TIMEBASE.nearest_tick(clock.time.wall());
     let running = AtomicUsize::new(THREADS);
     let work = || {
         let mut call = caller();
@@ -85,6 +106,7 @@ fn assert_served_in_time<C: FnMut() -> Vec<u128>>(
             made.extend(call());
             longest = longest.max(clock.monotonic() - began);
         }
+        clock.leave();
         running.fetch_sub(1, Ordering::Relaxed);
         (made, longest)
     };
@@ -93,7 +115,7 @@ fn assert_served_in_time<C: FnMut() -> Vec<u128>>(
         while !threads.iter().all(thread::ScopedJoinHandle::is_finished) {
             let waiting = ids.waiting_callers().unwrap().lock().callers.len();
             if is_full() && waiting >= running.load(Ordering::Relaxed) {
-                clock.0.advance(TICK);
+                clock.next_tick();
             }
             clock.wait(TICK);
         }

@@ -13,7 +13,9 @@ fn add_steps(path: &Path, steps: &mut BTreeSet<String>) {
     if let Ok(entries) = path.read_dir() {
         entries.for_each(|entry| add_steps(&entry.unwrap().path(), steps));
     } else if path.extension().is_some_and(|ending| ending == "rs") {
-        for line in read(path).lines().filter(|line| line.trim().starts_with("#[ignore")) {
+        // If a macro takes the reason as an argument, the step itself checks it.
+        let is_ignore = |line: &&str| line.trim().starts_with("#[ignore") && !line.contains("= $");
+        for line in read(path).lines().filter(is_ignore) {
             assert!(line.contains(": scripts/test "), "{}: {line} names no step", path.display());
             steps.extend(line.trim_end_matches("\"]").rsplit(' ').next().map(Into::into));
         }

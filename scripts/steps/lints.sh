@@ -95,9 +95,13 @@ lint_python() {
 step_docs() {
     need_debian git git
     need_debian python3 python3
+    build_with_tests
+    run python3 scripts/book/generate.py --check "$target_dir/debug/idgen"
     run python3 scripts/steps/pages.py
+    check_book
     lint_python scripts/steps/structure.py scripts/monitor/panels.py scripts/clients/django_cache.py \
-        scripts/fixtures/surface.py scripts/platforms/trial.py scripts/picture.py scripts/orm/neighbours.py
+        scripts/fixtures/surface.py scripts/platforms/trial.py scripts/picture.py scripts/orm/neighbours.py \
+        scripts/book/*.py
     run ruff format --no-cache --line-length 120 --diff scripts/orm
     run ruff check --no-cache --line-length 120 scripts/orm
     python3 scripts/picture.py | cmp - benches/picture.svg || fail "run scripts/report picture"

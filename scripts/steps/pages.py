@@ -1,8 +1,8 @@
 """Checks that everything that a page names exists.
 
-A page is any Markdown file of the repository. The script checks paths, links, tests and other names
-in the code, messages, and commands with their flags. It reads sources and builds nothing. It also
-runs the checks of structure.py.
+A page is any Markdown file of the repository, except the generated reference of the command. The
+script checks paths, tests and other names in the code, messages, and commands with their flags. It
+reads sources and builds nothing. It also runs the checks of structure.py. book.sh checks the links.
 """
 
 import json
@@ -10,7 +10,6 @@ import re
 import subprocess
 import sys
 from fnmatch import fnmatchcase
-from functools import cache
 from pathlib import Path, PurePosixPath
 
 import structure
@@ -36,7 +35,7 @@ MANIFESTS = "\n".join(texts(r"Cargo\.toml$").values())
 # The words of each file, without comments.
 WORDS = {path: set(re.findall(r"\w+", re.sub(r"//.*", "", text))) for path, text in CODE.items()}
 ALL_WORDS = set().union(*WORDS.values())
-ALL_WORDS |= set(re.findall(r"\w+", "\n".join(texts(r"^bindings/.*\.(h|java|py|pyi|ts)$").values())))
+ALL_WORDS |= set(re.findall(r"\w+", "\n".join(texts(r"^bindings/.*\.(h|java|py|pyi|ts)$|^scripts/book/").values())))
 DEFINED = set(re.findall(r"\b(?:fn|mod|as|macro_rules!) (\w+)", "\n".join(CODE.values())))
 
 # Names that belong to database servers, and one table name that our code builds at run time.
@@ -56,7 +55,7 @@ def code_spans(text):
     return re.findall(r"`([^`]+)`", BLOCK.sub("", text))
 
 
-# ---- paths and links -----------------------------------------------------------------
+# ---- paths ---------------------------------------------------------------------------
 
 
 def exists(path):
@@ -80,23 +79,6 @@ def missing_paths(page, text):
         if path.split("/")[0] in folders and not exists(path) and not exists(str(beside)):
             if git("check-ignore", "-q", path).returncode != 0:
                 yield f"there is no {path}"
-
-
-@cache
-def anchors(page):
-    """The anchors that GitHub gives the headings of a page."""
-    headings = re.findall(r"^#+ (.*)", BLOCK.sub("", Path(page).read_text()), re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
-
-
-def broken_links(page, text):
-    for link in re.findall(r"\]\(([^)\s]+)\)", BLOCK.sub("", text)):
-        path, _, anchor = link.partition("#")
-        if ":" in link:
-            continue
-        target = (Path(page).parent / path if path else Path(page)).resolve().relative_to(Path.cwd())
-        if not exists(str(target)) or anchor and anchor not in anchors(target):
-            yield f"the link {link} leads nowhere"
 
 
 # ---- names in the code -----------------------------------------------------------------
@@ -138,52 +120,20 @@ MESSAGES = re.sub(r"\\\n\s*", "", "\n".join(text for path, text in CODE.items() 
 # ---- commands --------------------------------------------------------------------------
 
 
-def command_types():
-    """The fields or variants of each type in the command's source: {name: {module: text}}."""
+def subcommands():
+    """The flags and subcommands in the command's generated reference: {flag: None, subcommand: {...}}."""
     found = {}
-    for path, text in CODE.items():
-        if path.startswith("programs/cli/src/") or path == "programs/server/src/arguments.rs":
-            file = PurePosixPath(path)
-            module = file.parent.name if file.stem == "mod" else file.stem
-            if path.startswith("programs/server/"):
-                module = "idgen_server"
-            # The pattern ends at the first `}` in column 0, which is where rustfmt closes a type.
-            for name, inside in re.findall(r"^(?:pub\S* )?(?:struct|enum) (\w+) \{\n(.*?)^\}", text, re.S | re.M):
-                found.setdefault(name, {})[module] = re.sub(r"//.*", "", inside)
+    reference = "".join(texts(f"^{structure.COMMANDS}").values())
+    for words, help_text in re.findall(r"^#+ `idgen(.*?)`\n\n```text\n(.*?)^```$", reference, re.S | re.M):
+        command = found
+        for word in words.split():
+            command = command.setdefault(word, {})
+        for flags in re.findall(r"^(?:  -\w, |  -\w| {6}(?=--))(?:--[\w-]+)?", help_text, re.MULTILINE):
+            command |= dict.fromkeys(flags.replace(",", "").split())
     return found
 
 
-TYPES = command_types()
-
-
-def arguments(inside, module):
-    """The flags and subcommands that clap makes of fields or variants: {flag: None, subcommand: {...}}."""
-    attribute = r"#\[(?:[^][]|\[[^]]*\])*\]\s*"
-    item = rf"((?:{attribute})*)(?:pub(?:\(\w+\))? )?(\w+)(?::? ?\(?([\w:<>]+)\)?| \{{(.*?)^    \}})?,$"
-    found = {}
-    for attributes, name, kind, variant in re.findall(item, inside, re.S | re.M):
-        *path, kind = re.findall(r"\w+", kind.removeprefix("Box<")) or [""]
-        there = path[-1] if path else module
-        types = TYPES.get(kind, {})
-        inner = variant or types.get(there) or next(iter(types.values()), "")
-        if name[0].isupper() and "flatten" not in attributes:
-            if renamed := re.search(r'command\(name = "(.*?)"', attributes):
-                name = renamed[1]
-            # A subcommand can be defined twice: once with its flags, and once as a stub for builds
-            # that lack its Cargo feature. Merge the two definitions.
-            command = found.setdefault(re.sub(r"(?<=.)(?=[A-Z])", "-", name).lower(), {})
-            command |= arguments(inner, there)
-        elif re.search(r"\b(flatten|subcommand)\b", attributes):
-            found |= arguments(inner, there)
-        else:
-            if long := re.search(r'\blong\b(?: = "([\w-]+)")?', attributes):
-                found["--" + (long[1] or name.replace("_", "-"))] = None
-            if short := re.search(r"\bshort(?: = '(.)')?", attributes):
-                found["-" + (short[1] or name[0])] = None
-    return found
-
-
-IDGEN = arguments(TYPES["Cli"]["cli"], "cli")
+IDGEN = subcommands()
 # The last flag is Java's.
 EVERY_FLAG = set(re.findall(r"--?[a-z][a-z-]*", str(IDGEN))) | {"--enable-native-access"}
 STEPS = set(re.findall(r"^step_(\w+)", SCRIPTS, re.MULTILINE)) | {"--thorough", "--list", "--help"}
@@ -196,7 +146,7 @@ def missing_flags(line):
         if word.startswith("-") and word not in ("--help", "-h", "--version"):
             if word not in taken and word[:2] not in taken:
                 yield f"idgen {line.strip()}: there is no {word}"
-        elif word in taken:
+        elif taken.get(word) is not None:
             taken = {flag: None for flag in taken if flag[0] == "-"} | taken[word]
         elif any(inner is not None for inner in taken.values()) and re.match("[a-z]", word):
             yield f"idgen {line.strip()}: there is no {word}"
@@ -204,7 +154,7 @@ def missing_flags(line):
 
 
 def missing_commands(text):
-    lines = [inside for language, inside in BLOCK.findall(text) if language in ("sh", "text", "")]
+    lines = [inside for language, inside in BLOCK.findall(text) if language in ("sh", "console", "text", "")]
     lines += re.findall(r"^ {4}\S.*", BLOCK.sub("", text), re.MULTILINE) + code_spans(text)
     for line in "\n".join(lines).replace("\\\n", " ").splitlines():
         for command in re.findall(r"(?<![\w/.-])(?<!-p )idgen ([a-z-][^|;()>#`]*)", line):
@@ -226,10 +176,11 @@ def main():
     pages = texts(r"\.md$")
     count = 0
     for page, text in sorted(pages.items()):
+        if page.startswith(structure.COMMANDS):
+            continue
         for found in (
             open_blocks(text),
             missing_paths(page, text),
-            broken_links(page, text),
             missing_names(text),
             missing_messages(text),
             missing_commands(text),

@@ -1,4 +1,4 @@
-"""Checks the structure of the manual for pages.py: the length of pages, the index and the code map.
+"""Checks the structure of the manual for pages.py: the length of pages, the contents and the code map.
 
 Each check yields pairs of a page and a problem.
 """
@@ -13,7 +13,8 @@ from typing import Any, NamedTuple
 Problems = Iterator[tuple[str, str]]
 
 MOST_WORDS = 4000
-INDEX = "docs/README.md"
+INDEX = "docs/SUMMARY.md"
+COMMANDS = "docs/reference/commands/"
 ARCHITECTURE = "docs/concepts/architecture.md"
 # The layers of the diagram in the architecture, lowest first. Each has a pattern for the folders of
 # each of its boxes.
@@ -39,7 +40,7 @@ def problems(pages: Mapping[str, str]) -> Problems:
 
 def long_pages(pages: Mapping[str, str]) -> Problems:
     for page, text in pages.items():
-        if page != "CHANGELOG.md" and (words := len(text.split())) > MOST_WORDS:
+        if not page.startswith(("CHANGELOG.md", COMMANDS)) and (words := len(text.split())) > MOST_WORDS:
             yield page, f"it has {words} words, more than {MOST_WORDS}; split it by topic"
 
 
@@ -47,7 +48,7 @@ def unlisted_pages(pages: Mapping[str, str]) -> Problems:
     linked = {os.path.normpath(f"docs/{link}") for link in re.findall(r"\]\(([^)#\s]+)", pages[INDEX])}
     for page in pages:
         if page.startswith("docs/") and page != INDEX and page not in linked:
-            yield INDEX, f"the index does not link {page}"
+            yield INDEX, f"the contents do not list {page}, so the book lacks it"
 
 
 class Crate(NamedTuple):

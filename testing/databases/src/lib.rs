@@ -1,4 +1,4 @@
-//! Provides ids for tests on databases, and runs the examples of `docs/guides/databases.md`.
+//! Provides ids for tests on databases, and runs the examples of three guides.
 //! Users do not need this crate: it tests idgen itself.
 //!
 //! Each library has one module in `tests/`, which checks each scheme on each database. To add a
@@ -13,6 +13,16 @@ use idgen_testkit::SplitMix64;
 #[cfg(doctest)]
 #[doc = include_str!("../../../docs/guides/databases.md")]
 pub struct Guide;
+
+/// The example of ids for a given time, as a test.
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/guides/given-time.md")]
+pub struct GivenTime;
+
+/// The example of typed ids, as a test.
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/guides/typed-ids.md")]
+pub struct TypedIds;
 
 /// Runs a check for each 64-bit scheme that leaves the sign bit 0.
 #[macro_export]

@@ -96,13 +96,14 @@ def bits(idgen: Idgen) -> Iterator[str]:
         left: float = MARGIN
         for (kind, colour), count in fields(scheme["layout"]):
             width = (WIDTH - 2 * MARGIN) * count / scheme["bits"]
-            fitting = [label for label in (f"{kind} {count}", str(count)) if 6.8 * len(label) + 4 < width]
+            fitting = [label for label in (f"{kind} {count}", str(count)) if 8 * len(label) + 4 < width]
             yield from box(left, left + width, top, colour, *fitting[:1])
             left += width
-    for column, (kind, colour) in enumerate(dict([*KINDS.values(), FIXED]).items()):
-        left = MARGIN + 94 * column
+    left = MARGIN
+    for kind, colour in dict([*KINDS.values(), FIXED]).items():
         yield from box(left, left + 15, 368, colour, height=14)
         yield text(left + 19, 380, kind)
+        left += 40 + 8 * len(kind)
 
 
 # ---- a window, the reserve and a loss --------------------------------------------------
@@ -115,7 +116,7 @@ TIME_LINE = {
     "The store": [
         (0, FAILS, "green", "grants"),
         (FAILS, BACK, "red", "away"),
-        (BACK, GRANTS, "grey", "back, but waits 12 s"),
+        (BACK, GRANTS, "grey", "back, waits 12 s"),
         (GRANTS, END, "green", "grants"),
     ],
     "A process with a reserve": [

@@ -3,16 +3,16 @@
 use std::io::{self, BufWriter, Write};
 
 use clap::Args;
-use idgen::input::{Options, Value};
+use idgen::input::{Options, Value, escaped};
 use idgen::{Scheme, UnixTime};
 use idgen_loops::time::Times;
 use idgen_loops::{Backdater, Line};
 
-use crate::exit::Failure;
+use crate::exit::{Failure, note};
 use crate::input::Source;
 use crate::rows::{NewColumn, Rows};
 use crate::stdout;
-use crate::times::{TimeFlags, in_full, note_doubt, of_flag};
+use crate::times::{TimeFlags, at_hint, in_full, note_doubt, of_flag};
 
 /// The flags that mean nothing to ids for a given time, which come from no generator.
 const OF_A_GENERATOR: [&str; 6] = ["node", "block", "max_drift", "max_wait", "spread", "window"];
@@ -47,7 +47,7 @@ impl Backdated {
         if !self.times
             && (self.source.selects() || self.source.has_files() || self.new_column.is_given())
         {
-            return usage("--column, --key, --input and --add-column need --times");
+            return usage("a file, --column, --key, --input and --add-column need --times");
         }
         let has_time = self.times || self.at.is_some();
         if !has_time && (self.in_order || self.flags.is_given()) {
@@ -74,10 +74,22 @@ impl Backdated {
             None => self.write_each(&ids, &times, json),
         };
         note_doubt(&times);
+        if let Some(step) = times.step_back().filter(|_| self.in_order) {
+            note(&format!(
+                "{step}. --repeated-hour puts all its rows into one pass, so their ids are out of \
+                 order; export the times in UTC or with offsets"
+            ));
+        }
         done
     }
 
     fn write_each(&self, ids: &Backdater<'_>, times: &Times, json: bool) -> Result<(), Failure> {
+        for file in self.source.files().iter().filter(|file| !file.exists()) {
+            let name = file.to_string_lossy();
+            if let Some(hint) = at_hint(&name) {
+                return Err(Failure::Data(format!("there is no file {}; {hint}", escaped(&name))));
+            }
+        }
         // `ids` answers each row as it is read, so only the rows without an id arrive here.
         let explain = |cell: &Value| Err(ids.refusal(times.parse(&cell.text)?));
         let output = self.new_column.output(json, false)?;

@@ -42,6 +42,7 @@ impl Cli {
                 std::process::exit(0);
             }
             suggest_inspect(&mut error, &words);
+            suggest_at(&mut error, &words);
             // clap's error quotes the argument as it was typed, so it may be very long, or contain
             // a password or control characters. Hide the password, and shorten and escape the rest.
             let rendered = error.render().ansi().to_string();
@@ -71,6 +72,15 @@ fn suggest_inspect(error: &mut clap::Error, words: &[OsString]) {
     let mut words = words.iter().skip(1).filter(|_| error.kind() == ErrorKind::InvalidSubcommand);
     if let Some(hint) = words.find_map(|word| inspect_hint(word.to_str()?)) {
         error.remove(ContextKind::SuggestedSubcommand);
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(hint)]));
+    }
+}
+
+/// Adds the right flag to the error for `idgen generate --times TIME`.
+fn suggest_at(error: &mut clap::Error, words: &[OsString]) {
+    let mut rest = words.iter().skip_while(|word| *word != "generate");
+    let next = rest.find(|word| *word == "--times").and_then(|_| rest.next()?.to_str());
+    if let Some(hint) = next.and_then(crate::times::at_hint) {
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(hint)]));
     }
 }

@@ -37,6 +37,7 @@ Examples:
   idgen generate uuid-v7 --prefix order
   idgen generate ulid --at 2024-01-01 -n 3
   printf '2024-01-01 09:30\\n' | idgen generate uuid-v7 --times --zone UTC
+  idgen generate uuid-v7 --times --column created_at --zone UTC orders.csv
   idgen generate -n 5 --store postgres://app@db/shop
 
 If the scheme has node ids, each process locks one in the state folder: the one that --node names, \

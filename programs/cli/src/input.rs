@@ -151,6 +151,7 @@ pub(crate) fn advice(fault: &Fault) -> &'static str {
     match fault {
         Fault::Encoding => "for Latin-1, use --encoding latin-1",
         Fault::Several => "select it with --column or --key",
+        Fault::LongId => "if it is a line of a log, select a value with --key",
         Fault::LikeSkipped(_) => "if it is a header, give the column's name with --column",
         Fault::NoKey(_) => "--key selects another one",
         _ => "",

@@ -85,6 +85,12 @@ pub(crate) fn of_flag(times: &Times, flag: &str, text: &str) -> Result<UnixTime,
     times.parse(text).map_err(|why| Failure::Usage(format!("{flag}: {}", in_full(&why))))
 }
 
+/// Names the right flag, if an argument after `--times` is a time instead of a file.
+pub(crate) fn at_hint(argument: &str) -> Option<String> {
+    let is_time = Times::new(Rules::default(), SystemClock.wall()).read(argument).is_ok();
+    is_time.then(|| "--times reads a file; for a single time, use --at".into())
+}
+
 /// Prints the reader's warning, if it has one.
 pub(crate) fn note_doubt(times: &Times) {
     times.warning().into_iter().for_each(note);

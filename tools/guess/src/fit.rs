@@ -64,6 +64,10 @@ pub struct Fit {
     pub probability: f64,
     /// Four in five decoded times differ from the recorded ones by at most this much.
     pub error: Duration,
+    /// The number of ids that get their recorded times, apart from a plausible lag.
+    pub matches: usize,
+    /// The greatest difference between a decoded and a recorded time among those ids.
+    pub max_error: Duration,
     /// What speaks for this way, in words.
     pub why: String,
 }
@@ -123,6 +127,8 @@ struct Line {
     epoch: i128,
     /// How far the epochs of single ids are from `epoch`.
     spread: i128,
+    /// The epoch that each id implies.
+    epochs: Vec<i128>,
 }
 
 impl Times {
@@ -146,7 +152,7 @@ impl Times {
         };
         let differences: Vec<_> = ids.iter().filter_map(difference).collect();
         let has_enough = 5 * differences.len() >= 4 * ids.len();
-        let (middle, spread) = middle_and_spread(differences).filter(|_| has_enough)?;
+        let (middle, spread) = middle_and_spread(differences.clone()).filter(|_| has_enough)?;
         let tolerance = self.tolerance(1_000_000_000);
         let offset = if middle.abs() <= tolerance { 0 } else { nearest(middle, OFFSET_STEP) };
         let error = (middle - offset).abs() + spread;
@@ -163,8 +169,10 @@ impl Times {
             }
             _ => format!("this known format fits if the recorded times are in UTC{hours:+}"),
         };
+        let (matches, max_error) = near(&differences, offset, tolerance.max(error));
         let error = duration(error);
-        Some((Fit { known: Some(format), scheme, probability: 0.99, error, why }, offset))
+        let known = Some(format);
+        Some((Fit { known, scheme, probability: 0.99, error, matches, max_error, why }, offset))
     }
 
     /// Fits an unknown system whose time begins `top` bits below the highest bit.
@@ -187,11 +195,15 @@ impl Times {
                 continue;
             };
             let (name, timebase, text) = (Name::new("custom"), Some(base), Form::Decimal);
+            let error = line.spread + (line.epoch - epoch).abs();
+            let (matches, max_error) = near(&line.epochs, epoch, self.tolerance(line.tick) + error);
             fits.push(Fit {
                 known: None,
                 scheme: Some(Scheme { name, layout, timebase, text }),
                 probability: line.weight * gain,
-                error: duration(line.spread + (line.epoch - epoch).abs()),
+                error: duration(error),
+                matches,
+                max_error,
                 why,
             });
         }
@@ -215,7 +227,8 @@ impl Times {
             let epoch = |&(word, time): &(u128, i128)| {
                 time + (self.precision - length) / 2 - ticks(word) * length
             };
-            let Some((epoch, spread)) = middle_and_spread(pairs.iter().map(epoch).collect()) else {
+            let epochs: Vec<_> = pairs.iter().map(epoch).collect();
+            let Some((epoch, spread)) = middle_and_spread(epochs.clone()) else {
                 continue;
             };
             // A system counts from 1970 or later, and its ids are rarely from its first day.
@@ -231,7 +244,8 @@ impl Times {
             // An age of a year to 16 years is usual. A shift that is too large by one halves it.
             let years = age as f64 / (365 * DAY) as f64;
             let of_age = if years > 16.0 && epoch > DAY { 0.1 } else { years.min(1.0) };
-            lines.push(Line { tick, shift, weight: share * of_shift * of_age, epoch, spread });
+            let weight = share * of_shift * of_age;
+            lines.push(Line { tick, shift, weight, epoch, spread, epochs });
         }
         lines
     }
@@ -293,6 +307,12 @@ fn middle_and_spread(mut values: Vec<i128>) -> Option<(i128, i128)> {
     values.iter_mut().for_each(|value| *value = (*value - middle).abs());
     values.sort_unstable();
     Some((middle, values[(4 * values.len()).div_ceil(5) - 1]))
+}
+
+/// The number of values within `limit` of `target`, and the greatest distance among them.
+fn near(values: &[i128], target: i128, limit: i128) -> (usize, Duration) {
+    let distances = values.iter().map(|value| (value - target).abs()).filter(|&it| it <= limit);
+    (distances.clone().count(), duration(distances.max().unwrap_or(0)))
 }
 
 /// The multiple of `step` that is nearest to the value.

@@ -4,6 +4,7 @@ use crate::cells::Separator;
 use crate::encoding::lenient;
 use crate::escape::excerpt;
 use crate::options::Content;
+use crate::stamp::may_have_fraction;
 use crate::values::Values;
 
 /// Where the values of a table are.
@@ -21,6 +22,8 @@ pub(crate) struct Column {
     /// rows.
     pub(crate) start: u64,
     pub(crate) values: Values,
+    /// Whether the comma after each time may as well begin its milliseconds.
+    pub(crate) may_cut_times: bool,
 }
 
 impl Column {
@@ -32,9 +35,24 @@ impl Column {
         rows: impl Iterator<Item = &'a str>,
         content: Content,
     ) -> Self {
-        let cells = rows.filter_map(|row| cell_of(row, &separator, index, count));
+        let mut may_cut_times =
+            content == Content::Times && index == 0 && separator == Separator::Byte(b',');
+        let cells = rows.filter_map(|row| {
+            let cell = cell_of(row, &separator, index, count)?;
+            may_cut_times = may_cut_times && may_have_fraction(row);
+            Some(cell)
+        });
         let values = Values::new(cells, content);
-        Self { separator, index, count, header: None, is_header_doubtful: false, start: 0, values }
+        Self {
+            separator,
+            index,
+            count,
+            header: None,
+            is_header_doubtful: false,
+            start: 0,
+            values,
+            may_cut_times,
+        }
     }
 
     /// The selected cell, if the line is as wide as the table.
@@ -85,8 +103,13 @@ impl Column {
         row.contains(&b'"') && self.cell(&lenient(row)).is_some_and(is_other)
     }
 
-    /// Tells the user about a doubtful header.
+    /// Tells the user about a doubtful header or separator.
     pub(crate) fn note(&self) -> Option<String> {
+        if self.may_cut_times && self.header.is_none() {
+            let note = "the three digits after each time were taken for the next column; if they are \
+                milliseconds, replace the comma before them with a dot, and cut off the text after them";
+            return Some(note.into());
+        }
         let (number, line) = self.header.as_ref().filter(|_| self.is_header_doubtful)?;
         Some(format!("line {number} was taken for a header: '{}'", excerpt(line)))
     }

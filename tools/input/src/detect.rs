@@ -18,6 +18,7 @@ use crate::log::values_of;
 use crate::number::is_digits;
 use crate::options::{Content, Options};
 use crate::sql::{self, Dump};
+use crate::stamp::begins_log;
 use crate::table::Table;
 use crate::text::{Text, unmarked};
 use crate::time::looks_like_time;
@@ -103,6 +104,11 @@ fn detected(text: &mut Text<'_>, options: &Options) -> Result<Structure, Error> 
     if options.key.is_none() && begins_markup(&first) {
         let advice = "export the ids as CSV, or name an attribute with --key";
         return Err(Error::NotText { kind: "XML or HTML", advice });
+    }
+    // The first column of a log is its time too, even if that has a comma in it.
+    let wants_start = options.key.is_none() && matches!(selection, None | Some("1"));
+    if content == Content::Times && wants_start && begins_log(&first) {
+        return Ok(lines(Kind::Stamped));
     }
     let value = content.bare(&first);
     let is_time = content == Content::Times && looks_like_time(value);

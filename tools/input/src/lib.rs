@@ -60,6 +60,7 @@ mod reader;
 mod record;
 mod skip;
 mod sql;
+mod stamp;
 mod table;
 mod text;
 mod time;

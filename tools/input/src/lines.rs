@@ -13,6 +13,7 @@ use crate::log;
 use crate::options::Content;
 use crate::record::{Record, Sink, Value, deliver};
 use crate::skip::Skip;
+use crate::stamp;
 use crate::words::{
     contains_id, is_comment, is_decoration, is_word_char, kind_of_decoration, only_id,
 };
@@ -64,6 +65,8 @@ pub(crate) enum Kind {
     /// Log lines, of which some contain `key` with a value. `is_found` tells whether any line did
     /// so far.
     Log { key: String, is_found: bool },
+    /// Log lines, of which most begin with a time.
+    Stamped,
 }
 
 impl Lines {
@@ -126,6 +129,12 @@ impl Lines {
                 }
                 return;
             }
+            Kind::Stamped => {
+                return match stamp::time_of(&text) {
+                    Some(time) => deliver(number, time.as_bytes(), self.content, sink),
+                    None => sink.skipped(number, Skip::WithoutKey),
+                };
+            }
             _ if begins_object(&text) => self.object(number, line),
             Kind::Objects => self.refuse(number, line, Fault::Json("the line is not an object")),
             Kind::Ids if self.content == Content::Times => {
@@ -143,7 +152,7 @@ impl Lines {
     /// Why the line gives no record, if that is plain without parsing it.
     fn skip(&self, line: &str) -> Option<Skip> {
         match self.kind {
-            Kind::Log { .. } => None,
+            Kind::Log { .. } | Kind::Stamped => None,
             Kind::Names if line == "\x1a" => Some(Skip::Decoration),
             Kind::Names => line.trim().is_empty().then_some(Skip::Empty),
             _ if is_decoration(line) => Some(kind_of_decoration(line)),
@@ -166,7 +175,8 @@ impl Lines {
         if let Some(only) = (is_row && self.is_searching).then(|| only_id(text)).flatten() {
             return self.records.push_back(Record { number, value: Value::id(only) });
         }
-        if is_other_column || is_row {
+        let is_log = !is_verbatim && log::has_further_pair(id.text);
+        if is_other_column || is_row || is_log {
             return self.refuse(number, line, Fault::Several);
         }
         let value = match Value::of_bare(id) {

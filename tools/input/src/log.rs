@@ -79,6 +79,12 @@ pub(crate) fn values_of<'a>(key: &str, line: &'a str, content: Content) -> Vec<&
     line.to_ascii_lowercase().match_indices(&key.to_ascii_lowercase()).filter_map(value).collect()
 }
 
+/// Whether a pair such as `level=info` follows the first word of the text.
+pub(crate) fn has_further_pair(text: &str) -> bool {
+    let is_pair = |word: &str| word.split_once('=').is_some_and(|(key, _)| !key.is_empty());
+    text.split(' ').skip(1).any(is_pair)
+}
+
 /// The time with which the rest of a line begins.
 fn unquoted_time(rest: &str) -> Option<&str> {
     // A closing bracket ends the value, unless it is that of a zone.

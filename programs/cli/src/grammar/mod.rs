@@ -127,10 +127,9 @@ impl<'a> Line<'a> {
                 return;
             }
         } else {
-            values.retain(|(_, text)| {
-                self.is_given(&["times"])
-                    && !is_scheme(text)
-                    && (is_file(text) || text.contains('.'))
+            values.retain(|(_, text)| match has_table {
+                true => !is_scheme(text) && (is_file(text) || text.contains('.')),
+                false => is_file(text) && text.contains('.'),
             });
         }
         values.into_iter().for_each(|(at, _)| self.make_flag(at, "--input"));

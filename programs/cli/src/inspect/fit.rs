@@ -180,10 +180,12 @@ fn shift(fit: &Fit) -> Option<u8> {
 }
 
 fn text(fit: &Fit, ids: usize) -> String {
+    let all = counted(ids as u64, "time");
+    let times = if fit.matches < ids { format!("{} of {all}", fit.matches) } else { all };
     let mut rows = vec![
         ("guess", percent(fit.probability)),
         ("why", fit.why.clone()),
-        ("fits", format!("{} to within {:?}", counted(ids as u64, "time"), fit.error)),
+        ("fits", format!("{times} to within {:?}", fit.max_error)),
     ];
     rows.extend(shift(fit).map(|bits| {
         ("shift", format!("{bits} bits; how node id and sequence share them is assumed"))
@@ -203,6 +205,7 @@ fn record(fit: &Fit, ids: usize) -> String {
         "tick_nanos": base.map(|base| base.tick_nanos()),
         "shift": shift(fit),
         "ids": ids,
+        "matches": fit.matches,
         "error_seconds": fit.error.as_secs_f64(),
         "probability": (fit.probability * 1e3).round() / 1e3,
         "why": fit.why,

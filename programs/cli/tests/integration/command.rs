@@ -303,6 +303,8 @@ fn sql_prints_a_script_or_explains_why_not() {
 fn every_example_of_the_help_texts_runs() {
     // Use a new state folder, so that the node ids of the examples are free.
     let folder = tempfile::tempdir().unwrap();
+    let files = tempfile::tempdir().unwrap();
+    std::fs::write(files.path().join("orders.csv"), "n,created_at\n1,2024-01-01 09:30\n").unwrap();
     let mut examples = 0;
     for command in [
         "",
@@ -327,6 +329,7 @@ fn every_example_of_the_help_texts_runs() {
             for stage in example.split(" | idgen ") {
                 let output = idgen(stage)
                     .env("IDGEN_STATE", folder.path())
+                    .current_dir(files.path())
                     .write_stdin(shown)
                     .output()
                     .unwrap();

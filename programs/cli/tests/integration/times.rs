@@ -138,6 +138,98 @@ fn a_time_in_a_log_is_not_cut_to_its_date() {
 }
 
 #[test]
+fn the_time_at_the_start_of_a_log_is_read_whole() {
+    for line in [
+        "2024-03-01 09:15:30,123 INFO order=1 created",
+        "2024-03-01 09:15:30,123 - shop.orders - WARNING - late, again",
+        "[2024-03-01 09:15:30,123] ERROR failed",
+        "2024-03-01 10:15:30.123 +01:00 [INF] created",
+        "2024-03-01T09:15:30.123Z INFO created",
+        "2024-03-01T09:15:30.123Z order created",
+    ] {
+        for flags in ["--times --zone UTC", "--times --zone UTC --column 1"] {
+            let (code, times, notes) = generate(flags, &format!("{line}\n  at Main.run\n{line}\n"));
+            assert_eq!(times, ["2024-03-01T09:15:30.123Z"; 2], "{line}: {notes}");
+            assert!(code == 0 && notes.contains("1 without"), "{line}: {notes}");
+        }
+    }
+}
+
+#[test]
+fn text_after_a_time_is_not_misread() {
+    let flags = "--times --zone UTC --column 1";
+    for (row, is_doubtful) in [("123,INFO", false), ("123 Main Street", true)] {
+        let (_, times, notes) = generate(flags, &format!("2024-01-02 09:30:00,{row}\n"));
+        assert!(
+            times == [FIRST] && notes.contains("milliseconds") == is_doubtful,
+            "{row}: {notes}"
+        );
+    }
+    for (line, advice) in [
+        ("2024-01-02 09:30:00 NPT INFO created", "unknown zone NPT"),
+        ("2024-01-02 09:30:00 order created", "cut off the rest"),
+    ] {
+        let (code, _, error) = generate("--times --zone UTC", line);
+        assert!(code == 1 && error.contains(advice), "{error}");
+    }
+}
+
+#[test]
+fn a_log_with_keys_gets_the_advice_to_select_one() {
+    let log = format!("time={FIRST} level=info order=1\n");
+    assert!(generate("--times", &log).2.contains("key 'time' has one"));
+    for command in ["generate ulid --times", "verify", "inspect", "convert snowflake hex"] {
+        let (code, _, error) = run(command, &log);
+        assert!(code == 1 && error.contains("--key"), "{command}: {error}");
+    }
+    assert_eq!(generate("--times --key time", &log).1, [FIRST]);
+    assert_eq!(run("verify --key order", &log).0, 0);
+    assert_eq!(run("verify --scheme text", &log).0, 0);
+}
+
+#[test]
+fn a_misplaced_file_or_time_gets_the_right_flag() {
+    for (flags, expected, advice) in [
+        ("--column created_at Cargo.toml", 2, "need --times"),
+        ("Cargo.toml", 2, "need --times"),
+        ("--times 2024-03-01", 2, "use --at"),
+        ("--times 2024-03-01T09:15:30.123Z", 1, "use --at"),
+    ] {
+        let (code, _, error) = generate(flags, "");
+        assert!(code == expected && error.contains(advice), "{flags}: {error}");
+    }
+}
+
+#[test]
+fn both_passes_of_the_repeated_hour_get_one_warning() {
+    let rows = |times: &str| times.split(' ').map(|it| format!("2024-10-27 {it}\n")).collect();
+    let [both, one]: [String; 2] =
+        ["01:59 02:10 02:50 02:05 02:40 03:01", "02:10 02:10 02:50"].map(rows);
+    for pass in ["earlier", "later"] {
+        let flags = format!("--times --in-order --zone Europe/Berlin --repeated-hour {pass}");
+        let (code, _, notes) = generate(&flags, &both);
+        assert!(code == 0 && notes.matches("out of order").count() == 1, "{notes}");
+        assert_eq!(generate(&flags, &one).2, "");
+    }
+}
+
+#[test]
+fn a_fit_counts_only_the_times_that_it_explains() {
+    for epoch in [1_288_834_974_657, 1_546_300_800_000_u64] {
+        let row = |day: u64| {
+            let seconds = 1_700_000_000 + day * 864_013;
+            let recorded = seconds + if day == 5 { 3_600 } else { 0 };
+            format!("{},{recorded}\n", (seconds * 1_000 - epoch) << 22)
+        };
+        for (count, expected) in [(5, " 5 times to within"), (6, " 5 of 6 times to within")] {
+            let table = format!("id,at\n{}", (0..count).map(row).collect::<String>());
+            let shown = run("inspect --time-column at", &table).1;
+            assert!(shown.contains(&format!("fits  {expected}")), "{shown}");
+        }
+    }
+}
+
+#[test]
 fn the_flag_that_an_error_names_settles_it() {
     for (flags, text, way, time) in [
         ("", "2024-01-02 09:30", "--zone UTC", FIRST),

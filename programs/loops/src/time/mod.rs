@@ -9,7 +9,7 @@ mod unit;
 mod written;
 mod zone;
 
-use std::cell::{OnceCell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 
 use idgen::UnixTime;
 use idgen_input::excerpt;
@@ -95,6 +95,10 @@ pub struct Times {
     now: UnixTime,
     zones: RefCell<Zones>,
     warning: OnceCell<String>,
+    /// The last local time that was in a repeated hour, as seconds and nanoseconds.
+    last_repeated: Cell<Option<(i64, u32)>>,
+    /// The local seconds before and after the first step back within a repeated hour.
+    step_back: OnceCell<[i64; 2]>,
 }
 
 impl Times {
@@ -105,7 +109,15 @@ impl Times {
             Format::Pattern(pattern) => Pattern::new(pattern),
             _ => None,
         };
-        Self { rules, pattern, now, zones: RefCell::default(), warning: OnceCell::new() }
+        Self {
+            rules,
+            pattern,
+            now,
+            zones: RefCell::default(),
+            warning: OnceCell::new(),
+            last_repeated: Cell::new(None),
+            step_back: OnceCell::new(),
+        }
     }
 
     /// Reads a time whose zone must be known. A date alone is in UTC, unless the rules have a zone.
@@ -134,6 +146,13 @@ impl Times {
     /// A warning about the first number that was read as Unix time, and likely has another unit.
     pub fn warning(&self) -> Option<&str> {
         self.warning.get().map(String::as_str)
+    }
+
+    /// Describes the first step back within a repeated hour. In sorted rows, the second pass through
+    /// that hour begins there.
+    pub fn step_back(&self) -> Option<String> {
+        let [from, to] = self.step_back.get()?.map(civil);
+        Some(format!("the times go back from {from} to {to}, in the hour that repeats"))
     }
 
     fn reading(&self, text: &str) -> Result<Reading, Refusal> {
@@ -166,7 +185,7 @@ impl Times {
         }
         match Written::iso(text) {
             Some(written) => self.placed(&written),
-            None => self.relative(&text.to_lowercase()).map(exact),
+            None => self.relative(text).map(exact),
         }
     }
 
@@ -233,8 +252,10 @@ impl Times {
             {
                 Ok(Some(before))
             }
-            (Offsets::Repeated(before, _), Some(RepeatedHour::Earlier)) => Ok(Some(before)),
-            (Offsets::Repeated(_, after), Some(RepeatedHour::Later)) => Ok(Some(after)),
+            (Offsets::Repeated(before, after), Some(pass)) => {
+                self.watch_order(written, before - after);
+                Ok(Some(if matches!(pass, RepeatedHour::Earlier) { before } else { after }))
+            }
             (Offsets::Repeated(before, after), None) => Err(refusal(
                 &both("repeated", before, after),
                 "choose with --repeated-hour earlier or --repeated-hour later",
@@ -245,13 +266,46 @@ impl Times {
         }
     }
 
-    /// Reads `now`, `today`, `yesterday`, or a span with `ago`.
-    fn relative(&self, words: &str) -> Result<UnixTime, Refusal> {
-        if !matches!(words, "now" | "today" | "yesterday") && !words.ends_with("ago") {
-            return Err(refusal(
+    /// Records a time from a stretch of `length` seconds that the clocks show twice.
+    fn watch_order(&self, written: &Written<'_>, length: i32) {
+        let time = (written.seconds, written.nanos);
+        if let Some(last) = self.last_repeated.replace(Some(time))
+            && time < last
+            && last.0 - time.0 < length.into()
+        {
+            _ = self.step_back.set([last.0, time.0]);
+        }
+    }
+
+    /// Explains a text that has no known spelling. It may be a line of a log.
+    #[cold]
+    fn unknown_spelling(&self, text: &str) -> Refusal {
+        let is_time = |part: &str| scanner::scan(part, &self.rules.format).is_some();
+        let mut starts = text.match_indices(' ').map(|(at, _)| &text[..at]);
+        if starts.any(|start| start.contains(':') && is_time(start.trim_matches(['[', ']']))) {
+            let advice =
+                "cut off the rest first, unless it is part of the time and needs --time-format";
+            return refusal("is not a time, but begins with one", advice);
+        }
+        let pairs = || text.split(' ').filter_map(|word| word.split_once('='));
+        let advice = "select the time with --key NAME";
+        match pairs().find(|(_, value)| is_time(value.trim_matches(['"', '\'']))) {
+            Some((key, _)) => {
+                refusal(&format!("is not a time, but its key '{}' has one", excerpt(key)), advice)
+            }
+            None if pairs().next().is_some() => refusal("is not a time, but has keys", advice),
+            None => refusal(
                 "is not a time",
                 "write one like 2024-01-02T09:30:00Z, or give its pattern with --time-format",
-            ));
+            ),
+        }
+    }
+
+    /// Reads `now`, `today`, `yesterday`, or a span with `ago`.
+    fn relative(&self, text: &str) -> Result<UnixTime, Refusal> {
+        let words = &*text.to_lowercase();
+        if !matches!(words, "now" | "today" | "yesterday") && !words.ends_with("ago") {
+            return Err(self.unknown_spelling(text));
         }
         let name = self.rules.zone.as_deref().unwrap_or("UTC");
         let zone = zone::find(name).ok_or_else(|| unknown_zone(name))?;

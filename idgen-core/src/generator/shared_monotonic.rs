@@ -153,6 +153,13 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> SharedMonotonic<S, T, R> {
         })
     }
 
+    /// Waits for one id. This is a function of its own, so that callers inline `generate`.
+    #[cold]
+    #[inline(never)]
+    fn one_after(&self, stall: Stall) -> Result<Id<S>, GenerateError> {
+        Ok(self.wait(Wants::One, stall, || self.try_generate())?.or_given(id_of))
+    }
+
     /// Waits in the queue. Only a scheme with few random bits has ticks that fill up often.
     #[cold]
     fn wait<X>(
@@ -207,11 +214,9 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Generator for SharedMonotonic<S, T,
         self.reserve(1).map(|(first, _)| id_of(first))
     }
 
+    #[inline]
     fn generate(&self) -> Result<Id<S>, GenerateError> {
-        match self.try_generate() {
-            Ok(id) => Ok(id),
-            Err(stall) => Ok(self.wait(Wants::One, stall, || self.try_generate())?.or_given(id_of)),
-        }
+        self.generate_or(|stall| self.one_after(stall))
     }
 
     fn try_fill(&self, out: &mut [Id<S>]) -> Result<usize, Stall> {

@@ -61,6 +61,10 @@ fn drive<P: Turn, R>(
             Until::Window => wait_for(u64::MAX, planned),
             Until::Turn => place.sleep(planned),
         };
+        // Some sources of ticks sleep only in whole ticks. Such a sleep counts in full, unless the
+        // caller polls for a lease, whose keeper may have been stopped too.
+        let may_round_up = until == Until::Window && poll == Duration::MAX;
+        let planned = if may_round_up { planned.max(elapsed) } else { planned };
         match attempt(&mut place, wait.woke(planned, elapsed, max_wait(wait.stall))) {
             Some(Ok(made)) => return Ok(made),
             Some(Err(again)) => wait.stall = again,

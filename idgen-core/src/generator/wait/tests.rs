@@ -148,6 +148,19 @@ fn no_driver_waits_for_a_layout_that_has_ended() {
 }
 
 #[test]
+fn sleeps_that_take_whole_ticks_count_in_full() {
+    let tick = Duration::from_secs(1);
+    let sleeps = core::cell::Cell::new(0);
+    let wait_for = |_, _| {
+        sleeps.set(sleeps.get() + 1);
+        tick
+    };
+    let result = block_alone(SCHEME, STALLS[0], 8 * tick, wait_for, || Err::<(), _>(STALLS[0]));
+    assert!(result.is_err());
+    assert_eq!(sleeps.get(), 8);
+}
+
+#[test]
 fn a_caller_is_urgent_after_a_quarter_of_its_time() {
     let mut wait = Wait::new(SCHEME, STALLS[1]);
     let urgency = [(); 3].map(|()| wait.woke(TICK, TICK, 8 * TICK).is_urgent);

@@ -8,7 +8,9 @@ releases=(c8a9c35 ec6ade7 5182362f 1cded443)
 # with one of these entries. Give the reason for each entry in a comment.
 harmless=(
     "idgen_sim " # a tool of this workspace, which no other program uses
-    "idgen_lease enum_missing enum idgen_lease::ErrorKind," # a re-export now, which names.py finds
+    "idgen_lease enum_missing: enum idgen_lease::ErrorKind," # a re-export now, which names.py finds
+    # Its variants have fields, so no program can cast one to a number.
+    "idgen_lease enum_no_repr_variant_discriminant_changed: variant StoreError::"
 )
 
 # unpack_release COMMIT FOLDER: replaces the folder with the files of a release.
@@ -35,7 +37,7 @@ step_api() {
     done
     while IFS= read -r line; do
         # An item that has left the documentation still compiles.
-        [[ $line != *_now_doc_hidden\ * ]] || continue
+        [[ $line != *_now_doc_hidden:* ]] || continue
         for start in "${harmless[@]}"; do
             [[ $line != "$start"* ]] || continue 2
         done
@@ -45,7 +47,7 @@ step_api() {
     echo "$count libraries still have everything that they had at $released"
 }
 
-# compare LIBRARY: prints the reports of cargo-semver-checks, as `LIBRARY LINT ITEM`.
+# compare LIBRARY: prints the reports of cargo-semver-checks, as `LIBRARY LINT: ITEM`.
 compare() {
     local report=$scratch/report status=0
     # Skip a library that was removed; names.py reports it.

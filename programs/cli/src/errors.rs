@@ -15,7 +15,7 @@ const SHOWN: u64 = 5;
 /// The errors of one run.
 #[derive(Default)]
 pub(crate) struct RowErrors {
-    /// Whether to print every error, as a person who types the rows needs it.
+    /// Whether to print every error, so that each row that is typed at a terminal gets an answer.
     pub(crate) shows_all: bool,
     kinds: Vec<Kind>,
 }

@@ -89,6 +89,6 @@ pub const GOALS: &[Goal] = &[
     goal("inspect lines, decimal", "snowflake/inspect/lines/idgen", "std", 1.0),
     goal("inspect lines, UUID", "uuid-v7/inspect/lines/idgen", "uuid", 1.0),
     goal("verify words", "snowflake/verify/words/idgen", "sort", 1.0),
-    beside("verify words, one id a tick", "snowflake/verify/words-sparse/idgen", "sort"),
+    goal("verify words, one id a tick", "snowflake/verify/words-sparse/idgen", "sort", 1.0),
     goal("verify lines, decimal", "snowflake/verify/lines/idgen", "sort", 1.0),
 ];

@@ -60,6 +60,7 @@ mod report;
 mod rounding;
 mod sample;
 mod scan;
+mod shares;
 mod sorter;
 mod source;
 mod tally;

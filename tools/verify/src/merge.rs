@@ -4,7 +4,7 @@
 //! piece has a smaller one. If the pieces do not overlap, one step emits a whole piece.
 //!
 //! If the pieces interleave closely, each step would emit only a few ids, which is slow. In that
-//! case, a step copies the next ids of all pieces into a buffer that fits the cache, and sorts them
+//! case, a step copies the next ids of all pieces into a buffer that fits the cache, and merges them
 //! there.
 
 use std::fs::File;
@@ -13,12 +13,12 @@ use std::path::Path;
 
 use crate::error::Error;
 use crate::order::{Key, Order, Record};
+use crate::shares::Shares;
 
-/// If a step would emit fewer ids than this, it is faster to take ids from all pieces and sort
-/// them.
+/// If a step would emit fewer ids than this, it is faster to take ids from all pieces at once.
 const MIN_STEP: usize = 8;
 
-/// The most ids that one piece contributes when ids from all pieces are sorted together.
+/// The most ids that one piece contributes when ids from all pieces are taken at once.
 const MAX_SHARE: usize = 1_024;
 
 /// A sorted piece on the disk.
@@ -68,7 +68,7 @@ impl<W: Record> Run<W> {
         &self.words[self.at..]
     }
 
-    /// The piece's next ids, up to [`MAX_SHARE`], to be sorted together with those of other pieces.
+    /// The piece's next ids, up to [`MAX_SHARE`], to be merged with those of other pieces.
     fn share(&self) -> &[W] {
         &self.left()[..self.left().len().min(MAX_SHARE)]
     }
@@ -104,7 +104,7 @@ impl<W: Record> Merge<W> {
         mut self,
         mut see: impl FnMut(&[W]) -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let mut buffer = Vec::new();
+        let mut shares = Shares::default();
         while let Some(&(_, least)) = self.heap.first() {
             let run = &mut self.runs[least];
             let others = self.heap.get(1..3.min(self.heap.len())).unwrap_or(&[]);
@@ -113,8 +113,8 @@ impl<W: Record> Merge<W> {
                 None => run.left().len(),
             };
             if words < MIN_STEP.min(run.left().len()) {
-                self.take_from_all(&mut buffer)?;
-                see(&buffer)?;
+                self.take_from_all(&mut shares)?;
+                see(shares.words())?;
                 self = Self::new(self.order, self.runs);
                 continue;
             }
@@ -131,9 +131,9 @@ impl<W: Record> Merge<W> {
         Ok(())
     }
 
-    /// Replaces the buffer with the next ids of the merge. The heap is out of date afterwards.
-    fn take_from_all(&mut self, buffer: &mut Vec<W>) -> Result<(), Error> {
-        buffer.clear();
+    /// Replaces `shares` with the next ids of the merge. The heap is out of date afterwards.
+    fn take_from_all(&mut self, shares: &mut Shares<W>) -> Result<(), Error> {
+        shares.clear();
         // `share` returns only the next few ids of a piece, so not all of them are safe to emit
         // yet. Suppose that one piece's share ends at 50 and another's at 80. The first piece may
         // continue with 51, which must come before 80. So take ids only up to the smallest of these
@@ -143,10 +143,10 @@ impl<W: Record> Merge<W> {
         for &(_, index) in &self.heap {
             let run = &mut self.runs[index];
             let words = self.order.up_to(run.share(), bound);
-            buffer.extend_from_slice(&run.share()[..words]);
+            shares.push(&run.share()[..words]);
             run.advance(words)?;
         }
-        self.order.sort(buffer);
+        self.order.merge(shares);
         Ok(())
     }
 

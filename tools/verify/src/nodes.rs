@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 
 use idgen_core::Word;
+use idgen_core::hint::cold_path;
 
 /// The greatest number of nodes that are tracked. Ids of further nodes are still counted and
 /// checked for duplicates, but not for order and gaps. In practice, only schemes with random node
@@ -20,9 +21,9 @@ pub(crate) struct Node<W> {
     pub(crate) last: W,
     pub(crate) file: u32,
     pub(crate) ticks: Ticks,
-    /// `sequence` is the sequence number of the last id seen. `left_out` counts the sequence
-    /// numbers that are missing between ids of the same tick.
-    pub(crate) sequence: u64,
+    /// The node's greatest id that the scan of the sorted ids has reached.
+    pub(crate) scanned: W,
+    /// How many sequence numbers are missing between ids of the same tick.
     pub(crate) left_out: u64,
     pub(crate) zeros: u64,
 }
@@ -44,21 +45,38 @@ impl Ticks {
     /// Records a tick. Returns whether it is the same as the last one.
     #[inline]
     pub(crate) fn see(&mut self, tick: u64) -> bool {
-        if tick == self.last && self.count > 0 {
-            return true;
+        if self.count == 0 {
+            *self = Self { first: tick, last: tick, count: 1, ..Self::default() };
+            return false;
         }
-        if self.count > 0 {
-            let wide = tick.saturating_sub(self.last);
-            if wide > self.widest {
-                (self.widest, self.widest_from) = (wide, self.last);
-            }
-            self.count += 1;
-        } else {
-            self.first = tick;
-            self.count = 1;
+        self.see_further(tick)
+    }
+
+    /// Like `see`, for any tick but the first.
+    #[inline]
+    pub(crate) fn see_further(&mut self, tick: u64) -> bool {
+        let distance = tick - self.last;
+        if distance > self.widest {
+            cold_path();
+            self.widest = distance;
+            self.widest_from = self.last;
         }
+        self.count += u64::from(distance > 0);
         self.last = tick;
-        false
+        distance == 0
+    }
+
+    /// Records a tick, unless it is the first, equals the last one, or ends the widest gap so far.
+    /// Returns whether it has recorded the tick.
+    #[inline]
+    pub(crate) fn see_if_ordinary(&mut self, tick: u64) -> bool {
+        // A distance of 0 wraps around. Before the second tick, `widest` is 0.
+        let is_ordinary = (tick - self.last).wrapping_sub(1) < self.widest;
+        if is_ordinary {
+            self.count += 1;
+            self.last = tick;
+        }
+        is_ordinary
     }
 }
 
@@ -131,6 +149,11 @@ impl<W: Word> Nodes<W> {
             self.known.push(Node { node, ..Node::default() });
         }
         self.known.get_mut(index)
+    }
+
+    /// The table `dense` of [`NodeIndex`], and the nodes that its entries refer to.
+    pub(crate) fn table(&mut self) -> (&[u32], &mut [Node<W>]) {
+        (&self.index.dense, &mut self.known)
     }
 
     /// The node ids, by descending number of ids.

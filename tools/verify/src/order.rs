@@ -4,6 +4,8 @@ use bytemuck::Pod;
 use idgen_core::Word;
 use idgen_core::layout::{Layout, LayoutError, Undressing};
 
+use crate::shares::Shares;
+
 /// An id's integer type, which can be written to disk as its raw bytes.
 pub(crate) trait Record: Word + Pod {}
 
@@ -27,9 +29,34 @@ pub(crate) struct Order<W> {
     /// The bits of an id that hold the node id, and the bits that hold the tick.
     node_mask: W,
     tick_mask: W,
+    /// `None` if the layout has no tick, or stores the tick or the node id in several parts.
+    pub(crate) plain_fields: Option<PlainFields<W>>,
     /// Whether a greater id of the same tick and node has a greater sequence number. This is false
     /// if a layout stores the low bits of the sequence above its high bits.
     pub(crate) sequence_ascends: bool,
+}
+
+/// The fields of a usual layout. Unlike an [`Undressing`], they fit the processor's registers.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PlainFields<W> {
+    pub(crate) tick: PlainField<W>,
+    pub(crate) node: PlainField<W>,
+    pub(crate) sequence_mask: W,
+}
+
+/// A number whose bits are adjacent and in order.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PlainField<W> {
+    mask: W,
+    shift: u32,
+}
+
+impl<W: Record> PlainField<W> {
+    #[inline]
+    #[expect(clippy::cast_possible_truncation, reason = "ticks and node ids have at most 64 bits")]
+    pub(crate) fn read(self, word: W) -> u64 {
+        Into::<u128>::into((word & self.mask) >> self.shift) as u64
+    }
 }
 
 impl<W: Record> Order<W> {
@@ -42,10 +69,23 @@ impl<W: Record> Order<W> {
             own.fold(W::default(), |mask, bit| mask | bit)
         };
         let weights = bits().map(|bit| undressing.sequence(bit)).filter(|&weight| weight != 0);
+        let plain = |number: fn(&Undressing<W>, W) -> u64| {
+            let mask = mask(number);
+            let field = PlainField { mask, shift: Into::<u128>::into(mask).trailing_zeros() % 128 };
+            bits().all(|bit| field.read(bit) == number(&undressing, bit)).then_some(field)
+        };
+        let plain_fields = || {
+            Some(PlainFields {
+                tick: plain(Undressing::tick).filter(|_| has_ticks)?,
+                node: plain(Undressing::node)?,
+                sequence_mask: mask(Undressing::sequence),
+            })
+        };
         Ok(Self {
             undressing,
             node_mask: mask(Undressing::node),
             tick_mask: mask(Undressing::tick),
+            plain_fields: plain_fields(),
             sequence_ascends: weights.is_sorted(),
             by_word: layout.is_time_ordered() || !has_ticks,
             should_ascend: layout.tick_bits() + layout.sequence_bits() > 0,
@@ -94,6 +134,11 @@ impl<W: Record> Order<W> {
         } else {
             words.sort_by_key(|&word| self.key(word));
         }
+    }
+
+    /// Merges sorted lists into one.
+    pub(crate) fn merge(&self, shares: &mut Shares<W>) {
+        if self.by_word { shares.merge(|word| word) } else { shares.merge(|word| self.key(word)) }
     }
 
     /// Returns how many ids at the start of a sorted slice are less than or equal to the bound.

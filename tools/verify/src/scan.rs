@@ -35,11 +35,6 @@ pub(crate) struct Scan<'a, W> {
     /// The first repeated ids, each with its count.
     pub(crate) first: Vec<(W, u64)>,
     pub(crate) ticks: Ticks,
-    /// The tick, node and sequence number of the id that was scanned last.
-    at: Option<Undressed>,
-    /// How many sequence numbers are missing so far in the tick and node of `at`. `leave` adds this
-    /// count to the node's total.
-    left_out: u64,
 }
 
 impl<'a, W: Record> Scan<'a, W> {
@@ -63,8 +58,6 @@ impl<'a, W: Record> Scan<'a, W> {
             further: 0,
             first: Vec::new(),
             ticks: Ticks::default(),
-            at: None,
-            left_out: 0,
         }
     }
 
@@ -81,68 +74,76 @@ impl<'a, W: Record> Scan<'a, W> {
             if self.times > 1 {
                 self.repeat();
             }
-            let len = if self.order.sequence_ascends { self.order.run_of_tick(words) } else { 1 };
-            let last = words[len - 1];
+            let len = match self.see_firsts_of_ticks(words) {
+                0 => self.see_run(words),
+                len => len,
+            };
             self.before = if len > 1 { Some(words[len - 2]) } else { self.last };
-            (self.last, self.times) = (Some(last), 1);
+            self.last = Some(words[len - 1]);
+            self.times = 1;
             self.distinct += len as u64;
-            if self.order.has_ticks {
-                self.tick(word);
-                self.skip_to(last, len as u64 - 1);
-            }
             words = &words[len..];
         }
     }
 
-    /// Counts the missing sequence numbers among the next `count` ids, which all have the current
-    /// tick and node. Only `last`, the last of these ids, is decoded. For example, if 4 ids take
-    /// the sequence number from 10 to 17, then 3 numbers are missing.
-    #[inline]
-    fn skip_to(&mut self, last: W, count: u64) {
-        if let Some(at) = self.at.as_mut().filter(|_| count > 0 && self.order.has_dense_sequence) {
-            let sequence = self.order.undressing.sequence(last);
-            self.left_out += sequence - at.sequence - count;
-            at.sequence = sequence;
-        }
-    }
-
-    #[inline]
-    fn tick(&mut self, word: W) {
-        let now = Undressed::from_word(&self.order, word);
-        match &mut self.at {
-            // Both ids have the same tick and node, so their sequence numbers ascend. If the
-            // numbers are equal, the ids differ only in their random bits.
-            Some(at) if (at.tick, at.node) == (now.tick, now.node) => {
-                self.left_out += now.sequence.saturating_sub(at.sequence).saturating_sub(1);
-                at.sequence = now.sequence;
+    /// The fast path for most ids of a table. Records ids while each is the first that a known node
+    /// has in its tick, and returns how many they are. No such id can repeat an earlier one.
+    #[inline(never)]
+    fn see_firsts_of_ticks(&mut self, words: &[W]) -> usize {
+        let Some(fields) = self.order.plain_fields else { return 0 };
+        let mut ticks = self.ticks;
+        let (places, known) = self.nodes.table();
+        let index_of = |word: W| {
+            let node = usize::try_from(fields.node.read(word)).unwrap_or(usize::MAX);
+            places.get(node).map_or(0, |&place| place as usize).wrapping_sub(1)
+        };
+        let mut len = 0;
+        let mut index = index_of(words[0]);
+        for pair in words.windows(2) {
+            let Some(node) = known.get_mut(index) else { break };
+            // Look the next node up before writing to this one. Some processors delay each load until
+            // they know the addresses of all earlier stores.
+            index = index_of(pair[1]);
+            let word = pair[0];
+            let tick = fields.tick.read(word);
+            if !node.ticks.see_if_ordinary(tick) {
+                break;
             }
-            _ => self.enter(now),
+            node.zeros += u64::from(word & fields.sequence_mask == W::default());
+            node.scanned = word;
+            ticks.see_further(tick);
+            len += 1;
         }
+        self.ticks = ticks;
+        len
     }
 
-    /// Starts a new tick or node.
-    fn enter(&mut self, now: Undressed) {
-        self.leave();
-        self.ticks.see(now.tick);
-        if let Some(node) = self.nodes.get(now.node) {
-            node.zeros += u64::from(now.sequence == 0);
-            if node.ticks.see(now.tick) {
-                // This node already had ids in this tick, and ids of other nodes were sorted in
-                // between. Count the sequence numbers that are missing since the node's previous id.
-                node.left_out += now.sequence.saturating_sub(node.sequence).saturating_sub(1);
-            }
+    /// Records the distinct ids of one tick and node at the start of the slice, and returns how many
+    /// they are.
+    ///
+    /// Only the first and the last are decoded. For example, if 4 further ids take the sequence number
+    /// from 10 to 17, then 3 numbers are missing.
+    #[inline]
+    fn see_run(&mut self, words: &[W]) -> usize {
+        let order = &self.order;
+        let len = if order.sequence_ascends { order.run_of_tick(words) } else { 1 };
+        if !order.has_ticks {
+            return len;
         }
-        self.at = Some(now);
-    }
-
-    /// Adds the missing sequence numbers to the node.
-    fn leave(&mut self) {
-        let Some(at) = self.at.take() else { return };
-        if let Some(node) = self.nodes.get(at.node) {
-            node.left_out += self.left_out;
-            node.sequence = at.sequence;
+        let tick = order.undressing.tick(words[0]);
+        self.ticks.see(tick);
+        let Some(node) = self.nodes.get(order.undressing.node(words[0])) else { return len };
+        let continues_tick = node.ticks.see(tick);
+        if order.has_dense_sequence {
+            let (from, further) =
+                if continues_tick { (node.scanned, len) } else { (words[0], len - 1) };
+            let from = order.undressing.sequence(from);
+            let to = order.undressing.sequence(words[len - 1]);
+            node.zeros += u64::from(!continues_tick && from == 0);
+            node.left_out += to.saturating_sub(from).saturating_sub(further as u64);
         }
-        self.left_out = 0;
+        node.scanned = words[len - 1];
+        len
     }
 
     #[cold]
@@ -163,26 +164,5 @@ impl<'a, W: Record> Scan<'a, W> {
             self.repeat();
         }
         self.times = 0;
-        self.leave();
-    }
-}
-
-/// The parts of an id that the scan uses.
-#[derive(Debug)]
-struct Undressed {
-    tick: u64,
-    node: u64,
-    sequence: u64,
-}
-
-impl Undressed {
-    #[inline]
-    fn from_word<W: Record>(order: &Order<W>, word: W) -> Self {
-        let undressing = &order.undressing;
-        Self {
-            tick: undressing.tick(word),
-            node: undressing.node(word),
-            sequence: if order.has_dense_sequence { undressing.sequence(word) } else { 0 },
-        }
     }
 }

@@ -46,6 +46,7 @@ struct NodeModel {
     ids: u64,
     inversions: u64,
     left_out: u64,
+    zeros: u64,
     ticks: Option<Stretch>,
 }
 
@@ -119,6 +120,7 @@ fn model(scheme: &Scheme, files: &[File]) -> Model {
     for (&id, node) in &mut model.nodes {
         let parts: Vec<_> = places.keys().map(parts).filter(|parts| parts.node == id).collect();
         node.ticks = Stretch::from_ticks(&parts.iter().map(|parts| parts.tick).collect());
+        node.zeros = parts.iter().filter(|parts| parts.sequence == 0).count() as u64;
         for pair in parts.windows(2).filter(|pair| pair[0].tick == pair[1].tick) {
             node.left_out += pair[1].sequence - pair[0].sequence - 1;
         }
@@ -145,7 +147,8 @@ fn reported(scheme: &Scheme, report: &Report) -> Model {
     let nodes = report.nodes.iter().map(|node| {
         let ticks = node.span.as_ref().map(|span| Stretch::reported(scheme, span));
         let (ids, inversions, left_out) = (node.ids, node.inversions, node.left_out.unwrap_or(0));
-        (node.node, NodeModel { ids, inversions, left_out, ticks })
+        let zeros = node.sequence_zeros.unwrap_or(0);
+        (node.node, NodeModel { ids, inversions, left_out, zeros, ticks })
     });
     let files = report.files.iter().map(|file| Counts {
         ids: file.ids,
@@ -232,8 +235,7 @@ fn formats(width: u8) -> impl Strategy<Value = Format> {
 
 /// Generates files whose ids use only a few ticks, nodes and sequence numbers, so that there are
 /// many duplicates. About half of the files are sorted.
-fn files<S: IdScheme>() -> impl Strategy<Value = Vec<File>> {
-    let scheme = Scheme::of::<S>();
+fn files(scheme: Scheme) -> impl Strategy<Value = Vec<File>> {
     let parts = (0..40_u64, 0..4_u64, 0..40_u64);
     let record = prop::option::weighted(0.99, parts);
     let file =
@@ -253,12 +255,17 @@ fn files<S: IdScheme>() -> impl Strategy<Value = Vec<File>> {
     prop::collection::vec(file, 1..4)
 }
 
+/// The node id lies below the sequence, so the ids of several nodes alternate within a tick.
+fn node_last() -> Scheme {
+    Scheme { layout: "tick=41:sequence=12:node=10".parse().unwrap(), ..Scheme::of::<Snowflake>() }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
     #[test]
     fn prop_the_report_agrees_with_a_simple_model(
-        files in files::<Snowflake>(), memory in 0..40_000_usize,
+        files in files(Scheme::of::<Snowflake>()), memory in 0..40_000_usize,
     ) {
         let scheme = Scheme::of::<Snowflake>();
         let report = check(&scheme, &files, memory);
@@ -266,8 +273,14 @@ proptest! {
     }
 
     #[test]
+    fn prop_nodes_that_alternate_agree_with_the_model(files in files(node_last())) {
+        let scheme = node_last();
+        prop_assert_eq!(reported(&scheme, &check(&scheme, &files, 1 << 20)), model(&scheme, &files));
+    }
+
+    #[test]
     fn prop_ids_that_do_not_sort_by_time_agree_with_the_model(
-        files in files::<UuidV1>(), memory in 0..40_000_usize,
+        files in files(Scheme::of::<UuidV1>()), memory in 0..40_000_usize,
     ) {
         let scheme = Scheme::of::<UuidV1>();
         let report = check(&scheme, &files, memory);

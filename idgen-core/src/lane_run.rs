@@ -3,7 +3,6 @@
 
 use crate::Stall;
 use crate::clock::Ticks;
-use crate::hint::likely;
 use crate::line::{Line, Seen};
 use crate::observer::Observer;
 
@@ -53,9 +52,7 @@ impl LaneRun {
     /// directly if it keeps the next position in a variable of its own instead of in `start`.
     #[inline(always)]
     pub(crate) fn permits(&self, position: u64, seen: Seen) -> bool {
-        likely(seen.now == self.seen.now)
-            && likely(seen.end == self.seen.end)
-            && likely(position < self.until)
+        seen.now == self.seen.now && seen.end == self.seen.end && position < self.until
     }
 
     /// Whether the `Line`'s tick and window are unchanged since the range was last checked.

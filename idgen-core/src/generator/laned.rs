@@ -16,13 +16,57 @@ use crate::observer::{Observer, Silent};
 use crate::{FillError, GenerateError, Id, IdScheme, Line, Stall, Word};
 
 /// How many lanes (reserved ranges of ids) a thread can keep at once, one for each generator. If a
-/// thread uses more generators, their lanes evict each other. The unused ids of an evicted lane are
-/// lost, and its generator has to reserve a new range.
+/// thread uses more generators, it evicts the lane that it has not refilled for the longest time. The
+/// unused ids of that lane are lost, and its generator has to reserve a new range.
 const SLOTS: usize = 8;
 
 thread_local! {
-    /// The lanes of this thread. Each slot records which generator it belongs to.
-    static LANES: [Slot; SLOTS] = const { [const { Slot::new() }; SLOTS] };
+    static LANES: Lanes = const { Lanes([const { Slot::new() }; SLOTS]) };
+}
+
+/// The lanes of one thread. The lane that was refilled last comes first.
+///
+/// The usual lane thus has a fixed address. If its address were computed from the generator, each id
+/// would have to wait for the loads that find the generator, and a lease adds one of those.
+struct Lanes([Slot; SLOTS]);
+
+impl Lanes {
+    /// The slot of the generator `number`, if it has one.
+    #[inline(always)]
+    fn find(&self, number: u64) -> Option<&Slot> {
+        if likely(self.0[0].number.get() == number) {
+            Some(&self.0[0])
+        } else {
+            self.search(number)
+        }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn search(&self, number: u64) -> Option<&Slot> {
+        self.0.iter().find(|slot| slot.number.get() == number)
+    }
+
+    /// Takes the range of the generator `number` out of its slot. It is empty if there is no slot.
+    ///
+    /// The slot stays empty until `put_back` is called. So if this thread calls a generator again
+    /// in between, that nested call cannot issue ids from the same range.
+    #[inline]
+    fn take_out(&self, number: u64) -> LaneRun {
+        let Some(slot) = self.find(number) else { return LaneRun::EMPTY };
+        slot.run.replace(LaneRun::EMPTY).from(slot.next.get())
+    }
+
+    /// Stores a range in the first slot. It replaces the generator's earlier lane, or else the last one.
+    #[inline]
+    fn put_back(&self, number: u64, run: LaneRun, offset: [u64; 2]) {
+        let own = self.0.iter().position(|slot| slot.number.get() == number);
+        for pair in self.0[..=own.unwrap_or(SLOTS - 1)].windows(2).rev() {
+            let Slot { number, next, run, offset } = &pair[0];
+            pair[1].set(number.get(), run.get().from(next.get()), offset.get());
+        }
+        self.0[0].set(number, run, offset);
+    }
 }
 
 /// The ids that one thread has reserved from one generator.
@@ -54,29 +98,20 @@ impl Slot {
     }
 
     /// Returns the next reserved position, and the `offset` that turns it into an id. Returns
-    /// `None` if the generator `number` does not own the slot, or if the range is used up or out of
-    /// date.
+    /// `None` if the range is used up or out of date.
     #[inline(always)]
-    fn take(&self, number: u64, seen: Seen) -> Option<(u64, [u64; 2])> {
+    fn take(&self, seen: Seen) -> Option<(u64, [u64; 2])> {
         let position = self.next.get();
-        if likely(self.number.get() == number) && self.run.get().permits(position, seen) {
+        if likely(self.run.get().permits(position, seen)) {
             self.next.set(position + 1);
             return Some((position, self.offset.get()));
         }
         None
     }
 
-    /// Takes the range out of the slot and returns it. If the slot belonged to a generator other
-    /// than `number`, the result is an empty range.
-    ///
-    /// The slot stays empty until `put_back` is called. So if this thread calls a generator again
-    /// in between, that nested call cannot issue ids from the same range.
-    fn take_out(&self, number: u64) -> LaneRun {
-        let run = self.run.replace(LaneRun::EMPTY).from(self.next.get());
-        if self.number.replace(number) == number { run } else { LaneRun::EMPTY }
-    }
-
-    fn put_back(&self, run: LaneRun, offset: [u64; 2]) {
+    #[inline]
+    fn set(&self, number: u64, run: LaneRun, offset: [u64; 2]) {
+        self.number.set(number);
         self.next.set(run.start());
         self.run.set(run);
         self.offset.set(offset);
@@ -128,12 +163,6 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
         Self { shared, number, length }
     }
 
-    /// The index of this generator's lane in each thread's `LANES`.
-    #[inline(always)]
-    fn slot(&self) -> usize {
-        usize::try_from(self.number % SLOTS as u64).unwrap_or(0)
-    }
-
     /// The counter behind this generator. Use it to grant or revoke windows, the ranges of ticks
     /// that the generator may issue.
     #[must_use]
@@ -145,7 +174,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
     #[inline(always)]
     fn take(&self) -> Option<Id<S>> {
         let seen = self.shared.engine.line.peek();
-        let taken = LANES.try_with(|lanes| lanes[self.slot()].take(self.number, seen));
+        let taken = LANES.try_with(|lanes| lanes.find(self.number)?.take(seen));
         let (position, offset) = taken.ok().flatten()?;
         let count = self.shared.engine.count::<OfLine<S>>(position);
         Some(Id::dressed(count.plus(S::Word::of_halves(offset))))
@@ -156,7 +185,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
     #[cold]
     #[inline(never)]
     fn refill(&self) -> Result<Id<S>, Stall> {
-        let taken = LANES.try_with(|lanes| lanes[self.slot()].take_out(self.number));
+        let taken = LANES.try_with(|lanes| lanes.take_out(self.number));
         // `try_with` fails if the thread is exiting and its thread-locals are already destroyed.
         let mut run = taken.unwrap_or(LaneRun::EMPTY);
         let Engine { line, dressing, .. } = &self.shared.engine;
@@ -170,7 +199,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
             }
             Err(_) => run.stop_at(0),
         }
-        let _ = LANES.try_with(|lanes| lanes[self.slot()].put_back(run, offset));
+        let _ = LANES.try_with(|lanes| lanes.put_back(self.number, run, offset));
         refilled.map(|_| Id::dressed(word))
     }
 
@@ -231,7 +260,7 @@ impl<S: IdScheme, T: Ticks, O: Observer> Laned<S, T, O> {
     /// Those ids come from the shared counter, so they are greater than those left in the
     /// range. If the thread went on with the range afterwards, its ids would be out of order.
     pub(super) fn forget_lane(&self) {
-        let _ = LANES.try_with(|lanes| lanes[self.slot()].take_out(self.number));
+        let _ = LANES.try_with(|lanes| lanes.take_out(self.number));
     }
 }
 

@@ -14,6 +14,8 @@ mod disciplined_line;
 #[cfg(all(feature = "serde", feature = "std"))]
 mod formats;
 #[cfg(feature = "std")]
+mod lanes;
+#[cfg(feature = "std")]
 mod never_twice;
 #[cfg(feature = "alloc")]
 mod observer;

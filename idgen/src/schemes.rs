@@ -13,7 +13,9 @@ use once_cell::race::OnceBox;
 #[must_use]
 pub fn catalog() -> &'static [Entry] {
     static ENTRIES: OnceBox<Vec<Entry>> = OnceBox::new();
-    ENTRIES.get_or_init(|| Box::new(FAMILIES.concat()))
+    ENTRIES.get_or_init(|| {
+        Box::new(FAMILIES.iter().flat_map(|family| family.iter().copied()).collect())
+    })
 }
 
 /// The scheme of the catalog or the [preset](presets) with this name, if its feature is enabled.
@@ -45,17 +47,19 @@ pub(crate) fn built_in() -> impl Iterator<Item = &'static Entry> + Clone {
 }
 
 /// The catalog of each family of schemes whose feature is enabled.
-static FAMILIES: &[&[Entry]] = &[
+///
+/// These are references to the statics. With their values, this crate would compile every generator again.
+static FAMILIES: &[&&[Entry]] = &[
     #[cfg(feature = "snowflake")]
-    idgen_snowflake::COMPILED_CATALOG,
+    &idgen_snowflake::COMPILED_CATALOG,
     #[cfg(feature = "sonyflake")]
-    idgen_sonyflake::COMPILED_CATALOG,
+    &idgen_sonyflake::COMPILED_CATALOG,
     #[cfg(feature = "instagram")]
-    idgen_instagram::COMPILED_CATALOG,
+    &idgen_instagram::COMPILED_CATALOG,
     #[cfg(feature = "uuid")]
-    idgen_uuid::COMPILED_CATALOG,
+    &idgen_uuid::COMPILED_CATALOG,
     #[cfg(feature = "wide")]
-    idgen_128::COMPILED_CATALOG,
+    &idgen_128::COMPILED_CATALOG,
     #[cfg(feature = "lamport")]
-    idgen_lamport::COMPILED_CATALOG,
+    &idgen_lamport::COMPILED_CATALOG,
 ];

@@ -35,6 +35,9 @@ const LEAST_SERVED: usize = 16;
 /// The most ids that a caller gets from another one.
 const SHARE: usize = 16;
 
+/// Makes ids for other callers. It is a trait object, so that only this crate compiles the queue's maps.
+type Words<'a> = dyn Fn(&mut [u128]) -> Result<usize, Stall> + 'a;
+
 /// The callers that wait for one generator. A forked child begins with an empty queue.
 ///
 /// This serves idgen's own crates, and may change in any release.
@@ -283,7 +286,7 @@ impl Place<'_> {
         &self,
         mut tickets: Range<u64>,
         leaves_last: bool,
-        words: impl Fn(&mut [u128]) -> Result<usize, Stall>,
+        words: &Words<'_>,
         woken: &mut Vec<Waker>,
     ) -> bool {
         let mut waiting = self.queue.lock();

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::io::{self, Write as _};
 use std::net::SocketAddr;
+use std::pin::Pin;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -138,7 +139,7 @@ impl Connections {
             return self.turn_away(socket, peer, protocol, Reason::Busy.because(message));
         }
         let (counted, stop) = (occupancy.open.subscribe(), self.stop.child_token());
-        tokio::spawn(async move {
+        spawn(async move {
             if let Ok(stream) = prepare(socket, peer, config).await {
                 protocol.converse(stream, stop).await;
             }
@@ -169,7 +170,7 @@ impl Connections {
             let counted = self.refusing.subscribe();
             let hurry = self.make_room();
             let operators = Arc::clone(&self.operators);
-            tokio::spawn(async move {
+            spawn(async move {
                 let _counted = counted;
                 let prepared = until(&hurry, prepare(socket, peer, config)).await;
                 let Some(Ok(mut stream)) = prepared else { return };
@@ -189,6 +190,12 @@ impl Connections {
             let _ = socket.into_std().and_then(|mut socket| socket.write_all(&answer));
         }
     }
+}
+
+/// Starts a task. The box gives all tasks one type, so that tokio's code for a task is compiled once.
+pub(crate) fn spawn(task: impl Future<Output = ()> + Send + 'static) {
+    let task: Pin<Box<dyn Future<Output = ()> + Send>> = Box::pin(task);
+    tokio::spawn(task);
 }
 
 /// Awaits the future until `hurry` is cancelled. It is polled at least once.

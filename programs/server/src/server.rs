@@ -16,7 +16,7 @@ use crate::arguments::Arguments;
 use crate::error::Error;
 use crate::health::{MAX_SEQUENCES, watch_sequences};
 use crate::http::Http;
-use crate::listener::{Connections, bind};
+use crate::listener::{Connections, bind, spawn};
 use crate::log;
 use crate::redis::Redis;
 use crate::service::Service;
@@ -76,11 +76,11 @@ async fn serve(arguments: &Arguments, service: &Arc<Service>) -> Result<(), Erro
     let place = service.place.clone();
     tokio::task::spawn_blocking(move || place.warnings().iter().for_each(|line| warn!("{line}")));
     let watched = Arc::clone(service);
-    tokio::spawn(async move {
+    spawn(async move {
         watched.leftovers.watch(&watched.numbers, &Advice::full(&watched.place)).await;
     });
     let watched = Arc::clone(service);
-    tokio::spawn(async move { watch_sequences(&watched).await });
+    spawn(async move { watch_sequences(&watched).await });
     // `reload` logs its result, and a failed reload leaves the old configuration in effect.
     let reload = || drop(service.reload());
     tokio::select! {
@@ -114,10 +114,10 @@ fn listen(arguments: &Arguments, service: &Arc<Service>) -> Result<Connections, 
         Ok::<_, Error>(url)
     };
     let url = announce("http", &http)?;
-    tokio::spawn(connections.clone().accept(http, Http::new(service)));
+    spawn(connections.clone().accept(http, Http::new(service)));
     if let Some(redis) = redis {
         announce("redis", &redis)?;
-        tokio::spawn(connections.clone().accept(redis, Redis::new(service)));
+        spawn(connections.clone().accept(redis, Redis::new(service)));
     }
     if let Some(address) = service.gossip.as_ref().and_then(Gossip::address) {
         info!("{}", gossip::promise(&service.place));

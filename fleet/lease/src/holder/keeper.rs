@@ -187,6 +187,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
     }
 
     /// Starts a keeper thread in this process, unless one runs or is being started.
+    #[inline(never)] // lets a crate reuse the keeper that one of its dependencies has compiled
     pub(crate) fn start_keeper(self: &Arc<Self>) -> std::io::Result<()> {
         let mut keeper = match self.process.here().keeper.try_lock() {
             Ok(keeper) => keeper,

@@ -321,13 +321,29 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     #[cold]
     #[inline(never)]
     pub(crate) fn take_slowly(&self, claimed: Option<u64>) -> Result<u64, Stall> {
+        // While no ticker thread runs, every id gets here. This part calls nothing, and so saves no
+        // registers.
+        if let Some(position) = claimed
+            && let Some(now) = self.ticks.unchanged_tick()
+            && self.permits(position, || now)
+        {
+            self.notify_issued(now, Run { start: position, end: position + 1 });
+            return Ok(position);
+        }
+        self.take_by_clock(claimed)
+    }
+
+    /// The rest of `take_slowly`, which may read the clock.
+    #[cold]
+    #[inline(never)]
+    fn take_by_clock(&self, claimed: Option<u64>) -> Result<u64, Stall> {
         let is_clock_read_due =
             claimed.is_some_and(|position| position.is_multiple_of(IDS_PER_CLOCK_READ));
         if unlikely(is_clock_read_due) {
             self.read_clock();
         }
         let now = self.ticks.now();
-        // While no ticker thread runs, every id gets here. Usually the tick has not changed.
+        // Without the processor's counter, only the clock can show that the tick has not changed.
         if let Some(position) = claimed
             && !is_clock_read_due
             && self.permits(position, || now)

@@ -107,12 +107,17 @@ impl Timebase {
             if likely(self.tick_nanos == 1_000_000) {
                 return Ok(nanos / 1_000_000);
             }
-            // Without `max`, the compiler would merge the other cases into this division.
-            return Ok(if self.tick_nanos == 1 { nanos } else { nanos / self.tick_nanos.max(2) });
+            return Ok(if self.tick_nanos == 1 { nanos } else { self.ticks_by_division(nanos) });
         }
         cold_path();
         // Rounded down, so that instants just before the epoch do not belong to tick 0.
         u64::try_from(since.div_euclid(self.tick_nanos.into())).map_err(|_| error)
+    }
+
+    /// If this were inlined, the compiler would merge the usual lengths into its division.
+    #[inline(never)]
+    fn ticks_by_division(&self, nanos: u64) -> u64 {
+        nanos / self.tick_nanos
     }
 
     /// Like [`tick_at`](Self::tick_at), but clamps instead of failing. Returns 0 for an instant

@@ -74,11 +74,12 @@ mod host {
 
     #[inline]
     pub(super) fn wall() -> UnixTime {
-        let Some(nanos) = idgen_ntp::wall_nanos() else {
-            crate::hint::cold_path();
-            return std::time::SystemTime::now().into();
-        };
-        UnixTime::from_nanos(nanos)
+        idgen_ntp::wall_nanos().map_or_else(portable_wall, UnixTime::from_nanos)
+    }
+
+    #[cfg_attr(target_os = "linux", cold, inline(never))]
+    fn portable_wall() -> UnixTime {
+        std::time::SystemTime::now().into()
     }
 
     #[cfg(any(target_os = "linux", target_os = "macos"))]

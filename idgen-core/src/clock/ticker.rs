@@ -326,6 +326,13 @@ impl Ticks for CachedTicks {
         self.tick.load(Ordering::Relaxed)
     }
 
+    #[inline(always)]
+    fn unchanged_tick(&self) -> Option<u64> {
+        let Cell { counter, countdown, alarm, .. } = &*self.cell;
+        let counter = counter.filter(|_| self.peek() == word::ASLEEP)?;
+        countdown.tick_at(counter.read()).filter(|_| alarm.count_unless_due())
+    }
+
     #[inline]
     fn is_kept(&self) -> bool {
         true

@@ -38,6 +38,14 @@ pub trait Ticks: Send + Sync {
         self.now()
     }
 
+    /// The current tick, if it is not cached but known without reading a clock. A generator tries
+    /// this after [`peek`](Self::peek), and before [`now`](Self::now).
+    #[doc(hidden)]
+    #[inline(always)]
+    fn unchanged_tick(&self) -> Option<u64> {
+        None
+    }
+
     /// The current tick, read from the clock itself.
     fn read(&self) -> u64 {
         self.now()

@@ -147,7 +147,16 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// permanently.
     #[inline]
     pub fn try_next(&mut self) -> Result<Id<S>, Stall> {
-        match self.count_on() {
+        match self.count_on(self.ticks.peek()) {
+            Some(word) => Ok(id_of(word)),
+            None => self.next_slowly(),
+        }
+    }
+
+    /// While no ticker thread runs, every id gets here. Usually the tick has not changed.
+    #[inline(never)]
+    fn next_slowly(&mut self) -> Result<Id<S>, Stall> {
+        match self.ticks.unchanged_tick().and_then(|now| self.count_on(now)) {
             Some(word) => Ok(id_of(word)),
             None => self.reserve(1).map(|(first, _)| id_of(first)),
         }
@@ -159,9 +168,8 @@ impl<S: IdScheme, T: Ticks, R: RandomSource> Monotonic<S, T, R> {
     /// loads to read memory that was just written with narrower stores, and processors handle that
     /// slowly.
     #[inline]
-    fn count_on(&mut self) -> Option<u128> {
+    fn count_on(&mut self, now: u64) -> Option<u128> {
         let own = self.own.load(Ordering::Relaxed) == 1;
-        let now = self.ticks.peek();
         let most = Source::<S, T, R>::MAX_PARTS.payload;
         let last = self.last.as_mut()?;
         let is_clock_read_due = is_clock_read_due(last.word, 1);

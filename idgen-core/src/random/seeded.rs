@@ -59,6 +59,11 @@ impl<T: Ticks> Ticks for Seeded<T> {
         self.ticks.peek()
     }
 
+    #[inline(always)]
+    fn unchanged_tick(&self) -> Option<u64> {
+        self.ticks.unchanged_tick()
+    }
+
     fn read(&self) -> u64 {
         self.ticks.read()
     }

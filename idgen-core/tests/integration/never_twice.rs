@@ -48,6 +48,15 @@ impl Ticks for Script {
         self.0.load(Ordering::Relaxed)
     }
 
+    /// Each third tick is not cached, as if the ticker thread slept.
+    fn peek(&self) -> u64 {
+        if self.now() % 3 == 2 { u64::MAX } else { self.now() }
+    }
+
+    fn unchanged_tick(&self) -> Option<u64> {
+        (self.peek() == u64::MAX).then(|| self.now())
+    }
+
     fn wait_for(&self, _: u64, at_most: Duration) -> Duration {
         at_most
     }

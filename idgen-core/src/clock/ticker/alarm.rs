@@ -56,6 +56,18 @@ impl Alarm {
         count == READINGS
     }
 
+    /// Counts a reading in the period of the last one. If the reading could wake the thread, returns
+    /// `false` instead, and the caller must use [`count`](Self::count).
+    #[inline(always)]
+    pub(super) fn count_unless_due(&self) -> bool {
+        let after = self.readings.load(Ordering::Relaxed) + 1;
+        let is_due = after.is_multiple_of(READINGS);
+        if !is_due {
+            self.readings.store(after, Ordering::Relaxed);
+        }
+        !is_due
+    }
+
     /// Unparks the ticker thread of this process. Returns `false` if none has registered.
     pub(super) fn ring(&self) -> bool {
         let mut sleepers = std::iter::successors(self.sleeper.get(), |sleeper| sleeper.next.get());

@@ -107,6 +107,17 @@ fn the_thread_starts_at_about_500_000_readings_a_second() {
 }
 
 #[test]
+fn readings_of_the_counter_count_towards_the_start_of_the_thread() {
+    let rig = Rig::new();
+    rig.ask(1, 0);
+    let counted = (2..=alarm::READINGS).filter(|_| rig.ticks.cell.alarm.count_unless_due());
+    assert_eq!(counted.max(), Some(alarm::READINGS - 1));
+    assert_eq!(rig.threads(), 0);
+    rig.ask(1, 0);
+    assert_eq!(rig.threads(), 1);
+}
+
+#[test]
 fn readings_of_the_clock_itself_start_no_thread() {
     let rig = Rig::new();
     (0..2 * alarm::READINGS).for_each(|_| _ = rig.ticks.read());

@@ -301,6 +301,6 @@ pub(crate) fn pass_of(number: usize) -> i64 {
 /// Hashes a pair of an old and a new id. Callers add up these hashes, which gives a checksum that
 /// does not depend on the order of the rows.
 pub(crate) fn digest(old: &str, new: &str) -> i64 {
-    let bytes = old.bytes().chain([0]).chain(new.bytes());
-    fnv::hash(bytes).cast_signed()
+    let separated = fnv::extended(fnv::hash(old.as_bytes()), &[0]);
+    fnv::extended(separated, new.as_bytes()).cast_signed()
 }

@@ -7,7 +7,7 @@ use crate::Error;
 use crate::engine::{between, dialect};
 use crate::options::Options;
 use crate::schema::{Column, Plan};
-use crate::session::{Row, Session};
+use crate::session::{Row, Session, Value};
 use crate::slot::{Slots, Start};
 use crate::store::{self, Chunk};
 
@@ -29,12 +29,10 @@ pub(crate) async fn plan_key(
     let mut planner = Planner::new(options.chunk_rows);
     let mut each = |row: Row| {
         let begin = begin(plan, &lanes, source.as_ref(), &row)?;
-        let place = (1..row.0.len()).map(|i| row.text(i)).collect::<Result<_, _>>()?;
-        planner.row(begin, place);
-        Ok(())
+        planner.row(begin, row)
     };
     session.stream(&query, &[], &mut each).await?;
-    let chunks = planner.finish();
+    let chunks = planner.finish()?;
     let fence = i64::try_from(plan.fence.unwrap_or(0)).unwrap_or(i64::MAX);
     if let Some(last) = chunks.last().filter(|last| last.last_slot >= lanes.first_of(fence)) {
         return Err(Error::Schema(format!(
@@ -57,30 +55,47 @@ struct Planner {
     slots: Slots,
     chunks: Vec<Chunk>,
     open: Option<Chunk>,
+    /// The latest row. Only the last row of a chunk is converted to text.
+    last: Row,
 }
 
 impl Planner {
     fn new(size: i64) -> Self {
-        Self { size: size.max(1), slots: Slots::from(Start::FIRST), chunks: Vec::new(), open: None }
-    }
-
-    fn row(&mut self, begin: i64, place: Vec<String>) {
-        let start = self.slots.start();
-        let slot = self.slots.next(begin);
-        let number = pass_of(self.chunks.len());
-        let low = self.chunks.last().and_then(|chunk| chunk.high.clone());
-        let open = self.open.get_or_insert_with(|| Chunk::new(0, number, low, start));
-        open.rows += 1;
-        open.last_slot = slot;
-        open.high = Some(place);
-        if open.rows == self.size {
-            self.chunks.extend(self.open.take());
+        Self {
+            size: size.max(1),
+            slots: Slots::from(Start::FIRST),
+            chunks: Vec::new(),
+            open: None,
+            last: Row(Vec::new()),
         }
     }
 
-    fn finish(mut self) -> Vec<Chunk> {
-        self.chunks.extend(self.open.take());
-        self.chunks
+    fn row(&mut self, begin: i64, row: Row) -> Result<(), Error> {
+        // No chunk's range would cover a row with a NULL in its order. Reading it gives the error.
+        if let Some(index) = row.0.iter().position(|field| matches!(field, Value::Null)) {
+            row.text(index)?;
+        }
+        let open = self.open.get_or_insert_with(|| {
+            let low = self.chunks.last().and_then(|chunk| chunk.high.clone());
+            Chunk::new(0, pass_of(self.chunks.len()), low, self.slots.start())
+        });
+        open.rows += 1;
+        open.last_slot = self.slots.next(begin);
+        self.last = row;
+        if open.rows == self.size { self.close() } else { Ok(()) }
+    }
+
+    fn close(&mut self) -> Result<(), Error> {
+        if let Some(chunk) = self.open.take() {
+            let high = (1..self.last.0.len()).map(|i| self.last.text(i));
+            self.chunks.push(Chunk { high: Some(high.collect::<Result<_, _>>()?), ..chunk });
+        }
+        Ok(())
+    }
+
+    fn finish(mut self) -> Result<Vec<Chunk>, Error> {
+        self.close()?;
+        Ok(self.chunks)
     }
 }
 
@@ -187,10 +202,15 @@ mod tests {
             let mut slots = Slots::from(Start::FIRST);
             let mut whole = Vec::new();
             for (i, begin) in begins.iter().enumerate() {
-                planner.row(*begin, vec![format!("{i:05}")]);
+                planner.row(*begin, Row(vec![0.into(), format!("{i:05}").into()])).unwrap();
                 whole.push(slots.next(*begin));
             }
-            let chunks = planner.finish();
+            let chunks = planner.finish().unwrap();
+            let mut passed = 0;
+            for chunk in &chunks {
+                passed += chunk.rows;
+                prop_assert_eq!(&chunk.high, &Some(vec![format!("{:05}", passed - 1)]));
+            }
             prop_assert_eq!(chunks.iter().map(|c| c.rows).sum::<i64>(), i64::try_from(begins.len()).unwrap());
             let mut rows = begins.iter();
             let mut found = Vec::new();

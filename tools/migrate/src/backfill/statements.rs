@@ -5,11 +5,15 @@ use crate::engine::{Link, Lock, NUMBERED, Step, Work, between, dialect, passes};
 use crate::schema::{Column, Plan};
 use crate::store;
 
+/// The index of the old id in a row of a [`Reading`]. The time of creation comes before it.
+pub(super) const OLD: usize = 1;
+
 /// A query that selects a chunk's rows in order, and the layout of its result.
 pub(super) struct Reading {
     pub(super) sql: String,
-    /// The index of the result column that holds the old id.
-    pub(super) old: usize,
+    /// Whether the result is one field, with all rows as a JSON list. The driver's work for each row
+    /// would otherwise be much of the backfill's time.
+    pub(super) is_gathered: bool,
     /// The index of the result column that locates the row for the update, such as SQLite's rowid.
     /// `None` if the update finds the row by its old id.
     pub(super) name: Option<usize>,
@@ -24,12 +28,21 @@ pub(super) fn planning(plan: &Plan) -> String {
 /// Like `planning`, but selects only the rows that match `condition`.
 pub(super) fn reading(plan: &Plan, condition: &str) -> Reading {
     let (mut fields, order) = rows::reading(plan);
-    let old = fields.len() - 1;
-    let name = dialect(plan.engine).facts().row_locator.map(|name| {
-        fields.push(format!("c.{name}"));
-        old + 1
-    });
-    Reading { sql: in_order(plan, &fields, &format!(" AND {condition}"), &order), old, name }
+    let facts = dialect(plan.engine).facts();
+    // Of the columns that order the rows, only the last is needed here: the old id.
+    fields.drain(OLD..fields.len() - 1);
+    fields.extend(facts.row_locator.map(|name| format!("c.{name}")));
+    let name = facts.row_locator.map(|_| OLD + 1);
+    let and = format!(" AND {condition}");
+    let Some([gather, list]) = facts.json_lists else {
+        return Reading { sql: in_order(plan, &fields, &and, &order), is_gathered: false, name };
+    };
+    let aliases = &["made", "old_id", "locator"][..fields.len()];
+    let named = fields.iter().zip(aliases).map(|(field, alias)| format!("{field} AS {alias}"));
+    let rows = in_order(plan, &named.collect::<Vec<_>>(), &and, &order);
+    let sql =
+        format!("SELECT CAST({gather}({list}({})) AS TEXT) FROM ({rows}) r", aliases.join(", "));
+    Reading { sql, is_gathered: true, name }
 }
 
 /// Returns SQL that selects rows without a new id.

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use serde_json::Value as Json;
+
 use super::lag::{LagTimer, worst_lag};
 use super::{Pass, digest, rows, statements};
 use crate::engine::{between, dialect};
@@ -223,14 +225,17 @@ async fn assign(
     let mut last = None;
     let mut each = |row: Row| {
         let slot = slots.next(rows::begin(plan, lanes, source.as_ref(), &row)?);
-        let old = row.text(reading.old)?;
+        let old = row.text(statements::OLD)?;
         let new = lanes.scheme().format(lanes.backfilled(slot)?).to_string();
         sum = sum.wrapping_add(digest(&old, &new));
         last = Some(slot);
-        pairs.push((reading.name.map_or(Ok(old), |name| row.text(name))?, new));
+        let name = reading.name.map_or(Ok(old), |name| row.text(name))?;
+        pairs.push(Json::Array(vec![Json::String(name), Json::String(new)]));
         Ok(())
     };
-    session.stream(&reading.sql, &parameters, &mut each).await?;
+    let mut read =
+        |row: Row| if reading.is_gathered { row.each_gathered(&mut each) } else { each(row) };
+    session.stream(&reading.sql, &parameters, &mut read).await?;
     if let Some(slot) = last.filter(|slot| *slot > chunk.last_slot) {
         return Err(Error::Kept(format!(
             "chunk {} would need position {slot}, but its planned positions end at {}: some rows \
@@ -242,7 +247,9 @@ async fn assign(
     chunk.digest = sum;
     if !pairs.is_empty() {
         let statement = statements::assigning(plan);
-        chunk.filled = rows(session.execute(&statement, &[store::json(&pairs)?.into()]).await?);
+        // Unlike a generic serialiser, this call runs serde_json's optimised code in every profile.
+        let pairs = Json::Array(pairs).to_string();
+        chunk.filled = rows(session.execute(&statement, &[pairs.into()]).await?);
     }
     Ok(())
 }

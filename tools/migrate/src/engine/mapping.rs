@@ -23,7 +23,7 @@ pub(super) fn name(plan: &Plan) -> String {
         plan.name.chars().filter(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || *c == '_');
     let mut name: String = plain.take(16).collect();
     if name != plan.name {
-        name += &format!("_{:08x}", fnv::hash(plan.name.bytes()) >> 32);
+        name += &format!("_{:08x}", fnv::hash(plan.name.as_bytes()) >> 32);
     }
     format!("mapping_{name}_{}", plan.fence.unwrap_or(0))
 }

@@ -191,21 +191,29 @@ macro_rules! driver {
             each: &mut super::driver::Each<'_>,
         ) -> Result<(), Error> {
             use futures_util::TryStreamExt as _;
-            use sqlx::{Column as _, Row as _, TypeInfo as _, ValueRef as _};
 
-            let doing = super::shortened(sql);
-            let failed = |error| Error::database(doing.clone())(error);
+            let failed = |error| Error::database(super::shortened(sql))(error);
             while let Some(row) = rows.try_next().await.map_err(failed)? {
-                let fields = row.columns().iter().map(|column| {
-                    let raw = row.try_get_raw(column.ordinal())?;
-                    if raw.is_null() {
-                        return Ok(Value::Null);
-                    }
-                    value(&row, column.ordinal(), raw.type_info().name())
-                });
-                each(Row(fields.collect::<sqlx::Result<_>>().map_err(failed)?))?;
+                each(decoded(&row, value).map_err(failed)?)?;
             }
             Ok(())
+        }
+
+        fn decoded(
+            row: &Fetched,
+            value: fn(&Fetched, usize, &str) -> sqlx::Result<Value>,
+        ) -> sqlx::Result<Row> {
+            use sqlx::{Row as _, TypeInfo as _, ValueRef as _};
+
+            let mut fields = Vec::with_capacity(row.len());
+            for index in 0..row.len() {
+                let raw = row.try_get_raw(index)?;
+                fields.push(match raw.is_null() {
+                    true => Value::Null,
+                    false => value(row, index, raw.type_info().name())?,
+                });
+            }
+            Ok(Row(fields))
         }
 
         fn bound<'q>(

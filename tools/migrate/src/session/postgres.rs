@@ -111,7 +111,7 @@ async fn open_connection(connector: &Connector, address: &Address) -> sqlx::Resu
 /// The lock's key is a hash of the migration's name and the word `operator`. That word keeps it
 /// apart from the migration's other advisory locks, whose keys use a different word.
 async fn try_lock(connected: &mut Connected, name: &str) -> Result<Option<String>, Error> {
-    let key = fnv::hash(format!("idgen-migrate operator {name}").bytes());
+    let key = fnv::hash(format!("idgen-migrate operator {name}").as_bytes());
     let take = format!("pg_try_advisory_lock({})", key.cast_signed());
     let holder = format!(
         "(SELECT string_agg('pid ' || a.pid || ', since ' || a.backend_start::text, '; ') \

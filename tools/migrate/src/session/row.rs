@@ -1,5 +1,7 @@
 //! Parameters of statements and fields of results: NULL, integers and texts.
 
+use serde_json::Value as Json;
+
 use crate::Error;
 
 /// A parameter, or a field of a row.
@@ -79,10 +81,64 @@ impl Row {
         serde_json::from_str(&json).map_err(|error| Error::Kept(error.to_string()))
     }
 
+    /// Calls `each` for the rows in the first column, which is a JSON list of lists of fields. NULL
+    /// has no rows.
+    pub(crate) fn each_gathered(
+        &self,
+        each: &mut dyn FnMut(Self) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        let Some(json) = self.optional(0) else { return Ok(()) };
+        let malformed = || Error::Kept("the database sent no JSON list of rows".into());
+        let Ok(Json::Array(rows)) = json.parse() else { return Err(malformed()) };
+        for row in rows {
+            let Json::Array(mut fields) = row else { return Err(malformed()) };
+            let mut values = Vec::with_capacity(fields.len());
+            for field in &mut fields {
+                values.push(match field {
+                    Json::Null => Value::Null,
+                    Json::String(text) => Value::Text(std::mem::take(text)),
+                    number => Value::Integer(number.as_i64().ok_or_else(malformed)?),
+                });
+            }
+            each(Self(values))?;
+        }
+        Ok(())
+    }
+
     fn unexpected(&self, column: usize) -> Error {
         Error::Kept(format!(
             "column {column} of {:?} is missing or has an unexpected value",
             self.0
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn gathered(json: Option<&str>) -> Result<Vec<Row>, Error> {
+        let mut rows = Vec::new();
+        Row(vec![json.into()]).each_gathered(&mut |row| {
+            rows.push(row);
+            Ok(())
+        })?;
+        Ok(rows)
+    }
+
+    #[test]
+    fn gathered_rows_keep_their_order_and_every_digit() {
+        let json = r#"[[9223372036854775807, "a\"\u00e9"], [-9223372036854775808, null]]"#;
+        let rows =
+            [Row(vec![i64::MAX.into(), "a\"é".into()]), Row(vec![i64::MIN.into(), Value::Null])];
+        assert_eq!(gathered(Some(json)).unwrap(), rows);
+        assert_eq!(gathered(None).unwrap(), []);
+    }
+
+    #[test]
+    fn a_list_that_is_cut_off_or_rounded_is_refused() {
+        for json in ["[[1], [2", "[[1.5]]", "[1]"] {
+            assert!(gathered(Some(json)).is_err(), "{json}");
+        }
     }
 }

@@ -67,6 +67,7 @@ static FACTS: Facts = Facts {
     inserts_need_names: false,
     integer_keys_count: false,
     row_locator: None,
+    json_lists: None,
     compares_rows: false,
     writes_alone: false,
     queues: true,

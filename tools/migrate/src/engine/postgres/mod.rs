@@ -82,6 +82,7 @@ static FACTS: Facts = Facts {
     inserts_need_names: false,
     integer_keys_count: false,
     row_locator: None,
+    json_lists: Some(["json_agg", "json_build_array"]),
     compares_rows: true,
     writes_alone: false,
     queues: false,

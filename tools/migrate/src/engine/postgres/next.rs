@@ -80,7 +80,7 @@ pub(super) fn is_behind(plan: &Plan, lanes: &Lanes) -> String {
 /// another advisory lock whose key is made in the same way. The word `position` keeps the two keys
 /// apart.
 fn lock_key(plan: &Plan) -> i64 {
-    fnv::hash(format!("idgen-migrate position {}", plan.name).bytes()).cast_signed()
+    fnv::hash(format!("idgen-migrate position {}", plan.name).as_bytes()).cast_signed()
 }
 
 /// Returns SQL for the tick of a time that lies `micros_ago` in the past.

@@ -51,6 +51,7 @@ static FACTS: Facts = Facts {
     inserts_need_names: true,
     integer_keys_count: true,
     row_locator: Some("rowid"),
+    json_lists: Some(["json_group_array", "json_array"]),
     compares_rows: true,
     writes_alone: true,
     queues: false,

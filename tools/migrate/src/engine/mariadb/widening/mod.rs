@@ -90,7 +90,7 @@ impl Method for WiderKey {
 /// Returns the name of one of the migration's objects. It is short, because the server derives the
 /// names of constraints from the name of a table.
 fn own(plan: &Plan, kind: &str, number: usize) -> String {
-    format!("idgen_migrate_{kind}_{:08x}_{number}", fnv::hash(plan.name.bytes()) >> 32)
+    format!("idgen_migrate_{kind}_{:08x}_{number}", fnv::hash(plan.name.as_bytes()) >> 32)
 }
 
 /// The name of a table's copy, until the copy takes the table's name.

@@ -168,6 +168,7 @@ impl PublicIds<Numbers> {
 
     /// The text of an id whose scheme is chosen at run time.
     #[must_use]
+    #[inline]
     pub fn encode_as(&self, scheme: &Scheme, id: u128) -> String {
         let narrow = u64::try_from(id).ok().filter(|_| scheme.layout.width() == 64);
         narrow.map_or_else(|| self.encrypt(id), |id| self.encrypt(id))
@@ -177,6 +178,7 @@ impl PublicIds<Numbers> {
     ///
     /// # Errors
     /// [`Error::Text`], whatever is wrong.
+    #[inline]
     pub fn decode_as(&self, scheme: &Scheme, text: &str) -> Result<u128, Error> {
         let id = match scheme.layout.width() {
             64 => self.decrypt::<u64>(text).map(u128::from),

@@ -77,7 +77,7 @@ pub(crate) fn command_line() -> Vec<OsString> {
 
 /// Accepts the name of any scheme in the catalog, or of any other id format that idgen can decode.
 pub(crate) fn format_names() -> SchemeNames {
-    SchemeNames(names(|_| true, |_| true))
+    SchemeNames(|| names(|_| true, |_| true))
 }
 
 /// The names of the codecs for which `fits` is true.
@@ -87,14 +87,16 @@ pub(crate) fn codec_names(fits: fn(&Codec) -> bool) -> impl Iterator<Item = Poss
 
 /// Accepts every scheme of the catalog and every preset, but lists in the help only those for which
 /// `fits` is true.
-pub(crate) fn names_that(fits: fn(&Entry) -> bool) -> SchemeNames {
+pub(crate) fn names_that(fits: fn(&Entry) -> bool) -> Vec<PossibleValue> {
     let entries = idgen::catalog().iter().chain(idgen::presets());
-    SchemeNames(entries.map(|entry| value(entry, fits)).collect())
+    entries.map(|entry| value(entry, fits)).collect()
 }
 
 /// Parses one of these names of schemes, in any letter case, or the name that another tool has for it.
+///
+/// The list is made on demand. Making the lists of all subcommands would double the time of a start.
 #[derive(Clone)]
-pub(crate) struct SchemeNames(pub(crate) Vec<PossibleValue>);
+pub(crate) struct SchemeNames(pub(crate) fn() -> Vec<PossibleValue>);
 
 impl TypedValueParser for SchemeNames {
     type Value = String;
@@ -106,18 +108,15 @@ impl TypedValueParser for SchemeNames {
         text: &OsStr,
     ) -> Result<String, clap::Error> {
         let lower = text.to_string_lossy().to_lowercase();
-        let is_listed = |name: &&str| self.0.iter().any(|it| it.get_name() == *name);
+        let names = self.0();
+        let is_listed = |name: &&str| names.iter().any(|it| it.get_name() == *name);
         let name =
             [Some(&*lower), idgen_guess::own_name(&lower)].into_iter().flatten().find(is_listed);
-        PossibleValuesParser::new(self.0.clone()).parse_ref(
-            command,
-            arg,
-            name.map_or(text, OsStr::new),
-        )
+        PossibleValuesParser::new(names).parse_ref(command, arg, name.map_or(text, OsStr::new))
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        Some(Box::new(self.0.iter().cloned()))
+        Some(Box::new(self.0().into_iter()))
     }
 }
 

@@ -55,7 +55,7 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme of the ids [default: snowflake]
-    #[arg(value_parser = SchemeNames(names(generates, is_preset)), conflicts_with_all = ["config", "layout"])]
+    #[arg(value_parser = SchemeNames(|| names(generates, is_preset)), conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,
     /// Number of ids
     #[arg(short = 'n', long, value_name = "N", default_value_t = 1, value_parser = grouped)]

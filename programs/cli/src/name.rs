@@ -36,7 +36,7 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme of the UUIDs
-    #[arg(value_parser = SchemeNames(["uuid-v3", "uuid-v5", "uuid-v8"].map(Into::into).into()))]
+    #[arg(value_parser = SchemeNames(|| ["uuid-v3", "uuid-v5", "uuid-v8"].map(Into::into).into()))]
     pub(crate) scheme: String,
     /// Names to hash; without any, reads them from --input or standard input, one per line
     #[arg(conflicts_with_all = ["input", "column", "key", "encoding"])]

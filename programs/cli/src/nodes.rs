@@ -62,7 +62,7 @@ enum Action {
 #[derive(Args, Debug)]
 pub(crate) struct NodeIds {
     /// Scheme of the ids [default: snowflake]
-    #[arg(value_parser = SchemeNames(names(has_node_ids, is_preset)))]
+    #[arg(value_parser = SchemeNames(|| names(has_node_ids, is_preset)))]
     #[arg(conflicts_with_all = ["config", "layout"])]
     scheme: Option<String>,
     #[command(flatten)]

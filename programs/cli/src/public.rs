@@ -89,17 +89,19 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
     let convert = |id: &input::Id| match action {
         Action::Encode(_) => {
             let word = scheme.parse_as(&id.text, id.form.unwrap_or(scheme.text));
-            let text = public.encode_as(&scheme, word.map_err(|error| format!("{error}{hint}"))?);
+            let word = word.map_err(|error| format!("{error}{hint}"))?;
+            let text = idgen_loops::public::encode(&public, &scheme, word);
             Ok(line(&id.text, &text, &text))
         }
         _ => {
-            let word = public.decode_as(&scheme, &id.text).map_err(|error| {
-                let prefix = &given.prefix;
-                format!(
-                    "{error}; the prefix '{prefix}', the keys in {KEYS_VARIABLE} and --scheme \
+            let word =
+                idgen_loops::public::decode(&public, &scheme, &id.text).map_err(|error| {
+                    let prefix = &given.prefix;
+                    format!(
+                        "{error}; the prefix '{prefix}', the keys in {KEYS_VARIABLE} and --scheme \
                      must be those that made the text"
-                )
-            })?;
+                    )
+                })?;
             let decoded = scheme.format(word);
             Ok(line(decoded.as_str(), &id.text, decoded.as_str()))
         }

@@ -43,7 +43,7 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme of the ids. It must be uuid-v7, or have 64 bits with only tick, node id and sequence
-    #[arg(value_parser = SchemeNames(names(has_function, is_preset)),
+    #[arg(value_parser = SchemeNames(|| names(has_function, is_preset)),
           required_unless_present_any = ["config", "layout"],
           conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,

@@ -1,8 +1,8 @@
 //! The loops of the command `idgen` that run once for each id.
 //! Users do not need this crate: it is a part of that command.
 //!
-//! `cargo idgen` compiles the command without optimisation, which shortens the build. It
-//! optimises this crate, so ids are written, converted and measured as fast as in a release build.
+//! `cargo idgen` and `cargo install` compile the command without optimisation, which shortens the
+//! build. They optimise this crate, so ids are still written, converted and measured at full speed.
 //!
 //! Invariant: no public function is generic or inline. Its code would be compiled in the command.
 
@@ -12,6 +12,7 @@ pub mod convert;
 pub mod inspect;
 mod line;
 pub mod name;
+pub mod public;
 pub mod time;
 pub mod timing;
 

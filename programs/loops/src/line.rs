@@ -1,7 +1,7 @@
 //! The lines that `idgen generate` writes.
 
 use idgen::Scheme;
-use idgen::text::Form;
+use idgen::text::{Form, TextBuf};
 use idgen::typed::Prefix;
 
 /// The format of a line with an id.
@@ -33,7 +33,18 @@ impl<'a> Line<'a> {
 
     /// Appends a line for each id.
     pub fn append_all(&self, words: &[u128], text: &mut Vec<u8>) {
-        words.iter().for_each(|&word| self.append(word, text));
+        let is_bare = self.prefix.is_none() && self.before.is_empty();
+        // With a constant form, the encoder is inlined and its text is copied only once.
+        match (self.form, self.scheme.layout.width()) {
+            #[expect(clippy::cast_possible_truncation, reason = "the layout has 64 bits")]
+            (Form::Decimal, 64) if is_bare => {
+                append_bare(words, text, |word| Form::Decimal.encode(word as u64));
+            }
+            (Form::Uuid, 128) if is_bare => {
+                append_bare(words, text, |word| Form::Uuid.encode(word))
+            }
+            _ => words.iter().for_each(|&word| self.append(word, text)),
+        }
     }
 
     fn append(&self, word: u128, text: &mut Vec<u8>) {
@@ -49,6 +60,13 @@ impl<'a> Line<'a> {
         if !self.after.is_empty() {
             text.extend_from_slice(self.after.as_bytes());
         }
+        text.push(b'\n');
+    }
+}
+
+fn append_bare(words: &[u128], text: &mut Vec<u8>, encode: impl Fn(u128) -> TextBuf) {
+    for &word in words {
+        text.extend_from_slice(encode(word).as_bytes());
         text.push(b'\n');
     }
 }

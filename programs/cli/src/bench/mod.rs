@@ -14,7 +14,7 @@ use clap::Args;
 use idgen_bench::{Machine, digits};
 use indicatif::{ProgressBar, ProgressFinish};
 
-use crate::arguments::{Custom, generates, names_that};
+use crate::arguments::{Custom, SchemeNames, generates, names_that};
 use crate::choice::{self, entry};
 use crate::exit::Failure;
 use crate::file::{self, cannot_write};
@@ -44,7 +44,7 @@ pub(crate) struct Arguments {
     #[arg(long)]
     pub(crate) quick: bool,
     /// Measure only this scheme. Repeat the flag for several schemes
-    #[arg(long, value_name = "NAME", value_parser = names_that(generates))]
+    #[arg(long, value_name = "NAME", value_parser = SchemeNames(|| names_that(generates)))]
     pub(crate) scheme: Vec<String>,
     #[command(flatten)]
     pub(crate) custom: Custom,

@@ -51,10 +51,10 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme or text form to convert from
-    #[arg(value_parser = SchemeNames(side_names()))]
+    #[arg(value_parser = SchemeNames(side_names))]
     pub(crate) from: String,
     /// Scheme or text form to convert to
-    #[arg(value_parser = SchemeNames(side_names()))]
+    #[arg(value_parser = SchemeNames(side_names))]
     pub(crate) to: String,
     /// Ids or files to convert; without any, reads standard input
     #[arg(allow_negative_numbers = true)]

@@ -25,11 +25,11 @@ pub(super) struct Request {
     /// The table whose key changes, such as customers or app.customers
     table: String,
     /// Scheme of the new ids, or bigint to keep the ids and widen their columns
-    #[arg(long, alias = "scheme", value_name = "SCHEME", value_parser = targets())]
+    #[arg(long, alias = "scheme", value_name = "SCHEME", value_parser = SchemeNames(targets))]
     to: String,
     /// Scheme of the old ids. With this flag, each row's order and creation time are read from its
     /// old id
-    #[arg(long, value_name = "SCHEME", value_parser = names_that(is_source))]
+    #[arg(long, value_name = "SCHEME", value_parser = SchemeNames(|| names_that(is_source)))]
     from: Option<String>,
     /// The column of the old ids; the primary key by default
     #[arg(long, value_name = "COLUMN")]
@@ -113,10 +113,10 @@ fn rate(text: &str) -> Result<f64, String> {
 /// The value of `--to` that is no scheme.
 const BIGINT: &str = "bigint";
 
-fn targets() -> SchemeNames {
-    let SchemeNames(schemes) = names_that(is_target);
+fn targets() -> Vec<PossibleValue> {
+    let schemes = names_that(is_target);
     let bigint = PossibleValue::new(BIGINT).help("The same ids in 64-bit columns");
-    SchemeNames(schemes.into_iter().chain([bigint]).collect())
+    schemes.into_iter().chain([bigint]).collect()
 }
 
 /// Whether a migration can use this scheme for new ids. Its ids must not have run out.

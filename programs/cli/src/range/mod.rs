@@ -51,7 +51,7 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme of the ids
-    #[arg(value_parser = SchemeNames(range_names()),
+    #[arg(value_parser = SchemeNames(range_names),
           required_unless_present_any = ["config", "layout", "epoch"],
           conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,

@@ -19,7 +19,7 @@ use indicatif::{ProgressBar, ProgressFinish};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
-use crate::arguments::{Custom, generates, has_ended, names_that};
+use crate::arguments::{Custom, SchemeNames, generates, has_ended, names_that};
 use crate::choice;
 use crate::exit::Failure;
 use crate::input::{configuration_text, parsed_configuration};
@@ -52,7 +52,7 @@ Exit codes:
 #[derive(Args, Debug)]
 pub(crate) struct Arguments {
     /// Scheme of the ids
-    #[arg(value_parser = names_that(has_node_ids), default_value = "snowflake")]
+    #[arg(value_parser = SchemeNames(|| names_that(has_node_ids)), default_value = "snowflake")]
     scheme: String,
     /// Duration in minutes
     #[arg(long, value_name = "N", default_value_t = 1,

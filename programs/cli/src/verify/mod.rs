@@ -61,7 +61,7 @@ pub(crate) struct Arguments {
     /// Files to check. Standard input is read if you give no file, or the name '-'
     pub(crate) files: Vec<PathBuf>,
     /// Scheme of the ids; uuid accepts every UUID version [default: guessed from all ids]
-    #[arg(long, value_name = "NAME", value_parser = SchemeNames(scheme_names()))]
+    #[arg(long, value_name = "NAME", value_parser = SchemeNames(scheme_names))]
     #[arg(conflicts_with_all = ["config", "layout"])]
     pub(crate) scheme: Option<String>,
     #[command(flatten)]

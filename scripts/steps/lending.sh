@@ -29,9 +29,9 @@ step_lending() {
 lending_under_load() {
     local many=${IDGEN_TEST_BORROWERS:-5000}
     need_debian haproxy /usr/sbin/haproxy
-    run cargo build --locked --release -p idgen-server
+    run cargo build --locked --profile full -p idgen-server
     run go build -C bindings/go -o "$scratch/programs/go-crowd" ./internal/crowd
-    local -x IDGEN_TEST_SERVER=$target_dir/release/idgen-server
+    local -x IDGEN_TEST_SERVER=$target_dir/full/idgen-server
     lending_test load.py changes $((many / 10))
     lending_test load.py renewals $((many / 10))
     lending_test load.py storm "$many"

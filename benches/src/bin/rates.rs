@@ -1,6 +1,6 @@
 //! Measures what an id costs a whole process, at the rates that services have.
 //!
-//!     cargo run --release --manifest-path benches/Cargo.toml --bin rates -- [--quick]
+//!     cargo run --profile full --manifest-path benches/Cargo.toml --bin rates -- [--quick]
 //!
 //! A tight loop hides two costs: background threads, and caches that grow cold between ids. So each
 //! measurement here is a process of its own, which sleeps between its ids. Above 1,000 ids a second,
@@ -30,8 +30,10 @@ use idgen_benches::snowflake::{FerroidWide, Wide};
 const RATES: [(u64, u64); 4] = [(10, 6_000), (1_000, 3_000), (100_000, 3_000), (10_000_000, 400)];
 
 /// Our goals: a rate, our subject, its peer, and the greatest acceptable ratio of their costs.
-const GOALS: [(u64, &str, &str, f64); 2] = [
+const GOALS: [(u64, &str, &str, f64); 4] = [
     (100_000, "uuid-v7/idgen", "uuid-v7/fast-uuid-v7", 1.3),
+    (100_000, "uuid-v7/idgen-own", "uuid-v7/fast-uuid-v7", 1.3),
+    (100_000, "ulid/idgen-monotonic", "uuid-v7/fast-uuid-v7", 1.3),
     (1_000, "snowflake/idgen", "snowflake/snowflaked", 1.1),
 ];
 
@@ -61,6 +63,10 @@ const SUBJECTS: &[Subject] = &[
         pace.measure(Made::Random, || uuid::Uuid::new_v4().as_u128())
     }),
     ("uuid-v7/idgen", u64::MAX, |pace| pace.measure(V7, || UuidV7::generate().into())),
+    ("uuid-v7/idgen-own", u64::MAX, |pace| {
+        let ids = UuidV7::generator().expect("a generator");
+        pace.measure(V7, || ids.generate().expect("an id").into())
+    }),
     ("uuid-v7/uuid", u64::MAX, |pace| pace.measure(V7, || uuid::Uuid::now_v7().as_u128())),
     ("uuid-v7/fast-uuid-v7", u64::MAX, |pace| pace.measure(V7, fast_uuid_v7::gen_id_with_count)),
     ("ulid/idgen-generate", u64::MAX, |pace| pace.measure(ULID, || Ulid::generate().into())),

@@ -72,12 +72,14 @@ impl Buffer {
     }
 
     /// Takes up to `count` numbers from the first range.
+    #[inline]
     pub(crate) fn lend(&mut self, count: u64) -> Option<Run> {
         self.lent = self.take(count.min(self.ranges.front()?.count));
         self.lent
     }
 
     /// Takes back the last numbers of the lent run, but never its first. Returns them if it did.
+    #[inline]
     pub(crate) fn take_back(&mut self, unused: u64) -> Option<Run> {
         let lent = self.lent.take()?;
         let rest = lent.skip(lent.count.saturating_sub(unused).max(1))?;
@@ -93,6 +95,7 @@ impl Buffer {
 
     /// How many numbers are left.
     #[must_use]
+    #[inline]
     pub const fn len(&self) -> u64 {
         self.len
     }

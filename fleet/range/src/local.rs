@@ -66,6 +66,7 @@ impl Local {
 
     /// Returns the current [era](restore::era). If it has changed, the process may be a restored
     /// snapshot. Other copies would have the same numbers, so the buffer is emptied.
+    #[inline]
     pub(crate) fn update_era(&mut self) -> u64 {
         let era = restore::era();
         if core::mem::replace(&mut self.era, era) != era {
@@ -74,10 +75,12 @@ impl Local {
         era
     }
 
+    #[inline]
     pub(crate) fn take(&mut self, count: u64) -> Option<Run> {
         self.issue(|buffer| buffer.take(count))
     }
 
+    #[inline]
     pub(crate) fn exchange(&mut self, unused: u64, count: u64) -> Option<Run> {
         // After a restore, `issue` drops these numbers with all others.
         if let Some(rest) = self.buffer.take_back(unused) {
@@ -87,6 +90,7 @@ impl Local {
         self.issue(|buffer| buffer.lend(count))
     }
 
+    #[inline]
     fn issue(&mut self, take: impl FnOnce(&mut Buffer) -> Option<Run>) -> Option<Run> {
         self.update_era();
         self.is_active = true;
@@ -102,6 +106,7 @@ impl Local {
     /// - `Some(1)`: refill the buffer, which is low.
     /// - `Some(0)`: only check whether the last error persists.
     /// - `None`: no request is due.
+    #[inline]
     pub(crate) fn due_request(&self) -> Option<u64> {
         let is_low = self.is_active && self.buffer.len() <= self.pace.size / 2;
         let is_due = (is_low || self.error.is_some())

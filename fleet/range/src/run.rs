@@ -17,21 +17,25 @@ pub struct Run {
 impl Run {
     /// The greatest number.
     #[must_use]
+    #[inline]
     pub const fn last(&self) -> u64 {
         self.end() - self.step
     }
 
     /// All numbers, in increasing order.
+    #[inline]
     pub fn numbers(self) -> impl DoubleEndedIterator<Item = u64> {
         (0..self.count).map(move |index| self.first + index * self.step)
     }
 
     /// The number that would come next after the run: its last number plus `step`.
+    #[inline]
     pub(crate) const fn end(&self) -> u64 {
         self.first + self.count * self.step
     }
 
     /// The run without its first `count` numbers; `None` if no number is left.
+    #[inline]
     pub(crate) fn skip(self, count: u64) -> Option<Self> {
         let left = self.count.checked_sub(count).filter(|&left| left > 0)?;
         Some(Self { first: self.first + count * self.step, count: left, ..self })

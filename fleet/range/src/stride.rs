@@ -36,6 +36,7 @@ impl Stride {
 
     /// The distance between two consecutive numbers of the stride.
     #[must_use]
+    #[inline]
     pub const fn step(self) -> u64 {
         self.step
     }

@@ -39,6 +39,7 @@ pub struct Texts {
 
 impl Texts {
     /// All texts, in the order of their numbers.
+    #[inline]
     pub fn iter(&self) -> impl Iterator<Item = String> {
         let Self { before, run, width, after } = self;
         run.numbers().map(move |number| format!("{before}{number:0width$}{after}"))
@@ -61,6 +62,7 @@ impl Texts {
 
 /// The numbers in decimal.
 impl From<Run> for Texts {
+    #[inline]
     fn from(run: Run) -> Self {
         Self { before: String::new(), run, width: 0, after: String::new() }
     }

@@ -234,6 +234,7 @@ impl AnyIds {
 
     /// The scheme of the ids that are made now.
     #[must_use]
+    #[inline]
     pub fn scheme(&self) -> &'static Scheme {
         let latest = self.succession().map(|both| *both.successor_ids().start());
         latest.map_or(self.scheme, |word| self.id(word).scheme())
@@ -248,6 +249,7 @@ impl AnyIds {
 
     /// The old and the new scheme, if the handle has followed a change of the fleet's layout.
     #[must_use]
+    #[inline]
     pub fn succession(&self) -> Option<&Succession> {
         self.lease()?.succession()
     }
@@ -392,12 +394,14 @@ impl AnyIds {
         AnyId::new(word, self.scheme_of(word))
     }
 
+    #[inline]
     fn ids(&self, words: &[u128]) -> Vec<AnyId> {
         words.iter().map(|&word| self.id(word)).collect()
     }
 }
 
 impl ErasedGenerator for AnyIds {
+    #[inline]
     fn scheme(&self) -> &Scheme {
         self.scheme()
     }

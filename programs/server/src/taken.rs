@@ -32,7 +32,7 @@ impl Form {
     /// Fails if the sequence has no numbers of this form. It does not contact the store.
     pub(crate) fn check(self, sequence: &Sequence) -> Result<(), Error> {
         let why = match self {
-            Self::Neighbours => match sequence.status().stride.step() {
+            Self::Neighbours => match sequence.step() {
                 1 => return Ok(()),
                 step => format!("this sequence counts in steps of {step}; use INCR"),
             },

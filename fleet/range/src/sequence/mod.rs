@@ -54,11 +54,20 @@ impl Sequence {
         &self.0.opened.name
     }
 
+    /// The distance between two numbers. This is cheaper than a whole [`status`](Self::status).
+    #[doc(hidden)]
+    #[must_use]
+    #[inline]
+    pub fn step(&self) -> u64 {
+        self.lock().record.stride().step()
+    }
+
     /// Takes `count` consecutive numbers from the buffer in memory, and never waits for the store.
     ///
     /// Returns `None` if the buffer does not have that many consecutive numbers, or if `count`
     /// is 0, or if the sequence's [`Kind`] is not plain. In that case, call [`take`](Self::take).
     #[must_use]
+    #[inline]
     pub fn try_take(&self, count: u64) -> Option<Run> {
         let mut local = self.lock();
         let run = local.take(count);
@@ -70,6 +79,7 @@ impl Sequence {
     /// from memory. The package for Java issues them without calling us.
     #[doc(hidden)]
     #[must_use]
+    #[inline]
     pub fn exchange(&self, unused: u64, count: u64) -> Option<Run> {
         let mut local = self.lock();
         let run = local.exchange(unused, count);
@@ -241,10 +251,15 @@ impl Sequence {
         Ok(())
     }
 
-    fn start_due_request(&self, mut local: MutexGuard<'_, Local>) {
-        if local.is_queued || local.due_request().is_none() {
-            return;
+    #[inline]
+    fn start_due_request(&self, local: MutexGuard<'_, Local>) {
+        if !local.is_queued && local.due_request().is_some() {
+            self.start_request(local);
         }
+    }
+
+    #[cold]
+    fn start_request(&self, mut local: MutexGuard<'_, Local>) {
         // Only a plain sequence refills in the background. The others only check an error again.
         let is_plain = local.record.kind.is_plain();
         if !is_plain && local.error.is_none() {
@@ -321,12 +336,14 @@ impl Sequence {
         Ok(self.here().1.wait_timeout(local, left).unwrap_or_else(PoisonError::into_inner).0)
     }
 
+    #[inline]
     fn here(&self) -> &(Mutex<Local>, Condvar) {
         let new = || (Mutex::new(Local::new(self.0.opened.clone())), Condvar::new());
         let Ok(here) = self.0.local.try_here(|| Ok::<_, Infallible>(new()));
         here
     }
 
+    #[inline]
     fn lock(&self) -> MutexGuard<'_, Local> {
         self.here().0.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -67,6 +67,7 @@ impl Sequences {
 
     /// The sequence of this name, if this process has opened it.
     #[must_use]
+    #[inline]
     pub fn cached(&self, name: &str) -> Option<Sequence> {
         self.by_name().get(name).cloned()
     }
@@ -413,6 +414,7 @@ impl Sequences {
         self.memory.here().lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    #[inline]
     fn by_name(&self) -> RwLockReadGuard<'_, ByName> {
         self.open.here().read().unwrap_or_else(PoisonError::into_inner)
     }

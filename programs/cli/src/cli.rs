@@ -32,6 +32,9 @@ impl Cli {
     /// Parses the arguments of the process, or exits with clap's error.
     pub(crate) fn from_arguments() -> Self {
         let words = crate::arguments::command_line();
+        if let Some(command) = frequent(&words) {
+            return Self { color: Color::Auto, command };
+        }
         let mut root = help::grouped(Self::command());
         let matches = grammar::matches(&mut root, &words);
         matches.and_then(|matches| Self::from_arg_matches(&matches)).unwrap_or_else(|mut error| {
@@ -64,6 +67,22 @@ impl Cli {
             }
             std::process::exit(error.exit_code())
         })
+    }
+}
+
+/// Parses the subcommands that scripts call in loops, without declaring all others. That would take half
+/// of a short run. Returns `None` for help, errors and global flags, which need the whole command.
+fn frequent(words: &[OsString]) -> Option<Command> {
+    fn alone<A: clap::Args>(name: &'static str, words: &[OsString]) -> Option<A> {
+        let subcommand = A::augment_args(clap::Command::new(name));
+        let mut root = clap::Command::new("idgen").subcommand(subcommand);
+        let matches = grammar::matches(&mut root, words).ok()?;
+        A::from_arg_matches(matches.subcommand_matches(name)?).ok()
+    }
+    match words.get(1)?.to_str()? {
+        "generate" => alone("generate", words).map(Command::Generate),
+        "verify" => alone("verify", words).map(Command::Verify),
+        _ => None,
     }
 }
 
@@ -223,6 +242,36 @@ impl Color {
             Self::Auto => anstream::ColorChoice::Auto,
             Self::Always => anstream::ColorChoice::Always,
             Self::Never => anstream::ColorChoice::Never,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn words(line: &str) -> Vec<OsString> {
+        line.split(' ').map(Into::into).collect()
+    }
+
+    #[test]
+    fn a_frequent_subcommand_is_parsed_as_the_whole_command_parses_it() {
+        for line in [
+            "idgen generate",
+            "idgen generate --scheme v7 -n 1,000 --json",
+            "idgen generate snowflake redis://localhost",
+            "idgen verify ids.csv --column id --scheme ulid",
+        ] {
+            let matches = grammar::matches(&mut Cli::command(), &words(line)).unwrap();
+            let whole = Cli::from_arg_matches(&matches).unwrap().command;
+            assert_eq!(format!("{:?}", frequent(&words(line)).unwrap()), format!("{whole:?}"));
+        }
+    }
+
+    #[test]
+    fn help_errors_and_global_flags_are_left_to_the_whole_command() {
+        for line in ["idgen generate -h", "idgen generate -n", "idgen verify --color never"] {
+            assert!(frequent(&words(line)).is_none(), "{line}");
         }
     }
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use idgen_core::layout::Parts;
-use idgen_core::{IdScheme, Scheme, UnixTime};
+use idgen_core::{Scheme, UnixTime};
 use idgen_snowflake::Snowflake;
 use idgen_uuid::{UuidV1, UuidV4};
 use idgen_verify::{Checker, Format, Options, Place, Report, Span};

@@ -4,9 +4,9 @@
 enter_redis() {
     # The binary acts as a server, or as a Sentinel, if it is called by the name redis-server.
     need_debian redis-tools redis-check-rdb
-    mkdir "$scratch/redis"
-    ln -s "$(command -v redis-check-rdb)" "$scratch/redis/redis-server"
-    PATH=$scratch/redis:$PATH
+    mkdir "$scratch/redis-program"
+    ln -s "$(command -v redis-check-rdb)" "$scratch/redis-program/redis-server"
+    PATH=$scratch/redis-program:$PATH
 }
 
 step_fleet() {

@@ -321,8 +321,8 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     #[cold]
     #[inline(never)]
     pub(crate) fn take_slowly(&self, claimed: Option<u64>) -> Result<u64, Stall> {
-        // While no ticker thread runs, every id gets here. This part calls nothing, and so saves no
-        // registers.
+        // While no ticker thread runs, every id gets here. The rest is a function of its own,
+        // so that this part need not save the registers that the rest uses.
         if let Some(position) = claimed
             && let Some(now) = self.ticks.unchanged_tick()
             && self.permits(position, || now)

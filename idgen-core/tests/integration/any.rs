@@ -8,7 +8,7 @@ use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{GenerateError, IdScheme, Scheme, Stall, Timebase, UnixTime};
 
-enum Flake {}
+pub(crate) enum Flake {}
 
 impl IdScheme for Flake {
     type Word = u64;

@@ -1,35 +1,18 @@
 //! Tests a thread that uses several `Laned` generators in turn.
 
-use std::time::Duration;
-
 use idgen_core::clock::ScriptedClock;
 use idgen_core::generator::{Builder, Generator};
-use idgen_core::layout::{Field, Kind, Layout};
-use idgen_core::text::Form;
-use idgen_core::{IdScheme, Timebase, UnixTime, Window};
+use idgen_core::{UnixTime, Window};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-/// A lane of this scheme reserves 64 ids at once.
-enum Usual {}
-
-impl IdScheme for Usual {
-    type Word = u64;
-    const NAME: &'static str = "usual";
-    const LAYOUT: Layout = Layout::new(
-        64,
-        &[Field::new(Kind::Tick, 42), Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)],
-    );
-    const TIMEBASE: Option<Timebase> =
-        Some(Timebase::new(UnixTime::EPOCH, Duration::from_millis(1)));
-    const TEXT: Form = Form::Decimal;
-}
+use crate::any::Flake;
 
 /// Asks the generators with these node ids in turn, and returns the ids of each. All have the same tick
 /// and window, so nothing but its owner tells one lane from another.
 fn ids_by_node(calls: &[u8]) -> Vec<Vec<u64>> {
     let clock = ScriptedClock::at(UnixTime::from_millis(5));
-    let builder = |node| Builder::<Usual>::on(&clock).node(node).window(Window::from_start(0));
+    let builder = |node| Builder::<Flake>::on(&clock).node(node).window(Window::from_start(0));
     let generators: Vec<_> = (0..12).map(|node| builder(node).laned().unwrap()).collect();
     let mut ids = vec![Vec::new(); generators.len()];
     for &node in calls {

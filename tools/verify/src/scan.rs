@@ -93,6 +93,7 @@ impl<'a, W: Record> Scan<'a, W> {
         let Some(fields) = self.order.plain_fields else { return 0 };
         let mut ticks = self.ticks;
         let (places, known) = self.nodes.table();
+        // An unknown node gets an index past the end of `known`.
         let index_of = |word: W| {
             let node = usize::try_from(fields.node.read(word)).unwrap_or(usize::MAX);
             places.get(node).map_or(0, |&place| place as usize).wrapping_sub(1)

@@ -74,7 +74,10 @@ impl Wait {
             (None, true) => (Until::Window, for_window),
             (None, false) => (Until::Turn, for_window),
         };
-        Ok((until, at_most.min(left)))
+        // The callers ahead learn only from an attempt that this one has become urgent.
+        let until_urgent = urgent_after(max_wait).saturating_sub(self.waited);
+        let must_tell = until == Until::Turn && !until_urgent.is_zero();
+        Ok((until, at_most.min(if must_tell { until_urgent } else { left })))
     }
 
     /// Counts a sleep that was to take at most `planned`, and took `elapsed`.
@@ -87,6 +90,10 @@ impl Wait {
         let least = (max_wait / 1_000_000).clamp(LEAST_COUNTED.0, LEAST_COUNTED.1);
         let counted = elapsed.clamp(least, planned.saturating_add(LONGEST_OVERRUN));
         self.waited = self.waited.saturating_add(counted);
-        Retry { is_urgent: self.waited >= max_wait / 4, is_last: self.waited >= max_wait }
+        Retry { is_urgent: self.waited >= urgent_after(max_wait), is_last: self.waited >= max_wait }
     }
+}
+
+fn urgent_after(max_wait: Duration) -> Duration {
+    max_wait / 4
 }

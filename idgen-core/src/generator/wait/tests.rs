@@ -2,7 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that cannot be set up should panic")]
 
-use core::future::ready;
+use core::cell::Cell;
+use core::future::{poll_fn, ready};
 use core::pin::pin;
 use core::task::{Context, Poll, Waker};
 use core::time::Duration;
@@ -150,7 +151,7 @@ fn no_driver_waits_for_a_layout_that_has_ended() {
 #[test]
 fn sleeps_that_take_whole_ticks_count_in_full() {
     let tick = Duration::from_secs(1);
-    let sleeps = core::cell::Cell::new(0);
+    let sleeps = Cell::new(0);
     let wait_for = |_, _| {
         sleeps.set(sleeps.get() + 1);
         tick
@@ -165,4 +166,49 @@ fn a_caller_is_urgent_after_a_quarter_of_its_time() {
     let mut wait = Wait::new(SCHEME, STALLS[1]);
     let urgency = [(); 3].map(|()| wait.woke(TICK, TICK, 8 * TICK).is_urgent);
     assert_eq!(urgency, [false, true, true]);
+}
+
+/// Ten bulk jobs keep the queue busy, and each takes a whole tick of 1,024 ids. Between them, 100 single
+/// calls have 45 ms. All are tasks, and the clock moves only when each of them sleeps.
+#[test]
+fn single_calls_with_a_short_wait_are_served_beside_bulk_jobs() {
+    let (clock, queue) = (ScriptedClock::at(UnixTime::EPOCH), Queue::new());
+    let (stall, left) = (STALLS[1], Cell::new(0));
+    let take = |wanted: usize| match wanted.min(left.get()) {
+        0 => Err(stall),
+        made => Ok(made).inspect(|made| left.set(left.get() - made)),
+    };
+    let call = async |wanted, max_wait| {
+        let pause = |duration| {
+            let (clock, end) = (&clock, clock.monotonic() + duration);
+            poll_fn(move |_| if clock.monotonic() < end { Poll::Pending } else { Poll::Ready(()) })
+        };
+        let timer =
+            Timer { clock: &clock, pause, timebase: Some(Timebase::new(UnixTime::EPOCH, TICK)) };
+        let (wants, words) = (Wants::of(wanted), |words: &mut [u128]| take(words.len()));
+        let call =
+            Call { queue: &queue, scheme: SCHEME, stall, wants, words, max_wait: |_| max_wait };
+        call.wait(timer, || take(wanted)).await.map(drop)
+    };
+    let bulk_job = async || {
+        loop {
+            if take(1_000_000).is_err() {
+                call(1_000_000, Duration::MAX).await.unwrap();
+            }
+        }
+    };
+    let single = async || call(1, Duration::from_millis(45)).await.unwrap();
+    let task = async |index| if index % 11 == 0 { bulk_job().await } else { single().await };
+    let mut tasks: Vec<_> = (0..110).map(|index| Box::pin(task(index))).collect();
+    let context = &mut Context::from_waker(Waker::noop());
+    for millis in 1.. {
+        tasks.retain_mut(|task| task.as_mut().poll(context).is_pending());
+        if tasks.len() == 10 {
+            break;
+        }
+        clock.advance(Duration::from_millis(1));
+        if millis % 10 == 0 {
+            left.set(1_024);
+        }
+    }
 }

@@ -38,7 +38,7 @@ use idgen_core::generator::{BuildError, Builder, Monotonic, Ready, SharedMonoton
 ///
 /// # Source
 /// The ULID specification, <https://github.com/ulid/spec>.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Ulid {}
 
 impl IdScheme for Ulid {

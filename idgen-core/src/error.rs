@@ -5,7 +5,7 @@ use core::fmt;
 use core::panic::{RefUnwindSafe, UnwindSafe};
 use core::time::Duration;
 
-use crate::stall::TickCount;
+use crate::stall::{GIVE_A_SHARD, TickCount};
 use crate::wraps::wraps;
 use crate::{ErrorKind, Name, Stall, Timebase};
 
@@ -22,6 +22,8 @@ pub enum GenerateError {
     WindowEnded(WindowEndedError),
     /// The last tick that the layout can represent is over or used up.
     LayoutEnded(LayoutEndedError),
+    /// The call gave no shard, or a shard that the scheme does not have.
+    NoShard(NoShardError),
 }
 
 impl fmt::Display for GenerateError {
@@ -31,6 +33,7 @@ impl fmt::Display for GenerateError {
             Self::SequenceOverflow(error) => error.fmt(f),
             Self::WindowEnded(error) => error.fmt(f),
             Self::LayoutEnded(error) => error.fmt(f),
+            Self::NoShard(error) => error.fmt(f),
         }
     }
 }
@@ -46,6 +49,7 @@ impl Error for GenerateError {
 
 wraps!(GenerateError: ClockSkew(ClockSkewError), SequenceOverflow(SequenceOverflowError));
 wraps!(GenerateError: WindowEnded(WindowEndedError), LayoutEnded(LayoutEndedError));
+wraps!(GenerateError: NoShard(NoShardError));
 
 /// The clock regressed or is behind the window by more than the allowed drift, and did not catch up
 /// in the allowed wait.
@@ -210,6 +214,47 @@ impl fmt::Display for LayoutEndedError {
 
 impl Error for LayoutEndedError {}
 
+/// The call gave no [shard](crate::layout::Layout::shard_field), or a shard that the scheme does not
+/// have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct NoShardError {
+    /// The scheme of the generator.
+    pub scheme: Name,
+    /// The shard that the call gave, if any.
+    pub shard: Option<u64>,
+    /// The scheme's last shard, if the call gave a greater one.
+    pub last: Option<u64>,
+}
+
+impl NoShardError {
+    /// For the handles of `idgen`.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn new(scheme: Name, shard: Option<u64>, last: Option<u64>) -> Self {
+        Self { scheme, shard, last }
+    }
+}
+
+impl fmt::Display for NoShardError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let scheme = self.scheme;
+        match (self.shard, self.last) {
+            (None, _) => write!(f, "{scheme}: {GIVE_A_SHARD}"),
+            (Some(shard), Some(last)) => {
+                write!(f, "shard {shard} is not in 0..={last} for the {scheme} layout")
+            }
+            (Some(shard), None) => write!(
+                f,
+                "{scheme} ids have no field for the caller's shard {shard}; call generate(), or use \
+                 the scheme sharded"
+            ),
+        }
+    }
+}
+
+impl Error for NoShardError {}
+
 impl GenerateError {
     /// Creates the error for a generator that has given up after waiting for `waited`. `stall` is
     /// the reason why it could not issue an id.
@@ -228,6 +273,7 @@ impl GenerateError {
                     .into()
             }
             Stall::LayoutEnded { now, last } => LayoutEndedError { scheme, now, last }.into(),
+            Stall::NoShard => NoShardError::new(scheme, None, None).into(),
         }
     }
 
@@ -237,7 +283,7 @@ impl GenerateError {
     /// |---|---|
     /// | the layout's rate is used up, the clock is behind, or the store is away | `Unavailable` |
     /// | the layout has ended, or the store refuses until an operator acts | `Refused` |
-    /// | the handle is closed | `Invalid` |
+    /// | the handle is closed, or the shard is missing or wrong | `Invalid` |
     ///
     /// If a store is the cause, [`source`](Error::source) is its error.
     #[must_use]
@@ -246,6 +292,7 @@ impl GenerateError {
             Self::ClockSkew(_) | Self::SequenceOverflow(_) => ErrorKind::Unavailable,
             Self::WindowEnded(error) => error.kind,
             Self::LayoutEnded(_) => ErrorKind::Refused,
+            Self::NoShard(_) => ErrorKind::Invalid,
         }
     }
 
@@ -270,13 +317,14 @@ impl GenerateError {
     }
 
     /// Returns two ticks: the tick that the error is about (0 if there is none), and the clock's
-    /// tick.
-    const fn ticks(&self) -> (u64, u64) {
+    /// tick. Returns `None` if the error has nothing to do with time.
+    const fn ticks(&self) -> Option<(u64, u64)> {
         match self {
-            Self::ClockSkew(error) => (error.last, error.now),
-            Self::SequenceOverflow(error) => (error.last, error.now),
-            Self::WindowEnded(error) => (error.end, error.now),
-            Self::LayoutEnded(error) => (error.last, error.now),
+            Self::ClockSkew(error) => Some((error.last, error.now)),
+            Self::SequenceOverflow(error) => Some((error.last, error.now)),
+            Self::WindowEnded(error) => Some((error.end, error.now)),
+            Self::LayoutEnded(error) => Some((error.last, error.now)),
+            Self::NoShard(_) => None,
         }
     }
 
@@ -321,8 +369,9 @@ impl Error for DatedError {
 impl fmt::Display for DatedError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.error)?;
-        let Some(base) = self.timebase else { return Ok(()) };
-        let (tick, now) = self.error.ticks();
+        let Some((base, (tick, now))) = self.timebase.zip(self.error.ticks()) else {
+            return Ok(());
+        };
         if tick > 0 {
             write!(f, "; tick {tick} is {}, and now is {}", base.time_of(tick), base.time_of(now))
         } else {

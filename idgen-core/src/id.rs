@@ -280,10 +280,11 @@ impl fmt::Display for Inspection {
     }
 }
 
-/// Writes the scheme's default text form.
+/// Writes the scheme's default text form. With the flag `0`, as in `{id:020}`, a decimal id is padded
+/// with zeros in front.
 impl<S: IdScheme> fmt::Display for Id<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&self.text(S::TEXT))
+        S::TEXT.pad(&self.text(S::TEXT), f)
     }
 }
 

@@ -143,8 +143,8 @@ mod word;
 mod wraps;
 
 pub use error::{
-    ClockSkewError, DatedError, FillError, GenerateError, LayoutEndedError, SequenceOverflowError,
-    WindowEndedError,
+    ClockSkewError, DatedError, FillError, GenerateError, LayoutEndedError, NoShardError,
+    SequenceOverflowError, WindowEndedError,
 };
 pub use error_kind::ErrorKind;
 pub use id::{Id, Inspection, IntegerError, ReadyScheme};

@@ -219,7 +219,7 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     pub fn resume_at(&self, tick: u64) -> Result<(), WindowError> {
         let Some(last) = tick.checked_sub(1) else { return Ok(()) };
         // Move the counter first, so that no thread gets a position of this window.
-        self.observe(self.axis.first_of(tick) - 1)?;
+        self.sequencer.raise(self.axis.first_of(tick));
         self.grant(Window::new(last, tick)?)
     }
 
@@ -245,7 +245,8 @@ impl<T: Ticks, O: Observer> Line<T, O> {
     /// Parent and child then issue the same positions. This is safe only if their ids also have
     /// random bits to tell them apart.
     #[cfg(feature = "random")]
-    pub(crate) fn restore(&self) {
+    #[doc(hidden)]
+    pub fn restore(&self) {
         self.held.restore();
     }
 
@@ -452,8 +453,18 @@ impl<T: Ticks, O: Observer> Line<T, O> {
             let (start, last) = (self.axis.tick_of(position), self.axis.end_tick() - 1);
             return Err(WindowError::PastEnd { start, end: start.saturating_add(1), last });
         }
-        self.sequencer.raise(position + 1);
+        if position >= self.floor() {
+            // Raising the counter is not enough, because a stalled thread may take its claim back.
+            // A floor at the counter lets later calls with older positions return without a write.
+            self.held.begin_at(self.next().max(position + 1), &self.sequencer);
+        }
         Ok(())
+    }
+
+    /// No later call of this thread gets a position below this one.
+    #[inline]
+    pub(crate) fn floor(&self) -> u64 {
+        self.held.start().min(self.held.floor())
     }
 
     /// Returns the counter's next position. Neither it nor any later position has been issued. If

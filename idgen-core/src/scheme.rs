@@ -207,6 +207,8 @@ pub enum ParseIdError {
     Text(ParseError),
     /// The number is not an id of the scheme.
     Word(WordError),
+    /// The scheme of an `AnyId` is unknown, because the process has installed no `AnyIds`.
+    NoScheme,
 }
 
 impl fmt::Display for ParseIdError {
@@ -214,6 +216,10 @@ impl fmt::Display for ParseIdError {
         match self {
             Self::Text(error) => error.fmt(f),
             Self::Word(error) => error.fmt(f),
+            Self::NoScheme => f.write_str(
+                "the scheme of an AnyId is unknown; call AnyIds::install at the start, or read the \
+                 text with AnyIds::parse",
+            ),
         }
     }
 }

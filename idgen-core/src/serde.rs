@@ -12,10 +12,15 @@
 //! | [`text`] | string | string | `ulid::Ulid` |
 //! | [`bytes`] | string | byte string | `uuid::Uuid` |
 //! | [`number`] | number | number | `u64`, `u128` |
+//! | [`text_or_number`] | string; reads numbers too | number | |
 //!
 //! **Data that `uuid::Uuid` or `ulid::Ulid` wrote in a binary format needs the adapter.** Formats
 //! such as bincode and postcard do not mark types. Without the adapter, they can read such data as
 //! other ids, and report no error.
+//!
+//! # Types that are generic over the scheme
+//! Serde's derive would require the scheme itself to be serialisable. Add `#[serde(bound = "")]` to a
+//! type such as `struct Row<S: IdScheme> { id: Id<S> }`.
 //!
 //! # Tagged, untagged and flattened types
 //! Serde reads these types through a buffer. The buffer claims to be human-readable, and cannot
@@ -24,7 +29,7 @@
 
 mod adapter;
 
-pub use adapter::{Adaptable, bytes, text};
+pub use adapter::{Adaptable, bytes, text, text_or_number};
 
 use core::fmt;
 use core::marker::PhantomData;
@@ -200,7 +205,7 @@ pub mod number {
         }
     }
 
-    struct NumberVisitor<S>(PhantomData<fn() -> S>);
+    pub(super) struct NumberVisitor<S>(pub(super) PhantomData<fn() -> S>);
 
     impl<S: IdScheme> Visitor<'_> for NumberVisitor<S> {
         type Value = Id<S>;

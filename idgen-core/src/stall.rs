@@ -55,7 +55,14 @@ pub enum Stall {
         /// The layout's last tick.
         last: u64,
     },
+    /// Each id of the scheme needs [a shard](crate::layout::Layout::shard_field), and the call gave
+    /// none.
+    NoShard,
 }
+
+/// What a call without a shard should do instead.
+pub(crate) const GIVE_A_SHARD: &str =
+    "each id needs the shard of its row; in Rust, call generate_for(shard) on Ids or AnyIds";
 
 impl fmt::Display for Stall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -79,6 +86,7 @@ impl fmt::Display for Stall {
                 "tick {last} was the layout's last (now {now}); migrate to wider ids, or to a \
                  layout from `idgen plan --successor-of`"
             ),
+            Self::NoShard => f.write_str(GIVE_A_SHARD),
         }
     }
 }
@@ -124,6 +132,7 @@ impl Stall {
     pub const fn kind(&self) -> ErrorKind {
         match self {
             Self::LayoutEnded { .. } => ErrorKind::Refused,
+            Self::NoShard => ErrorKind::Invalid,
             _ => ErrorKind::Unavailable,
         }
     }
@@ -135,7 +144,7 @@ impl Stall {
             Self::SequenceExhausted { retry, .. } | Self::ClockRegressed { retry, .. } => {
                 Some(retry)
             }
-            Self::WindowEnded { .. } | Self::LayoutEnded { .. } => None,
+            Self::WindowEnded { .. } | Self::LayoutEnded { .. } | Self::NoShard => None,
         }
     }
 }

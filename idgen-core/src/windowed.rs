@@ -10,7 +10,7 @@ use crate::{Line, Window, WindowError};
 /// The part of a generator's `Line` that a lease needs. The lease uses it to grant windows (ranges
 /// of ticks that may be issued), and to find out how far the generator has got.
 ///
-/// All numbers are ticks.
+/// All numbers are ticks, unless they are called positions.
 pub trait Windowed: Send + Sync {
     /// Grants a window, as [`Line::grant`] does.
     ///
@@ -47,6 +47,20 @@ pub trait Windowed: Send + Sync {
     #[doc(hidden)]
     fn looks_for_restore(&self) -> bool {
         false
+    }
+
+    /// Continues after this position, as [`Line::observe`] does. The default revokes the window.
+    #[doc(hidden)]
+    fn observe(&self, position: u64) -> Result<(), WindowError> {
+        let _ = position;
+        self.revoke();
+        Ok(())
+    }
+
+    /// A position below which the generator issues nothing more, and so need not observe anything.
+    #[doc(hidden)]
+    fn floor(&self) -> u64 {
+        0
     }
 
     /// How many ticks ahead of the clock ids may run.
@@ -106,6 +120,14 @@ impl<T: Ticks, O: Observer> Windowed for Line<T, O> {
 
     fn looks_for_restore(&self) -> bool {
         self.ticks().looks_for_restore()
+    }
+
+    fn observe(&self, position: u64) -> Result<(), WindowError> {
+        self.observe(position)
+    }
+
+    fn floor(&self) -> u64 {
+        self.floor()
     }
 
     fn max_drift(&self) -> u64 {

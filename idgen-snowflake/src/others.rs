@@ -14,7 +14,7 @@ macro_rules! schemes {
     ($($scheme:ident = $name:literal, $layout:expr, $epoch_millis:expr, $about:literal, $source:literal;)*) => {
         $(
             #[doc = concat!("The scheme `", $name, "`: ", $about, ".\n\n# Source\n", $source)]
-            #[derive(Clone, Copy, Debug)]
+            #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
             pub enum $scheme {}
 
             impl IdScheme for $scheme {

@@ -23,7 +23,7 @@ use crate::snowflake::{CLASSIC, millis_since};
 ///
 /// # Source
 /// `IdWorker.scala` in github.com/twitter-archive/snowflake, tag snowflake-2010.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Twitter {}
 
 impl IdScheme for Twitter {
@@ -50,7 +50,7 @@ impl IdScheme for Twitter {
 ///
 /// # Source
 /// Discord's developer documentation, *API Reference*, section *Snowflakes*.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Discord {}
 
 impl IdScheme for Discord {
@@ -87,7 +87,7 @@ impl IdScheme for Discord {
 ///
 /// # Source
 /// `lib/mastodon/snowflake.rb` in github.com/mastodon/mastodon.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Mastodon {}
 
 impl IdScheme for Mastodon {
@@ -105,7 +105,7 @@ impl IdScheme for Mastodon {
 /// # Source
 /// `SnowflakeIDGenImpl.java` in github.com/Meituan-Dianping/Leaf. Leaf uses Twitter's epoch by
 /// default.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Leaf {}
 
 impl IdScheme for Leaf {
@@ -132,7 +132,7 @@ impl IdScheme for Leaf {
 ///
 /// # Source
 /// `DefaultUidGenerator.java` in github.com/baidu/uid-generator.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Baidu {}
 
 impl IdScheme for Baidu {
@@ -160,7 +160,7 @@ impl IdScheme for Baidu {
 ///
 /// # Source
 /// ECMA-262, *Number.MAX_SAFE_INTEGER*: 2^53 - 1.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Js53 {}
 
 impl IdScheme for Js53 {

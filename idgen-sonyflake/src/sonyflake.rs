@@ -28,7 +28,7 @@ use idgen_core::{IdScheme, Timebase, UnixTime};
 /// # Source
 /// `sonyflake.go` and the README of github.com/sony/sonyflake, version 1. An unset `StartTime`
 /// means 2014-09-01.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Sonyflake {} // its ids come from a generator, such as `Ids::<Sonyflake>::from_env()?`
 
 impl IdScheme for Sonyflake {
@@ -54,7 +54,7 @@ impl IdScheme for Sonyflake {
 ///
 /// # Source
 /// `v2/sonyflake.go` in github.com/sony/sonyflake.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum SonyflakeV2 {}
 
 impl IdScheme for SonyflakeV2 {

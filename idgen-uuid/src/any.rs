@@ -19,7 +19,7 @@ use idgen_core::{IdScheme, Timebase};
 ///
 /// # Source
 /// RFC 9562, sections 4, 5.9 (nil) and 5.10 (max).
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum AnyUuid {}
 
 impl IdScheme for AnyUuid {

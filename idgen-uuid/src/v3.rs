@@ -17,7 +17,7 @@ use idgen_core::Id;
 ///
 /// # Source
 /// RFC 9562, sections 5.3 and 6.5.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum UuidV3 {}
 
 impl IdScheme for UuidV3 {

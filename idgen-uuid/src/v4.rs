@@ -27,7 +27,7 @@ use idgen_core::generator::{Drawn, Generator};
 ///
 /// # Source
 /// RFC 9562, section 5.4.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum UuidV4 {}
 
 impl IdScheme for UuidV4 {

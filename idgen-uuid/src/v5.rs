@@ -17,7 +17,7 @@ use idgen_core::Id;
 ///
 /// # Source
 /// RFC 9562, sections 5.5 and 6.5; Leurent and Peyrin, *SHA-1 is a Shambles*, 2020.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum UuidV5 {}
 
 impl IdScheme for UuidV5 {

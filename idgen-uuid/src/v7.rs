@@ -38,7 +38,7 @@ use idgen_core::generator::{BuildError, Builder, Ready, Tailed};
 ///
 /// # Source
 /// RFC 9562, sections 5.7 and 6.2 (method 1).
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum UuidV7 {}
 
 impl IdScheme for UuidV7 {

@@ -14,7 +14,7 @@ use idgen_core::Id;
 ///
 /// # Source
 /// RFC 9562, section 5.8.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum UuidV8 {}
 
 impl IdScheme for UuidV8 {

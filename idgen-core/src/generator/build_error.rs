@@ -3,6 +3,7 @@
 use core::fmt;
 
 use crate::layout::{LayoutError, RangeError};
+use crate::stall::GIVE_A_SHARD;
 use crate::wraps::wraps;
 use crate::{Name, TickError, UnixTime, WindowError};
 
@@ -81,6 +82,11 @@ pub enum BuildError {
         /// The reason.
         why: &'static str,
     },
+    /// Each id needs [a shard](crate::layout::Layout::shard_field), which this generator cannot take.
+    NoShard {
+        /// The scheme.
+        scheme: Name,
+    },
 }
 
 impl fmt::Display for BuildError {
@@ -103,6 +109,7 @@ impl fmt::Display for BuildError {
             Self::NoSpread { scheme, why } => {
                 write!(f, "cannot spread {scheme} ids: {why}; choose the shard by a hash of the id")
             }
+            Self::NoShard { scheme } => write!(f, "{scheme}: {GIVE_A_SHARD}"),
             Self::NoSetting { scheme, setting } => {
                 write!(f, "{scheme} generators have no {setting}; leave it out")
             }

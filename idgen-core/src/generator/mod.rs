@@ -30,6 +30,7 @@ mod custom;
 mod drawn;
 mod engine;
 mod erased;
+mod issuer;
 mod lane;
 #[cfg(feature = "std")]
 mod laned;
@@ -64,6 +65,8 @@ pub use custom::Custom;
 #[cfg(feature = "random")]
 pub use drawn::Drawn;
 pub use erased::ErasedGenerator;
+#[doc(hidden)]
+pub use issuer::Issuer;
 pub use lane::Lane;
 #[cfg(feature = "std")]
 pub use laned::Laned;

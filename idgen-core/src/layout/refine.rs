@@ -2,6 +2,7 @@
 
 use super::field::Role;
 use super::{Field, Kind, Layout, Parts, mask};
+use crate::Name;
 
 impl Layout {
     /// Whether this layout is a finer version of `coarse`.
@@ -99,6 +100,45 @@ impl Layout {
         let is_too_wide = sequence < u64::BITS && self.tick_bits() + sequence > u64::BITS;
         // Leave a UUID as it is too. With another epoch or generator, its version would be false.
         if is_too_wide && self.field("ver").is_none() { self.without_sequence() } else { *self }
+    }
+
+    /// The field for a shard that the caller gives with each id, if the layout has one.
+    ///
+    /// That is a [`Kind::Data`] named `shard`, in a layout with a tick, a node id and no other
+    /// payload. A [`Kind::Shard`] is a part of the node id instead.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_core::layout::Layout;
+    ///
+    /// let layout: Layout = "tick=41:node=6:sequence=6:shard(data)=10".parse()?;
+    /// assert_eq!(layout.shard_field().map(|field| field.max()), Some(1_023));
+    /// # Ok::<(), idgen_core::layout::LayoutError>(())
+    /// ```
+    #[must_use]
+    pub const fn shard_field(&self) -> Option<&Field> {
+        let mut i = 0;
+        while i < self.len as usize {
+            let field = &self.fields[i];
+            if matches!(field.kind, Kind::Data) && field.name.equals(&Name::new("shard")) {
+                let is_whole_payload = field.bits as u32 == self.payload_bits();
+                let is_leased = self.tick_bits() > 0 && self.node_bits() > 0;
+                return if is_whole_payload && is_leased { Some(field) } else { None };
+            }
+            i += 1;
+        }
+        None
+    }
+
+    /// The same layout with the [shard](Self::shard_field) always 0. A generator fills the rest.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_shard(&self) -> Self {
+        let mut layout = *self;
+        if let Some(shard) = self.shard_field() {
+            layout.fields.iter_mut().filter(|it| *it == shard).for_each(|it| *it = as_unused(*it));
+        }
+        layout
     }
 
     /// The same layout with the sequence always 0. A generator with this layout counts only ticks.

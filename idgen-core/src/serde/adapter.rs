@@ -1,4 +1,4 @@
-//! The adapters `text` and `bytes`, and the types of fields that they accept.
+//! The adapters `text`, `bytes` and `text_or_number`, and the types of fields that they accept.
 
 #[cfg(feature = "alloc")]
 use alloc::vec::Vec;
@@ -9,13 +9,14 @@ use core::str::FromStr;
 use ::serde::de::{Error, Visitor};
 use ::serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{TextVisitor, TypedVisitor, read_bytes};
+use super::number::{self, NumberVisitor};
+use super::{TextVisitor, TypedVisitor, read_buffered_number, read_bytes};
 use crate::typed::{Entity, TypedId};
 use crate::{Id, IdScheme, Word};
 use sealed::Sealed;
 
-/// A field that [`text`] and [`bytes`] accept: an [`Id`], a [`TypedId`], or an `Option` or a `Vec`
-/// of these.
+/// A field that [`text`], [`bytes`] and [`text_or_number`] accept: an [`Id`], a [`TypedId`], or an
+/// `Option` or a `Vec` of these.
 ///
 /// Serde requires a field that has an adapter. If an `Option` may be missing, add
 /// `#[serde(default)]`.
@@ -81,91 +82,124 @@ pub mod bytes {
     }
 }
 
-// The values of the parameter `AS_BYTES`, which selects the adapter.
-const TEXT: bool = false;
-const BYTES: bool = true;
+/// Reads ids from strings and from integers, and writes them as a field without an adapter does.
+///
+/// Use it, as `#[serde(with = "idgen::serde::text_or_number")]`, if some clients send an id as a JSON
+/// number. A number with a fraction or an exponent is an error. serde_json reads an integer of more than
+/// 64 bits as such a number, so a 128-bit id must come as a string.
+///
+/// **JavaScript rounds numbers above 2^53**, and nearly all snowflakes are that large. A rounded id is
+/// another valid id, so this adapter cannot notice the change. Clients in JavaScript must send strings.
+pub mod text_or_number {
+    use super::{Adaptable, Deserializer, Serializer, TEXT_OR_NUMBER};
+
+    /// Writes each id of the field as a string, or as a number if the format is binary.
+    ///
+    /// # Errors
+    /// If the serializer returns an error.
+    pub fn serialize<T: Adaptable, Z: Serializer>(
+        field: &T,
+        serializer: Z,
+    ) -> Result<Z::Ok, Z::Error> {
+        field.write::<TEXT_OR_NUMBER, Z>(serializer)
+    }
+
+    /// Reads each id of the field from a string or an integer.
+    ///
+    /// # Errors
+    /// If a value is neither, or is not an id of the scheme.
+    pub fn deserialize<'de, T: Adaptable, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<T, D::Error> {
+        T::read::<TEXT_OR_NUMBER, D>(deserializer)
+    }
+}
+
+// The values of the parameter `ADAPTER`.
+const TEXT: u8 = 0;
+const BYTES: u8 = 1;
+const TEXT_OR_NUMBER: u8 = 2;
 
 mod sealed {
     use super::{Deserializer, Serializer};
 
     pub trait Sealed: Sized {
-        fn write<const AS_BYTES: bool, Z: Serializer>(&self, to: Z) -> Result<Z::Ok, Z::Error>;
+        fn write<const ADAPTER: u8, Z: Serializer>(&self, to: Z) -> Result<Z::Ok, Z::Error>;
 
-        fn read<'de, const AS_BYTES: bool, D: Deserializer<'de>>(from: D)
-        -> Result<Self, D::Error>;
+        fn read<'de, const ADAPTER: u8, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error>;
     }
 }
 
 impl<S: IdScheme> Sealed for Id<S> {
-    fn write<const AS_BYTES: bool, Z: Serializer>(&self, to: Z) -> Result<Z::Ok, Z::Error> {
-        if AS_BYTES && !to.is_human_readable() {
-            to.serialize_bytes(self.to_bytes().as_ref())
-        } else {
-            to.serialize_str(&self.text(S::TEXT))
+    fn write<const ADAPTER: u8, Z: Serializer>(&self, to: Z) -> Result<Z::Ok, Z::Error> {
+        match ADAPTER {
+            TEXT_OR_NUMBER => self.serialize(to),
+            BYTES if !to.is_human_readable() => to.serialize_bytes(self.to_bytes().as_ref()),
+            _ => to.serialize_str(&self.text(S::TEXT)),
         }
     }
 
-    fn read<'de, const AS_BYTES: bool, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        if AS_BYTES {
-            BytesVisitor::<Self, S>::read(from)
-        } else {
-            from.deserialize_str(TextVisitor(PhantomData))
+    fn read<'de, const ADAPTER: u8, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        match ADAPTER {
+            TEXT_OR_NUMBER => TextOrNumberVisitor::<Self, S>::read(from),
+            BYTES => BytesVisitor::<Self, S>::read(from),
+            _ => from.deserialize_str(TextVisitor(PhantomData)),
         }
     }
 }
 
 impl<E: Entity, S: IdScheme> Sealed for TypedId<E, S> {
-    fn write<const AS_BYTES: bool, Z: Serializer>(&self, to: Z) -> Result<Z::Ok, Z::Error> {
-        if AS_BYTES && !to.is_human_readable() {
-            to.serialize_bytes(self.to_bytes().as_ref())
-        } else {
-            to.serialize_str(&self.text())
+    fn write<const ADAPTER: u8, Z: Serializer>(&self, to: Z) -> Result<Z::Ok, Z::Error> {
+        match ADAPTER {
+            TEXT_OR_NUMBER => self.serialize(to),
+            BYTES if !to.is_human_readable() => to.serialize_bytes(self.to_bytes().as_ref()),
+            _ => to.serialize_str(&self.text()),
         }
     }
 
-    fn read<'de, const AS_BYTES: bool, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        if AS_BYTES {
-            BytesVisitor::<Self, S>::read(from)
-        } else {
-            from.deserialize_str(TypedVisitor(PhantomData))
+    fn read<'de, const ADAPTER: u8, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        match ADAPTER {
+            TEXT_OR_NUMBER => TextOrNumberVisitor::<Self, S>::read(from),
+            BYTES => BytesVisitor::<Self, S>::read(from),
+            _ => from.deserialize_str(TypedVisitor(PhantomData)),
         }
     }
 }
 
 impl<T: Sealed> Sealed for Option<T> {
-    fn write<const AS_BYTES: bool, Z: Serializer>(&self, to: Z) -> Result<Z::Ok, Z::Error> {
-        self.as_ref().map(Element::<&T, AS_BYTES>).serialize(to)
+    fn write<const ADAPTER: u8, Z: Serializer>(&self, to: Z) -> Result<Z::Ok, Z::Error> {
+        self.as_ref().map(Element::<&T, ADAPTER>).serialize(to)
     }
 
-    fn read<'de, const AS_BYTES: bool, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        Ok(Option::<Element<T, AS_BYTES>>::deserialize(from)?.map(|element| element.0))
+    fn read<'de, const ADAPTER: u8, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        Ok(Option::<Element<T, ADAPTER>>::deserialize(from)?.map(|element| element.0))
     }
 }
 
 #[cfg(feature = "alloc")]
 impl<T: Sealed> Sealed for Vec<T> {
-    fn write<const AS_BYTES: bool, Z: Serializer>(&self, to: Z) -> Result<Z::Ok, Z::Error> {
-        to.collect_seq(self.iter().map(Element::<&T, AS_BYTES>))
+    fn write<const ADAPTER: u8, Z: Serializer>(&self, to: Z) -> Result<Z::Ok, Z::Error> {
+        to.collect_seq(self.iter().map(Element::<&T, ADAPTER>))
     }
 
-    fn read<'de, const AS_BYTES: bool, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let elements = Vec::<Element<T, AS_BYTES>>::deserialize(from)?;
+    fn read<'de, const ADAPTER: u8, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let elements = Vec::<Element<T, ADAPTER>>::deserialize(from)?;
         Ok(elements.into_iter().map(|element| element.0).collect())
     }
 }
 
 /// Applies the adapter to a value within an `Option` or a `Vec`.
-struct Element<T, const AS_BYTES: bool>(T);
+struct Element<T, const ADAPTER: u8>(T);
 
-impl<T: Sealed, const AS_BYTES: bool> Serialize for Element<&T, AS_BYTES> {
+impl<T: Sealed, const ADAPTER: u8> Serialize for Element<&T, ADAPTER> {
     fn serialize<Z: Serializer>(&self, serializer: Z) -> Result<Z::Ok, Z::Error> {
-        self.0.write::<AS_BYTES, Z>(serializer)
+        self.0.write::<ADAPTER, Z>(serializer)
     }
 }
 
-impl<'de, T: Sealed, const AS_BYTES: bool> Deserialize<'de> for Element<T, AS_BYTES> {
+impl<'de, T: Sealed, const ADAPTER: u8> Deserialize<'de> for Element<T, ADAPTER> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        T::read::<AS_BYTES, D>(deserializer).map(Self)
+        T::read::<ADAPTER, D>(deserializer).map(Self)
     }
 }
 
@@ -196,5 +230,53 @@ impl<T: From<Id<S>> + FromStr<Err: fmt::Display>, S: IdScheme> Visitor<'_> for B
 
     fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<T, E> {
         read_bytes::<S, E>(bytes, &self).map(T::from)
+    }
+}
+
+/// Reads a plain or typed id `T` from its text or its number.
+struct TextOrNumberVisitor<T, S>(PhantomData<fn() -> (T, S)>);
+
+impl<T: From<Id<S>> + FromStr<Err: fmt::Display>, S: IdScheme> TextOrNumberVisitor<T, S> {
+    fn read<'de, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
+        // Many binary formats do not mark types, and so cannot offer a choice.
+        if from.is_human_readable() {
+            from.deserialize_any(Self(PhantomData))
+        } else {
+            number::deserialize::<S, D>(from).map(T::from)
+        }
+    }
+}
+
+impl<T: From<Id<S>> + FromStr<Err: fmt::Display>, S: IdScheme> Visitor<'_>
+    for TextOrNumberVisitor<T, S>
+{
+    type Value = T;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "a {} id as a string, or as an integer without a fraction or an exponent",
+            S::NAME
+        )
+    }
+
+    fn visit_str<E: Error>(self, text: &str) -> Result<T, E> {
+        text.parse().map_err(E::custom)
+    }
+
+    fn visit_i64<E: Error>(self, number: i64) -> Result<T, E> {
+        NumberVisitor::<S>(PhantomData).visit_i64(number).map(T::from)
+    }
+
+    fn visit_u64<E: Error>(self, number: u64) -> Result<T, E> {
+        self.visit_u128(number.into())
+    }
+
+    fn visit_u128<E: Error>(self, number: u128) -> Result<T, E> {
+        NumberVisitor::<S>(PhantomData).visit_u128(number).map(T::from)
+    }
+
+    fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<T, E> {
+        read_buffered_number::<S, E>(bytes, &self).map(T::from)
     }
 }

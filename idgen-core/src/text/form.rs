@@ -268,6 +268,20 @@ impl Form {
     }
 }
 
+impl Form {
+    /// Writes an id's text in this form, with the formatter's width. The flag `0` puts zeros before a
+    /// decimal id, as it does for an integer.
+    #[doc(hidden)]
+    pub fn pad(self, text: &str, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match f.width() {
+            Some(width) if self == Self::Decimal && f.sign_aware_zero_pad() => {
+                write!(f, "{text:0>width$}")
+            }
+            _ => f.pad(text),
+        }
+    }
+}
+
 impl fmt::Display for Form {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())

@@ -141,3 +141,29 @@ fn values_that_are_not_ids_are_errors() {
     let error = toml::from_str::<Numbered>("id = -7").unwrap_err().to_string();
     assert!(error.contains("-7 is negative; an id is at least 0"), "{error}");
 }
+
+#[derive(Debug, PartialEq, serde::Serialize, serde::Deserialize)]
+struct Request {
+    #[serde(with = "idgen_core::serde::text_or_number")]
+    id: Id<Narrow>,
+    #[serde(with = "idgen_core::serde::text_or_number", default)]
+    more: Option<Vec<Id<Narrow>>>,
+}
+
+#[test]
+fn one_adapter_reads_strings_and_integers() {
+    let read = |id: &str| serde_json::from_str::<Request>(&format!(r#"{{"id":{id}}}"#));
+    let id = Id::from_word(1_541_815_603_606_036_481).unwrap();
+    for text in ["1541815603606036481", r#""1541815603606036481""#] {
+        assert_eq!(read(text).unwrap().id, id);
+    }
+    for wrong in ["1.0", "1e3", "1.5418156036060365e18", "-7", "18446744073709551615", "true"] {
+        assert!(read(wrong).is_err(), "{wrong}");
+    }
+    assert!(read("1e3").unwrap_err().to_string().contains("without a fraction or an exponent"));
+
+    let mixed: Request = serde_json::from_str(r#"{"id":7,"more":[8,"9"]}"#).unwrap();
+    assert_eq!(serde_json::to_string(&mixed).unwrap(), r#"{"id":"7","more":["8","9"]}"#);
+    let bytes = postcard::to_allocvec(&mixed).unwrap();
+    assert_eq!(postcard::from_bytes::<Request>(&bytes).unwrap(), mixed);
+}

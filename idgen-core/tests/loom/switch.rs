@@ -141,3 +141,66 @@ fn loom_no_tick_that_a_close_gives_back_is_issued() {
         assert_eq!((tick(&switch, 0), tick(&switch, 1)), (None, None));
     });
 }
+
+/// The last position of this tick.
+fn last_of(tick: u64) -> u64 {
+    axis().first_of(tick + 1) - 1
+}
+
+/// Observes an id of this tick, as a lease does.
+fn observe(switch: &Lines, tick: u64) {
+    if !switch.is_past(last_of(tick)) {
+        switch.turn().observe(last_of(tick)).unwrap();
+    }
+}
+
+#[test]
+fn loom_another_node_id_keeps_what_was_observed() {
+    explore(|| {
+        let (switch, ..) = race([0, 0], |it| observe(it, 5), |it| it.turn().open(1, 0..8, 1));
+        assert_eq!((tick(&switch, 0), tick(&switch, 1)), (None, Some(6)));
+    });
+}
+
+/// The keeper of a forked child seals the inherited line, and opens its own when the store has answered.
+#[test]
+fn loom_a_forked_child_keeps_what_it_observes_while_it_takes_a_node_id() {
+    explore(|| {
+        let keeper = |it: &Lines| {
+            it.track(0).0.revoke();
+            let from = it.turn().seal(0);
+            it.turn().open(1, from..8, 1);
+        };
+        let (switch, ..) = race([0, 0], |it| observe(it, 1), keeper);
+        assert_eq!(tick(&switch, 1), Some(2));
+    });
+}
+
+#[test]
+fn loom_an_id_that_another_thread_has_observed_first_still_holds() {
+    explore(|| {
+        let reply = |it: &Lines| {
+            observe(it, 1);
+            tick(it, 0)
+        };
+        let (_, one, other) = race([0, 0], reply, reply);
+        assert!(one >= Some(2) && other >= Some(2), "{one:?}, {other:?}");
+    });
+}
+
+/// A thread that finds the window used up takes its claim back. That must not undo an observation.
+#[test]
+fn loom_a_claim_that_is_taken_back_does_not_undo_an_observation() {
+    explore(|| {
+        let switch = Arc::new(Switch::new());
+        switch.add((Line::new(axis(), SetTicks(AtomicU64::new(0)), 100), 0));
+        switch.turn().open(0, 0..1, 1);
+        let end = switch.track(0).0.reserve(u64::MAX).unwrap().end;
+        let shared = Arc::clone(&switch);
+        let stalled = thread::spawn(move || tick(&shared, 0));
+        switch.turn().observe(end).unwrap();
+        assert_eq!(stalled.join().unwrap(), None);
+        switch.turn().open(0, 1..8, 1);
+        assert!(switch.track(0).0.take().unwrap() > end);
+    });
+}

@@ -6,11 +6,12 @@
 pub struct Figures {
     name: String,
     rounds: Vec<f64>,
+    layout_limit: Option<f64>,
 }
 
 impl Figures {
-    pub(crate) fn new(name: String) -> Self {
-        Self { name, rounds: Vec::new() }
+    pub(crate) fn new(name: String, layout_limit: Option<f64>) -> Self {
+        Self { name, rounds: Vec::new(), layout_limit }
     }
 
     pub(crate) fn push(&mut self, nanos: f64) {
@@ -23,16 +24,24 @@ impl Figures {
         &self.name
     }
 
-    /// Nanoseconds for one id: the median over all rounds.
+    /// The cost of one id in nanoseconds: the median over all rounds. It leaves out waits for the clock.
     #[must_use]
     pub fn nanos(&self) -> f64 {
         median(self.rounds.clone())
     }
 
-    /// Ids a second, from the median.
+    /// The ids a second that one thread can sustain. The cost of an id limits that rate, and so does the
+    /// [layout](Self::layout_limit).
     #[must_use]
     pub fn a_second(&self) -> f64 {
-        1e9 / self.nanos()
+        (1e9 / self.nanos()).min(self.layout_limit.unwrap_or(f64::INFINITY))
+    }
+
+    /// The most ids a second that the layout allows for one node id. It is `None` if the layout sets no
+    /// limit, or the contender is not from [`generating`](crate::Contender::generating).
+    #[must_use]
+    pub fn layout_limit(&self) -> Option<f64> {
+        self.layout_limit
     }
 
     /// Ids a second, if `count` ids took this long.
@@ -74,7 +83,10 @@ mod tests {
 
     #[test]
     fn ratios_are_taken_within_rounds() {
-        let figures = |rounds: &[f64]| Figures { name: String::new(), rounds: rounds.to_vec() };
+        let figures = |rounds: &[f64]| Figures {
+            rounds: rounds.to_vec(),
+            ..Figures::new(String::new(), None)
+        };
         // In the second round the machine was ten times slower for both.
         let (own, others) = (figures(&[2.0, 20.0, 2.0]), figures(&[4.0, 40.0, 4.0]));
         assert!((own.ratio_to(&others) - 0.5).abs() < 1e-9);

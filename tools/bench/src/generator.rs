@@ -3,23 +3,30 @@
 
 use std::time::Duration;
 
+use idgen_core::Scheme;
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_core::generator::Generator;
-use idgen_core::{IdScheme, Scheme};
+use idgen_core::generator::Issuer;
 
 use crate::{Contender, look, timed, verify};
 
 /// Number of ids that are checked for duplicates before the measurement.
 const CHECKED: u64 = 10_000;
 
+/// The shortest sleep before a turn.
+const LEAST_REST: Duration = Duration::from_millis(1);
+
+/// The most ids in a turn of a counter without time. A lease renews its window after 5,000.
+const COUNTER_BURST: u64 = 4_096;
+
 impl<'c> Contender<'c> {
     /// Makes a contender that measures this generator, one id per call. The contender has the name
-    /// of the scheme.
+    /// of the scheme. `ids` is a `Generator` such as `Ids`, an `AnyIds`, or a `dyn ErasedGenerator`.
     ///
     /// A layout has room for a fixed number of ids per tick. A generator that has used them up
     /// waits for the next tick. To keep this wait out of the result, each turn of the measurement
-    /// first sleeps for one tick, and then makes at most half of a tick's ids. For the highest rate
-    /// that a layout allows, see [`Scheme::capacity`].
+    /// first sleeps for one tick, and then makes at most half of a tick's ids. So
+    /// [`nanos`](crate::Figures::nanos) is the cost of a call, and
+    /// [`a_second`](crate::Figures::a_second) is the rate that the layout sustains.
     ///
     /// # Panics
     /// Panics if the generator returns an error, either now or during the measurement. Also panics
@@ -50,19 +57,16 @@ impl<'c> Contender<'c> {
     /// println!("{} ns, {} ns", figures[0].nanos(), figures[1].nanos());
     /// # Ok::<(), Box<dyn core::error::Error>>(())
     /// ```
-    pub fn generating<G: Generator>(ids: &'c G) -> Self {
-        let name = G::Scheme::NAME;
-        let (a_turn, rest) = burst(&Scheme::of::<G::Scheme>());
-        let count = usize::try_from(a_turn.min(CHECKED)).unwrap_or(1);
-        let made = match ids.generate_batch(count) {
-            Ok(made) => made,
-            Err(failed) => panic!("{name}: {}", failed.error),
-        };
-        let mut words: Vec<u128> = made.into_iter().map(|id| id.word().into()).collect();
+    pub fn generating<G: Issuer + ?Sized>(ids: &'c G) -> Self {
+        let scheme = ids.issued_scheme();
+        let name = scheme.name;
+        let (a_turn, rest) = burst(scheme);
+        let checked = |_| ids.issue().unwrap_or_else(|error| panic!("{name}: {error}")).into();
+        let mut words: Vec<u128> = (0..a_turn.min(CHECKED)).map(checked).collect();
         if let Err(fault) = verify::distinct(&mut words) {
             panic!("{name}: {fault}");
         }
-        let one = move || match ids.generate() {
+        let one = move || match ids.issue() {
             Ok(id) => look(&id),
             Err(error) => panic!("{name}: {error}"),
         };
@@ -70,29 +74,40 @@ impl<'c> Contender<'c> {
             SystemClock.wait(rest);
             timed(|| (0..calls).for_each(|_| one()))
         };
-        Self::timing(name, 1, turn).at_most(a_turn)
+        let mut contender = Self::timing(name.as_str(), 1, turn).at_most(a_turn);
+        contender.layout_limit = calls_a_second(scheme);
+        contender
     }
 }
 
-/// Returns how many ids one turn of the measurement can make without waiting for the next tick, and
-/// how long to sleep before each turn.
+/// The most single ids a second that the layout allows for one node id. A layout without time or with
+/// random bits has no limit.
+fn calls_a_second(scheme: &Scheme) -> Option<f64> {
+    let capacity = Scheme { layout: scheme.layout.counted(), ..*scheme }.capacity();
+    let tick = scheme.timebase.filter(|_| capacity.random_bits == 0)?.tick();
+    Some(capacity.ids_per_tick as f64 / tick.as_secs_f64())
+}
+
+/// Returns how many ids one turn of the measurement can make without waiting for the next tick or
+/// window, and how long to sleep before each turn.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the cast saturates")]
 fn burst(scheme: &Scheme) -> (u64, Duration) {
-    match scheme.timebase {
-        // A layout with random bits never runs out of ids in a turn, so it needs no limit.
-        Some(base) if scheme.layout.payload_bits() == 0 => {
-            let half = scheme.capacity().ids_per_tick / 2;
-            (u64::try_from(half).unwrap_or(u64::MAX).max(1), base.tick())
+    match (calls_a_second(scheme), scheme.timebase) {
+        (Some(rate), Some(base)) => {
+            let rest = base.tick().max(LEAST_REST);
+            (((rate * rest.as_secs_f64() / 2.0).round() as u64).max(1), rest)
         }
+        (_, None) if scheme.layout.payload_bits() == 0 => (COUNTER_BURST, LEAST_REST),
         _ => (u64::MAX, Duration::ZERO),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use idgen_core::generator::Shared;
+    use idgen_core::generator::{Generator, Shared};
     use idgen_core::layout::{Field, Kind, Layout};
     use idgen_core::text::Form;
-    use idgen_core::{FillError, GenerateError, Id, Stall, Timebase, UnixTime};
+    use idgen_core::{FillError, GenerateError, Id, IdScheme, Stall, Timebase, UnixTime};
 
     use super::*;
     use crate::{Plan, compare};
@@ -124,6 +139,8 @@ mod tests {
         let mut contenders = [Contender::generating(&ids)];
         let figures = compare(&mut contenders, &Plan::QUICK, || ());
         assert!(figures[0].name() == "few" && figures[0].nanos() > 0.0);
+        assert_eq!(figures[0].layout_limit(), Some(16_000.0));
+        assert_eq!(figures[0].a_second(), (1e9 / figures[0].nanos()).min(16_000.0));
     }
 
     /// Always returns the same id.

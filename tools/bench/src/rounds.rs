@@ -19,6 +19,8 @@ pub struct Contender<'c> {
     at_least: u64,
     /// Greatest number of calls in a turn. With more calls, the generator would run out of ids.
     at_most: u64,
+    /// The most ids a second that the generator's layout allows, if it has a limit.
+    pub(crate) layout_limit: Option<f64>,
     run: Box<dyn FnMut(u64) -> Duration + 'c>,
 }
 
@@ -35,7 +37,8 @@ impl<'c> Contender<'c> {
         a_call: u64,
         run: impl FnMut(u64) -> Duration + 'c,
     ) -> Self {
-        Self { name: name.into(), a_call, at_least: 1, at_most: 1 << 40, run: Box::new(run) }
+        let run = Box::new(run);
+        Self { name: name.into(), a_call, at_least: 1, at_most: 1 << 40, layout_limit: None, run }
     }
 
     /// Sets the least number of calls in a turn (one timed run).
@@ -83,8 +86,14 @@ impl<'c> Contender<'c> {
     /// Returns how many calls fill a turn of this length.
     fn calls_in(&mut self, slice: Duration) -> u64 {
         let mut calls = self.at_least.min(self.at_most);
+        // The first call may start a generator, or wake a lease that rests.
+        self.run(calls);
         loop {
-            let took = self.run(calls);
+            let mut took = self.run(calls);
+            if took >= slice / 4 {
+                // One disturbed run must not make all turns short.
+                took = took.min(self.run(calls));
+            }
             if took >= slice / 4 || calls >= self.at_most {
                 let nanos = took.as_nanos().max(1);
                 let fit = u128::from(calls) * slice.as_nanos() / nanos;
@@ -121,13 +130,15 @@ impl Plan {
 
 /// Measures the contenders in turn, and returns the figures of each. The callback `turn` is called
 /// after each turn.
+///
+/// Each contender first warms up with a run that is not measured.
 pub fn compare(
     contenders: &mut [Contender<'_>],
     plan: &Plan,
     mut turn: impl FnMut(),
 ) -> Vec<Figures> {
     let mut figures: Vec<_> =
-        contenders.iter().map(|contender| Figures::new(contender.name.clone())).collect();
+        contenders.iter().map(|it| Figures::new(it.name.clone(), it.layout_limit)).collect();
     let calls: Vec<_> =
         contenders.iter_mut().map(|contender| contender.calls_in(plan.slice)).collect();
     for _ in 0..plan.rounds {
@@ -257,6 +268,20 @@ mod tests {
         assert_eq!(turns, 3 * Plan::QUICK.rounds);
         for figures in figures {
             assert!((figures.nanos() - 100.0).abs() < 1e-6, "{figures:?}");
+        }
+    }
+
+    /// A call takes 10 ns, and each turn has an overhead of 20 µs. One run takes 30 ms longer.
+    #[test]
+    fn one_slow_run_at_the_start_does_not_shorten_the_turns() {
+        for slow_run in 0..4 {
+            let mut runs = 0..;
+            let run = |calls| {
+                let delay = if runs.next() == Some(slow_run) { 30_000_000 } else { 0 };
+                Duration::from_nanos(delay + 20_000 + 10 * calls)
+            };
+            let figures = compare(&mut [Contender::timing("lease", 1, run)], &Plan::QUICK, || ());
+            assert!(figures[0].nanos() < 11.0, "run {slow_run}: {figures:?}");
         }
     }
 

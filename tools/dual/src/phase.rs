@@ -207,6 +207,12 @@ impl UnknownPhase {
     pub fn new(name: &str) -> Self {
         Self { name: name.into() }
     }
+
+    /// What the caller can do about the error: it is always `Invalid`.
+    #[must_use]
+    pub const fn kind(&self) -> idgen_core::ErrorKind {
+        idgen_core::ErrorKind::Invalid
+    }
 }
 
 impl fmt::Display for UnknownPhase {

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::Report;
 use super::measure::THREADS;
-use super::table::{capacity, order};
+use super::table::order;
 
 pub(super) fn object(report: &Report) -> Value {
     let schemes = report.schemes.iter().map(|result| {
@@ -19,7 +19,7 @@ pub(super) fn object(report: &Report) -> Value {
             "bits": result.scheme.layout.width(),
             "layout": result.scheme.layout.to_string(),
             "text": result.scheme.text.name(),
-            "capacity_per_second": capacity(result),
+            "capacity_per_second": result.limit,
             "order": order(result),
             "checked_ids": result.checked,
         })

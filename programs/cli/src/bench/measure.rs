@@ -11,6 +11,7 @@ use idgen_bench::{Contender, Figures, Plan, compare, median, verify};
 use idgen_loops::timing::{self, FirstError};
 use indicatif::ProgressBar;
 
+use crate::choice::refuse_shard;
 use crate::count::counted;
 use crate::exit::Failure;
 
@@ -37,6 +38,7 @@ pub(super) struct Subject {
 
 impl Subject {
     pub(super) fn of(entry: &'static Entry) -> Result<Self, Failure> {
+        refuse_shard(&entry.scheme)?;
         if !entry.generates() {
             return Err(Failure::Usage(format!(
                 "{} ids are made from names, which idgen bench does not measure",
@@ -46,8 +48,15 @@ impl Subject {
         Ok(Self { scheme: entry.scheme, about: entry.about, needs_node: entry.needs_node() })
     }
 
+    /// The highest rate that the layout allows for one node id, in ids per second. It is `None` if the
+    /// scheme keeps no time, or uses random bits instead of node ids.
+    fn limit(self) -> Option<f64> {
+        self.scheme.capacity().ids_per_second.filter(|_| self.needs_node).map(|rate| rate as f64)
+    }
+
     /// A scheme from a file or from flags.
     pub(super) fn own(scheme: Scheme) -> Result<Self, Failure> {
+        refuse_shard(&scheme)?;
         let is_slow = scheme.timebase.is_some_and(|base| base.tick() > LONGEST_TICK)
             || scheme.capacity().ids_per_second.is_some_and(|it| it < LEAST_IDS_PER_SECOND);
         if is_slow {
@@ -73,6 +82,8 @@ pub(super) struct SchemeResult {
     pub(super) bulk: f64,
     /// Ids per second under continuous load, for each number of threads in [`THREADS`].
     pub(super) sustained: [f64; THREADS.len()],
+    /// The highest rate that the layout allows for one node id, if it sets a limit.
+    pub(super) limit: Option<f64>,
     /// How many ids were checked.
     pub(super) checked: usize,
 }
@@ -169,10 +180,13 @@ pub(super) fn schemes(
     });
     let mut schemes = Vec::new();
     for ((candidate, one), bulk) in candidates.iter().zip(one).zip(bulk) {
+        let limit = candidate.subject.limit();
         let sustained = THREADS.map(|threads| {
             progress.set_message(format!("{} on {}", candidate.name(), counted(threads, "thread")));
             progress.inc(1);
-            sustained(&candidate.ids, &errors, threads, sustained_time(quick))
+            // A short run can exceed the limit, because its ids may run ahead of the clock.
+            let rate = sustained(&candidate.ids, &errors, threads, sustained_time(quick));
+            limit.map_or(rate, |limit| rate.min(limit))
         });
         let Candidate { subject, checked, .. } = *candidate;
         schemes.push(SchemeResult {
@@ -182,6 +196,7 @@ pub(super) fn schemes(
             one,
             bulk,
             sustained,
+            limit,
             checked,
         });
     }

@@ -4,7 +4,7 @@ use idgen_input::html::{Page, escaped};
 
 use super::chart::{Bar, Kind, Scale, bars};
 use super::measure::{SchemeResult, THREADS};
-use super::table::{capacity, capacity_text, order};
+use super::table::{capacity_text, order};
 use super::{Report, digits, rate};
 
 pub(super) fn html(report: &Report) -> String {
@@ -205,7 +205,7 @@ fn text_forms(report: &Report) -> String {
 
 fn capacities(report: &Report) -> String {
     let bar = |result: &SchemeResult| {
-        let value = capacity(result)?;
+        let value = result.limit?;
         let (label, text) = (result.scheme.name.to_string(), format!("{}/s", rate(value)));
         Some(Bar { label, value, text, kind: Kind::First })
     };

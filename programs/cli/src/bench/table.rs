@@ -21,9 +21,12 @@ pub(super) fn text(report: &Report) -> String {
     text += &aligned(&lines, &[0]);
     text.push('\n');
     for (label, about) in [
-        ("one, batch", "nanoseconds per id, alone or in a batch, in short bursts"),
-        ("1 thr/s", "ids per second on this many threads that share a generator, without a pause"),
-        ("limit/s", LIMIT),
+        (
+            "one, batch",
+            "the cost of an id in nanoseconds, alone or in a batch, without waits for the clock",
+        ),
+        ("1 thr/s", "the ids per second that this many threads can sustain with one generator"),
+        ("limit/s", "the highest rate that the layout allows for one node id"),
         ("(addition)", "an atomic addition, for comparison"),
         ("(memory)", "filling 16 bytes of memory, for comparison"),
     ] {
@@ -46,10 +49,6 @@ pub(super) fn text(report: &Report) -> String {
     text + "\n  nanoseconds per id\n"
 }
 
-/// Explains the column of limits, and why measured rates can exceed them.
-const LIMIT: &str = "the highest rate that the layout allows for one node id; short \
-    measurements can exceed it, because ids may run up to 10 ms ahead of the clock";
-
 fn row(result: &SchemeResult) -> Vec<String> {
     let mut row = vec![result.scheme.name.to_string(), digits(result.one), digits(result.bulk)];
     row.extend(result.sustained.map(rate));
@@ -58,14 +57,7 @@ fn row(result: &SchemeResult) -> Vec<String> {
 }
 
 pub(super) fn capacity_text(result: &SchemeResult) -> String {
-    capacity(result).map_or("-".into(), rate)
-}
-
-/// Returns the highest rate that the layout allows for one node id, in ids per second. Returns
-/// `None` for schemes that use random bits instead of node ids.
-pub(super) fn capacity(result: &SchemeResult) -> Option<f64> {
-    let per_second = result.scheme.capacity().ids_per_second.filter(|_| result.needs_node);
-    per_second.map(|rate| rate as f64)
+    result.limit.map_or("-".into(), rate)
 }
 
 /// How the ids sort.

@@ -21,6 +21,15 @@ fn an_own_scheme_is_measured_and_json_needs_no_file() {
     assert_eq!(figures["schemes"][0]["capacity_per_second"], 16_384_000.0);
 }
 
+/// A short run of Sonyflake could spend its drift, and so seem faster than its layout.
+#[test]
+fn no_sustained_rate_exceeds_the_layouts_limit() {
+    let output = idgen(&["bench", "--scheme", "sonyflake", "--quick", "--json"]).output().unwrap();
+    let figures: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let rates = figures["schemes"][0]["sustained_per_second"].as_array().unwrap();
+    assert!(rates.iter().all(|rate| rate["ids"].as_f64().unwrap() <= 25_600.0), "{rates:?}");
+}
+
 #[test]
 fn results_are_printed_and_written() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,9 +1,10 @@
-//! Instagram's ids, which consist of a tick, a logical shard and a sequence, and use all 64 bits.
+//! Ids that contain the shard of their row: Instagram's, and a form for apps with several replicas.
 //! Most programs get this crate through `idgen`, with its feature `instagram`.
 //!
 //! | to | see |
 //! |---|---|
-//! | generate and read ids | [`Instagram`] |
+//! | make ids for any shard, in any process | [`Sharded`] |
+//! | make a shard's ids in one process, or read Instagram's | [`Instagram`] |
 //! | find the server of a key, a shard or an id; add servers; move shards | `Router`, `Plan` |
 //! | run one generator for each shard of a server, and hand shards over | `Host` |
 //! | generate plain numbers that interleave: odd and even, or every N-th | [`Stride`] |
@@ -18,6 +19,8 @@
 //! ```
 //!
 //! # What uniqueness depends on
+//!
+//! [`Sharded`] ids depend on a node id, as snowflakes do. The rest of this page is about [`Instagram`].
 //!
 //! Two ids are equal only if they have the same shard and the same position (tick and sequence). A
 //! shard has one generator at a time. When the shard moves, its old server releases it before the
@@ -39,7 +42,7 @@
 //! # Features
 //!
 //! - `std` (default): generators that use the operating system's clock, and the catalog entries.
-//! - `router` (default): `Router` and `Host`.
+//! - `router` (default): `Router`, `Host`, and the hash of keys.
 //! - `serde`: serialises routers and handovers, so that you can store and send them.
 
 #![cfg_attr(docsrs, feature(doc_cfg))]
@@ -60,6 +63,7 @@ mod ring;
 #[cfg(feature = "router")]
 mod router;
 mod shard;
+mod sharded;
 #[cfg(feature = "std")]
 mod stride;
 
@@ -69,21 +73,32 @@ pub use instagram::Instagram;
 #[cfg(feature = "router")]
 pub use plan::{Change, Move, Plan};
 #[cfg(feature = "router")]
+pub use ring::hash_of_key;
+#[cfg(feature = "router")]
 pub use router::{Router, RouterError};
 pub use shard::{Shard, ShardError};
+pub use sharded::Sharded;
 #[cfg(feature = "std")]
 pub use stride::{Retired, Stride, StrideError};
 
 #[cfg(feature = "std")]
 use idgen_core::catalog::Entry;
 
-/// The schemes of this crate, for the catalog.
+/// The schemes of this crate, for the catalog. The entry of [`Sharded`] builds no generator, because its
+/// ids need a shard from the caller.
 #[cfg(feature = "std")]
-pub const CATALOG: &[Entry] = &[Entry::positional::<Instagram>(
-    "8,192 logical shards, 1,024 ids a millisecond each; negative as BIGINT from 2046-06-27 on",
-    "Instagram Engineering, Sharding & IDs at Instagram, 2012",
-    "one generator for each logical shard, and windows of time that never overlap",
-)];
+pub const CATALOG: &[Entry] = &[
+    Entry::positional::<Instagram>(
+        "8,192 logical shards, 1,024 ids a millisecond each; negative as BIGINT from 2046-06-27 on",
+        "Instagram Engineering, Sharding & IDs at Instagram, 2012",
+        "one generator for each logical shard, and windows of time that never overlap",
+    ),
+    Entry::new::<Sharded>(
+        "ids for any of 1,024 shards, from each of 64 nodes; only a Rust program makes them",
+        "idgen",
+        "the node id, and windows of time that never overlap for one node id",
+    ),
+];
 
 /// [`CATALOG`] as a static, so that this crate compiles the generators instead of its dependants.
 #[cfg(feature = "std")]

@@ -30,9 +30,16 @@ pub(crate) fn places(servers: &BTreeSet<Arc<str>>) -> Vec<Arc<str>> {
 
 /// The shard of a key.
 pub(crate) fn shard_of(key: &[u8]) -> Shard {
+    Shard::of_hash(hash_of_key(key))
+}
+
+/// The SipHash-2-4 of these bytes, with a key of zeros. It is the same on every platform and in every
+/// version, so its remainder can choose the shard in a scheme of your own.
+#[must_use]
+pub fn hash_of_key(key: impl AsRef<[u8]>) -> u64 {
     let mut hasher = DefaultHashBuilder.build_hasher();
-    hasher.write(key);
-    Shard::of_hash(hasher.finish())
+    hasher.write(key.as_ref());
+    hasher.finish()
 }
 
 fn points(server: &Arc<str>) -> impl Iterator<Item = Point> {

@@ -35,8 +35,8 @@
 //! - [`Hlc`]: a random 64-bit node id for each clock, or a node id that you assign, as for a
 //!   snowflake.
 //!
-//! After a fork, the child's copy of a clock issues no ids. This holds for both schemes. The child
-//! must be granted its own window, or make a new clock.
+//! `idgen::Ids` takes care of both, also after a fork. If you build a clock yourself, a forked child's
+//! copy issues no ids. The child must be granted its own window, or make a new clock.
 //!
 //! # Features
 //!
@@ -52,20 +52,22 @@
 pub struct Readme;
 
 mod clock;
+mod error;
 mod hlc;
 mod lamport;
+mod observed;
 
-pub use clock::{LogicalClock, ObserveError};
+pub use clock::LogicalClock;
+pub use error::ObserveError;
 pub use hlc::Hlc;
 pub use lamport::Lamport;
+#[doc(hidden)]
+pub use observed::Observed;
 
 #[cfg(feature = "std")]
 use idgen_core::catalog::Entry;
 
 /// The schemes of this crate, for the catalog.
-///
-/// A [`Lamport`] generator from the catalog only issues ids. It cannot observe the ids of other
-/// nodes.
 ///
 /// [`Lamport::builder`] needs a *window*, a range of counter values that you have recorded durably.
 /// The catalog's generator also works without one. Its counter then follows the system's time, in

@@ -10,8 +10,8 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use idgen_core::Window;
 use idgen_core::clock::{Clock, SystemClock};
+use idgen_core::{UnixTime, Window};
 use idgen_fork::generation;
 use idgen_lease::change::{Changes, Configuration};
 use idgen_lease::choice::{Order, comes_last};
@@ -333,6 +333,10 @@ impl Hold for WitnessedHold {
 
     fn was_taken_over(&self) -> bool {
         self.hold.was_taken_over()
+    }
+
+    fn latest_time(&self) -> Option<UnixTime> {
+        self.hold.latest_time()
     }
 
     fn begins(&self) -> u64 {

@@ -1,5 +1,6 @@
 //! What runs in each process that holds a node id. It knows stores only by their traits.
 
+mod ceiling;
 mod first_window;
 mod granting;
 pub(crate) mod interval;

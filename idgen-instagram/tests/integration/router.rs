@@ -140,3 +140,16 @@ fn a_stored_mapping_is_read_back_and_checked() {
     let error = serde_json::from_value::<Router>(stored).unwrap_err().to_string();
     assert!(error.contains("each the index of a server"), "{error}");
 }
+
+/// The hashes come from a separate implementation of SipHash-2-4.
+#[test]
+fn reference_shards_of_keys() {
+    for (key, hash, shard) in [
+        ("", 0x1e92_4b9d_7377_00d7, 215),
+        ("user-42", 0x653b_4165_694f_53aa, 938),
+        ("ada@example.org", 0x7552_b9bd_a06b_bff1, 1_009),
+    ] {
+        assert_eq!(idgen_instagram::hash_of_key(key), hash, "{key}");
+        assert_eq!(idgen_instagram::Sharded::shard_of_key(key), shard, "{key}");
+    }
+}

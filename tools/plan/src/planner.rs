@@ -103,6 +103,13 @@ impl<'a> Planner<'a> {
         settings: Settings,
     ) -> Result<Plan, LoadError> {
         let load = load.completed()?;
+        let is_built_in = self.catalog.iter().any(|entry| entry.scheme == scheme);
+        if is_built_in && scheme.layout.shard_field().is_some() {
+            return Err(LoadError(format!(
+                "the planner has no model of {} ids; `idgen schemes {0}` shows their limits",
+                scheme.name
+            )));
+        }
         if let Some(base) = scheme.timebase.filter(|base| base.epoch() > self.today) {
             let [epoch, today] = [base.epoch(), self.today].map(day);
             let message = format!("the epoch {epoch} is after {today}; choose an earlier epoch");

@@ -7,6 +7,7 @@ use idgen_core::generator::{BuildError, ErasedGenerator, Start};
 use idgen_core::{Name, Scheme, Windowed};
 use idgen_fork::generation;
 
+use super::ceiling::Ceiling;
 use super::switch::{Switch, Track};
 use crate::{Ask, Block, Event, Hold, Lease, LeaseError, Realm, Store, StoreError, Wanted};
 
@@ -20,6 +21,7 @@ pub(crate) type Make<G> = Arc<dyn Fn(&Scheme, &Settings) -> Result<G, BuildError
 pub(crate) struct Lines<G> {
     pub(crate) make: Make<G>,
     pub(crate) switch: Switch<Built<G>>,
+    pub(crate) ceiling: Ceiling,
 }
 
 /// A generator for one block of one namespace.
@@ -44,7 +46,7 @@ impl<G: ErasedGenerator> Track for Built<G> {
 
 impl<G: ErasedGenerator> Lines<G> {
     pub(crate) fn new(make: Make<G>) -> Self {
-        Self { make, switch: Switch::new() }
+        Self { make, switch: Switch::new(), ceiling: Ceiling::default() }
     }
 
     pub(crate) fn current(&self) -> &Built<G> {

@@ -101,7 +101,7 @@ impl<G: ErasedGenerator + 'static> Tenancy<G> {
                 let kept = link.keep_resting(self.lines.line(link.index));
                 kept.map(|()| None).inspect_err(|_| _ = self.rest().interrupt())
             }
-            Phase::Awake | Phase::Waking => link.renew(&self.lines),
+            Phase::Awake | Phase::Waking => link.renew(lease, &self.lines),
         };
         match kept.map_err(Arc::new) {
             Ok(None) => self.report_healthy(),

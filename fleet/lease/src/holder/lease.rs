@@ -108,6 +108,12 @@ impl Lease {
         }
     }
 
+    /// The namespace and the scheme in which the lease takes a node id.
+    #[must_use]
+    pub const fn realm(&self) -> &Realm {
+        &self.realm
+    }
+
     /// Takes exactly this node id. A forked child then cannot issue ids, because its parent holds
     /// the node id.
     pub fn node(mut self, node: u64) -> Self {

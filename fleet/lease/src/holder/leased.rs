@@ -2,6 +2,7 @@
 
 mod asynchronous;
 mod forked;
+mod observing;
 mod stalls;
 
 use core::convert::identity;

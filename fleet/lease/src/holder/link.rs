@@ -162,6 +162,7 @@ impl Link {
             WindowError::PastEnd { start, end, last }
         })?;
         let window = hold.grant(ask).inspect_err(|error| fall_back(line, ask, error))?;
+        lines.ceiling.follow(lease, &*hold);
         let first = Window::new(window.start().max(from), window.end())?.start();
         lease.report(&Event::Granted { start: window.start(), end: window.end() });
         Ok(Self {
@@ -220,6 +221,7 @@ impl Link {
     /// Gets the next window if half of the current window is used up.
     pub(crate) fn renew(
         &self,
+        lease: &Lease,
         lines: &Lines<impl ErasedGenerator>,
     ) -> Result<Option<Window>, StoreError> {
         let (line, mut hold) = (lines.line(self.index), lock(&self.hold));
@@ -240,6 +242,7 @@ impl Link {
         let _ = self.asked_in.compare_exchange(0, era, Ordering::Relaxed, Ordering::Relaxed);
         let window = hold.grant(ask)?;
         let era = self.asked_in.swap(0, Ordering::Relaxed);
+        lines.ceiling.follow(lease, &**hold);
         if window.end() <= end {
             return Ok(None); // the store has nothing new yet
         }

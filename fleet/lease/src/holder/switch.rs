@@ -5,11 +5,13 @@
 //! **Invariant:** only the current line has a window. It is sealed before the next one opens, at a
 //! tick that no line of the configuration has used. So ids stay in order.
 //!
+//! **Invariant:** what a logical clock has observed holds for every line that opens later.
+//!
 //! `idgen-core/tests/loom/switch.rs` runs this file under loom, on real lines.
 
 use core::ops::Range;
 
-use idgen_core::{Window, Windowed};
+use idgen_core::{Window, WindowError, Windowed};
 
 use super::sync::Ordering::{Acquire, Relaxed, Release, SeqCst};
 use super::sync::{AtomicBool, AtomicU64, AtomicUsize, List, Mutex, MutexGuard, PerProcess};
@@ -33,6 +35,10 @@ pub(crate) struct Switch<T> {
     current: AtomicUsize,
     /// The era in which the current line's window was requested, or 0 if the line is sealed.
     era: AtomicU64,
+    /// No line issues a position below this one, because a logical clock has observed an id. Its release
+    /// store follows the change of the current line's floor, and pairs with the acquire load of a caller
+    /// that observes an older id without the lock.
+    floor: AtomicU64,
     /// Whether the lease has ended. Without the lock, it only tells threads to stop waiting.
     pub(crate) is_closed: AtomicBool,
     lock: PerProcess<Mutex<()>>,
@@ -55,8 +61,8 @@ pub(crate) struct Turn<'a, T> {
 impl<T: Track> Switch<T> {
     /// A switch whose current line will be the first that is added.
     pub(crate) fn new() -> Self {
-        let (current, era, is_closed) = Default::default();
-        Self { slots: List::new(), current, era, is_closed, lock: PerProcess::new() }
+        let (current, era, floor, is_closed) = Default::default();
+        Self { slots: List::new(), current, era, floor, is_closed, lock: PerProcess::new() }
     }
 
     /// Adds a line without a window, and returns its index.
@@ -81,6 +87,12 @@ impl<T: Track> Switch<T> {
         self.slots.get(index).end.load(Relaxed)
     }
 
+    /// Whether all later ids are known to follow this position, so that the caller need not observe it.
+    #[inline]
+    pub(crate) fn is_past(&self, position: u64) -> bool {
+        position < self.floor.load(Acquire)
+    }
+
     pub(crate) fn has_ended(&self) -> bool {
         self.is_closed.load(Relaxed)
     }
@@ -98,6 +110,9 @@ impl<T: Track> Turn<'_, T> {
         let Slot { track, end, .. } = switch.slots.get(index);
         if track.order() < switch.track(current).order() || switch.has_ended() {
             return None;
+        }
+        if let Some(observed) = switch.floor.load(Relaxed).checked_sub(1) {
+            track.line().observe(observed).ok()?;
         }
         if index != current {
             self.seal(current);
@@ -119,6 +134,18 @@ impl<T: Track> Turn<'_, T> {
             track.line().revoke();
         }
         Some(window.start())
+    }
+
+    /// Makes the current line, and each line that opens later, continue after this position. All lines
+    /// of the lease must have the same layout.
+    pub(crate) fn observe(&self, position: u64) -> Result<(), WindowError> {
+        let current = self.switch.current();
+        let line = self.switch.track(current).line();
+        line.observe(position)?;
+        // A sealed line stands at the end of its window, and the next line need not wait for that.
+        let floor = if self.is_open(current) { line.floor() } else { 0 };
+        self.switch.floor.fetch_max(floor.max(position + 1), Release);
+        Ok(())
     }
 
     /// Stops a line, and returns the first tick that it has not used.

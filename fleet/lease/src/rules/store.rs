@@ -153,6 +153,15 @@ pub trait Hold: Send + fmt::Debug {
     /// own clock forward, because other leases that share the clock would be affected too.
     fn shown(&self, from: u64) -> Result<Option<u64>, StoreError>;
 
+    /// The store's time plus the skew that it allows, as far as this process knows. The call sends no
+    /// request.
+    ///
+    /// A Lamport clock limits the counters that it observes by this time. With the default, `None`, it
+    /// accepts only counters below the [marks](NodeState::mark) of the node ids.
+    fn latest_time(&self) -> Option<UnixTime> {
+        None
+    }
+
     /// Grants the next window and makes it durable.
     ///
     /// The window normally starts at `ask.from` or at [`begins`](Self::begins), whichever is later,

@@ -292,6 +292,10 @@ impl Hold for FollowingHold {
         self.hold.was_taken_over()
     }
 
+    fn latest_time(&self) -> Option<UnixTime> {
+        self.hold.latest_time()
+    }
+
     fn begins(&self) -> u64 {
         self.hold.begins()
     }

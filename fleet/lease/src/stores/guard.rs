@@ -268,6 +268,10 @@ impl Hold for Guard {
         self.hold.was_taken_over()
     }
 
+    fn latest_time(&self) -> Option<UnixTime> {
+        self.hold.latest_time()
+    }
+
     fn begins(&self) -> u64 {
         self.unchecked.map_or_else(|| self.hold.begins(), |it| it.start()).max(self.fences.begins)
     }

@@ -66,6 +66,12 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
         if matches!(tried, Err(Stall::WindowEnded { .. })) {
             self.tenancy().calls.lacks_window(&self.tenancy().lease().realm);
         }
+        self.ask_for_window();
+        tried
+    }
+
+    /// Ends the lease's rest, and wakes the keeper thread.
+    pub(super) fn ask_for_window(&self) {
         self.tenancy().rest().interrupt();
         if self.tenancy().lease().kept {
             // If the thread cannot be started, the next call tries again.
@@ -76,7 +82,6 @@ impl<G: ErasedGenerator + 'static> Leased<G> {
                 self.tenancy().wake();
             }
         }
-        tried
     }
 
     /// Like `try_successors`, for calls that make only one attempt, such as `try_generate`.

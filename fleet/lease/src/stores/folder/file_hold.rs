@@ -296,6 +296,10 @@ impl Hold for FileHold {
         self.next(Ask { from: self.mark.max(from), length: 1 }).map(|_| self.shown)
     }
 
+    fn latest_time(&self) -> Option<UnixTime> {
+        Some(self.clock.wall())
+    }
+
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
         self.check()?;
         let window = self.next(ask)?;

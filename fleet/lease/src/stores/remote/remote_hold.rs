@@ -337,6 +337,10 @@ impl Hold for RemoteHold {
         Ok(self.realm.tick_at(self.now()))
     }
 
+    fn latest_time(&self) -> Option<UnixTime> {
+        Some(after(self.now(), self.client.terms.margins.max_skew))
+    }
+
     fn grant(&mut self, ask: Ask) -> Result<Window, StoreError> {
         let era = restore::era();
         self.with_backoff(|hold| hold.next(ask)).inspect(|_| self.granted_in = era)

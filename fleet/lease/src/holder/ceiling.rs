@@ -1,0 +1,55 @@
+//! The limit on the counters that a leased Lamport clock observes.
+//!
+//! A store that has lost its records goes on at the microseconds since 1970, plus the longest window.
+//! A counter far beyond that would be unsafe in a folder, and would stall the clock on a server. So the
+//! clock accepts such a counter only if the store has granted it already.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use idgen_core::clock::{Clock, SystemClock};
+
+use crate::rules::grant::first_after;
+use crate::{Hold, Lease, StoreError};
+
+/// What a lease knows of its store's counters. A forked child inherits it. The fields guard no other
+/// memory, and an old value only causes a request to the store, so relaxed ordering is enough.
+#[derive(Default)]
+pub(crate) struct Ceiling {
+    /// The limit by the store's clock, minus the microseconds of the monotonic clock. It is 0 if the
+    /// store tells no time.
+    lead: AtomicU64,
+    /// The greatest mark that was read from the store.
+    mark: AtomicU64,
+}
+
+impl Ceiling {
+    /// Notes the store's time, if the lease's scheme is a counter.
+    pub(crate) fn follow(&self, lease: &Lease, hold: &dyn Hold) {
+        if lease.realm.scheme().timebase.is_none()
+            && let Some(time) = hold.latest_time()
+        {
+            let limit = first_after(&lease.realm, time, lease.longest_window());
+            self.lead.store(limit.saturating_sub(monotonic_micros()), Ordering::Relaxed);
+        }
+    }
+
+    /// The first counter that the clock must refuse. The call reads the marks of all node ids only if it
+    /// would otherwise refuse `counter`.
+    pub(crate) fn limit(&self, lease: &Lease, counter: u64) -> Result<u64, StoreError> {
+        let by_clock = match self.lead.load(Ordering::Relaxed) {
+            0 => 0,
+            lead => lead.saturating_add(monotonic_micros()),
+        };
+        let known = by_clock.max(self.mark.load(Ordering::Relaxed));
+        if counter < known {
+            return Ok(known);
+        }
+        let mark = lease.store.nodes(&lease.realm)?.iter().map(|node| node.mark).max().unwrap_or(0);
+        self.mark.fetch_max(mark, Ordering::Relaxed);
+        Ok(known.max(mark))
+    }
+}
+
+fn monotonic_micros() -> u64 {
+    u64::try_from(SystemClock.monotonic().as_micros()).unwrap_or(u64::MAX)
+}

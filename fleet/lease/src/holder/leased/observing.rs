@@ -1,0 +1,53 @@
+//! The lease's part in a logical clock. These calls serve the handles of `idgen`, and may change in any
+//! release.
+//!
+//! **Invariant:** an observed id raises the floor, and never widens a window.
+
+use idgen_core::generator::ErasedGenerator;
+use idgen_core::{WindowError, Windowed};
+
+use super::Leased;
+
+impl<G: ErasedGenerator + 'static> Leased<G> {
+    /// The line that this clone has used last. Use it only to read the clock and the layout.
+    #[doc(hidden)]
+    #[inline]
+    pub fn line(&self) -> &dyn Windowed {
+        self.generator().windowed().unwrap_or_else(|| self.tenancy().line())
+    }
+
+    /// Whether all later ids are known to follow this position, so that the caller need not observe it.
+    #[doc(hidden)]
+    #[inline]
+    #[must_use]
+    pub fn is_past(&self, position: u64) -> bool {
+        self.tenancy().lines.switch.is_past(position)
+    }
+
+    /// For a scheme without time: a limit above `counter` if the clock may observe it, and otherwise the
+    /// first counter that it must refuse. The call waits for the store only if the counter is ahead of
+    /// the store's clock. The error is a short reason from the store.
+    #[doc(hidden)]
+    pub fn counter_limit(&self, counter: u64) -> Result<u64, &'static str> {
+        let lines = &self.tenancy().lines;
+        match lines.switch.end(lines.switch.current()) {
+            own_end if counter < own_end => Ok(own_end),
+            _ => lines.ceiling.limit(self.tenancy().lease(), counter).map_err(|it| it.in_short()),
+        }
+    }
+
+    /// Makes all later ids follow this position, also in a forked child and with another node id. If the
+    /// position is beyond the window, the keeper thread asks for a later one.
+    #[doc(hidden)]
+    pub fn observe_position(&self, position: u64) -> Result<(), WindowError> {
+        let turn = self.tenancy().lines.switch.turn();
+        turn.observe(position)?;
+        // Only the position matters here, so the clock is not read.
+        let has_window = turn.has_window(0);
+        drop(turn);
+        if !has_window && !self.is_closed() {
+            self.ask_for_window();
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,74 @@
+//! Ids that contain the shard of their row, and that any process can make for any shard.
+
+use core::time::Duration;
+
+use idgen_core::layout::{Field, Kind, Layout};
+use idgen_core::text::Form;
+use idgen_core::{Id, IdScheme, Timebase, UnixTime};
+
+/// A sign bit that is 0, 41 bits of milliseconds since 2020, 6 of node id, 6 of sequence and 10 of shard.
+///
+/// The caller gives the shard with each id, in `Ids::<Sharded>::generate_for`. The node id and the
+/// sequence keep ids apart, so a process needs one lease for all 1,024 shards, and its ids ascend. There
+/// are 64 node ids, each with 64 ids a millisecond, until 2089-09-06.
+///
+/// For other widths, define a scheme of your own with
+/// [such a field](idgen_core::layout::Layout::shard_field).
+///
+/// # Example
+/// ```
+/// use idgen_core::Id;
+/// use idgen_instagram::Sharded;
+///
+/// let id: Id<Sharded> = "794354201395658752".parse()?;
+/// assert_eq!((id.node(), id.sequence(), Sharded::shard_of_id(id)), (7, 0, 0));
+/// assert_eq!(Sharded::shard_of_id(Id::from_word(id.word() + 42)?), 42);
+/// # Ok::<(), Box<dyn core::error::Error>>(())
+/// ```
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Sharded {} // its ids come from a handle, such as `Ids::<Sharded>::from_env()?`
+
+impl IdScheme for Sharded {
+    type Word = u64;
+    const NAME: &'static str = "sharded";
+    const LAYOUT: Layout = Layout::new(
+        64,
+        &[
+            Field::new(Kind::Unused, 1),
+            Field::new(Kind::Tick, 41),
+            Field::new(Kind::Node, 6),
+            Field::new(Kind::Sequence, 6),
+            Field::new(Kind::Data, 10).named("shard"),
+        ],
+    );
+    const TIMEBASE: Option<Timebase> =
+        Some(Timebase::new(UnixTime::from_millis(1_577_836_800_000), Duration::from_millis(1)));
+    const TEXT: Form = Form::Decimal;
+}
+
+impl Sharded {
+    /// The number of shards: 1,024.
+    pub const SHARDS: u64 = 1_024;
+
+    /// The shard in an id, 0 to 1,023. It equals `id % 1024`.
+    #[must_use]
+    pub const fn shard_of_id(id: Id<Self>) -> u64 {
+        id.word() % Self::SHARDS
+    }
+
+    /// The shard of a key, 0 to 1,023: [`hash_of_key`](crate::hash_of_key) modulo 1,024. It is the same on
+    /// every platform and in every version.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_instagram::Sharded;
+    ///
+    /// assert_eq!(Sharded::shard_of_key("user-42"), 938);
+    /// assert_eq!(Sharded::shard_of_key(42_u64.to_be_bytes()), 939); // fix the byte order of a number
+    /// ```
+    #[cfg(feature = "router")]
+    #[must_use]
+    pub fn shard_of_key(key: impl AsRef<[u8]>) -> u64 {
+        crate::ring::hash_of_key(key) % Self::SHARDS
+    }
+}

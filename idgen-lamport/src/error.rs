@@ -1,0 +1,127 @@
+//! Why a clock refuses to observe an id.
+
+use core::fmt;
+
+use idgen_core::{ErrorKind, Name, WindowError};
+
+/// Why a clock has refused a remote id. The clock has not changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ObserveError {
+    /// The id's time is ahead of this clock by more than the allowed difference between clocks.
+    Ahead {
+        /// Tick of the id.
+        remote: u64,
+        /// Tick of this machine's clock.
+        now: u64,
+        /// Number of ticks that an id may be ahead.
+        max_drift: u64,
+    },
+    /// The id's counter is too far ahead of this Lamport clock. The clock would have to jump there,
+    /// and a few jumps of that size would exhaust its counter.
+    Leap {
+        /// Counter of the id.
+        remote: u64,
+        /// This clock's next counter value.
+        next: u64,
+        /// Greatest leap that is allowed.
+        max_leap: u64,
+    },
+    /// The id is past the end of the layout.
+    PastEnd(WindowError),
+    /// The id's counter is ahead of the store's clock, and the store has granted it to no node id.
+    NotGranted {
+        /// Counter of the id.
+        remote: u64,
+        /// The first counter that is refused at the moment.
+        limit: u64,
+    },
+    /// The id's counter is ahead of the store's clock, and the store could not tell whether it has
+    /// granted that counter.
+    Unchecked {
+        /// Counter of the id.
+        remote: u64,
+        /// A short reason from the store.
+        why: &'static str,
+    },
+    /// The handle's scheme is no logical clock.
+    NoClock {
+        /// The scheme of the handle.
+        scheme: Name,
+    },
+    /// The id has another scheme than the handle.
+    OtherScheme {
+        /// The scheme of the id.
+        remote: Name,
+        /// The scheme of the handle.
+        scheme: Name,
+    },
+}
+
+impl ObserveError {
+    /// What the caller can do about the error.
+    ///
+    /// | cause | kind |
+    /// |---|---|
+    /// | the store is away | `Unavailable` |
+    /// | the id is too far ahead, so it is corrupt or a machine's clock is wrong | `Refused` |
+    /// | the id or the handle has the wrong scheme | `Invalid` |
+    #[must_use]
+    pub const fn kind(&self) -> ErrorKind {
+        match self {
+            Self::Unchecked { .. } => ErrorKind::Unavailable,
+            Self::Ahead { .. } | Self::Leap { .. } | Self::PastEnd(_) | Self::NotGranted { .. } => {
+                ErrorKind::Refused
+            }
+            Self::NoClock { .. } | Self::OtherScheme { .. } => ErrorKind::Invalid,
+        }
+    }
+}
+
+impl fmt::Display for ObserveError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Ahead { remote, now, max_drift } => write!(
+                f,
+                "the observed tick {remote} is {} ahead of this clock (now {now}), but the limit \
+                 is {max_drift}; check the time service of both machines, or build the clock with \
+                 a greater max_drift",
+                remote - now
+            ),
+            Self::Leap { remote, next, max_leap } => write!(
+                f,
+                "the observed counter {remote} is {} ahead of this clock (next {next}), but the \
+                 limit is {max_leap}; if the counter is correct, grant the clock a window that \
+                 starts there",
+                remote - next
+            ),
+            Self::PastEnd(error) => error.fmt(f),
+            Self::NotGranted { remote, limit } => write!(
+                f,
+                "the observed counter {remote} is ahead of the store's clock, and no node id was \
+                 granted it (counters end before {limit}); drop the message if it is corrupt, or \
+                 give its sender the same store and namespace"
+            ),
+            Self::Unchecked { remote, why } => write!(
+                f,
+                "the observed counter {remote} is ahead of the store's clock, and the store could \
+                 not confirm it: {why}"
+            ),
+            Self::NoClock { scheme } => {
+                write!(f, "{scheme} ids come from no logical clock; use the scheme lamport or hlc")
+            }
+            Self::OtherScheme { remote, scheme } => write!(
+                f,
+                "a {scheme} clock cannot observe a {remote} id; give both processes the same scheme"
+            ),
+        }
+    }
+}
+
+impl core::error::Error for ObserveError {}
+
+impl From<WindowError> for ObserveError {
+    fn from(error: WindowError) -> Self {
+        Self::PastEnd(error)
+    }
+}

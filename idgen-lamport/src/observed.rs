@@ -1,0 +1,101 @@
+//! Checks a remote id, and finds its position on a clock's line.
+
+use idgen_core::layout::{Kind, Layout, Parts};
+use idgen_core::{Id, IdScheme, Scheme, Windowed};
+
+use crate::ObserveError;
+
+/// Limits how far an observed id may move a Lamport clock forwards: by at most `1 / LEAPS` of the
+/// counter's whole range.
+const LEAPS: u64 = 32;
+
+/// A remote id, without its node id. This serves the handles of `idgen`, and may change in any release.
+#[derive(Clone, Copy, Debug)]
+pub struct Observed {
+    /// The id's tick, which is the counter of a Lamport clock.
+    pub tick: u64,
+    /// The id's number within the tick.
+    pub sequence: u64,
+    /// The bits of the layout's sequence.
+    pub sequence_bits: u32,
+    /// Whether the ticks stand for real time.
+    pub has_time: bool,
+}
+
+impl Observed {
+    /// Takes an id apart. This does not compile unless the scheme's ids have a causal order.
+    #[must_use]
+    #[inline]
+    pub fn of<S: IdScheme>(remote: Id<S>) -> Self {
+        const { assert!(is_causal(&S::LAYOUT), "causal ids need tick, sequence, then node") };
+        let Parts { tick, sequence, .. } = remote.parts();
+        let sequence_bits = const { S::LAYOUT.sequence_bits() };
+        Self { tick, sequence, sequence_bits, has_time: S::TIMEBASE.is_some() }
+    }
+
+    /// The same for a scheme that is known only at run time.
+    #[must_use]
+    pub const fn in_scheme(scheme: &Scheme, word: u128) -> Self {
+        let Parts { tick, sequence, .. } = scheme.layout.unpack(word);
+        let sequence_bits = scheme.layout.sequence_bits();
+        Self { tick, sequence, sequence_bits, has_time: scheme.timebase.is_some() }
+    }
+
+    /// The last position of this line that has the id's tick and sequence number.
+    ///
+    /// One sequence number can span several positions. For example, a generator that owns a block of
+    /// four node ids has four positions for each sequence number.
+    #[must_use]
+    #[inline]
+    pub fn position(self, line: &(impl Windowed + ?Sized)) -> u64 {
+        let bits = line.sequence_bits();
+        let block_bits = bits - self.sequence_bits;
+        self.tick << bits | self.sequence << block_bits | ((1 << block_bits) - 1)
+    }
+
+    /// Refuses an id that is too far ahead of the line's clock, or without a clock, of its counter.
+    ///
+    /// # Errors
+    /// [`ObserveError::Ahead`] or [`ObserveError::Leap`].
+    pub fn check(self, line: &(impl Windowed + ?Sized)) -> Result<(), ObserveError> {
+        let remote = self.tick;
+        if self.has_time {
+            let (now, max_drift) = (line.now(), line.max_drift());
+            if remote > now.saturating_add(max_drift) {
+                return Err(ObserveError::Ahead { remote, now, max_drift });
+            }
+        } else {
+            let (next, max_leap) = (line.reached(), (line.last_tick() + 1) / LEAPS);
+            if remote > next.saturating_add(max_leap) {
+                return Err(ObserveError::Leap { remote, next, max_leap });
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes a line without a lease continue after the id.
+    ///
+    /// # Errors
+    /// Those of [`check`](Self::check), or [`ObserveError::PastEnd`].
+    pub fn raise(self, line: &(impl Windowed + ?Sized)) -> Result<(), ObserveError> {
+        self.check(line)?;
+        Ok(line.observe(self.position(line))?)
+    }
+}
+
+/// Returns whether ids sort by tick, then by sequence, then by node id, and have no random or data
+/// fields.
+const fn is_causal(layout: &Layout) -> bool {
+    let (fields, mut i) = (layout.fields(), 0);
+    let mut node = false;
+    while i < fields.len() {
+        match fields[i].kind() {
+            Kind::Node | Kind::Shard => node = true,
+            Kind::Sequence if node => return false,
+            Kind::Random | Kind::Data => return false,
+            _ => {}
+        }
+        i += 1;
+    }
+    layout.is_time_ordered()
+}

@@ -8,14 +8,19 @@
 
 use std::borrow::Borrow;
 use std::cell::LazyCell;
+use std::fmt::Display;
 use std::hint::black_box;
 use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 
 use idgen::generator::{Builder, Generator, Laned, Shared};
+use idgen::instagram::Sharded;
+use idgen::lamport::{Hlc, Lamport};
+use idgen::layout::{Field, Kind, Layout};
 use idgen::lease::{Event, FileStore, Idle, Lease, Leased};
-use idgen::{AnyIds, IdScheme, Ids, Recipe, Scheme, Window};
-use idgen_bench::{Contender, look, timed};
+use idgen::text::Form;
+use idgen::{AnyIds, IdScheme, Ids, Recipe, Scheme, Timebase, Window};
+use idgen_bench::{Contender, look, timed, verify};
 
 use crate::case::{Case, Made, SAMPLE, millis};
 use crate::child::Child;
@@ -29,6 +34,28 @@ const LEASED: &str = "time is cached by a ticker thread; ids are ordered; each i
 const IDS: &str = "like `idgen-leased`, through the handle `Ids`";
 const ANY_IDS: &str = "like `idgen-leased`, through `AnyIds`: the scheme is chosen at run time";
 const FORKED: &str = "like `idgen-leased`, in a forked child that has taken its own node id";
+
+const SHARD: &str = "like `idgen-ids`, for a shard that changes with each call";
+const OBSERVE: &str = "makes no id: a handle observes one of its 1,024 latest ids";
+
+/// Like `Sharded`, with 4 shards and 20 bits of sequence, so that no call waits for the clock.
+enum WideSharded {}
+
+impl IdScheme for WideSharded {
+    type Word = u64;
+    const NAME: &'static str = "wide-sharded";
+    const LAYOUT: Layout = Layout::new(
+        64,
+        &[
+            Field::new(Kind::Tick, 41),
+            Field::new(Kind::Node, 1),
+            Field::new(Kind::Sequence, 20),
+            Field::new(Kind::Data, 2).named("shard"),
+        ],
+    );
+    const TIMEBASE: Option<Timebase> = Sharded::TIMEBASE;
+    const TEXT: Form = Form::Decimal;
+}
 
 /// Ids in a batch of 8 KiB.
 const BATCH: usize = 1 << 10;
@@ -71,6 +98,13 @@ pub fn cases() -> Vec<Case> {
             Ids::start(lease::<Wide>()).expect("a lease")
         }),
         any_ids("wide/leased-one/shared/idgen-any-ids"),
+        for_a_shard("wide/leased-one/shared/idgen-shard"),
+        observing::<Lamport>("wide/leased-one/shared/idgen-observe-lamport", || {
+            Ids::start(lease::<Lamport>()).expect("a lease")
+        }),
+        observing::<Hlc>("wide/leased-one/shared/idgen-observe-hlc", || {
+            Ids::from_env().expect("a clock")
+        }),
         forked("wide/leased-one/shared/idgen-forked"),
         ferroid_atomic("wide/leased-one/shared/ferroid-atomic"),
     ];
@@ -158,6 +192,44 @@ fn any_ids(name: &str) -> Case {
     Case::of_ids(contender, ANY_IDS, Made::Ordered(millis::<Wide>), move || {
         let ids = ids();
         (0..SAMPLE).map(|_| ids.generate().expect("an id").word()).collect()
+    })
+}
+
+fn for_a_shard(name: &str) -> Case {
+    let start = || Ids::<WideSharded>::start(lease::<WideSharded>()).expect("a lease");
+    let ids = Arc::new(built(start));
+    let measured = Arc::clone(&ids);
+    let contender = Contender::timing(name, 1, move |calls| {
+        let ids = measured();
+        let one = |call: u64| look(&ids.generate_for(black_box(call % 4)).expect("an id"));
+        timed(|| (0..calls).for_each(one))
+    });
+    Case::of_ids(contender, SHARD, Made::Ordered(millis::<WideSharded>), move || {
+        let ids = ids();
+        let id_for = |shard| {
+            let id = ids.generate_for(shard).expect("an id");
+            assert_eq!(id.word() % 4, shard);
+            id.into()
+        };
+        (0..4).cycle().take(SAMPLE).map(id_for).collect()
+    })
+}
+
+fn observing<S: IdScheme>(name: &str, open: fn() -> Ids<S>) -> Case {
+    let ids = Arc::new(built(open));
+    let measured = Arc::clone(&ids);
+    let contender = Contender::timing(name, BATCH as u64, move |calls| {
+        let ids = measured();
+        let older = ids.generate_batch(BATCH).expect("ids");
+        let observe = |&id| ids.observe(id).expect("an older id");
+        timed(|| (0..calls).for_each(|_| black_box(&older).iter().for_each(observe)))
+    });
+    Case::new(contender, OBSERVE, move || {
+        let (ids, failed) = (ids(), |error: &dyn Display| error.to_string());
+        let older = ids.generate().map_err(|error| failed(&error))?;
+        ids.observe(older).map_err(|error| failed(&error))?;
+        let next = ids.generate().map_err(|error| failed(&error))?;
+        verify::increasing(&[older, next]).map_err(|fault| failed(&fault))
     })
 }
 

@@ -44,7 +44,8 @@ pub async fn connect_async<S: IdScheme>(address: &str) -> Result<Leased<Shared<S
 }
 
 fn lease<S: IdScheme>(place: Place) -> Result<Lease, LeaseError> {
-    Ok(place.following()?.lease(Recipe::of(Scheme::of::<S>())).when_idle(Idle::Auto))
+    let lease = place.following()?.lease_without_warning(Recipe::of(Scheme::of::<S>()));
+    Ok(lease.when_idle(Idle::Auto))
 }
 
 fn shared<S: IdScheme>(settings: &Settings) -> Result<Shared<S>, BuildError> {

@@ -45,7 +45,7 @@
 //! | make a UUID or a ULID without a handle | `UuidV7::generate()`, `UuidV4::generate()`, `Ulid::generate()` |
 //! | keep one handle for the whole process | [`Ids::install`] |
 //! | get the same ids in every test run | [`Ids::for_test`] |
-//! | change a setting, such as `max_wait` | [`Recipe`], [`Place::lease`] and [`Ids::start`] |
+//! | change a setting, such as `max_wait` | [`Ids::builder`] |
 //! | give order ids and user ids different types | [`typed`] |
 //! | save the last nanosecond, or assign node ids without a store | [`generator`] |
 //! | lease a node id for such a generator, or write a store | [`lease`] |
@@ -74,8 +74,8 @@
 //! # #[cfg(all(feature = "instagram", feature = "lease"))] {
 //! use idgen::prelude::*;
 //!
-//! let ids = Ids::<Instagram>::from_env()?; // IDGEN_NODE chooses the shard
-//! assert_eq!(ids.generate()?.field("shard"), ids.node());
+//! let ids = Ids::<Sharded>::from_env()?; // any process, for any shard
+//! assert_eq!(ids.generate_for(42)?.field("shard"), Some(42));
 //! # }
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
@@ -104,13 +104,13 @@
 //!
 //! `lamport`: logical clocks. Their ids are in causal order.
 //! ```
-//! # #[cfg(feature = "lamport")] {
-//! use idgen::lamport::{Hlc, LogicalClock};
+//! # #[cfg(all(feature = "lamport", feature = "lease"))] {
+//! use idgen::prelude::*;
 //!
-//! let (here, there) = (Hlc::clock()?, Hlc::clock()?);
-//! let sent = here.tick()?;
+//! let (here, there) = (Ids::<Hlc>::from_env()?, Ids::<Hlc>::from_env()?);
+//! let sent = here.generate()?;
 //! there.observe(sent)?;
-//! assert!(there.tick()? > sent);
+//! assert!(there.generate()? > sent);
 //! # }
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
@@ -276,6 +276,8 @@ pub mod gossip;
 #[cfg(feature = "lease")]
 mod ids;
 #[cfg(feature = "lease")]
+mod node_variable;
+#[cfg(feature = "lease")]
 mod open_error;
 #[cfg(feature = "lease")]
 mod place;
@@ -290,6 +292,8 @@ pub mod sql;
 mod state;
 #[cfg(feature = "wide")]
 pub mod ulid;
+#[cfg(feature = "lease")]
+mod warning;
 
 // The engine's own types have their pages in idgen-core.
 #[doc(no_inline)]
@@ -311,7 +315,9 @@ pub use connect::leased_in;
 #[allow(deprecated, reason = "released programs call them")]
 pub use connect::{connect, connect_async};
 #[cfg(feature = "lease")]
-pub use ids::{AnyId, AnyIds, Ids, NODE_VARIABLE};
+pub use ids::{AnyId, AnyIds, Ids, IdsBuilder};
+#[cfg(feature = "lease")]
+pub use node_variable::NODE_VARIABLE;
 #[cfg(feature = "lease")]
 pub use open_error::OpenError;
 #[cfg(feature = "lease")]
@@ -363,10 +369,18 @@ pub use idgen_client::Lender;
 #[doc(inline)]
 pub use idgen_uuid as uuid;
 
-/// Runs the example in the page on Lamport's clocks as a doctest.
-#[cfg(all(doctest, feature = "lamport"))]
+/// Runs the programs in the pages on the schemes as doctests.
+#[cfg(all(doctest, feature = "default"))]
+#[doc = include_str!("../../docs/reference/schemes/snowflake.md")]
+#[doc = include_str!("../../docs/reference/schemes/sonyflake.md")]
+#[doc = include_str!("../../docs/reference/schemes/instagram.md")]
+#[doc = include_str!("../../docs/reference/schemes/sharded.md")]
+#[doc = include_str!("../../docs/reference/schemes/uuid.md")]
+#[doc = include_str!("../../docs/reference/schemes/ulid.md")]
+#[doc = include_str!("../../docs/reference/schemes/nano128.md")]
 #[doc = include_str!("../../docs/reference/schemes/lamport.md")]
-pub struct LamportPage;
+#[doc = include_str!("../../docs/reference/schemes/hlc.md")]
+pub struct SchemePages;
 
 /// Runs the example in the page on monitoring as a doctest.
 #[cfg(all(doctest, feature = "metrics", feature = "snowflake"))]

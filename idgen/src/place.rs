@@ -3,6 +3,7 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 #[cfg(feature = "store-idgen")]
@@ -11,9 +12,11 @@ use idgen_core::environment::variable;
 use idgen_lease::fleet::Records;
 use idgen_lease::{FileStore, Idle, Lease, Realm, Store, StoreError};
 #[cfg(feature = "store")]
-use idgen_store::{Following, RemoteStore, Source};
+use idgen_store::{Following, NEXT_STORE_VARIABLE, RemoteStore, Source};
 
+use crate::node_variable::{NODE_VARIABLE, assigned_node};
 use crate::state::{STATE_VARIABLE, state_folder};
+use crate::warning::warn;
 use crate::{OpenError, Recipe};
 
 /// The environment variable for the address of the server that all machines share.
@@ -213,9 +216,31 @@ impl Place {
         Self { gossip: Some(gossip), ..self }
     }
 
-    /// The lease for a recipe's generator, with the place's next store and gossip. The library, the
-    /// command and the server all get their leases here.
+    /// The lease for a recipe's generator, with the place's next store and gossip.
+    ///
+    /// The lease does not read `IDGEN_NODE`, and follows `IDGEN_NEXT_STORE` only after
+    /// [`following`](Self::following). If it ignores one of them, the call warns, once in a process.
+    /// [`Ids::builder`](crate::Ids::builder) takes settings and reads both.
     pub fn lease(&self, recipe: Recipe) -> Lease {
+        /// The flag guards no other memory.
+        static HAS_WARNED: AtomicBool = AtomicBool::new(false);
+        let ignored = self.ignored_variables(&recipe);
+        if !ignored.is_empty() && !HAS_WARNED.swap(true, Ordering::Relaxed) {
+            warn(&format!(
+                "this program makes its own lease for {}, and so ignores {}; ids can repeat if \
+                 other processes rely on that setting, so open the handle with Ids::builder() and \
+                 from_env()",
+                recipe.scheme.name,
+                ignored.join(" and ")
+            ));
+        }
+        self.lease_without_warning(recipe)
+    }
+
+    /// [`lease`](Self::lease) for a caller that has dealt with the variables. The library, the command
+    /// and the server all get their leases here.
+    #[doc(hidden)]
+    pub fn lease_without_warning(&self, recipe: Recipe) -> Lease {
         let store = self.node_store();
         #[cfg(feature = "gossip")]
         let store = self.gossip.iter().fold(store, |store, gossip| gossip.store(store));
@@ -301,6 +326,20 @@ impl Place {
         Vec::new()
     }
 
+    /// The variables that are set, and that a lease of this place for `recipe` would not follow.
+    fn ignored_variables(&self, recipe: &Recipe) -> Vec<&'static str> {
+        let ignores_node = match assigned_node(recipe.scheme) {
+            Ok(node) => node.is_some() && node != recipe.settings.node,
+            Err(_) => true,
+        };
+        let ignored = [
+            (NODE_VARIABLE, ignores_node),
+            #[cfg(feature = "store")]
+            (NEXT_STORE_VARIABLE, self.ignores_next_store()),
+        ];
+        ignored.into_iter().filter(|it| it.1 && recipe.needs_node()).map(|it| it.0).collect()
+    }
+
     fn of(first: First) -> Self {
         Self {
             first,
@@ -354,6 +393,11 @@ impl Place {
     #[must_use]
     pub const fn next(&self) -> Option<&Following> {
         self.following.as_ref()
+    }
+
+    fn ignores_next_store(&self) -> bool {
+        let is_set = variable(NEXT_STORE_VARIABLE).is_some_and(|it| !it.is_empty());
+        is_set && self.following.is_none() && !self.is_lender()
     }
 
     fn moved_to(&self) -> Option<&RemoteStore> {

@@ -34,10 +34,10 @@ pub use crate::{AnyIds, Ids};
 pub use idgen_128::{Nano128, Ulid};
 #[cfg(feature = "instagram")]
 #[doc(no_inline)]
-pub use idgen_instagram::Instagram;
+pub use idgen_instagram::{Instagram, Sharded};
 #[cfg(feature = "lamport")]
 #[doc(no_inline)]
-pub use idgen_lamport::Lamport;
+pub use idgen_lamport::{Hlc, Lamport};
 #[cfg(feature = "snowflake")]
 #[doc(no_inline)]
 pub use idgen_snowflake::Snowflake;
@@ -46,7 +46,7 @@ pub use idgen_snowflake::Snowflake;
 pub use idgen_sonyflake::Sonyflake;
 #[cfg(feature = "uuid")]
 #[doc(no_inline)]
-pub use idgen_uuid::{UuidV1, UuidV4, UuidV7};
+pub use idgen_uuid::{UuidV1, UuidV4, UuidV6, UuidV7};
 
 // Released programs import these from here.
 #[cfg(feature = "lease")]

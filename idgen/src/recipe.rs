@@ -59,21 +59,20 @@ impl Recipe {
     /// nothing and records nothing.
     ///
     /// # Errors
-    /// If a setting does not fit the scheme, or the current time is outside the scheme's.
+    /// If a setting does not fit the scheme, the current time is outside the scheme's, or its ids need
+    /// a shard.
     pub fn check(&self) -> Result<(), BuildError> {
-        let mut settings = self.settings;
-        if self.needs_node() {
-            settings.node.get_or_insert(0);
-            settings.start = Start::Nothing;
-        }
-        self.build(&settings).map(drop)
+        refuse_shard(&self.scheme)?;
+        self.check_settings()
     }
 
     /// Builds a generator on the system clock, without a lease on its node id.
     ///
     /// # Errors
-    /// If the node id is missing, or the current time is before the epoch or after the last tick.
+    /// If the node id is missing, the current time is before the epoch or after the last tick, or the
+    /// ids need a shard.
     pub fn generator(&self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
+        refuse_shard(&self.scheme)?;
         self.build(&self.settings).map(|generator| Box::new(generator) as _)
     }
 
@@ -89,6 +88,17 @@ impl Recipe {
         self.succession.map(|both| both.change())
     }
 
+    /// [`check`](Self::check) for a handle, which can take a shard.
+    pub(crate) fn check_settings(&self) -> Result<(), BuildError> {
+        let mut settings = self.settings;
+        if self.needs_node() {
+            settings.node.get_or_insert(0);
+            settings.start = Start::Nothing;
+        }
+        self.build(&settings).map(drop)
+    }
+
+    /// If the layout has a field for the caller's shard, the generator leaves it 0.
     pub(crate) fn build(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {
         // The settings may come from a lease that the caller has set up without the recipe.
         let mut settings = *settings;
@@ -96,7 +106,13 @@ impl Recipe {
         settings.spread |= self.settings.spread;
         let settings = &settings;
         let own = self.own_entry().and_then(|entry| entry.any_generator(settings));
-        own.unwrap_or_else(|| Builder::of(self.scheme).settings(settings).any())
+        own.unwrap_or_else(|| {
+            let builder = Builder::of(self.scheme).settings(settings);
+            match self.scheme.layout.shard_field() {
+                Some(_) => builder.refined(self.scheme.layout.without_shard()).any(),
+                None => builder.any(),
+            }
+        })
     }
 
     /// Like `build`, but for the scheme of a lease, which may have followed a change of the layout.
@@ -109,7 +125,9 @@ impl Recipe {
         if (scheme.layout, scheme.timebase) == (self.scheme.layout, self.scheme.timebase) {
             return self.build(settings);
         }
-        if self.entry().is_some() {
+        // A handle keeps the shard's field of its start.
+        let has_shard = |scheme: &Scheme| scheme.layout.shard_field().is_some();
+        if self.entry().is_some() || has_shard(&self.scheme) || has_shard(scheme) {
             let setting = "another layout";
             return Err(BuildError::NoSetting { scheme: self.scheme.name, setting });
         }
@@ -120,6 +138,14 @@ impl Recipe {
 
     pub(crate) fn own_entry(&self) -> Option<&'static Entry> {
         built_in().find(|entry| entry.generates() && entry.scheme == self.scheme)
+    }
+}
+
+/// Fails if each id needs a shard, because only the handles take one.
+pub(crate) fn refuse_shard(scheme: &Scheme) -> Result<(), BuildError> {
+    match scheme.layout.shard_field() {
+        Some(_) => Err(BuildError::NoShard { scheme: scheme.name }),
+        None => Ok(()),
     }
 }
 

@@ -21,6 +21,7 @@ step_stores() {
     IDGEN_TEST_OUTAGE_SECONDS=$(form 5 300) tests fleet/store --ignored --test-threads 12 connections::
     ((!thorough)) || IDGEN_TEST_ACQUISITIONS=1000 \
         tests fleet/store --include-ignored --test-threads 1 many_clients "${debian[@]}"
+    tests idgen --ignored ids::crowds::
     tests programs/cli --ignored sequence::
     need_debian faketime faketime
     # For a login that sends its password in the clear, as those by IAM do.

@@ -66,6 +66,8 @@ pub use histogram::Histogram;
 pub use history::{Activity, History};
 pub use meter::{GeneratorSnapshot, LeaseSnapshot, Meter};
 pub use metered::Metered;
+#[doc(hidden)]
+pub use metered::handle::Handle;
 pub use metrics::Metrics;
 pub use requests::{Outcome, Requests, RequestsSnapshot};
 pub use snapshot::Snapshot;

@@ -1,8 +1,10 @@
 //! A generator that reports each call to a meter.
 
+pub(crate) mod handle;
+
 use core::time::Duration;
 
-use idgen_core::generator::{ErasedGenerator, Generator};
+use idgen_core::generator::{BoxedGenerate, ErasedGenerator, Generator};
 use idgen_core::{FillError, GenerateError, Id, Scheme, Stall, Windowed};
 
 use crate::meter::Meter;
@@ -11,6 +13,8 @@ use crate::meter::Meter;
 ///
 /// Measuring adds two clock reads and a short lock to each call. If that cost matters, generate ids
 /// in batches.
+///
+/// Around `Ids` or `AnyIds`, it has the same calls as the handle.
 #[derive(Clone, Debug)]
 pub struct Metered<G> {
     generator: G,
@@ -36,6 +40,35 @@ impl<G> Metered<G> {
     fn record<I: Copy + Into<u128>>(&self, ids: &[I], start: Duration) {
         let now = self.meter.now();
         self.meter.issued_at(now, ids, now.saturating_sub(start));
+    }
+
+    fn record_attempt<I: Copy + Into<u128>>(
+        &self,
+        made: Result<I, Stall>,
+        start: Duration,
+    ) -> Result<I, Stall> {
+        made.inspect(|&id| self.record(&[id], start)).inspect_err(|stall| self.meter.stalled(stall))
+    }
+
+    fn record_one<I: Copy + Into<u128>>(
+        &self,
+        made: Result<I, GenerateError>,
+        start: Duration,
+    ) -> Result<I, GenerateError> {
+        made.inspect(|&id| self.record(&[id], start)).inspect_err(|_| self.meter.failed())
+    }
+
+    /// Records a batch that has got only `ids`, and returns its error.
+    fn failed_batch<I: Copy + Into<u128>>(
+        &self,
+        ids: &[I],
+        asked: usize,
+        error: GenerateError,
+        start: Duration,
+    ) -> FillError {
+        self.record(ids, start);
+        self.meter.failed();
+        FillError::new(ids.len(), asked, error)
     }
 
     fn measure_attempt<I: Copy + Into<u128>>(
@@ -73,9 +106,7 @@ impl<G> Metered<G> {
             match step {
                 Ok(len) => filled += len,
                 Err(failed) => {
-                    self.record(&out[..filled], start);
-                    self.meter.failed();
-                    return Err(FillError::new(filled, out.len(), failed.error));
+                    return Err(self.failed_batch(&out[..filled], out.len(), failed.error, start));
                 }
             }
         }
@@ -89,10 +120,7 @@ impl<G: Generator> Generator for Metered<G> {
 
     fn try_generate(&self) -> Result<Id<G::Scheme>, Stall> {
         let start = self.meter.now();
-        self.generator
-            .try_generate()
-            .inspect(|&id| self.record(&[id], start))
-            .inspect_err(|stall| self.meter.stalled(stall))
+        self.record_attempt(self.generator.try_generate(), start)
     }
 
     fn generate(&self) -> Result<Id<G::Scheme>, GenerateError> {
@@ -101,7 +129,17 @@ impl<G: Generator> Generator for Metered<G> {
             self.meter.stalled(&stall);
             self.generator.generate()
         });
-        made.inspect(|&id| self.record(&[id], start)).inspect_err(|_| self.meter.failed())
+        self.record_one(made, start)
+    }
+
+    fn generate_boxed(&self) -> BoxedGenerate<'_, G::Scheme> {
+        Box::pin(async {
+            let start = self.meter.now();
+            if let Ok(id) = self.record_attempt(self.generator.try_generate(), start) {
+                return Ok(id);
+            }
+            self.record_one(self.generator.generate_boxed().await, start)
+        })
     }
 
     fn try_fill(&self, out: &mut [Id<G::Scheme>]) -> Result<usize, Stall> {
@@ -128,5 +166,9 @@ impl<G: ErasedGenerator> ErasedGenerator for Metered<G> {
 
     fn windowed(&self) -> Option<&dyn Windowed> {
         self.generator.windowed()
+    }
+
+    fn present_tick(&self) -> Option<u64> {
+        self.generator.present_tick()
     }
 }

@@ -1,21 +1,27 @@
 //! `AnyIds`: the handle for a scheme that is chosen at run time.
 
+pub(super) mod engine;
+mod opening;
+mod shards;
+
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use idgen_core::clock::Gap;
-use idgen_core::generator::{AnyGenerator, ErasedGenerator};
+use idgen_core::generator::{AnyGenerator, ErasedGenerator, Issuer};
 use idgen_core::hint::cold_path;
+use idgen_core::layout::WordError;
 use idgen_core::succession::Succession;
 use idgen_core::{FillError, GenerateError, ParseIdError, Scheme, Stall};
-use idgen_lease::{Health, Lease, LeaseError, Leased, ReserveHealth};
+use idgen_lease::{Health, Leased, ReserveHealth};
 
+use self::engine::Engine;
+use self::shards::{Shards, add_shard};
 use super::any_id::{AnyId, interned};
 use super::repeatable::Repeatable;
-use super::tasks::{Tasks, explained};
-use super::{clock, installed, setup};
-use crate::{OpenError, Place, Recipe};
+use super::tasks::Tasks;
+use super::{clock, installed};
 
 /// Makes ids of a scheme that is chosen at run time. In all else it works as [`Ids`](crate::Ids)
 /// does.
@@ -42,109 +48,14 @@ use crate::{OpenError, Place, Recipe};
 /// ```
 #[derive(Clone)]
 pub struct AnyIds {
-    engine: Engine,
+    pub(super) engine: Engine,
     /// The scheme at the start.
     scheme: &'static Scheme,
-}
-
-#[derive(Clone)]
-enum Engine {
-    Leased(Leased<AnyGenerator>),
-    Unleased { generator: Arc<AnyGenerator>, tasks: Arc<Tasks> },
+    /// `None` unless each id needs a shard from the caller.
+    shards: Option<Shards>,
 }
 
 impl AnyIds {
-    /// Takes the node id from where the environment says, as [`Ids::from_env`](crate::Ids::from_env)
-    /// does.
-    ///
-    /// # Errors
-    /// If the scheme is unknown, a variable is wrong, or the store grants no node id.
-    pub fn from_env(scheme: &str) -> Result<Self, OpenError> {
-        Self::opened(setup::recipe(scheme)?, setup::lease_from_env)
-    }
-
-    /// [`from_env`](Self::from_env) without blocking, on any runtime. Dropping the future cancels
-    /// the start.
-    ///
-    /// # Errors
-    /// As for [`from_env`](Self::from_env).
-    pub async fn from_env_async(scheme: &str) -> Result<Self, OpenError> {
-        Self::open_recipe(setup::recipe(scheme)?, None).await
-    }
-
-    /// Takes the node id from this store: the address of a server, or [a folder](Place::at).
-    ///
-    /// # Errors
-    /// If the scheme is unknown, the address is wrong, or the store grants no node id.
-    pub fn open(scheme: &str, store: &str) -> Result<Self, OpenError> {
-        Self::opened(setup::recipe(scheme)?, |recipe| setup::lease(recipe, Place::at(store)?))
-    }
-
-    /// [`open`](Self::open) without blocking, on any runtime. Dropping the future cancels the start.
-    ///
-    /// # Errors
-    /// As for [`open`](Self::open).
-    pub async fn open_async(scheme: &str, store: &str) -> Result<Self, OpenError> {
-        let lease = |recipe| setup::lease(recipe, Place::at(store)?);
-        Self::opened_async(setup::recipe(scheme)?, lease).await
-    }
-
-    /// [`open_async`](Self::open_async) for a recipe whose settings the caller has changed. Without
-    /// a place, the environment decides, as in [`from_env`](Self::from_env).
-    ///
-    /// # Errors
-    /// As for [`open`](Self::open).
-    pub async fn open_recipe(recipe: Recipe, place: Option<Place>) -> Result<Self, OpenError> {
-        Self::open_adjusted(recipe, place, |lease| lease).await
-    }
-
-    /// [`open_recipe`](Self::open_recipe), with a change to the lease before it starts.
-    #[doc(hidden)]
-    pub async fn open_adjusted(
-        recipe: Recipe,
-        place: Option<Place>,
-        adjust: impl FnOnce(Lease) -> Lease,
-    ) -> Result<Self, OpenError> {
-        let lease = |recipe| match place {
-            Some(place) => setup::lease(recipe, place).map(adjust),
-            None => setup::lease_from_env(recipe).map(adjust),
-        };
-        Self::opened_async(recipe, lease).await
-    }
-
-    /// Makes the same ids in every run, as [`Ids::for_test`](crate::Ids::for_test) does.
-    ///
-    /// # Errors
-    /// If the scheme is unknown.
-    pub fn for_test(scheme: &str, seed: u64) -> Result<Self, OpenError> {
-        Ok(Self::repeatable(setup::recipe(scheme)?.scheme, seed))
-    }
-
-    /// Starts with a lease that the caller has set up, for example with a namespace or a watch. The
-    /// generator gets the lease's settings. If the recipe [needs no node id](Recipe::needs_node), the
-    /// lease is not used.
-    ///
-    /// # Errors
-    /// As for [`Lease::start`].
-    pub fn start(recipe: Recipe, lease: Lease) -> Result<Self, LeaseError> {
-        if !recipe.needs_node() {
-            return Self::without_lease(recipe);
-        }
-        lease
-            .succeeding(recipe.succession)
-            .start_any(move |scheme, settings| recipe.build_for(scheme, settings))
-            .map(Self::leased)
-    }
-
-    /// Starts without a store. If the scheme needs a node id, its ids are unique only if no other
-    /// process has the recipe's node id, and the clock is never set back between two runs.
-    ///
-    /// # Errors
-    /// [`LeaseError::Build`], as for [`Recipe::generator`].
-    pub fn without_lease(recipe: Recipe) -> Result<Self, LeaseError> {
-        Ok(Self::unleased(recipe.build(&recipe.settings)?, recipe.settings.max_wait))
-    }
-
     /// Returns the next id. If none is available yet, waits for up to `max_wait`, by default 1 s.
     ///
     /// # Errors
@@ -163,14 +74,17 @@ impl AnyIds {
     /// # Errors
     /// As for [`generate`](Self::generate).
     pub async fn generate_async(&self) -> Result<AnyId, GenerateError> {
-        let mut word = [0];
-        match &self.engine {
-            Engine::Leased(leased) => word[0] = leased.generate_word_async().await?,
-            Engine::Unleased { .. } => {
-                self.fill_words_async(&mut word).await.map_err(|failed| failed.error)?;
-            }
-        }
-        Ok(self.id(word[0]))
+        let shard = self.own_shard().map_err(|stall| self.refused(stall))?;
+        Ok(self.id(self.engine.word_async().await? | shard))
+    }
+
+    /// Returns the next id, without waiting.
+    ///
+    /// # Errors
+    /// If there is no id at the moment. The error says why.
+    #[inline]
+    pub fn try_generate(&self) -> Result<AnyId, Stall> {
+        self.try_generate_word().map(|word| self.id(word))
     }
 
     /// Returns `count` ids.
@@ -196,10 +110,10 @@ impl AnyIds {
     /// # Errors
     /// As for [`generate_batch`](Self::generate_batch).
     pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
-        match &self.engine {
-            Engine::Leased(leased) => leased.fill_words_async(out).await,
-            Engine::Unleased { generator, tasks } => tasks.fill(generator, out).await,
-        }
+        let shard = self.own_shard().map_err(|stall| self.refused_batch(stall, out.len()))?;
+        let filled = self.engine.fill_async(out).await;
+        add_shard(out, shard);
+        filled
     }
 
     /// Fills the front of `out`, and returns the number of ids. If there are none, waits in turn.
@@ -210,12 +124,10 @@ impl AnyIds {
         out: &mut [u128],
         max_wait: impl Fn(Stall) -> Duration,
     ) -> Result<usize, GenerateError> {
-        match &self.engine {
-            Engine::Leased(leased) => leased.fill_part_async(out, max_wait).await,
-            Engine::Unleased { generator, tasks } => {
-                tasks.fill_part(generator, out, max_wait).await
-            }
-        }
+        let shard = self.own_shard().map_err(|stall| self.refused(stall))?;
+        let made = self.engine.fill_part_async(out, max_wait).await?;
+        add_shard(&mut out[..made], shard);
+        Ok(made)
     }
 
     /// Reads an id from the scheme's text form.
@@ -230,6 +142,20 @@ impl AnyIds {
         });
         let later = || self.scheme().parse(text).map(|word| AnyId::new(word, self.scheme()));
         earlier.map_or_else(later, Ok)
+    }
+
+    /// Reads an id from its [number](AnyId::word), as a database returns it.
+    ///
+    /// # Errors
+    /// If the number is not an id of the scheme.
+    pub fn id_of(&self, word: impl Into<u128>) -> Result<AnyId, WordError> {
+        let word = word.into();
+        let earlier = self.succession().map(Succession::predecessor);
+        let scheme = match earlier.filter(|old| word <= old.last_id.into()) {
+            Some(old) => interned(&old.scheme),
+            None => self.scheme(),
+        };
+        scheme.layout.check(word).map(|()| AnyId::new(word, scheme))
     }
 
     /// The scheme of the ids that are made now.
@@ -304,7 +230,8 @@ impl AnyIds {
         self.lease().inspect(|leased| leased.close());
     }
 
-    /// Makes this the process's `AnyIds`, as [`Ids::install`](crate::Ids::install) does.
+    /// Makes this the process's `AnyIds`, as [`Ids::install`](crate::Ids::install) does. `str::parse` and
+    /// serde then read an [`AnyId`] in its scheme.
     pub fn install(self) -> &'static Self {
         installed::install(&self)
     }
@@ -320,65 +247,55 @@ impl AnyIds {
     #[must_use]
     #[inline(always)]
     pub fn try_generate_word_now(&self) -> Option<u128> {
-        // One call serves both arms, so that the generator is inlined only once. A jump matters most
-        // to snowflakes, which are the fastest ids and have a lease.
-        let generator = match &self.engine {
-            Engine::Leased(leased) => leased.generator(),
-            Engine::Unleased { generator, .. } => {
-                cold_path();
-                generator
-            }
-        };
-        generator.try_word()
+        if self.shards.is_some() {
+            cold_path();
+            return None;
+        }
+        self.engine.try_word_now()
     }
 
     pub(super) fn leased(leased: Leased<AnyGenerator>) -> Self {
-        Self { scheme: interned(leased.scheme()), engine: Engine::Leased(leased) }
+        Self::new(interned(leased.scheme()), Engine::Leased(leased))
     }
 
     pub(super) fn unleased(generator: AnyGenerator, wait: Option<Duration>) -> Self {
-        let scheme = interned(generator.scheme());
-        let tasks = Tasks::new(scheme, wait).into();
-        Self { engine: Engine::Unleased { generator: generator.into(), tasks }, scheme }
+        Self::unleased_with(generator, wait, None)
     }
 
     pub(super) fn repeatable(scheme: Scheme, seed: u64) -> Self {
-        let generator: Box<dyn ErasedGenerator> = Box::new(Repeatable::new(scheme, seed));
-        Self::unleased(generator.into(), None)
+        let repeatable = Repeatable::new(scheme, seed);
+        let generator: Box<dyn ErasedGenerator> = Box::new(repeatable.clone());
+        Self::unleased_with(generator.into(), None, Some(repeatable.into()))
     }
 
-    fn opened(
-        recipe: Recipe,
-        lease: impl FnOnce(Recipe) -> Result<Lease, OpenError>,
-    ) -> Result<Self, OpenError> {
-        if !recipe.needs_node() {
-            return Ok(Self::without_lease(recipe)?);
-        }
-        recipe.check()?;
-        Ok(Self::start(recipe, lease(recipe)?)?)
+    fn unleased_with(
+        generator: AnyGenerator,
+        wait: Option<Duration>,
+        repeatable: Option<Arc<Repeatable>>,
+    ) -> Self {
+        let scheme = interned(generator.scheme());
+        let tasks = Tasks::new(scheme, wait).into();
+        Self::new(scheme, Engine::Unleased { generator: generator.into(), tasks, repeatable })
     }
 
-    async fn opened_async(
-        recipe: Recipe,
-        lease: impl FnOnce(Recipe) -> Result<Lease, OpenError>,
-    ) -> Result<Self, OpenError> {
-        if !recipe.needs_node() {
-            return Ok(Self::without_lease(recipe)?);
-        }
-        recipe.check()?;
-        let started = lease(recipe)?
-            .succeeding(recipe.succession)
-            .start_any_async(move |scheme, settings| recipe.build_for(scheme, settings));
-        Ok(Self::leased(started.await?))
+    fn new(scheme: &'static Scheme, engine: Engine) -> Self {
+        Self { engine, scheme, shards: Shards::of(scheme) }
     }
 
     #[cold]
     #[inline(never)]
     pub(super) fn wait_for_word(&self) -> Result<u128, GenerateError> {
-        match &self.engine {
-            Engine::Leased(leased) => leased.generate_word(),
-            Engine::Unleased { generator, .. } => generator.generate_word().map_err(explained),
-        }
+        let shard = self.own_shard().map_err(|stall| self.refused(stall))?;
+        Ok(self.engine.word()? | shard)
+    }
+
+    #[cold]
+    fn refused(&self, stall: Stall) -> GenerateError {
+        GenerateError::from_stall(self.scheme.name, stall, Duration::ZERO)
+    }
+
+    fn refused_batch(&self, stall: Stall, asked: usize) -> FillError {
+        FillError::new(0, asked, self.refused(stall))
     }
 
     #[inline(always)]
@@ -395,7 +312,7 @@ impl AnyIds {
     }
 
     #[inline]
-    fn ids(&self, words: &[u128]) -> Vec<AnyId> {
+    pub(super) fn ids(&self, words: &[u128]) -> Vec<AnyId> {
         words.iter().map(|&word| self.id(word)).collect()
     }
 }
@@ -408,28 +325,24 @@ impl ErasedGenerator for AnyIds {
 
     #[inline]
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
-        match &self.engine {
-            Engine::Leased(leased) => leased.try_fill_words(out),
-            Engine::Unleased { generator, .. } => generator.try_fill_words(out),
-        }
+        let shard = self.own_shard()?;
+        let made = self.engine.try_fill(out)?;
+        add_shard(&mut out[..made], shard);
+        Ok(made)
     }
 
     #[inline]
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
-        match &self.engine {
-            Engine::Leased(leased) => leased.fill_words(out),
-            Engine::Unleased { generator, .. } => generator.fill_words(out).map_err(|failed| {
-                FillError::new(failed.filled, failed.asked, explained(failed.error))
-            }),
-        }
+        let shard = self.own_shard().map_err(|stall| self.refused_batch(stall, out.len()))?;
+        let filled = self.engine.fill(out);
+        add_shard(out, shard);
+        filled
     }
 
     #[inline(always)]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        match &self.engine {
-            Engine::Leased(leased) => leased.try_generate_word(),
-            Engine::Unleased { generator, .. } => generator.try_generate_word(),
-        }
+        let shard = self.own_shard()?;
+        Ok(self.engine.try_word()? | shard)
     }
 
     #[inline(always)]
@@ -440,6 +353,19 @@ impl ErasedGenerator for AnyIds {
             Some(word) => Ok(word),
             None => self.wait_for_word(),
         }
+    }
+}
+
+impl Issuer for AnyIds {
+    type Id = AnyId;
+
+    fn issued_scheme(&self) -> &Scheme {
+        self.scheme()
+    }
+
+    #[inline(always)]
+    fn issue(&self) -> Result<AnyId, GenerateError> {
+        self.generate()
     }
 }
 

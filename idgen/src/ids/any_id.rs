@@ -11,7 +11,8 @@ use idgen_lease::PerProcess;
 
 /// An id from [`AnyIds`](crate::AnyIds). It prints, and serializes, as its scheme's text.
 ///
-/// Ids are ordered by their numbers.
+/// Ids of one scheme are ordered by their numbers. Ids of two schemes have no order, so sort a list with
+/// `sort_by_key(|id| id.word())`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct AnyId {
     word: u128,
@@ -43,6 +44,12 @@ impl AnyId {
         self.scheme.layout.unpack(self.word)
     }
 
+    /// The value of the field with this name, or `None` if the layout has no such field.
+    #[must_use]
+    pub fn field(self, name: &str) -> Option<u64> {
+        self.scheme.layout.field(name).map(|field| field.of(self.word))
+    }
+
     /// When the id's tick began; `None` if the scheme keeps no time.
     #[must_use]
     pub fn time(self) -> Option<UnixTime> {
@@ -52,7 +59,7 @@ impl AnyId {
 
 impl fmt::Display for AnyId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&self.scheme.format(self.word))
+        self.scheme.text.pad(&self.scheme.format(self.word), f)
     }
 }
 
@@ -66,6 +73,13 @@ impl fmt::Debug for AnyId {
 impl From<AnyId> for String {
     fn from(id: AnyId) -> Self {
         id.to_string()
+    }
+}
+
+impl From<AnyId> for u128 {
+    #[inline]
+    fn from(id: AnyId) -> Self {
+        id.word
     }
 }
 

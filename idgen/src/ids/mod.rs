@@ -2,8 +2,18 @@
 
 mod any;
 mod any_id;
+mod builder;
 mod clock;
+#[cfg(feature = "dual")]
+mod dual;
 mod installed;
+#[cfg(feature = "metrics")]
+mod metered;
+#[cfg(feature = "lamport")]
+mod observing;
+#[cfg(feature = "lamport")]
+mod random_node;
+mod reading;
 mod repeatable;
 mod setup;
 mod tasks;
@@ -11,5 +21,5 @@ mod typed;
 
 pub use any::AnyIds;
 pub use any_id::AnyId;
-pub use setup::NODE_VARIABLE;
+pub use builder::IdsBuilder;
 pub use typed::Ids;

@@ -1,5 +1,6 @@
 //! The generator behind `for_test`. Its ids depend only on the scheme, a seed and their number.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -11,14 +12,18 @@ use idgen_core::{FillError, GenerateError, Scheme, Stall, UnixTime};
 /// The time of the first id, 2026-01-01. Users' tests contain these ids, so it must not change.
 const BEGIN: UnixTime = UnixTime::from_seconds(1_767_225_600);
 
+/// Clones share their count.
+#[derive(Clone)]
 pub(super) struct Repeatable {
     scheme: Scheme,
     seed: u64,
     /// The greatest value of each part.
     last: Parts,
     first_tick: u64,
-    /// How many ids were asked for. No other memory depends on it.
-    count: AtomicU64,
+    /// The bits of an id that are random.
+    random_mask: u128,
+    /// How many ids were asked for or skipped. No other memory depends on it.
+    count: Arc<AtomicU64>,
 }
 
 impl Repeatable {
@@ -26,7 +31,17 @@ impl Repeatable {
         let last = scheme.layout.unpack(u128::MAX);
         let begin = scheme.timebase.and_then(|base| base.tick_at(BEGIN).ok());
         let first_tick = begin.filter(|&tick| tick < last.tick).unwrap_or(last.tick.min(1));
-        Self { scheme, seed, last, first_tick, count: AtomicU64::new(0) }
+        let random_mask = scheme.layout.without_shard().payload_mask();
+        Self { scheme, seed, last, first_tick, random_mask, count: Arc::default() }
+    }
+
+    /// Skips all ids up to this tick and sequence number.
+    #[cfg(feature = "lamport")]
+    pub(super) fn skip_past(&self, tick: u64, sequence: u64) {
+        if let Some(ticks) = tick.checked_sub(self.first_tick) {
+            let number = ticks << self.scheme.layout.sequence_bits() | sequence;
+            self.count.fetch_max(number.saturating_add(1), Ordering::Relaxed);
+        }
     }
 
     fn next(&self) -> Result<u128, Stall> {
@@ -37,7 +52,7 @@ impl Repeatable {
         let (node, sequence) = (self.seed & self.last.node, number & self.last.sequence);
         // Each id has a source of its own, so that its bits do not depend on other threads.
         let [key, _] = idgen_core::Word::halves(ScriptedRandom::new(self.seed).word());
-        let random = ScriptedRandom::new(key ^ number).word() & layout.payload_mask();
+        let random = ScriptedRandom::new(key ^ number).word() & self.random_mask;
         match layout.pack(Parts { tick, node, sequence, payload: 0 }) {
             Ok(word) => Ok(word | random),
             Err(_) => Err(Stall::LayoutEnded { now: tick, last: self.last.tick }),

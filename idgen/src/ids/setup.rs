@@ -3,13 +3,13 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use idgen_core::catalog::Entry;
 use idgen_core::environment::variable;
-use idgen_lease::{Lease, Realm};
+use idgen_lease::Lease;
 
+use crate::recipe::refuse_shard;
+use crate::warning::warn;
 use crate::{OpenError, Place, Recipe, STORE_VARIABLE};
-
-/// The environment variable for a node id that the operator has assigned to this process.
-pub const NODE_VARIABLE: &str = "IDGEN_NODE";
 
 /// Whether the warning about a folder in a container was given. It guards no other memory.
 static HAS_WARNED: AtomicBool = AtomicBool::new(false);
@@ -19,19 +19,19 @@ impl Recipe {
     /// [`AnyIds::open`](crate::AnyIds::open) finds it.
     ///
     /// # Errors
-    /// If there is neither, or the file is wrong, or the scheme has no generator.
+    /// If there is neither, or the file is wrong, or the scheme has no generator, or its ids need a
+    /// shard.
     pub fn load(scheme: &str) -> Result<Self, OpenError> {
-        recipe(scheme)
+        let recipe = recipe(scheme)?;
+        refuse_shard(&recipe.scheme)?;
+        Ok(recipe)
     }
 }
 
 /// Finds a scheme by its name, or else reads the configuration file with this path.
 pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
-    if let Some(recipe) = Recipe::named(scheme) {
-        return Ok(recipe);
-    }
-    if crate::schemes::find(scheme).is_some() {
-        return Err(made_from_names(scheme));
+    if let Some(entry) = crate::schemes::find(scheme) {
+        return refuse_names(entry).map(|()| Recipe::of(entry.scheme));
     }
     #[cfg(feature = "config")]
     if Path::new(scheme).exists() {
@@ -49,23 +49,17 @@ pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
     )))
 }
 
-pub(super) fn made_from_names(scheme: &str) -> OpenError {
-    OpenError::Setting(format!("{scheme} ids are made from names, so they have no generator"))
+/// Fails if the entry's ids are hashes of names.
+pub(super) fn refuse_names(entry: &Entry) -> Result<(), OpenError> {
+    if entry.generates() || entry.scheme.layout.shard_field().is_some() {
+        return Ok(());
+    }
+    let scheme = entry.scheme.name;
+    Err(OpenError::Setting(format!("{scheme} ids are made from names, so they have no generator")))
 }
 
-/// The lease that the environment describes.
-pub(super) fn lease_from_env(mut recipe: Recipe) -> Result<Lease, OpenError> {
-    if let Some(text) = variable(NODE_VARIABLE) {
-        let node = text.to_str().and_then(|text| text.trim().parse().ok());
-        let last = Realm::of(recipe.scheme).last_node();
-        recipe.settings.node = Some(node.filter(|&node| node <= last).ok_or_else(|| {
-            OpenError::Setting(format!(
-                "{NODE_VARIABLE} is {text:?}, but the node ids of {} are the numbers 0..={last}; \
-                 give each process one of its own, or remove the variable",
-                recipe.scheme.name
-            ))
-        })?);
-    }
+/// The lease from the store that the environment names.
+pub(super) fn lease_from_env(recipe: Recipe) -> Result<Lease, OpenError> {
     let place = Place::from_env()?;
     if place.folder().is_some()
         && recipe.settings.node.is_none()
@@ -83,7 +77,7 @@ pub(super) fn lease_from_env(mut recipe: Recipe) -> Result<Lease, OpenError> {
 /// A lease from this place, which follows the fleet if it moves.
 pub(super) fn lease(recipe: Recipe, place: Place) -> Result<Lease, OpenError> {
     let place = place.following()?;
-    let lease = place.lease(recipe);
+    let lease = place.lease_without_warning(recipe);
     if place.folder().is_some() {
         return Ok(lease);
     }
@@ -97,15 +91,4 @@ pub(super) fn lease(recipe: Recipe, place: Place) -> Result<Lease, OpenError> {
 fn is_in_container() -> bool {
     ["KUBERNETES_SERVICE_HOST", "container"].iter().any(|name| variable(name).is_some())
         || ["/.dockerenv", "/run/.containerenv"].iter().any(|path| Path::new(path).exists())
-}
-
-/// Tells the operator of a risk. A program without a subscriber must not lose the warning.
-fn warn(message: &str) {
-    #[cfg(feature = "tracing")]
-    if tracing::event_enabled!(target: "idgen", tracing::Level::WARN) {
-        return tracing::warn!(target: "idgen", "{message}");
-    }
-    // Unlike `eprintln!`, this does not panic if standard error is closed.
-    let line = format!("idgen: {message}\n");
-    let _ = std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes());
 }

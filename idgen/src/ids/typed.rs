@@ -1,21 +1,20 @@
 //! `Ids<S>`: the handle for a scheme that is known at compile time.
 
+mod opening;
+
 use std::fmt;
 
-use idgen_core::catalog::Settings;
 use idgen_core::clock::Gap;
-use idgen_core::generator::{
-    AnyGenerator, BoxedGenerate, BuildError, Builder, ErasedGenerator, Generator, Shared,
-};
+use idgen_core::generator::{BoxedGenerate, ErasedGenerator, Generator, Shared};
 use idgen_core::hint::cold_path;
-use idgen_core::{FillError, GenerateError, Id, IdScheme, Scheme, Stall, Word};
-use idgen_lease::{Health, Lease, Leased, ReserveHealth};
+use idgen_core::layout::WordError;
+use idgen_core::{
+    FillError, GenerateError, Id, IdScheme, NoShardError, ParseIdError, Scheme, Stall, Word,
+};
+use idgen_lease::{Health, Leased, ReserveHealth};
 
 use super::any::AnyIds;
-use super::{clock, installed, setup};
-use crate::recipe::is_plain;
-use crate::schemes::built_in;
-use crate::{OpenError, Place, Recipe};
+use super::{clock, installed};
 
 /// A batch of a scheme with a special generator is converted in pieces of this many ids.
 const PIECE: usize = 256;
@@ -41,87 +40,15 @@ const PIECE: usize = 256;
 /// # }
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
-pub struct Ids<S: IdScheme>(Engine<S>);
+pub struct Ids<S: IdScheme>(pub(super) Engine<S>);
 
-enum Engine<S: IdScheme> {
+pub(super) enum Engine<S: IdScheme> {
     /// For ids of a time, a node id and a sequence. The compiler can inline this generator.
     Plain(Leased<Shared<S>>),
     Other(AnyIds),
 }
 
 impl<S: IdScheme> Ids<S> {
-    /// Takes the node id from where the environment says. The call blocks until the first id can be
-    /// made: 2 s in a new folder, and 12 s on a new server without `idgen store setup`.
-    ///
-    /// | variable | the node id is |
-    /// |---|---|
-    /// | `IDGEN_STORE` | a free one from the server with this address |
-    /// | `IDGEN_NODE` | this one; it is recorded on that server, or else in the state folder |
-    /// | neither | a free one from the [state folder](crate::state_folder) |
-    ///
-    /// Other machines and containers do not see a state folder. So in a container, the last case
-    /// warns once. A scheme that needs no node id reads no variable.
-    ///
-    /// # Errors
-    /// If a variable is empty or wrong, or the store grants no node id.
-    pub fn from_env() -> Result<Self, OpenError> {
-        Self::opened(setup::lease_from_env)
-    }
-
-    /// [`from_env`](Self::from_env) without blocking, on any runtime. Dropping the future cancels
-    /// the start.
-    ///
-    /// # Errors
-    /// As for [`from_env`](Self::from_env).
-    pub async fn from_env_async() -> Result<Self, OpenError> {
-        Self::opened_async(setup::lease_from_env).await
-    }
-
-    /// Takes the node id from this store: the address of a server, or [a folder](Place::at).
-    ///
-    /// # Errors
-    /// If the address is wrong, or the store grants no node id.
-    pub fn open(store: &str) -> Result<Self, OpenError> {
-        Self::opened(|recipe| setup::lease(recipe, Place::at(store)?))
-    }
-
-    /// [`open`](Self::open) without blocking, on any runtime. Dropping the future cancels the start.
-    ///
-    /// # Errors
-    /// As for [`open`](Self::open).
-    pub async fn open_async(store: &str) -> Result<Self, OpenError> {
-        Self::opened_async(|recipe| setup::lease(recipe, Place::at(store)?)).await
-    }
-
-    /// Starts with a lease that the caller has set up, for example with a namespace or a longer
-    /// wait. If the scheme needs no node id, the lease is not used.
-    ///
-    /// # Errors
-    /// As for [`Lease::start`].
-    pub fn start(lease: Lease) -> Result<Self, OpenError> {
-        Self::opened(|_| Ok(lease))
-    }
-
-    /// Makes the same ids in every run, on every machine. It reads no clock and needs no store.
-    ///
-    /// The ids are valid and distinct, and their time begins at 2026-01-01. The seed selects their
-    /// random bits, and its low bits are their node id. Never use them outside of tests.
-    ///
-    /// # Example
-    /// ```
-    /// # #[cfg(feature = "snowflake")] {
-    /// use idgen::prelude::*;
-    ///
-    /// let id = Ids::<Snowflake>::for_test(7).generate()?;
-    /// assert_eq!((id.to_string().as_str(), id.node()), ("794354201395228672", 7));
-    /// # }
-    /// # Ok::<(), idgen::GenerateError>(())
-    /// ```
-    #[must_use]
-    pub fn for_test(seed: u64) -> Self {
-        Self(Engine::Other(AnyIds::repeatable(Scheme::of::<S>(), seed)))
-    }
-
     /// Returns the next id. If none is available yet, waits for up to `max_wait`, by default 1 s.
     ///
     /// # Errors
@@ -156,6 +83,62 @@ impl<S: IdScheme> Ids<S> {
         }
     }
 
+    /// Returns the next id, without waiting.
+    ///
+    /// # Errors
+    /// If there is no id at the moment. The error says why.
+    #[inline]
+    pub fn try_generate(&self) -> Result<Id<S>, Stall> {
+        match &self.0 {
+            Engine::Plain(ids) => ids.try_generate(),
+            Engine::Other(ids) => ids.try_generate_word().map(typed),
+        }
+    }
+
+    /// Returns the next id for this shard, in a scheme such as `Sharded` whose ids
+    /// [take a shard](idgen_core::layout::Layout::shard_field). All shards share the handle's lease and
+    /// its rate.
+    ///
+    /// # Errors
+    /// If the scheme has no such shard, or as for [`generate`](Self::generate).
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "instagram")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let photos = Ids::<Sharded>::from_env()?;
+    /// assert_eq!(photos.generate_for(42)?.word() % 1_024, 42);
+    /// assert!(photos.generate_for(1_024).is_err() && photos.generate().is_err());
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    #[inline(always)]
+    pub fn generate_for(&self, shard: u64) -> Result<Id<S>, GenerateError> {
+        let ids = self.sharded(shard)?;
+        match ids.try_word_for(shard) {
+            Some(word) => Ok(typed(word)),
+            None => ids.wait_for_word_for(shard).map(typed),
+        }
+    }
+
+    /// [`generate_for`](Self::generate_for) without blocking, on any runtime.
+    ///
+    /// # Errors
+    /// As for [`generate_for`](Self::generate_for).
+    pub async fn generate_for_async(&self, shard: u64) -> Result<Id<S>, GenerateError> {
+        self.sharded(shard)?.generate_for_async(shard).await.map(|id| typed(id.word()))
+    }
+
+    /// A clone whose calls all make ids for this shard. Use it for batches, and wherever a [`Generator`]
+    /// is needed. It shares the lease and the generator, and starts no thread.
+    ///
+    /// # Errors
+    /// If the scheme has no such shard.
+    pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
+        Ok(Self(Engine::Other(self.sharded(shard)?.for_shard(shard)?)))
+    }
+
     /// Returns `count` ids.
     ///
     /// # Errors
@@ -175,6 +158,29 @@ impl<S: IdScheme> Ids<S> {
             Engine::Other(ids) => ids.fill_words_async(&mut words).await?,
         }
         Ok(words.into_iter().map(typed).collect())
+    }
+
+    /// Reads an id from the scheme's text form, as `str::parse` does.
+    ///
+    /// # Errors
+    /// If the text is not an id of the scheme.
+    pub fn parse(&self, text: &str) -> Result<Id<S>, ParseIdError> {
+        text.parse()
+    }
+
+    /// Reads an id from its number, as [`Id::from_word`] does.
+    ///
+    /// # Errors
+    /// If the number is not an id of the scheme.
+    pub fn id_of(&self, word: impl Into<u128>) -> Result<Id<S>, WordError> {
+        let word = word.into();
+        S::LAYOUT.check(word).map(|()| typed(word))
+    }
+
+    /// The scheme of the ids.
+    #[must_use]
+    pub const fn scheme(&self) -> &'static Scheme {
+        const { &Scheme::of::<S>() }
     }
 
     /// The node id that this process has leased; `None` if it holds none at the moment, or needs
@@ -224,6 +230,15 @@ impl<S: IdScheme> Ids<S> {
         }
     }
 
+    /// Keeps the window renewed while no ids are made, also in a folder. A call that does not wait
+    /// then finds an id after any pause, unless the store fails.
+    pub fn never_rest(&self) {
+        match &self.0 {
+            Engine::Plain(ids) => ids.never_rest(),
+            Engine::Other(ids) => ids.never_rest(),
+        }
+    }
+
     /// Gives back the node id, so that no clone gets another id. The call waits at most one second
     /// for the store. Without a lease it does nothing.
     pub fn close(&self) {
@@ -261,6 +276,15 @@ impl<S: IdScheme> Ids<S> {
         installed::get()
     }
 
+    /// The handle that takes shards. A plain scheme has none.
+    #[inline(always)]
+    fn sharded(&self, shard: u64) -> Result<&AnyIds, NoShardError> {
+        match &self.0 {
+            Engine::Plain(_) => Err(NoShardError::new(self.scheme().name, Some(shard), None)),
+            Engine::Other(ids) => Ok(ids),
+        }
+    }
+
     #[cold]
     #[inline(never)]
     fn wait_for_id(&self) -> Result<Id<S>, GenerateError> {
@@ -269,61 +293,9 @@ impl<S: IdScheme> Ids<S> {
             Engine::Other(ids) => ids.wait_for_word().map(typed),
         }
     }
-
-    fn opened(lease: impl FnOnce(Recipe) -> Result<Lease, OpenError>) -> Result<Self, OpenError> {
-        Ok(Self(match Self::lease(lease)? {
-            None => Engine::Other(AnyIds::unleased(special::<S>(&Settings::default())?, None)),
-            Some(lease) if is_plain(&Scheme::of::<S>()) => Engine::Plain(lease.start(plain)?),
-            Some(lease) => Engine::Other(AnyIds::leased(lease.start(special::<S>)?)),
-        }))
-    }
-
-    async fn opened_async(
-        lease: impl FnOnce(Recipe) -> Result<Lease, OpenError>,
-    ) -> Result<Self, OpenError> {
-        Ok(Self(match Self::lease(lease)? {
-            None => Engine::Other(AnyIds::unleased(special::<S>(&Settings::default())?, None)),
-            Some(lease) if is_plain(&Scheme::of::<S>()) => {
-                Engine::Plain(lease.start_async(plain).await?)
-            }
-            Some(lease) => Engine::Other(AnyIds::leased(lease.start_async(special::<S>).await?)),
-        }))
-    }
-
-    /// Makes the lease, if the scheme needs a node id.
-    fn lease(
-        make: impl FnOnce(Recipe) -> Result<Lease, OpenError>,
-    ) -> Result<Option<Lease>, OpenError> {
-        let scheme = Scheme::of::<S>();
-        let needs_node = match built_in().find(|entry| entry.scheme == scheme) {
-            Some(entry) if !entry.generates() => return Err(setup::made_from_names(S::NAME)),
-            Some(entry) => entry.needs_node(),
-            None => S::LAYOUT.node_bits() > 0 || S::LAYOUT.payload_bits() == 0,
-        };
-        needs_node.then(|| make(Recipe::of(scheme))).transpose()
-    }
 }
 
-fn plain<S: IdScheme>(settings: &Settings) -> Result<Shared<S>, BuildError> {
-    Builder::<S>::new().settings(settings).shared()
-}
-
-/// Builds the generator of a scheme that `plain` does not suit: from the catalog, or else by its layout.
-fn special<S: IdScheme>(settings: &Settings) -> Result<AnyGenerator, BuildError> {
-    let recipe = Recipe::of(Scheme::of::<S>());
-    if recipe.own_entry().is_some() {
-        return recipe.build(settings);
-    }
-    let builder = Builder::<S>::new().settings(settings);
-    let generator: Box<dyn ErasedGenerator> = if S::LAYOUT.payload_bits() > 0 {
-        Box::new(builder.refined(S::LINE).tailed()?)
-    } else {
-        Box::new(builder.ticked()?)
-    };
-    Ok(generator.into())
-}
-
-/// Like [`is_plain`] for the usual schemes, and known at compile time. It affects only speed.
+/// Whether the scheme probably gets `Engine::Plain`. This is known at compile time, and affects only speed.
 const fn looks_plain<S: IdScheme>() -> bool {
     S::TIMEBASE.is_some() && S::LAYOUT.width() == 64 && S::LAYOUT.payload_bits() == 0
 }
@@ -341,10 +313,7 @@ impl<S: IdScheme> Generator for Ids<S> {
 
     #[inline]
     fn try_generate(&self) -> Result<Id<S>, Stall> {
-        match &self.0 {
-            Engine::Plain(ids) => ids.try_generate(),
-            Engine::Other(ids) => ids.try_generate_word().map(typed),
-        }
+        self.try_generate()
     }
 
     #[inline(always)]

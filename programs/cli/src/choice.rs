@@ -28,7 +28,7 @@ pub(crate) fn recipe(name: &str, custom: &Custom) -> Result<(Recipe, Option<Sche
             let own = Scheme { name: CUSTOM, layout, timebase: None, text: Form::Decimal };
             (Recipe::of(own), scheme("snowflake")?)
         }
-        (None, None) if idgen::find(name).is_some_and(|entry| !entry.generates()) => {
+        (None, None) if idgen::find(name).is_some_and(is_from_names) => {
             return Err(usage(format!("{name} ids are made from names; see idgen name --help")));
         }
         (None, None) => scheme(name).map(|scheme| (Recipe::of(scheme), scheme))?,
@@ -46,6 +46,19 @@ pub(crate) fn recipe(name: &str, custom: &Custom) -> Result<(Recipe, Option<Sche
     note_unrounded_epoch(&recipe.scheme);
     // `--layout` requires `--epoch`.
     Ok((recipe, custom.sets_time().then_some(original)))
+}
+
+/// Whether the scheme's ids are hashes of names, so that no generator makes them.
+pub(crate) fn is_from_names(entry: &Entry) -> bool {
+    !entry.generates() && entry.scheme.layout.shard_field().is_none()
+}
+
+/// Fails if each id needs a shard. No subcommand that makes ids takes one.
+pub(crate) fn refuse_shard(scheme: &Scheme) -> Result<(), Failure> {
+    match scheme.layout.shard_field() {
+        Some(_) => Err(usage(BuildError::NoShard { scheme: scheme.name })),
+        None => Ok(()),
+    }
 }
 
 /// Classifies a build error for the exit code. Bad settings are usage errors; a wrong clock is not.

@@ -151,6 +151,7 @@ fn grouped(text: &str) -> Result<u64, ParseIntError> {
 fn recipe(arguments: &Arguments) -> Result<(Recipe, Option<Scheme>), Failure> {
     let name = arguments.scheme.as_deref().unwrap_or("snowflake");
     let (mut recipe, mut original) = choice::recipe(name, &arguments.custom)?;
+    choice::refuse_shard(&recipe.scheme)?;
     if let Some(bits) = arguments.node_bits {
         original.get_or_insert(recipe.scheme);
         let layout = format!("41:{bits}:{}", 22 - bits).parse();

@@ -135,8 +135,8 @@ struct Release {
 }
 
 /// Whether generators of the scheme take node ids.
-fn has_node_ids(entry: &Entry) -> bool {
-    entry.generates() && entry.needs_node()
+pub(crate) fn has_node_ids(entry: &Entry) -> bool {
+    !choice::is_from_names(entry) && entry.needs_node()
 }
 
 /// A node id or a block of them, as a JSON object.

@@ -145,7 +145,11 @@ impl Counts {
     fn new(scheme: &Scheme) -> Option<Self> {
         let Capacity { nodes, ids_per_tick: per_tick, ids_per_second: per_second, .. } =
             scheme.capacity();
-        (scheme.layout.payload_bits() == 0).then_some(Self { nodes, per_tick, per_second })
+        (scheme.layout.without_shard().payload_bits() == 0).then_some(Self {
+            nodes,
+            per_tick,
+            per_second,
+        })
     }
 }
 

@@ -116,6 +116,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         // fingerprint of the layout, epoch and tick to the name, as is done for namespaces.
         recipe.scheme.name = Realm::by_layout(recipe.scheme).namespace();
     }
+    if !arguments.times {
+        choice::refuse_shard(&recipe.scheme)?;
+    }
     let script = match arguments.dialect {
         _ if arguments.times => times(arguments, &recipe)?,
         Dialect::Postgres if is_uuid_v7(&recipe.scheme) => uuid_v7(arguments, &recipe)?,

@@ -163,7 +163,7 @@ impl State {
         let is_unused = || place.records().namespaces().is_ok_and(|all| all.is_empty());
         let tells_scope = place.folder().is_some() && recipe.settings.node.is_none() && is_unused();
         let notes = Notes::new(realm, &place, recipe.settings.node.is_some(), tells_scope);
-        let lease = place.lease(recipe).in_realm(realm).when_idle(Idle::Auto);
+        let lease = place.lease_without_warning(recipe).in_realm(realm).when_idle(Idle::Auto);
         let ids = AnyIds::start(recipe, lease.watch(move |event: &Event| notes.print(event)));
         let ids = ids.map_err(|error| failed_start(&recipe.scheme, error))?;
         place.warnings().iter().for_each(|warning| note(warning));

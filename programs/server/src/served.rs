@@ -53,7 +53,7 @@ impl Served {
         meter.set_leased_in(recipe.scheme.name);
         let watching = meter.clone();
         let lease = place
-            .lease(recipe)
+            .lease_without_warning(recipe)
             .when_idle(if always_renew { Idle::Renew } else { Idle::Rest })
             .watch(move |event: &Event| {
                 watching.event(event);

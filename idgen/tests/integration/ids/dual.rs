@@ -1,4 +1,4 @@
-//! `Ids` as a side of a `Dual`.
+//! The handles as a side of a `Dual`.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use idgen::dual::{Dual, Phase};
 use idgen::layout::{Field, Kind, Layout};
 use idgen::prelude::*;
 use idgen::text::Form;
-use idgen::{Timebase, UnixTime};
+use idgen::{ErrorKind, Place, Recipe, Timebase, UnixTime};
 
 /// A scheme with only 20 ids a second.
 enum Scarce {}
@@ -31,12 +31,43 @@ impl IdScheme for Scarce {
     const TEXT: Form = Form::Decimal;
 }
 
+#[track_caller]
+fn assert_yields<N>(ids: &Dual<u8, N>) {
+    let yields =
+        || pin!(ids.mint_async()).poll(&mut Context::from_waker(Waker::noop())).is_pending();
+    assert!((0..200).any(|_| yields()), "each call blocked until it had an id");
+}
+
 #[test]
 fn an_asynchronous_mint_yields_while_the_generator_waits() {
     let folder = tempfile::tempdir().unwrap();
     let scarce = Ids::<Scarce>::open(folder.path().to_str().unwrap()).unwrap();
-    let ids = Dual::new(|| 1, Arc::new(scarce), Phase::DualWrite);
-    let yields =
-        || pin!(ids.mint_async()).poll(&mut Context::from_waker(Waker::noop())).is_pending();
-    assert!((0..200).any(|_| yields()), "each call blocked until it had an id");
+    assert_yields(&Dual::new(|| 1, Arc::new(scarce.clone()), Phase::DualWrite));
+
+    let recipe = Recipe::of(*scarce.scheme());
+    let any = AnyIds::start(recipe, Place::in_folder(folder.path()).lease(recipe)).unwrap();
+    assert_yields(&Dual::new(|| 1, any.clone(), Phase::DualWrite));
+    assert_yields(&Dual::new(|| 1, Arc::new(any.clone()), Phase::DualWrite));
+
+    #[cfg(feature = "metrics")]
+    {
+        use idgen::metrics::{Metered, Metrics};
+
+        let meter = Metrics::new().meter("scarce", scarce.scheme());
+        assert_yields(&Dual::new(|| 1, Metered::new(scarce, meter.clone()), Phase::DualWrite));
+        assert_yields(&Dual::new(|| 1, Metered::new(any, meter), Phase::DualWrite));
+    }
+}
+
+#[test]
+fn both_sides_can_be_chosen_at_run_time() {
+    let [old, new] = ["uuid-v4", "snowflake"].map(|name| AnyIds::for_test(name, 7).unwrap());
+    let both = Dual::new(old, new, Phase::DualWrite).mint().unwrap();
+    let names = [both.old.unwrap().0, both.new.unwrap().0].map(|id| id.scheme().name.as_str());
+    assert_eq!(names, ["uuid-v4", "snowflake"]);
+}
+
+#[test]
+fn an_unknown_phase_is_invalid() {
+    assert_eq!("swap".parse::<Phase>().unwrap_err().kind(), ErrorKind::Invalid);
 }

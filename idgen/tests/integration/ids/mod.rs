@@ -1,8 +1,19 @@
 //! `Ids` and `AnyIds`: the same calls work for every scheme.
 
+mod clocks;
+#[cfg(unix)]
+mod crowds;
 mod dual;
+#[cfg(feature = "store-sqlite")]
+mod environment;
 mod errors;
+#[cfg(feature = "metrics")]
+mod metered;
 mod processes;
+mod program;
+mod settings;
+mod shards;
+mod values;
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -64,7 +75,9 @@ fn check<S: IdScheme>(needs_node: bool) {
         all.extend([ids.generate().unwrap(), block_on(ids.generate_async()).unwrap()]);
         all.extend(ids.generate_batch(600).unwrap());
         all.extend(block_on(ids.generate_batch_async(600)).unwrap());
-        assert!(ids.health().is_good());
+        assert!(ids.health().is_good() && *ids.scheme() == Scheme::of::<S>());
+        assert_eq!(ids.parse(&all[0].to_string()), Ok(all[0]));
+        assert_eq!(ids.id_of(all[0].word()), Ok(all[0]));
     }
     assert_eq!(all.iter().collect::<HashSet<_>>().len(), 4 * 1_202, "{}", S::NAME);
     assert_eq!(one.node(), needs_node.then(|| all[0].node()), "{}", S::NAME);
@@ -73,15 +86,16 @@ fn check<S: IdScheme>(needs_node: bool) {
 
 #[test]
 fn every_kind_of_scheme_has_the_same_calls() {
-    let checks: [(fn(bool), bool); 14] = [
+    let checks: [(fn(bool), bool); 15] = [
         (check::<Snowflake>, true),
         (check::<idgen::snowflake::others::Yitter>, true),
         (check::<Sonyflake>, true),
         (check::<Instagram>, true),
         (check::<Nano128>, true),
         (check::<Lamport>, true),
-        (check::<idgen::lamport::Hlc>, false),
+        (check::<Hlc>, false),
         (check::<UuidV1>, false),
+        (check::<UuidV6>, false),
         (check::<UuidV4>, false),
         (check::<UuidV7>, false),
         (check::<Ulid>, false),

@@ -1,28 +1,20 @@
 //! What depends on the process: its environment, its exit, and forks.
 
-use std::env;
-use std::process::Command;
-
 use idgen::lease::{Event, FileStore, Lease};
 use idgen::prelude::*;
 use tempfile::{TempDir, tempdir};
 
-/// Set in the copy of a test that acts as the program under test.
-const IS_PROGRAM: &str = "IDGEN_TEST_IS_PROGRAM";
+use super::program::{is_program, output_of, program};
 
 /// Runs the calling test again, in a process with only these variables. Returns all its output.
 fn run(folder: Option<&TempDir>, variables: &[(&str, &str)]) -> String {
-    let mut command = Command::new(env::current_exe().unwrap());
-    command.args(["--exact", std::thread::current().name().unwrap(), "--nocapture"]);
-    command.env_clear().env(IS_PROGRAM, "1").envs(variables.iter().copied());
-    let output = command.envs(folder.map(|it| ("IDGEN_STATE", it.path()))).output().unwrap();
-    assert!(output.status.success(), "{output:?}");
-    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    let state = folder.map(|it| ("IDGEN_STATE", it.path()));
+    output_of(program().envs(variables.iter().copied()).envs(state))
 }
 
 #[test]
 fn the_environment_chooses_the_node_id() {
-    if env::var_os(IS_PROGRAM).is_some() {
+    if is_program() {
         // UUIDs need no node id, so no variable can keep them from starting.
         Ids::<UuidV7>::from_env().unwrap().generate().unwrap();
         let both = Ids::<Snowflake>::from_env().map(|ids| ids.node()).and_then(|typed| {
@@ -53,7 +45,7 @@ fn the_environment_chooses_the_node_id() {
 #[test]
 #[cfg(unix)]
 fn an_installed_handle_gives_its_node_id_back_at_exit() {
-    if env::var_os(IS_PROGRAM).is_none() {
+    if !is_program() {
         let output = run(Some(&tempdir().unwrap()), &[]);
         let (before, after) = output.split_once("exiting").unwrap();
         assert_eq!([before, after].map(|it| it.matches("released").count()), [1, 1], "{output}");
@@ -88,4 +80,26 @@ fn a_forked_child_takes_a_node_id_of_its_own() {
     let ids = Ids::<Snowflake>::open(folder.path().to_str().unwrap()).unwrap();
     let of_child = idgen_testkit::in_child(|| vec![ids.generate().unwrap().node().into()]);
     assert_ne!(of_child, [u128::from(ids.generate().unwrap().node())]);
+}
+
+#[test]
+fn a_lease_that_ignores_the_assigned_node_id_warns_once() {
+    if is_program() {
+        let mut recipe = idgen::Recipe::load("snowflake").unwrap();
+        recipe.settings.node = std::env::var("OWN_NODE").ok().map(|it| it.parse().unwrap());
+        let place = idgen::Place::from_env().unwrap();
+        let _unused = [place.lease(recipe), place.lease(recipe)];
+        return;
+    }
+    let folder = tempdir().unwrap();
+    let warnings = |variables| run(Some(&folder), variables).matches("ignores IDGEN_NODE").count();
+    assert_eq!(warnings(&[("IDGEN_NODE", "7")]), 1);
+    assert_eq!(warnings(&[("IDGEN_NODE", "7"), ("OWN_NODE", "8")]), 1);
+    assert_eq!(warnings(&[("IDGEN_NODE", "7"), ("OWN_NODE", "7")]), 0);
+    assert_eq!(warnings(&[]), 0);
+    #[cfg(feature = "store")]
+    assert!(
+        run(Some(&folder), &[("IDGEN_NEXT_STORE", "sqlite:next")])
+            .contains("ignores IDGEN_NEXT_STORE")
+    );
 }

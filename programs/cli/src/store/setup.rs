@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use clap::Args;
+use idgen::STORE_VARIABLE;
 use idgen::lease::Realm;
 use idgen::lease::fleet::Reserve;
 use idgen::lease::shell::quoted;
 use idgen::store::check::{Finding, Level, Restarts};
 use idgen::store::{RemoteStore, Setup};
-use idgen::{Recipe, STORE_VARIABLE};
 
 use super::answers::flags;
 use super::{deployed, in_schema, note_folder, note_loss, note_no_reserve, print};
 use crate::exit::{Failure, complain, note};
-use crate::nodes::NodeIds;
+use crate::nodes::{NodeIds, has_node_ids};
 use crate::state::{default_server, failure};
 use crate::terminal::{agrees, has_terminal};
 
@@ -77,7 +77,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let restarts = examine(&store)?;
     let realms = arguments.realms(&address)?;
     let store = with_durability(store, &restarts, arguments.durable)?;
-    let built_in = Recipe::built_in().filter(Recipe::needs_node).map(|it| Realm::of(it.scheme));
+    let built_in = idgen::catalog().iter().chain(idgen::presets());
+    let built_in = built_in.filter(|it| has_node_ids(it)).map(|it| Realm::of(it.scheme));
     let reserve = Reserve::new(OUTAGE).ok().filter(|_| !arguments.no_reserve);
     let done = store.set_up(&realms, &Vec::from_iter(built_in), reserve).map_err(failed)?;
 

@@ -226,7 +226,7 @@ fn schemes_are_listed_and_described() {
     assert!(stdout("schemes baidu").contains("Z, so it generates no more ids\n"));
     // Schemes that use random bits or hashes have no fixed number of nodes or of ids per tick, so
     // these values must be null. `generates` must be false if a scheme's last tick has passed, or
-    // if its ids are computed from names.
+    // if its ids are computed from names or need a shard.
     for scheme in list.as_array().unwrap() {
         let name = scheme["name"].as_str().unwrap();
         let random =
@@ -235,7 +235,7 @@ fn schemes_are_listed_and_described() {
             assert_eq!(scheme[key].is_null(), random, "{name}: {key}");
         }
         assert_eq!(scheme["ids_per_second"].is_null(), random || name == "lamport", "{name}");
-        let ends = ["baidu", "uuid-v3", "uuid-v5", "uuid-v8"].contains(&name);
+        let ends = ["baidu", "sharded", "uuid-v3", "uuid-v5", "uuid-v8"].contains(&name);
         assert_eq!(scheme["generates"], !ends, "{name}");
     }
 }

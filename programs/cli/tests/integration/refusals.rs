@@ -19,6 +19,24 @@ fn failure(arguments: &str) -> (Option<i32>, String) {
 }
 
 #[test]
+fn no_subcommand_makes_an_id_without_its_shard() {
+    for arguments in [
+        "generate sharded",
+        "generate sharded --stateless --node 7",
+        "generate sharded --at 2026-01-01",
+        "generate --layout tick=41:node=6:sequence=6:shard(data)=10 --epoch 2020-01-01",
+        "bench --scheme sharded",
+        "sql sharded",
+        "torture --scheme sharded",
+    ] {
+        let (code, error) = failure(arguments);
+        assert!(code == Some(2) && error.contains("generate_for"), "{arguments}: {error}");
+    }
+    let (code, error) = failure("plan --rate 10 --scheme sharded");
+    assert!(code == Some(2) && error.contains("idgen schemes sharded"), "{error}");
+}
+
+#[test]
 fn errors_name_the_valid_range() {
     for (arguments, code, part) in [
         ("generate --node 1025", 2, "node id 1025 is not in 0..=1023 for the snowflake layout"),

@@ -39,7 +39,7 @@ fn ids_of_every_scheme_are_distinct_and_ordered() {
         assert_eq!(distinct.len(), words.len(), "{name}");
         generated += 1;
     }
-    assert_eq!(generated, idgen::catalog().len() - 4, "all but uuid-v3, v5, v8 and baidu");
+    assert_eq!(generated, idgen::catalog().len() - 5, "all but uuid-v3, v5, v8, baidu and sharded");
 }
 
 /// Lamport ids are a plain counter, so the time of day cannot tell a restarted process where to
@@ -104,11 +104,20 @@ fn run(arguments: &str, input: &str) -> String {
 }
 
 #[test]
-fn every_scheme_of_the_catalog_can_be_guessed() {
-    for entry in idgen::catalog() {
-        let format = idgen_guess::find(entry.scheme.name.as_str());
-        assert_eq!(format.and_then(|format| format.scheme), Some(entry.scheme));
+fn every_scheme_of_the_catalog_but_sharded_can_be_guessed() {
+    for scheme in idgen::catalog().iter().map(|entry| entry.scheme) {
+        let guessed = idgen_guess::find(scheme.name.as_str()).and_then(|format| format.scheme);
+        assert_eq!(guessed, (scheme.name.as_str() != "sharded").then_some(scheme));
     }
+}
+
+#[test]
+fn a_sharded_id_is_inspected_by_the_name_of_its_scheme() {
+    let id = idgen::Ids::<idgen::instagram::Sharded>::for_test(7).generate_for(42).unwrap();
+    let shown = idgen(&["inspect", "--scheme", "sharded", "--json", &id.to_string()], Vec::new());
+    let shown: Value = serde_json::from_str(&shown).unwrap();
+    assert_eq!([&shown["fields"]["node"], &shown["fields"]["shard"]], [7, 42]);
+    assert_eq!(shown["time"], "2026-01-01T00:00:00Z");
 }
 
 #[test]

@@ -1,0 +1,146 @@
+//! The calls of a `Metered` that wraps `Ids` or `AnyIds`.
+
+use core::ops::Deref;
+use core::time::Duration;
+
+use idgen_core::generator::Issuer;
+use idgen_core::{FillError, GenerateError, Stall};
+
+use super::Metered;
+
+/// A batch is made in parts of at most this many ids, so that a stall wastes little memory.
+const PART: usize = 4_096;
+
+/// `Ids` and `AnyIds`, which this crate cannot name. The trait may change in any release.
+pub trait Handle: Issuer + Sized {
+    /// The handle's `for_shard`.
+    ///
+    /// # Errors
+    /// If the scheme has no such shard.
+    fn in_shard(&self, shard: u64) -> Result<Self, GenerateError>;
+
+    /// The handle's `try_generate`.
+    ///
+    /// # Errors
+    /// If there is no id at the moment.
+    fn try_issue(&self) -> Result<Self::Id, Stall>;
+
+    /// The handle's `generate_async`.
+    fn issue_async(&self) -> impl Future<Output = Result<Self::Id, GenerateError>> + Send;
+
+    /// Appends 1 to `most` ids, without waiting.
+    ///
+    /// # Errors
+    /// If there is no id at the moment.
+    fn try_issue_into(&self, ids: &mut Vec<Self::Id>, most: usize) -> Result<(), Stall>;
+}
+
+/// The handle's calls that make ids, measured.
+impl<H: Handle> Metered<H> {
+    /// Returns the next id, without waiting.
+    ///
+    /// # Errors
+    /// If there is no id at the moment.
+    pub fn try_generate(&self) -> Result<H::Id, Stall> {
+        self.try_since(self.meter.now())
+    }
+
+    /// Returns the next id.
+    ///
+    /// # Errors
+    /// If there was no id within the handle's `max_wait`.
+    pub fn generate(&self) -> Result<H::Id, GenerateError> {
+        let start = self.meter.now();
+        self.try_since(start).or_else(|_| self.record_one(self.generator.issue(), start))
+    }
+
+    /// [`generate`](Self::generate) without blocking, on any runtime.
+    ///
+    /// # Errors
+    /// As for [`generate`](Self::generate).
+    pub async fn generate_async(&self) -> Result<H::Id, GenerateError> {
+        let start = self.meter.now();
+        if let Ok(id) = self.try_since(start) {
+            return Ok(id);
+        }
+        self.record_one(self.generator.issue_async().await, start)
+    }
+
+    /// Returns `count` ids.
+    ///
+    /// # Errors
+    /// If the handle had no id for its `max_wait`.
+    pub fn generate_batch(&self, count: usize) -> Result<Vec<H::Id>, FillError> {
+        let start = self.meter.now();
+        let mut ids = Vec::with_capacity(count);
+        while self.stalls_in_batch(&mut ids, count) {
+            let id = self.generator.issue();
+            ids.push(id.map_err(|error| self.failed_batch(&ids, count, error, start))?);
+        }
+        self.record(&ids, start);
+        Ok(ids)
+    }
+
+    /// [`generate_batch`](Self::generate_batch) without blocking, on any runtime.
+    ///
+    /// # Errors
+    /// As for [`generate_batch`](Self::generate_batch).
+    pub async fn generate_batch_async(&self, count: usize) -> Result<Vec<H::Id>, FillError> {
+        let start = self.meter.now();
+        let mut ids = Vec::with_capacity(count);
+        while self.stalls_in_batch(&mut ids, count) {
+            let id = self.generator.issue_async().await;
+            ids.push(id.map_err(|error| self.failed_batch(&ids, count, error, start))?);
+        }
+        self.record(&ids, start);
+        Ok(ids)
+    }
+
+    /// Returns the next id for this shard.
+    ///
+    /// # Errors
+    /// If the scheme has no such shard, or as for [`generate`](Self::generate).
+    pub fn generate_for(&self, shard: u64) -> Result<H::Id, GenerateError> {
+        self.for_shard(shard)?.generate()
+    }
+
+    /// [`generate_for`](Self::generate_for) without blocking, on any runtime.
+    ///
+    /// # Errors
+    /// As for [`generate_for`](Self::generate_for).
+    pub async fn generate_for_async(&self, shard: u64) -> Result<H::Id, GenerateError> {
+        self.for_shard(shard)?.generate_async().await
+    }
+
+    /// A clone whose calls all make ids for this shard. It reports to the same meter.
+    ///
+    /// # Errors
+    /// If the scheme has no such shard.
+    pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
+        Ok(Self::new(self.generator.in_shard(shard)?, self.meter.clone()))
+    }
+
+    fn try_since(&self, start: Duration) -> Result<H::Id, Stall> {
+        self.record_attempt(self.generator.try_issue(), start)
+    }
+
+    /// Appends ids until there are `count`. Returns `true` if the generator stalls before that.
+    fn stalls_in_batch(&self, ids: &mut Vec<H::Id>, count: usize) -> bool {
+        while ids.len() < count {
+            if let Err(stall) = self.generator.try_issue_into(ids, PART.min(count - ids.len())) {
+                self.meter.stalled(&stall);
+                return true;
+            }
+        }
+        false
+    }
+}
+
+/// Gives access to the handle's other calls, such as `health`, `observe` and `close`.
+impl<H: Handle> Deref for Metered<H> {
+    type Target = H;
+
+    fn deref(&self) -> &H {
+        &self.generator
+    }
+}

@@ -1,0 +1,118 @@
+//! The handles as logical clocks.
+
+use idgen_core::generator::ErasedGenerator;
+use idgen_core::{Id, IdScheme, Scheme};
+use idgen_lamport::{Hlc, Lamport, LogicalClock, ObserveError, Observed};
+use idgen_lease::Leased;
+
+use super::any::AnyIds;
+use super::any::engine::Engine;
+use super::any_id::AnyId;
+use super::typed::{self, Ids};
+
+impl<S: IdScheme> Ids<S> {
+    /// Tells the clock about an id from another process. Every later id of this handle and its clones is
+    /// greater, also in a forked child and after a change of the node id.
+    ///
+    /// This is for `Lamport` and `Hlc`. It does not compile if the scheme's ids have no causal order. The
+    /// promise survives a restart only if the handle has made an id since, and has a lease.
+    ///
+    /// The call works in memory. If the id lies beyond the lease's window, the next id waits for a later
+    /// one. Only if a Lamport counter is ahead of the store's clock does the call wait for the store, to
+    /// check that the counter was granted.
+    ///
+    /// # Errors
+    /// If the id is so far ahead that it cannot be right, or the store cannot confirm it. The handle is
+    /// then as it was.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen::prelude::*;
+    ///
+    /// let (here, there) = (Ids::<Lamport>::from_env()?, Ids::<Lamport>::from_env()?);
+    /// let sent = there.generate_batch(100)?[99];
+    /// here.observe(sent)?;
+    /// assert!(here.generate()? > sent);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    #[inline]
+    pub fn observe(&self, remote: Id<S>) -> Result<(), ObserveError> {
+        match &self.0 {
+            typed::Engine::Plain(leased) => observe_leased(leased, Observed::of(remote)),
+            typed::Engine::Other(ids) => observe(&ids.engine, Observed::of(remote)),
+        }
+    }
+}
+
+impl<S: IdScheme> LogicalClock for Ids<S> {
+    fn observe(&self, remote: Id<S>) -> Result<(), ObserveError> {
+        self.observe(remote)
+    }
+}
+
+impl AnyIds {
+    /// Tells a handle of `lamport` or `hlc` about an id from another process, as [`Ids::observe`] does.
+    ///
+    /// # Errors
+    /// As for that call, or if the handle or the id has another scheme.
+    pub fn observe(&self, remote: AnyId) -> Result<(), ObserveError> {
+        let scheme = self.scheme();
+        if !is_logical_clock(scheme) {
+            return Err(ObserveError::NoClock { scheme: scheme.name });
+        }
+        if !std::ptr::eq(remote.scheme(), scheme) && remote.scheme().layout != scheme.layout {
+            let remote = remote.scheme().name;
+            return Err(ObserveError::OtherScheme { remote, scheme: scheme.name });
+        }
+        observe(&self.engine, Observed::in_scheme(scheme, remote.word()))
+    }
+}
+
+fn is_logical_clock(scheme: &Scheme) -> bool {
+    scheme.layout == Lamport::LAYOUT || scheme.layout == Hlc::LAYOUT
+}
+
+#[inline]
+fn observe(engine: &Engine, remote: Observed) -> Result<(), ObserveError> {
+    match engine {
+        Engine::Leased(leased) => observe_leased(leased, remote),
+        Engine::Unleased { repeatable: Some(ids), .. } => {
+            ids.skip_past(remote.tick, remote.sequence);
+            Ok(())
+        }
+        Engine::Unleased { generator, .. } => match generator.windowed() {
+            Some(line) if remote.position(line) < line.floor() => Ok(()),
+            Some(line) => remote.raise(line),
+            None => Err(ObserveError::NoClock { scheme: generator.scheme().name }),
+        },
+    }
+}
+
+#[inline]
+fn observe_leased<G: ErasedGenerator>(
+    leased: &Leased<G>,
+    remote: Observed,
+) -> Result<(), ObserveError> {
+    let position = remote.position(leased.line());
+    if leased.is_past(position) { Ok(()) } else { observe_newer(leased, remote, position) }
+}
+
+#[inline(never)]
+fn observe_newer<G: ErasedGenerator>(
+    leased: &Leased<G>,
+    remote: Observed,
+    position: u64,
+) -> Result<(), ObserveError> {
+    if remote.has_time {
+        remote.check(leased.line())?;
+    } else {
+        // A limit on the leap would refuse the counters of a store that has lost its records.
+        let remote = remote.tick;
+        let limit = leased.counter_limit(remote);
+        let limit = limit.map_err(|why| ObserveError::Unchecked { remote, why })?;
+        if remote >= limit {
+            return Err(ObserveError::NotGranted { remote, limit });
+        }
+    }
+    Ok(leased.observe_position(position)?)
+}

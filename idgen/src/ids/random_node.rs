@@ -1,0 +1,95 @@
+//! The generator of an `Hlc` handle that has no lease.
+//!
+//! **Invariant:** each process, and each copy of a restored snapshot, draws a node id of its own. All of
+//! them go on from the line that they have inherited, so they keep what was observed.
+
+use std::sync::atomic::Ordering;
+
+use idgen_core::generator::{BuildError, ErasedGenerator, Shared, Start};
+use idgen_core::random::{RandomSource, SystemRandom};
+use idgen_core::{FillError, Scheme, Stall, Window, Windowed, Word};
+use idgen_fork::{ForkCell, Restore};
+use idgen_lamport::Hlc;
+
+use crate::Recipe;
+
+pub(super) struct RandomNode {
+    /// Makes ids with the node id 0. A fork or a restore revokes its window.
+    clock: Shared<Hlc>,
+    /// The node id, or 0 until this process has drawn one. It guards no other memory.
+    node: ForkCell,
+}
+
+impl RandomNode {
+    /// Returns `None` unless the recipe is for `Hlc`, and has neither a node id nor a window.
+    pub(super) fn of(Recipe { scheme, settings, .. }: &Recipe) -> Option<Result<Self, BuildError>> {
+        let is_free = settings.node.is_none() && settings.start == Start::Static;
+        (is_free && *scheme == Scheme::of::<Hlc>()).then(|| {
+            let builder = Hlc::builder().settings(settings).node(0);
+            let node = ForkCell::new(0);
+            node.reset_on(Restore::Reported);
+            Ok(Self { clock: builder.window(Window::from_start(0)).shared()?, node })
+        })
+    }
+
+    /// The clock, with its window.
+    #[inline]
+    fn clock(&self) -> &Shared<Hlc> {
+        if self.clock.line().window_end() == 0 {
+            self.clock.line().restore();
+        }
+        &self.clock
+    }
+
+    /// The node id, as the low bits of an id. Read it after the clock, so that a restore between the two
+    /// gives a new one.
+    #[inline]
+    fn node(&self) -> u128 {
+        loop {
+            match self.node.load(Ordering::Relaxed) {
+                0 => self.draw(),
+                node => return node.into(),
+            }
+        }
+    }
+
+    #[cold]
+    fn draw(&self) {
+        let [drawn, _] = SystemRandom.word().halves();
+        // If another thread has drawn first, its node id stays.
+        let _ = self.node.compare_exchange(0, drawn, Ordering::Relaxed, Ordering::Relaxed);
+    }
+
+    fn add_node(&self, words: &mut [u128]) {
+        let node = self.node();
+        words.iter_mut().for_each(|word| *word |= node);
+    }
+}
+
+/// Tasks do not join the clock's queue, because its threads make ids without the node id.
+impl ErasedGenerator for RandomNode {
+    fn scheme(&self) -> &Scheme {
+        self.clock.scheme()
+    }
+
+    fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
+        let made = self.clock().try_fill_words(out)?;
+        self.add_node(&mut out[..made]);
+        Ok(made)
+    }
+
+    fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
+        let filled = self.clock().fill_words(out);
+        self.add_node(out);
+        filled
+    }
+
+    fn windowed(&self) -> Option<&dyn Windowed> {
+        self.clock().windowed()
+    }
+
+    #[inline]
+    fn try_generate_word(&self) -> Result<u128, Stall> {
+        Ok(self.clock().try_generate_word()? | self.node())
+    }
+}

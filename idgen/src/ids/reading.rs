@@ -1,0 +1,26 @@
+//! Reads an `AnyId` back. Its text does not name its scheme, so the installed handle decides.
+
+use std::str::FromStr;
+
+use idgen_core::ParseIdError;
+
+use super::any::AnyIds;
+use super::any_id::AnyId;
+
+/// Reads the text in the scheme of the [installed](AnyIds::install) handle. Without one, use
+/// [`AnyIds::parse`].
+impl FromStr for AnyId {
+    type Err = ParseIdError;
+
+    fn from_str(text: &str) -> Result<Self, ParseIdError> {
+        AnyIds::installed().ok_or(ParseIdError::NoScheme)?.parse(text)
+    }
+}
+
+/// Reads a string, as `str::parse` does.
+#[cfg(feature = "serde")]
+impl<'de> serde::Deserialize<'de> for AnyId {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+    }
+}

@@ -1,0 +1,24 @@
+//! The node id that an operator assigns to a process in `IDGEN_NODE`.
+
+use idgen_core::Scheme;
+use idgen_core::environment::variable;
+use idgen_lease::Realm;
+
+use crate::OpenError;
+
+/// The environment variable for a node id that the operator has assigned to this process.
+pub const NODE_VARIABLE: &str = "IDGEN_NODE";
+
+/// The node id in the variable, if that is set. Fails unless the scheme has such a node id.
+pub(crate) fn assigned_node(scheme: Scheme) -> Result<Option<u64>, OpenError> {
+    let Some(text) = variable(NODE_VARIABLE) else { return Ok(None) };
+    let last = Realm::of(scheme).last_node();
+    match text.to_str().and_then(|text| text.trim().parse().ok()) {
+        Some(node) if node <= last => Ok(Some(node)),
+        _ => Err(OpenError::Setting(format!(
+            "{NODE_VARIABLE} is {text:?}, but the node ids of {} are the numbers 0..={last}; give \
+             each process one of its own, or remove the variable",
+            scheme.name
+        ))),
+    }
+}

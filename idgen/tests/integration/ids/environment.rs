@@ -1,0 +1,169 @@
+//! Opens each scheme in each way, with each variable of the environment.
+
+use std::env;
+use std::path::Path;
+use std::thread;
+
+use idgen::lease::Realm;
+use idgen::prelude::*;
+use idgen::{OpenError, Place, Scheme};
+use tempfile::tempdir;
+
+use super::block_on;
+use super::program::{is_program, output_of, program};
+
+/// The node id in `IDGEN_NODE`, and the one that a builder is given.
+const ASSIGNED: u64 = 7;
+const CHOSEN: u64 = 9;
+
+/// The stores of a run. Each folder and server is given by its name in the run's folder.
+const STORES: [&str; 3] = ["state", "server", "given"];
+
+/// The variables of a run, and the store that `from_env` must use.
+const RUNS: [(&[&str], &str); 6] = [
+    (&[], "state"),
+    (&["IDGEN_NODE"], "state"),
+    (&["IDGEN_STORE"], "server"),
+    (&["IDGEN_STORE", "IDGEN_NODE"], "server"),
+    (&["IDGEN_NEXT_STORE"], "state"),
+    (&["IDGEN_STORE", "IDGEN_NEXT_STORE", "IDGEN_NODE"], "server"),
+];
+
+/// A running handle, and its node id.
+type Opened = Result<(Box<dyn Send>, Option<u64>), OpenError>;
+
+/// The call's name, whether it reads the environment, the node id that it chooses, and the call.
+type Way<'a> = (&'a str, bool, Option<u64>, Box<dyn Fn() -> Opened + 'a>);
+
+fn ways<S: IdScheme>(given: &str) -> Vec<Way<'_>> {
+    let (name, typed, any) = (S::NAME, Ids::<S>::builder, || AnyIds::builder(S::NAME));
+    macro_rules! ways {
+        ($($reads:literal, $node:expr, $call:expr;)*) => {
+            vec![$((stringify!($call), $reads, $node, Box::new(move || {
+                $call.map(|ids| (Box::new(ids.clone()) as Box<dyn Send>, ids.node()))
+            }))),*]
+        };
+    }
+    ways! {
+        true, None, Ids::<S>::from_env();
+        true, None, block_on(Ids::<S>::from_env_async());
+        true, None, typed().from_env();
+        true, Some(CHOSEN), block_on(typed().node(CHOSEN).from_env_async());
+        false, None, Ids::<S>::open(given);
+        false, None, block_on(Ids::<S>::open_async(given));
+        false, Some(CHOSEN), typed().node(CHOSEN).open(given);
+        true, None, AnyIds::from_env(name);
+        true, None, block_on(AnyIds::from_env_async(name));
+        true, None, block_on(any().from_env_async());
+        true, Some(CHOSEN), any().node(CHOSEN).from_env();
+        false, None, AnyIds::open(name, given);
+        false, None, block_on(AnyIds::open_async(name, given));
+        false, Some(CHOSEN), block_on(any().node(CHOSEN).open_async(given));
+    }
+}
+
+/// What a scheme does with a node id.
+#[derive(Clone, Copy, PartialEq)]
+enum Node {
+    Needs,
+    Takes,
+    Refuses,
+}
+
+fn address(root: &Path, store: &str) -> String {
+    let path = root.join(store).display().to_string();
+    match store {
+        "server" | "next" => format!("sqlite:{path}?mode=rwc&window=2s"),
+        _ => path,
+    }
+}
+
+/// The stores in which a process holds a node id of the scheme, with that node id.
+fn holdings(root: &Path, scheme: Scheme) -> Vec<(&'static str, u64)> {
+    let held_in = |store| {
+        let nodes =
+            Place::at(&address(root, store)).unwrap().node_store().nodes(&Realm::of(scheme));
+        nodes.into_iter().flatten().filter_map(move |it| Some((store, it.holder?.first())))
+    };
+    STORES.into_iter().flat_map(held_in).collect()
+}
+
+fn check<S: IdScheme>(root: &Path, store_of_env: &str, node: Node) {
+    let assigned = env::var_os("IDGEN_NODE").map(|_| ASSIGNED);
+    for (call, reads_env, chosen, open) in ways::<S>(&address(root, "given")) {
+        let what = format!("{}: {call}", S::NAME);
+        if chosen.is_some() && node == Node::Refuses {
+            assert_eq!(open().err().map(|it| it.kind()), Some(idgen::ErrorKind::Invalid), "{what}");
+            continue;
+        }
+        let (handle, held) = open().unwrap_or_else(|error| panic!("{what}: {error}"));
+        assert_eq!(held.is_some(), node == Node::Needs || chosen.is_some(), "{what}");
+        let fixed = chosen.or(assigned.filter(|_| reads_env && node == Node::Needs));
+        assert!(fixed.is_none() || held == fixed, "{what}: {held:?}");
+        let store = if reads_env { store_of_env } else { "given" };
+        let expected = Vec::from_iter(held.map(|held| (store, held)));
+        assert_eq!(holdings(root, Scheme::of::<S>()), expected, "{what}");
+        drop(handle);
+        idgen_testkit::eventually(|| holdings(root, Scheme::of::<S>()).is_empty());
+    }
+}
+
+#[test]
+fn each_way_to_open_a_scheme_takes_the_right_node_id_from_the_right_store() {
+    if is_program() {
+        let (root, store) = (env::var("ROOT").unwrap(), env::var("EXPECTED_STORE").unwrap());
+        type Check = fn(&Path, &str, Node);
+        let schemes: [(Check, Node); 11] = [
+            (check::<Snowflake>, Node::Needs),
+            (check::<Sonyflake>, Node::Needs),
+            (check::<Instagram>, Node::Needs),
+            (check::<Sharded>, Node::Needs),
+            (check::<Nano128>, Node::Needs),
+            (check::<Lamport>, Node::Needs),
+            (check::<Hlc>, Node::Takes),
+            (check::<UuidV6>, Node::Takes),
+            (check::<UuidV4>, Node::Refuses),
+            (check::<UuidV7>, Node::Refuses),
+            (check::<Ulid>, Node::Refuses),
+        ];
+        let (root, store) = (Path::new(&root), &store);
+        return thread::scope(|scope| {
+            for (check, node) in schemes {
+                scope.spawn(move || check(root, store, node));
+            }
+        });
+    }
+    // New stores wait for seconds, so all runs wait at once.
+    let runs = RUNS.map(|(variables, store)| {
+        let (root, mut program) = (tempdir().unwrap(), program());
+        program.env("ROOT", root.path()).env("EXPECTED_STORE", store);
+        program.env("IDGEN_STATE", address(root.path(), "state"));
+        for &variable in variables {
+            let value = match variable {
+                "IDGEN_NODE" => ASSIGNED.to_string(),
+                "IDGEN_STORE" => address(root.path(), "server"),
+                _ => address(root.path(), "next"),
+            };
+            program.env(variable, value);
+        }
+        thread::spawn(move || (output_of(&mut program), root))
+    });
+    for run in runs {
+        let (output, _root) = run.join().unwrap();
+        assert!(output.contains("1 passed") && !output.contains("ignores"), "{output}");
+    }
+}
+
+/// A handle that ignored the variable would start.
+#[test]
+fn each_way_to_open_reads_the_next_store() {
+    if !is_program() {
+        let (folder, mut program) = (tempdir().unwrap(), program());
+        program.env("IDGEN_STATE", folder.path()).env("IDGEN_NEXT_STORE", "nonsense://next");
+        return assert!(output_of(&mut program).contains("1 passed"));
+    }
+    for (call, _, _, open) in ways::<Snowflake>(&env::var("IDGEN_STATE").unwrap()) {
+        let error = open().err().unwrap_or_else(|| panic!("{call} has started"));
+        assert!(error.to_string().contains("nonsense"), "{call}: {error}");
+    }
+}

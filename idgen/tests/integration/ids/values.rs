@@ -1,0 +1,70 @@
+//! Ids and schemes behave as Rust's own values do.
+
+use std::collections::{BTreeSet, HashSet};
+
+use idgen::prelude::*;
+use idgen::{AnyId, ParseIdError};
+
+#[test]
+fn the_flag_zero_pads_a_decimal_id_as_it_pads_an_integer() {
+    let typed = Ids::<Snowflake>::for_test(7).generate().unwrap();
+    let any = AnyIds::for_test("snowflake", 7).unwrap().generate().unwrap();
+    let word = typed.word();
+    assert_eq!(
+        format!("{typed:020} {any:020} {typed:04}"),
+        format!("{word:020} {word:020} {word:04}")
+    );
+    // Every other format treats the id as text.
+    let text = word.to_string();
+    assert_eq!(
+        format!("{typed:20}|{any:<20}|{typed:*>21}"),
+        format!("{text:20}|{text:<20}|{text:*>21}")
+    );
+    let uuid = Ids::<UuidV7>::for_test(7).generate().unwrap();
+    assert_eq!(format!("{uuid:038}"), format!("{uuid}  "));
+}
+
+#[test]
+fn a_type_that_is_generic_over_the_scheme_has_the_standard_derives() {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize), serde(bound = ""))]
+    struct Row<S: IdScheme> {
+        id: Id<S>,
+    }
+
+    macro_rules! check {
+        ($($Scheme:ty),*) => {$(
+            let row = Row::<$Scheme> { id: Id::stamped(7) };
+            assert_eq!((HashSet::from([row, row]).len(), BTreeSet::from([row, row]).len()), (1, 1));
+            #[cfg(feature = "serde")]
+            assert_eq!(serde_json::from_value(serde_json::json!(row)).ok(), Some(row));
+        )*};
+    }
+    check!(Snowflake, idgen::snowflake::Twitter, idgen::snowflake::others::Yitter, Sonyflake);
+    check!(Instagram, Sharded, Lamport, Hlc, UuidV1, UuidV4, UuidV6, UuidV7, Ulid, Nano128);
+}
+
+#[test]
+fn an_id_of_a_scheme_from_run_time_is_read_back() {
+    idgen_testkit::alone(|| {
+        let ids = AnyIds::for_test("sonyflake", 7).unwrap();
+        let id = ids.generate().unwrap();
+        assert_eq!(ids.id_of(u64::try_from(id.word()).unwrap()), Ok(id));
+        assert!(ids.id_of(u64::MAX).is_err());
+
+        assert_eq!(id.to_string().parse::<AnyId>(), Err(ParseIdError::NoScheme));
+        ids.install();
+        assert_eq!(id.to_string().parse(), Ok(id));
+        #[cfg(feature = "serde")]
+        assert_eq!(serde_json::from_value(serde_json::json!([id])).ok(), Some([id]));
+    });
+}
+
+#[test]
+fn ids_of_two_schemes_sort_by_their_numbers() {
+    let first = |scheme| AnyIds::for_test(scheme, 7).unwrap().generate().unwrap();
+    let mut ids = [first("uuid-v7"), first("snowflake")];
+    assert_eq!(ids[0].partial_cmp(&ids[1]), None);
+    ids.sort_by_key(|id| id.word());
+    assert_eq!(ids, [first("snowflake"), first("uuid-v7")]);
+}

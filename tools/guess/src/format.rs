@@ -83,6 +83,7 @@ impl Format {
             ticks: &[],
             apparent: None,
             is_copied: false,
+            is_ours: false,
             early: None,
             counted_below: None,
         };
@@ -136,6 +137,11 @@ impl Format {
 
     pub(crate) const fn copied(mut self) -> Self {
         self.habits.is_copied = true;
+        self
+    }
+
+    pub(crate) const fn ours(mut self) -> Self {
+        self.habits.is_ours = true;
         self
     }
 

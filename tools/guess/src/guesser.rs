@@ -4,23 +4,18 @@
 //! every 64-bit layout. Instead, each format gets a score: how common the format is, multiplied by
 //! the probability that it produces exactly this text.
 
-use std::mem;
+use std::{mem, ptr};
 
 use idgen_core::UnixTime;
 
 use crate::format::Format;
-use crate::habits::either;
 use crate::java::JAVA;
 use crate::known::{find, formats};
-use crate::radix::entropy;
-use crate::reading::{Reading, readings};
-use crate::set::{self, Single};
+use crate::member::Member;
+use crate::reading::Reading;
+use crate::set;
 use crate::spelling::Text;
-use crate::verdict::{Certainty, Verdict};
-
-/// A penalty for the guess that an id has none of the known formats. It is in bits: each bit halves
-/// the probability of that guess.
-const UNKNOWN_COST: f64 = 4.0;
+use crate::verdict::{Certainty, LIKELY, Verdict};
 
 /// The threshold for dropping unlikely guesses, as a fraction of the best guess's probability. It
 /// does not apply if the id is written in the guessed scheme's own text form.
@@ -30,6 +25,11 @@ const NEGLIGIBLE: f64 = 1e-6;
 /// that system's ids from the format's own. It keeps such a guess at 80 % or less, which is
 /// "uncertain".
 const COPY_SHARE: f64 = 0.2;
+
+/// [`Guesser::rank_each_for_time`] leaves out the origins of a set that are less probable than
+/// `MINOR`. It tries all formats after all if those that it left out add up to `MAX_REST`.
+const MINOR: f64 = 1e-3;
+const MAX_REST: f64 = 0.05;
 
 /// Guesses the formats of ids.
 #[derive(Clone, Debug)]
@@ -57,7 +57,7 @@ impl Guesser {
     /// has an unknown format.
     #[must_use]
     pub fn rank(&self, text: Text<'_>) -> Vec<Reading<'static>> {
-        ranked(self.single(text).readings)
+        ranked(Member::new(text, &self.formats, self.now).into_readings(), self.now)
     }
 
     /// Like [`rank`](Self::rank) for each id, but uses the other ids as evidence too. The order of
@@ -65,11 +65,33 @@ impl Guesser {
     /// large set.
     #[must_use]
     pub fn rank_each(&self, texts: &[Text<'_>]) -> Vec<Vec<Reading<'static>>> {
-        let mut ids: Vec<_> = texts.iter().map(|text| self.single(*text)).collect();
-        if ids.len() > 1 {
-            set::weigh(&mut ids);
-        }
-        ids.into_iter().map(|id| ranked(id.readings)).collect()
+        let ids = self.members(texts);
+        let origins = set::origins(&ids);
+        ids.into_iter().map(|id| self.rank_in_set(id, &origins)).collect()
+    }
+
+    /// Like [`rank_each`](Self::rank_each), for a caller that wants only each id's time. It is
+    /// several times faster, because it leaves out the formats that the set makes improbable.
+    ///
+    /// Both functions agree on whether a guess [is likely](Certainty::is_likely), and then on its
+    /// time. The probabilities may be a little lower here.
+    #[must_use]
+    pub fn rank_each_for_time(&self, texts: &[Text<'_>]) -> Vec<Vec<Reading<'static>>> {
+        let ids = self.members(texts);
+        let origins = set::origins(&ids);
+        let leading: Vec<_> = origins.iter().filter(|it| it.probability > MINOR).cloned().collect();
+        let is_leading = |format: &Format| leading.iter().any(|it| ptr::eq(it.format, format));
+        let (mut formats, mut ours): (Vec<&Format>, Vec<_>) =
+            self.formats.iter().copied().partition(|format| is_leading(format));
+        ours.retain(|format| format.habits.is_ours);
+        let for_all = formats.len();
+        let rank = |id: Member<'_>| {
+            formats.truncate(for_all);
+            formats.extend(ours.iter().filter(|format| id.text.may_be_recent(format, self.now)));
+            let quick = self.rank_among(&id, &formats, &leading);
+            quick.unwrap_or_else(|| self.rank_in_set(id, &origins))
+        };
+        ids.into_iter().map(rank).collect()
     }
 
     /// The most probable format of a set; `None` if no format fits any of its ids.
@@ -88,16 +110,35 @@ impl Guesser {
         Some(Verdict { format, spelling, certainty, others })
     }
 
-    fn single<'t>(&self, text: Text<'t>) -> Single<'t> {
-        let mut readings = readings(&self.formats, text, self.now);
-        readings.retain(|reading| !reading.evidence.is_unusual);
-        let mut costs: Vec<_> = readings.iter().map(|reading| reading.evidence.cost()).collect();
-        costs.push(unknown_cost(text.id));
-        let cost = either(&costs);
-        for (reading, own) in readings.iter_mut().zip(costs) {
-            reading.probability = (cost - own).exp2();
-        }
-        Single { text: text.id, readings, cost }
+    fn members<'a>(&'a self, texts: &[Text<'a>]) -> Vec<Member<'a>> {
+        texts.iter().map(|text| Member::new(*text, &self.formats, self.now)).collect()
+    }
+
+    /// Ranks all readings of an id, in the light of its set's origins.
+    fn rank_in_set(&self, id: Member<'_>, origins: &[Reading<'static>]) -> Vec<Reading<'static>> {
+        let mut readings = id.into_readings();
+        set::weigh(&mut readings, origins);
+        ranked(readings, self.now)
+    }
+
+    /// Ranks only the readings in these formats. Returns `None` if another reading could change the
+    /// first time, or whether it is likely.
+    fn rank_among(
+        &self,
+        id: &Member<'_>,
+        formats: &[&'static Format],
+        origins: &[Reading<'static>],
+    ) -> Option<Vec<Reading<'static>>> {
+        let mut readings = id.readings_in(formats);
+        readings.iter_mut().for_each(|reading| reading.probability = 0.0);
+        // Each probability is now too low by at most this much.
+        let rest = set::weigh(&mut readings, origins);
+        let ranked = ranked(readings, self.now);
+        let first_time = Certainty::of(&ranked).probability;
+        // A reading above this share leaves too little for another time to be likely.
+        let leads = ranked.first()?.probability > 1.0 - LIKELY;
+        let is_close = (LIKELY - rest..LIKELY).contains(&first_time);
+        (leads && rest < MAX_REST && !is_close).then_some(ranked)
     }
 }
 
@@ -114,36 +155,24 @@ pub fn put_layout_first(ranked: &mut [Reading<'_>]) {
     }
 }
 
-/// Scores the guess that the text has an unknown format. The result is a cost in bits, which is
-/// -log2 of a probability.
-///
-/// The text is treated as a random string. Its alphabet is made of the character classes that occur
-/// in it, such as digits and lower-case letters.
-fn unknown_cost(text: &str) -> f64 {
-    let is_hex = text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let letters = if is_hex { 6 } else { 26 };
-    let class = |is_in: fn(char) -> bool, size| if text.contains(is_in) { size } else { 0 };
-    let base = class(char::is_numeric, 10)
-        + class(char::is_lowercase, letters)
-        + class(char::is_uppercase, letters)
-        + class(|other| !other.is_alphanumeric(), 2);
-    UNKNOWN_COST + entropy(base.max(10), text.len())
-}
-
 /// Ranks the interpretations (`readings`) of one id by probability. Keeps one for each format, and
 /// drops the negligible ones.
-fn ranked(mut readings: Vec<Reading<'static>>) -> Vec<Reading<'static>> {
+fn ranked(mut readings: Vec<Reading<'static>>, now: UnixTime) -> Vec<Reading<'static>> {
     for reading in readings.iter_mut().filter(|it| it.may_be_of_copy()) {
         reading.probability *= 1.0 - COPY_SHARE;
     }
     let mut ranked = merged(readings);
     let best = ranked.first().map_or(0.0, |best| best.probability);
+    let counts = |it: &Reading<'_>| it.evidence.is_recent || it.probability >= best * NEGLIGIBLE;
     ranked.retain(|it| match it.spelling.form() {
-        Some(_) => it.is_native() || (best >= 0.001 && it.probability >= best * NEGLIGIBLE),
+        Some(_) => it.is_native() || (best >= 0.001 && counts(it)),
         // The id was read as base 64, or as a format without a bit layout. Many ordinary words
         // would pass as such an id, so require a higher probability.
         None => best >= 0.02 && it.probability >= best * NEGLIGIBLE,
     });
+    if let Some(best) = ranked.first_mut() {
+        best.note_far_future(now);
+    }
     ranked
 }
 
@@ -157,7 +186,7 @@ fn merged(mut readings: Vec<Reading<'static>>) -> Vec<Reading<'static>> {
     let mut sums: Vec<(f64, usize)> = Vec::with_capacity(order.len());
     for (probability, at) in order {
         let format = readings[at].format;
-        match sums.iter_mut().find(|(_, first)| std::ptr::eq(readings[*first].format, format)) {
+        match sums.iter_mut().find(|(_, first)| ptr::eq(readings[*first].format, format)) {
             Some((sum, _)) => *sum += probability,
             None => sums.push((probability, at)),
         }
@@ -172,15 +201,23 @@ fn merged(mut readings: Vec<Reading<'static>>) -> Vec<Reading<'static>> {
     sums.into_iter().map(reading).collect()
 }
 
-/// A reading for each format, with its average probability over these ids.
+/// A reading for each format, with its average probability over these ids. It counts as recent if
+/// it is so for one id, and dates no id to the future.
 fn average(ids: &[Vec<Reading<'static>>]) -> Vec<Reading<'static>> {
     let mut sums: Vec<Reading<'static>> = Vec::new();
     for reading in ids.iter().flatten() {
         let probability = reading.probability / ids.len() as f64;
         match sums.iter_mut().find(|sum| sum.is_like(reading)) {
-            Some(sum) => sum.probability += probability,
+            Some(sum) => {
+                sum.probability += probability;
+                sum.evidence.is_recent |= reading.evidence.is_recent;
+            }
             None => sums.push(Reading { probability, ..reading.clone() }),
         }
+    }
+    for sum in sums.iter_mut().filter(|sum| sum.evidence.is_recent) {
+        let is_possible = |it: &Reading<'_>| it.is_like(sum) && !it.is_in_future();
+        sum.evidence.is_recent = ids.iter().all(|id| id.iter().any(is_possible));
     }
     merged(sums)
 }

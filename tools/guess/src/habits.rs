@@ -16,6 +16,9 @@ const DAY_NANOS: i128 = 24 * 60 * MINUTE_NANOS;
 /// A new system makes few ids. The model lets their number grow for this long.
 const GROWTH_NANOS: i128 = 60 * DAY_NANOS;
 
+/// Up to this age, an id of a scheme that idgen generates is always named: see [`Habits::is_ours`].
+const RECENT_NANOS: i128 = 90 * DAY_NANOS;
+
 /// How far another machine's clock may be ahead of this machine's clock.
 const CLOCKS_DISAGREE_NANOS: i128 = MINUTE_NANOS;
 
@@ -64,6 +67,10 @@ pub(crate) struct Habits {
     /// Whether a copy of the system with another epoch makes ids that look just the same. No number
     /// of ids can then confirm the epoch.
     pub(crate) is_copied: bool,
+    /// Whether idgen's users make such ids. They get any node id from a lease, also one that is
+    /// typical of another system, and they mostly inspect recent ids. So a recent reading is a
+    /// rival, however improbable it is among all ids of the world.
+    pub(crate) is_ours: bool,
     /// `(limit, nodes, sequences)` for a system that used different node ids or sequences in its
     /// early years. For an id below `limit`, these values replace the fields `nodes` and
     /// `sequences`.
@@ -100,6 +107,12 @@ impl Habits {
         }
     }
 
+    /// Whether an id of this time may be one that the user has made lately.
+    pub(crate) fn is_recent(&self, time: UnixTime, now: UnixTime) -> bool {
+        let age = now.as_nanos() - time.as_nanos();
+        self.is_ours && (-CLOCKS_DISAGREE_NANOS..=RECENT_NANOS).contains(&age)
+    }
+
     /// Returns the cost of an id having this tick: the less probable the tick, the higher the cost.
     ///
     /// The model assumes that 20 % of the ids that users inspect are from the last ten minutes, and
@@ -128,6 +141,11 @@ impl Habits {
     pub(crate) fn first_year(&self) -> i128 {
         1970 + (4 * (self.since.as_nanos() / DAY_NANOS) + 2) / 1_461
     }
+}
+
+/// Whether a time is further ahead than a wrong time zone can explain.
+pub(crate) fn is_far_ahead(time: UnixTime, now: UnixTime) -> bool {
+    time.as_nanos() - now.as_nanos() > DAY_NANOS
 }
 
 /// Returns 2 to the power of `bits`, which is at most 128.

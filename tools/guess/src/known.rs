@@ -112,10 +112,11 @@ static SCHEMES: &[Format] = &[
     // large.
     scheme::<Baidu>(0.2).copied().nodes(&[(0, 1023, 0.7), (0, 65_535, 0.29)]).sequences(FROM_ZERO),
     ours::<Js53>(),
-    scheme::<Sonyflake>(1.0).copied().since(2015).nodes(&[(0, 1023, 0.3)]).sequences(FROM_ZERO),
-    scheme::<SonyflakeV2>(0.2).copied().nodes(&[(0, 1023, 0.3)]).sequences(FROM_ZERO),
+    sonyflake::<Sonyflake>(1.0).since(2015),
+    sonyflake::<SonyflakeV2>(0.2),
     // The low bits look random, so nothing in a decimal id confirms the epoch.
     scheme::<Instagram>(30.0)
+        .ours()
         .copied()
         .spelled(&[(Spelling::Base64, 0.6), (Spelling::WithUser, 3.0)]),
     scheme::<UuidV1>(10.0).since(1990).spelled(&[
@@ -192,7 +193,11 @@ const fn scheme<S: IdScheme>(weight: f64) -> Format {
 
 /// A scheme that this workspace introduced.
 const fn ours<S: IdScheme>() -> Format {
-    scheme::<S>(1.0).copied().since(2026).nodes(FEW_NODES).sequences(FROM_ZERO)
+    scheme::<S>(1.0).ours().copied().since(2026).nodes(FEW_NODES).sequences(FROM_ZERO)
+}
+
+const fn sonyflake<S: IdScheme>(weight: f64) -> Format {
+    scheme::<S>(weight).ours().copied().nodes(&[(0, 1023, 0.3)]).sequences(FROM_ZERO)
 }
 
 const fn timeless(name: &str, layout: Layout) -> Format {

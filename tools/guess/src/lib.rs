@@ -37,6 +37,7 @@ mod guesser;
 mod habits;
 mod java;
 mod known;
+mod member;
 mod presets;
 mod radix;
 mod reading;

@@ -9,12 +9,14 @@ use idgen_uuid::{AnyUuid, UuidV6, UuidV7};
 use crate::codec::media_and_user;
 use crate::decoded::{Decoded, Tick, Value};
 use crate::format::Format;
-use crate::habits::{Period, probability, values_of};
+use crate::habits::{Period, is_far_ahead, probability, values_of};
 use crate::spelling::{Spelled, Spelling, Text};
 use crate::uuid;
 
 /// No format has longer ids.
 const MAX_ID_BYTES: usize = 256;
+
+const ROUNDED: &str = "if a spreadsheet or JavaScript has rounded this id, its low bits are wrong";
 
 /// The result of reading a text as an id of one format, including the id's time and fields.
 #[derive(Clone, Debug)]
@@ -54,6 +56,8 @@ pub(crate) struct Evidence {
     /// The cost of all other bits.
     pub(crate) rest: f64,
     pub(crate) period: Option<Period>,
+    /// Whether the user may have made the id lately: see `Habits::is_ours`.
+    pub(crate) is_recent: bool,
     pub(crate) is_unusual: bool,
 }
 
@@ -74,7 +78,7 @@ pub(crate) struct Evidence {
 /// ```
 #[must_use]
 pub fn read<'f>(format: &'f Format, text: Text<'_>, now: UnixTime) -> Option<Reading<'f>> {
-    let mut found = readings(&[format], text, now);
+    let mut found = Candidate::new(text).readings(&[format], now);
     found.retain(|reading| !matches!(reading.spelling, Spelling::Swapped(..)));
     // Leading zeros suggest a fixed-width form such as hex, so decimal is the last choice for such
     // a text.
@@ -91,38 +95,58 @@ pub fn read<'f>(format: &'f Format, text: Text<'_>, now: UnixTime) -> Option<Rea
         best.note =
             Some(format!("read as {form}; if it is decimal with leading zeros, give the form"));
     }
+    best.note_far_future(now);
     Some(best)
 }
 
-/// Returns every way to interpret a text as an id: one for each format and spelling that fits.
-pub(crate) fn readings<'f>(
-    formats: &[&'f Format],
-    text: Text<'_>,
-    now: UnixTime,
-) -> Vec<Reading<'f>> {
-    let mut found = Vec::with_capacity(formats.len().min(32));
-    if !(1..=MAX_ID_BYTES).contains(&text.id.len()) {
-        return found;
-    }
-    let words = text.words();
-    let is_decodable = text.id.bytes().all(|byte| match text.form {
-        None => byte.is_ascii_graphic(),
-        Some(Form::Hex) => byte.is_ascii_hexdigit() && words.is_empty(),
-        Some(Form::Decimal) => byte.is_ascii_digit(),
-        Some(_) => false,
-    });
-    for format in formats {
-        if let Some(scheme) = &format.scheme {
-            found.extend(words.iter().filter_map(|it| Reading::of_word(format, scheme, it, now)));
-        } else if let Some(decode) = format.decoder.filter(|_| is_decodable) {
-            found.extend(decode(text.id).map(|decoded| Reading::new(format, decoded, now)));
+/// A text that may be an id, with the integers that it may encode.
+pub(crate) struct Candidate<'t> {
+    pub(crate) id: &'t str,
+    pub(crate) words: Vec<Spelled>,
+    /// Whether the formats without a layout may decode it.
+    is_decodable: bool,
+}
+
+impl<'t> Candidate<'t> {
+    pub(crate) fn new(text: Text<'t>) -> Self {
+        let id = text.id;
+        if !(1..=MAX_ID_BYTES).contains(&id.len()) {
+            return Self { id, words: Vec::new(), is_decodable: false };
         }
+        let words = text.words();
+        let is_decodable = id.bytes().all(|byte| match text.form {
+            None => byte.is_ascii_graphic(),
+            Some(Form::Hex) => byte.is_ascii_hexdigit() && words.is_empty(),
+            Some(Form::Decimal) => byte.is_ascii_digit(),
+            Some(_) => false,
+        });
+        Self { id, words, is_decodable }
     }
-    for reading in found.iter_mut().filter(|it| it.spelling == Spelling::WithUser) {
-        let user = media_and_user(text.id).map(|(_, user)| ("user", Value::Number(user)));
-        reading.fields.extend(user);
+
+    /// Returns every way to read the text as an id: one for each format and spelling that fits.
+    pub(crate) fn readings<'f>(&self, formats: &[&'f Format], now: UnixTime) -> Vec<Reading<'f>> {
+        let mut found = Vec::with_capacity(formats.len().min(32));
+        for format in formats {
+            if let Some(scheme) = &format.scheme {
+                let words = self.words.iter();
+                found.extend(words.filter_map(|it| Reading::of_word(format, scheme, it, now)));
+            } else if let Some(decode) = format.decoder.filter(|_| self.is_decodable) {
+                found.extend(decode(self.id).map(|decoded| Reading::new(format, decoded, now)));
+            }
+        }
+        for reading in found.iter_mut().filter(|it| it.spelling == Spelling::WithUser) {
+            let user = media_and_user(self.id).map(|(_, user)| ("user", Value::Number(user)));
+            reading.fields.extend(user);
+        }
+        found
     }
-    found
+
+    /// Whether the text may be a recent id of this format. It is much quicker than a reading.
+    pub(crate) fn may_be_recent(&self, format: &Format, now: UnixTime) -> bool {
+        let Some(scheme) = &format.scheme else { return false };
+        let words = self.words.iter().filter(|it| it.width == scheme.layout.width());
+        words.filter_map(|it| scheme.time(it.word)).any(|time| format.habits.is_recent(time, now))
+    }
 }
 
 impl<'f> Reading<'f> {
@@ -133,6 +157,13 @@ impl<'f> Reading<'f> {
         // Writing to a string cannot fail.
         let _ = self.write_why(&mut why);
         why
+    }
+
+    /// Whether the note says that the id may have been rounded. About one intact id in a few hundred
+    /// looks so by chance, and rounding does not change its time by more than a tick.
+    #[must_use]
+    pub fn looks_rounded(&self) -> bool {
+        self.note.as_deref() == Some(ROUNDED)
     }
 
     fn write_why(&self, why: &mut String) -> fmt::Result {
@@ -180,6 +211,19 @@ impl<'f> Reading<'f> {
         Ok(())
     }
 
+    pub(crate) fn is_in_future(&self) -> bool {
+        self.evidence.period == Some(Period::Future)
+    }
+
+    /// Notes a time that no clock gives, unless the reading has a note already.
+    pub(crate) fn note_far_future(&mut self, now: UnixTime) {
+        if self.note.is_none() && self.time.is_some_and(|time| is_far_ahead(time, now)) {
+            let note = "the time is in the future, so no correct clock gave it; its bits may be \
+                random, or count from another epoch";
+            self.note = Some(note.into());
+        }
+    }
+
     /// Whether a copy of this format's system with another epoch can have made the id just as well.
     /// A time within the last day speaks against that, and so does a small number.
     pub(crate) fn may_be_of_copy(&self) -> bool {
@@ -210,6 +254,7 @@ impl<'f> Reading<'f> {
             sequence: (0, 1.0),
             rest: cost,
             period: time.map(|time| habits.period(time, now)),
+            is_recent: time.is_some_and(|time| habits.is_recent(time, now)),
             is_unusual,
         };
         let spelling = Spelling::Native;
@@ -280,8 +325,7 @@ impl<'f> Reading<'f> {
         if looks_rounded {
             let any = probability(&[], 0, layout.sequence_bits());
             evidence.sequence.1 = evidence.sequence.1.midpoint(any);
-            let note = "if a spreadsheet or JavaScript has rounded this id, its low bits are wrong";
-            reading.note = Some(note.into());
+            reading.note = Some(ROUNDED.into());
         }
         Some(reading)
     }

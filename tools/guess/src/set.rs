@@ -20,7 +20,9 @@ use idgen_core::Scheme;
 use idgen_core::layout::Layout;
 
 use crate::habits::{either, values_of};
+use crate::member::{Member, Single};
 use crate::reading::{Evidence, Reading};
+use crate::spelling::Spelled;
 
 /// At most this many ids of a set are used as evidence. We only have estimates of what is typical
 /// of each format. An error in an estimate is counted again for every id, so a larger sample would
@@ -57,85 +59,79 @@ const STANDSTILL_COST: f64 = 12.0;
 /// division.
 const WEIGHTS_COST: f64 = 8.7;
 
-/// An id with its readings, judged alone.
-pub(crate) struct Single<'t> {
-    pub(crate) text: &'t str,
-    pub(crate) readings: Vec<Reading<'static>>,
-    /// How improbable the text is over all formats together, in bits.
-    pub(crate) cost: f64,
+/// Returns the index of the reading that has the same format and spelling as `origin`. Returns
+/// `None` if there is no such reading, or if it is implausible.
+fn reading_index(readings: &[Reading<'_>], origin: &Reading<'_>) -> Option<usize> {
+    readings.iter().position(|it| it.is_like(origin) && it.evidence.is_plausible())
 }
 
-impl Single<'_> {
-    /// Returns the index of the reading that has the same format and spelling as `origin`. Returns
-    /// `None` if there is no such reading, or if it is implausible.
-    fn reading_index(&self, origin: &Reading<'static>) -> Option<usize> {
-        self.readings.iter().position(|it| it.is_like(origin) && it.evidence.is_plausible())
+/// Updates the probabilities of an id's readings (its possible interpretations), so that they take
+/// the origins of its set into account. Returns the probability that none of these explains the id.
+pub(crate) fn weigh(readings: &mut [Reading<'_>], origins: &[Reading<'_>]) -> f64 {
+    let share = |origin: &Reading<'_>| Some((reading_index(readings, origin)?, origin.probability));
+    let fitting: Vec<_> = origins.iter().filter_map(share).collect();
+    // `alone` is divided among the readings as if the id were judged alone. Keep it above 0, or the
+    // readings that fit no origin would all get 0 and lose their order.
+    let alone = (1.0 - fitting.iter().map(|(_, share)| share).sum::<f64>()).max(1e-9);
+    readings.iter_mut().for_each(|reading| reading.probability *= alone);
+    for (place, share) in fitting {
+        readings[place].probability += share;
     }
-}
-
-/// Updates the probabilities of each id's readings (its possible interpretations), so that they
-/// take the other ids into account.
-pub(crate) fn weigh(ids: &mut [Single<'_>]) {
-    let origins = origins(&sample(ids));
-    for id in ids {
-        let fitting: Vec<_> =
-            origins.iter().filter_map(|it| Some((id.reading_index(it)?, it.probability))).collect();
-        // `alone` is the probability that no origin of the set explains this id. It is divided
-        // among the readings as if the id were judged alone. Keep it above 0, or the readings that
-        // fit no origin would all get 0 and lose their order.
-        let alone = (1.0 - fitting.iter().map(|(_, share)| share).sum::<f64>()).max(1e-9);
-        id.readings.iter_mut().for_each(|reading| reading.probability *= alone);
-        for (place, share) in fitting {
-            id.readings[place].probability += share;
-        }
-    }
+    alone
 }
 
 /// Picks the ids that serve as evidence: the least, the greatest, and some others. The others are
 /// chosen by their hash, so the sample does not depend on the order of the input.
-fn sample<'s, 't>(ids: &'s [Single<'t>]) -> Vec<&'s Single<'t>> {
-    let mut sample: Vec<_> = ids.iter().filter(|id| !id.readings.is_empty()).collect();
-    sample.sort_by_key(|id| (id.text.len(), id.text));
-    sample.dedup_by(|next, kept| next.text == kept.text || is_burst(kept, next));
+fn sample<'s>(ids: &'s [Member<'_>]) -> Vec<&'s Single> {
+    let mut sample: Vec<_> = ids.iter().filter(|id| id.has_readings()).collect();
+    sample.sort_by_key(|id| (id.text.id.len(), id.text.id));
+    sample.dedup_by(|next, kept| next.text.id == kept.text.id || is_burst(kept, next));
     if sample.len() > SAMPLE {
         sample.rotate_right(1);
         sample[2..].sort_by_cached_key(|id| {
             let mut hasher = DefaultHasher::new();
-            id.text.hash(&mut hasher);
+            id.text.id.hash(&mut hasher);
             hasher.finish()
         });
         sample.truncate(SAMPLE);
     }
-    sample
+    sample.into_iter().map(Member::single).collect()
 }
 
 /// Whether two ids were made in the same burst. We assume so if they agree in roughly their 32 most
 /// significant bits. For snowflakes, this means that they were made within about a tenth of a
 /// second.
-fn is_burst(one: &Single<'_>, other: &Single<'_>) -> bool {
+fn is_burst(one: &Member<'_>, other: &Member<'_>) -> bool {
+    let is_near = |one: u128, other: u128| one.abs_diff(other) < one >> 32;
+    // Most neighbours are far apart in every spelling. Then it is not worth finding the best.
+    let has_near = |own: &Spelled| other.text.words.iter().any(|it| is_near(own.word, it.word));
+    if !one.text.words.iter().any(has_near) {
+        return false;
+    }
     // Read both ids in the same spelling: the most probable spelling of the first id.
-    let words = one.readings.iter().filter(|reading| reading.word.is_some());
+    let words = one.single().readings.iter().filter(|reading| reading.word.is_some());
     let Some(best) = words.max_by(|a, b| a.probability.total_cmp(&b.probability)) else {
         return false;
     };
-    let other = other.readings.iter().find(|it| it.is_like(best)).and_then(|it| it.word);
-    best.word.zip(other).is_some_and(|(one, other)| one.abs_diff(other) < one >> 32)
+    let other = other.readings_in(&[best.format]).into_iter().find(|it| it.is_like(best));
+    best.word.zip(other.and_then(|it| it.word)).is_some_and(|(one, other)| is_near(one, other))
 }
 
-/// Returns the possible origins of the sample, each with its probability. An origin is a format and
-/// a spelling, and is represented by a `Reading` that has them.
-fn origins(sample: &[&Single<'_>]) -> Vec<Reading<'static>> {
+/// Returns the possible origins of a set, each with its probability. An origin is a format and a
+/// spelling, and is represented by a `Reading` that has them. One id alone is no set, and has none.
+pub(crate) fn origins(ids: &[Member<'_>]) -> Vec<Reading<'static>> {
+    let sample = if ids.len() > 1 { sample(ids) } else { Vec::new() };
     let mut origins: Vec<Reading<'static>> = Vec::new();
     for reading in sample.iter().flat_map(|id| &id.readings) {
         if reading.evidence.is_plausible() && !origins.iter().any(|it| it.is_like(reading)) {
             origins.push(reading.clone());
         }
     }
-    if sample.len() == 1 {
+    if sample.len() <= 1 {
         return origins;
     }
-    let mut costs: Vec<_> = origins.iter().map(|origin| cost(origin, sample)).collect();
-    costs.push(unrelated_cost(&origins, sample));
+    let mut costs: Vec<_> = origins.iter().map(|origin| cost(origin, &sample)).collect();
+    costs.push(unrelated_cost(&origins, &sample));
     let total = either(&costs);
     for (origin, cost) in origins.iter_mut().zip(costs) {
         origin.probability = (total - cost).exp2();
@@ -147,13 +143,13 @@ fn origins(sample: &[&Single<'_>]) -> Vec<Reading<'static>> {
 ///
 /// Even a mixed set tends to repeat its formats. So each id that fits a format makes that format
 /// cheaper for the ids after it.
-fn unrelated_cost(origins: &[Reading<'static>], sample: &[&Single<'_>]) -> f64 {
+fn unrelated_cost(origins: &[Reading<'static>], sample: &[&Single]) -> f64 {
     let mut counts = vec![0.0_f64; origins.len()];
     let mut total = UNRELATED_COST;
     for (earlier, id) in sample.iter().enumerate() {
         let mut costs = vec![id.cost + WEIGHTS_COST - HABIT_IDS.log2()];
         for (origin, count) in origins.iter().zip(&mut counts) {
-            let Some(place) = id.reading_index(origin) else { continue };
+            let Some(place) = reading_index(&id.readings, origin) else { continue };
             let Reading { evidence, probability, .. } = &id.readings[place];
             costs.push(evidence.cost() - evidence.prior - count.log2());
             *count += probability;
@@ -164,11 +160,11 @@ fn unrelated_cost(origins: &[Reading<'static>], sample: &[&Single<'_>]) -> f64 {
 }
 
 /// How improbable the sample is, in bits, if it has the format and spelling of `origin`.
-fn cost(origin: &Reading<'static>, sample: &[&Single<'_>]) -> f64 {
+fn cost(origin: &Reading<'static>, sample: &[&Single]) -> f64 {
     let mut cost = origin.evidence.prior + WEIGHTS_COST;
     let (mut ticks, mut nodes, mut sequences) = (Vec::new(), Vec::new(), Vec::new());
     for id in sample {
-        let Some(place) = id.reading_index(origin) else {
+        let Some(place) = reading_index(&id.readings, origin) else {
             cost += STRAY_COST + WEIGHTS_COST + id.cost;
             continue;
         };

@@ -12,6 +12,9 @@ use crate::spelling::Spelling;
 /// A format is a rival if its probability is at least this fraction of the best format's.
 const RIVAL_RATIO: f64 = 0.1;
 
+/// From this probability on, a guess is "likely".
+pub(crate) const LIKELY: f64 = 0.85;
+
 /// How sure a guess is. It prints as `likely (93 %)`, followed by its rivals.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
@@ -20,6 +23,7 @@ pub struct Certainty<'f> {
     /// the probability of that time: it includes all formats that give the same time.
     pub probability: f64,
     /// The other formats that are at least a tenth as probable, and give another time or none.
+    /// A scheme that idgen generates is also a rival if it dates the id to the last 90 days.
     pub rivals: Vec<&'f str>,
     /// The other formats that are at least a tenth as probable, and give the same time.
     pub alike: Vec<&'f str>,
@@ -69,7 +73,8 @@ impl<'f> Certainty<'f> {
             if agrees {
                 found.probability = (found.probability + other.probability).min(1.0);
             }
-            if other.probability >= greatest * RIVAL_RATIO {
+            if other.probability >= greatest * RIVAL_RATIO || (other.evidence.is_recent && !agrees)
+            {
                 let names = if agrees { &mut found.alike } else { &mut found.rivals };
                 names.push(other.format.name());
             }
@@ -82,12 +87,18 @@ impl<'f> Certainty<'f> {
         found
     }
 
+    /// Whether the guess is at least `likely`, which means 85 %.
+    #[must_use]
+    pub fn is_likely(&self) -> bool {
+        self.probability >= LIKELY
+    }
+
     /// The probability in words: `almost certain`, `likely`, `uncertain` or `doubtful`.
     #[must_use]
     pub fn label(&self) -> &'static str {
         match self.probability {
             0.99.. => "almost certain",
-            0.85.. => "likely",
+            LIKELY.. => "likely",
             0.4.. => "uncertain",
             _ => "doubtful",
         }

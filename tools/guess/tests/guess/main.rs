@@ -6,6 +6,7 @@ mod accuracy;
 mod codecs;
 mod fitting;
 mod formats;
+mod ours;
 mod ranking;
 mod samples;
 

@@ -96,6 +96,15 @@ impl Signs {
     }
 }
 
+impl Rounded {
+    /// Looks at some decimal ids of this layout, for a program that does not check them all. It
+    /// returns only a rounding that is certain.
+    #[must_use]
+    pub fn among(layout: &Layout, words: Vec<u128>) -> Option<Self> {
+        rounded(words, &Evidence::new(layout))
+    }
+}
+
 /// Decides whether the ids were rounded, and if so, whether by a spreadsheet or by a double.
 /// `words` is a sample of all ids, and `duplicates` is the evidence from the repeated ids.
 pub(crate) fn rounded(mut words: Vec<u128>, duplicates: &Evidence) -> Option<Rounded> {

@@ -54,7 +54,11 @@ pub(super) fn checks(outcome: &Outcome) -> Vec<Row> {
     // Rounding has its own row.
     for found in report.causes.iter().filter(|it| it.cause != Cause::Rounding) {
         let duplicates = counted(found.duplicates, "duplicate");
-        text.row("cause", &format!("{condition}probably {}: {duplicates}", found.cause.name()));
+        let cause = match found.cause {
+            Cause::Unknown => found.cause.name().into(),
+            cause => format!("{condition}probably {}", cause.name()),
+        };
+        text.row("cause", &format!("{cause}: {duplicates}"));
         text.row("evidence", &found.evidence);
         text.row("remedy", found.remedy);
     }

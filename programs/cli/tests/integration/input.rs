@@ -222,8 +222,11 @@ fn the_ids_of_other_systems_are_verified() {
 
 #[test]
 fn intact_duplicates_get_a_cause_and_a_remedy() {
-    let ids = "1399697232492896256\n1399697232492896256\n1399697232505479168\n";
-    let shown = expect("verify", ids, 1, "two generators with one node id: 1 duplicate");
+    let id = |tick: u64| format!("{}\n", 1_399_697_232_492_896_256 + (tick << 22));
+    let one = expect("verify", [0, 0, 3].map(id).concat(), 1, "cause       unknown");
+    assert!(!one.contains("generators"), "{one}");
+    let ids = [0, 0, 3, 9, 9, 14, 20, 20, 27].map(id).concat();
+    let shown = expect("verify", ids, 1, "two generators with one node id: 3 duplicates");
     assert!(shown.contains("node 354 and sequence 0") && shown.contains("  remedy  "), "{shown}");
     assert!(!shown.contains("rounded"), "{shown}");
 }

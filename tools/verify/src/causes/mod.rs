@@ -21,6 +21,10 @@ use crate::order::Record;
 /// With this many random bits, ids do not collide by chance.
 const MANY_RANDOM_BITS: u32 = 40;
 
+/// Without the rest of their rows, duplicates point to two generators only if they lie in about this
+/// many separate places.
+const FEWEST_COLLISIONS: u64 = 3;
+
 /// Why ids occur more than once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -40,6 +44,8 @@ pub enum Cause {
     ReusedId,
     /// Go's google/uuid 1.6.0 made the ids. Its UUIDv6 lacks four bits of the time.
     GoogleUuidV6,
+    /// The duplicates are too few to tell a copied row from an id that was made twice.
+    Unknown,
 }
 
 /// A probable cause of duplicates.
@@ -68,6 +74,7 @@ impl Cause {
             Self::SharedNode => "two generators with one node id",
             Self::ReusedId => "one id used for different rows",
             Self::GoogleUuidV6 => "the UUIDv6 of Go's google/uuid 1.6.0",
+            Self::Unknown => "unknown",
         }
     }
 
@@ -95,6 +102,7 @@ impl Cause {
             Self::GoogleUuidV6 => {
                 "call NewV7 instead of NewV6, and compare the rows before you delete one"
             }
+            Self::Unknown => "compare the rows that have these ids, or verify the whole table",
         }
     }
 }
@@ -111,6 +119,7 @@ enum Sign {
     StillSequence,
     SameTick,
     LostTimeBits,
+    TooFew,
 }
 
 impl Sign {
@@ -124,6 +133,7 @@ impl Sign {
             Self::StillSequence => Cause::GeneratorPerCall,
             Self::SameTick => Cause::SharedNode,
             Self::LostTimeBits => Cause::GoogleUuidV6,
+            Self::TooFew => Cause::Unknown,
         }
     }
 }
@@ -203,6 +213,7 @@ impl<W: Record> Case<'_, W> {
             _ if copies.is_late && has_clock_steps(node) => Sign::StepBack,
             _ if is_still && is_one_file && self.suggests_many_generators() => Sign::StillSequence,
             None if is_one_file && self.is_one_stretch(suspect) => Sign::OneStretch,
+            None if self.duplicates < FEWEST_COLLISIONS * suspect.run => Sign::TooFew,
             _ => Sign::SameTick,
         })
     }
@@ -268,6 +279,7 @@ impl<W: Record> Case<'_, W> {
                 exported twice look the same"
                     .into()
             }
+            Sign::TooFew => "a copied line and an id that was made twice look the same here".into(),
             Sign::StepBack => {
                 let (ticks, record) = node.longest;
                 let length = self.scheme.timebase.map_or(format!("{ticks} ticks"), |base| {

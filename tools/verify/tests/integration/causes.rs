@@ -92,6 +92,21 @@ fn rows_exported_twice() {
 }
 
 #[test]
+fn a_few_copied_lines_blame_no_generator() {
+    for pause in PAUSES {
+        let ids = generated(7, &calls(8, pause));
+        for copy in [&ids[..1], &ids[..4], &ids[ids.len() - 1..]] {
+            for files in [&[&*ids, copy][..], &[&sorted([&*ids, copy].concat())]] {
+                assert!(
+                    matches!(*causes(files), [Cause::Unknown | Cause::ExportedTwice]),
+                    "{pause}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
 fn a_coarse_clock_is_not_rounding() {
     let times: Vec<_> = calls(7, 40_000).iter().map(|time| time - time % 25_000).collect();
     for node in 0..25 {

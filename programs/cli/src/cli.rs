@@ -13,8 +13,8 @@ use crate::plausible::inspect_hint;
 #[cfg(unix)]
 use crate::torture;
 use crate::{
-    bench, convert, generate, grammar, help, inspect, name, nodes, plan, range, schemes, sql,
-    validate, verify,
+    bench, convert, generate, grammar, help, inspect, name, neighbours, nodes, plan, range,
+    schemes, sql, validate, verify,
 };
 
 /// Generate, inspect and check distributed unique ids.
@@ -31,12 +31,13 @@ pub(crate) struct Cli {
 impl Cli {
     /// Parses the arguments of the process, or exits with clap's error.
     pub(crate) fn from_arguments() -> Self {
-        let words = crate::arguments::command_line();
+        let mut words = crate::arguments::command_line();
         if let Some(command) = frequent(&words) {
             return Self { color: Color::Auto, command };
         }
         let mut root = help::grouped(Self::command());
-        let matches = grammar::matches(&mut root, &words);
+        let matches = grammar::matches(&mut root, &words)
+            .or_else(|error| neighbours::answer(&mut root, &mut words, error));
         matches.and_then(|matches| Self::from_arg_matches(&matches)).unwrap_or_else(|mut error| {
             if error.kind() == ErrorKind::DisplayHelp {
                 let text = help::asked(&mut root, &words);
@@ -86,7 +87,7 @@ fn frequent(words: &[OsString]) -> Option<Command> {
     }
 }
 
-/// Adds the right command to the error for `idgen ID` or `idgen decode ID`.
+/// Adds the right command to the error for `idgen ID` or `idgen show ID`.
 fn suggest_inspect(error: &mut clap::Error, words: &[OsString]) {
     let mut words = words.iter().skip(1).filter(|_| error.kind() == ErrorKind::InvalidSubcommand);
     if let Some(hint) = words.find_map(|word| inspect_hint(word.to_str()?)) {

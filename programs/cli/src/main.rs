@@ -24,6 +24,7 @@ mod man;
 mod migrate;
 mod name;
 mod namespace;
+mod neighbours;
 mod nodes;
 mod notes;
 mod paint;
@@ -32,6 +33,7 @@ mod plausible;
 mod progress;
 mod public;
 mod range;
+mod rounding;
 mod rows;
 mod schemes;
 #[cfg(feature = "stores")]

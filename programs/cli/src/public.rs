@@ -9,6 +9,7 @@ use crate::arguments::{Custom, scheme_or_other};
 use crate::choice;
 use crate::exit::Failure;
 use crate::input::{self, Source};
+use crate::rounding::Watch;
 use crate::rows::{NewColumn, Rows};
 
 pub(crate) const EXAMPLES: &str = "\
@@ -108,7 +109,13 @@ pub(crate) fn run(Arguments { action }: &Arguments) -> Result<(), Failure> {
     };
     let rows =
         Rows { output, advice: "check the prefix, --scheme and --column", ..Rows::default() };
-    rows.each_id(&given.ids, &given.source, |ids| ids.iter().map(convert).collect())
+    let mut rounding = Watch::default();
+    let done = rows.each_id(&given.ids, &given.source, |ids| {
+        rounding.see(ids);
+        ids.iter().map(convert).collect()
+    });
+    rounding.note(&scheme);
+    done
 }
 
 /// Whether an argument holds a key. Errors quote arguments, and so would print it.

@@ -20,6 +20,7 @@ use crate::arguments::{Custom, SchemeNames, form, form_names};
 use crate::exit::{Failure, note};
 use crate::input::{self, Id, Source};
 use crate::plausible::swap_advice;
+use crate::rounding::Watch;
 use crate::rows::{NewColumn, Rows};
 
 /// The number of ids at the start of the input that decide about alphabets and warnings.
@@ -120,13 +121,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         names.iter().map(|from| converter(arguments, from, own)).collect::<Result<Vec<_>, _>>()?;
     let chosen = Chosen(Cell::new(all.first().filter(|_| all.len() == 1)));
     let quick: &dyn Quick = if all.len() == 1 { &all[0] } else { &chosen };
-    let mut first = Vec::new();
+    let (mut first, mut rounding) = (Vec::new(), Watch::default());
     let quick = Some(quick).filter(|_| !arguments.json);
     let output = arguments.new_column.output(arguments.json, !arguments.ids.is_empty())?;
     let rows =
         Rows { output, quick, advice: "check FROM, and --column or --key", ..Rows::default() };
     let done = rows.each_id(&arguments.ids, &arguments.source, |ids| {
         first.extend(ids.iter().take(FIRST_IDS - first.len()).map(|id| id.text.clone()));
+        rounding.see(ids);
         if chosen.0.get().is_none() {
             let [(best, most), (_, other)] = Codec::of_short_uuids(&texts(&first));
             let is_best = |it: &&Converter| it.from.codec.is_some_and(|it| it.name == best.name);
@@ -137,6 +139,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if let Some(warning) = warning(arguments, &all[0].from, &texts(&first)) {
         note(&warning);
     }
+    rounding.note(&all[0].from.scheme);
     done
 }
 
@@ -207,7 +210,15 @@ fn warning(arguments: &Arguments, from: &Side, ids: &[&str]) -> Option<String> {
     }
     let may_be_swapped = from.scheme.name.as_str() == "uuid" && arguments.from_bytes.is_none();
     let ids: Vec<_> = ids.iter().filter(|_| may_be_swapped).map(|&id| id.into()).collect();
-    swap_advice(&ids)
+    // A valid UUID can look more usual after a swap, by chance.
+    swap_advice(&ids).filter(|_| !ids.iter().all(|it| is_valid_uuid(it.id)))
+}
+
+/// Whether a text is a UUID with the variant of RFC 9562, and a version that it defines.
+fn is_valid_uuid(text: &str) -> bool {
+    let any = Format::of(Scheme::of::<AnyUuid>());
+    let word = idgen_guess::read(&any, text.into(), SystemClock.wall()).and_then(|it| it.word);
+    word.is_some_and(|word| (word >> 62) & 0b11 == 0b10 && matches!((word >> 76) & 0xf, 1..=8))
 }
 
 /// Parses an id as its side writes it. It also accepts what cannot be mistaken for that: the UUID

@@ -188,15 +188,8 @@ impl<'a> Line<'a> {
         self.parts.iter().any(|part| matches!(part, Part::Other(Some(arg), _) if is_one(arg)))
     }
 
-    /// The flag that is written like this, such as `--count` or `-n`.
     fn flag(&self, name: &str) -> Option<&'a Arg> {
-        self.declared.iter().copied().find(|arg| match name.strip_prefix("--") {
-            Some(long) => {
-                arg.get_long() == Some(long)
-                    || arg.get_all_aliases().is_some_and(|it| it.contains(&long))
-            }
-            None => arg.get_short().is_some_and(|short| name.chars().eq(['-', short])),
-        })
+        self.declared.iter().copied().find(|arg| is_called(arg, name))
     }
 
     fn positionals(&self) -> impl Iterator<Item = &'a Arg> {
@@ -217,6 +210,17 @@ impl<'a> Line<'a> {
     /// Whether the last argument takes any number of ids, names or files.
     fn has_list(&self) -> bool {
         self.positionals().any(|arg| matches!(arg.get_action(), ArgAction::Append))
+    }
+}
+
+/// Whether a flag is written like this, such as `--count` or `-n`.
+pub(crate) fn is_called(arg: &Arg, name: &str) -> bool {
+    match name.strip_prefix("--") {
+        Some(long) => {
+            arg.get_long() == Some(long)
+                || arg.get_all_aliases().is_some_and(|it| it.contains(&long))
+        }
+        None => arg.get_short().is_some_and(|short| name.chars().eq(['-', short])),
     }
 }
 

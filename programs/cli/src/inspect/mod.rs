@@ -1,8 +1,10 @@
 //! `idgen inspect` shows the fields of an id, and the schemes that could have generated it.
 
+mod column;
 mod fit;
 mod text;
 
+use std::cell::OnceCell;
 use std::io::{self, IsTerminal};
 
 use clap::Args;
@@ -10,25 +12,24 @@ use idgen::clock::{Clock, SystemClock};
 use idgen::input::excerpt;
 use idgen::succession::Succession;
 use idgen::text::Form;
-use idgen::{UnixTime, typed};
+use idgen::{Scheme, UnixTime, typed};
 use idgen_guess::{Certainty, Format, Guesser, Reading, Text};
 use idgen_loops::inspect::{Answer, KnownJson};
 
+use self::column::Column;
 use self::text::View;
 use crate::arguments::{Custom, form, form_names, format_names};
 use crate::choice::with_succession;
 use crate::exit::Failure;
 use crate::input::{Id, Source};
 use crate::plausible::{damage, swap_advice};
+use crate::rounding::Watch;
 use crate::rows::{NewColumn, Output, Rows};
-use crate::times::TimeFlags;
+use crate::times::{ONLY_UTC, TimeFlags};
 use crate::width::columns;
 
 /// When ids are piped in, this many previous ids are kept to improve the guess for the next ones.
 const REMEMBERED: usize = 32;
-
-/// A column of times cannot show how sure a guess is. So it takes only guesses that are "likely".
-const LIKELY: f64 = 0.85;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -104,9 +105,9 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         return fit::run(arguments);
     }
     if arguments.time_flags.is_given() {
-        return Err(Failure::Usage(
-            "--zone and the other flags for times need --at or --time-column".into(),
-        ));
+        return Err(Failure::Usage(format!(
+            "--zone and the other flags for times need --at or --time-column; {ONLY_UTC}"
+        )));
     }
     let output = match arguments.new_column.output(arguments.json, !arguments.ids.is_empty())? {
         Output::Lines => Output::Report,
@@ -123,13 +124,20 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut set = Vec::new();
     let advice = "check --scheme and --form, and --column or --key";
     let rows = Rows { output, quick: quick.as_ref().map(|it| it as _), advice, ..Rows::default() };
-    rows.each_id(&arguments.ids, &arguments.source, |ids| {
+    let mut rounding = Watch::default();
+    let done = rows.each_id(&arguments.ids, &arguments.source, |ids| {
+        rounding.see(ids);
         set.drain(..set.len().saturating_sub(remembered));
         set.extend_from_slice(ids);
         // Ids from a pipe may be younger than this process.
         inspector.set_now(arguments);
         inspector.inspect(&set, set.len() - ids.len())
-    })
+    });
+    inspector.column.note();
+    if let Some(scheme) = inspector.first_scheme.get().copied().flatten() {
+        rounding.note(&scheme);
+    }
+    done
 }
 
 /// How to read ids, and what to show of them.
@@ -143,6 +151,9 @@ struct Inspector<'a> {
     form: Option<Form>,
     output: Output<'a>,
     view: View,
+    column: Column,
+    /// The scheme of the first id that was answered, if it has one.
+    first_scheme: OnceCell<Option<Scheme>>,
 }
 
 impl<'a> Inspector<'a> {
@@ -155,7 +166,9 @@ impl<'a> Inspector<'a> {
         };
         let view = View { now: UnixTime::EPOCH, all: arguments.all, width: columns() };
         let form = form(&arguments.form);
-        let mut inspector = Self { format, succession, guesser: None, form, output, view };
+        let (column, first_scheme) = Default::default();
+        let mut inspector =
+            Self { format, succession, guesser: None, form, output, view, column, first_scheme };
         inspector.set_now(arguments);
         Ok(inspector)
     }
@@ -175,7 +188,11 @@ impl<'a> Inspector<'a> {
     fn inspect(&self, set: &[Id], answered: usize) -> Vec<Result<String, String>> {
         let texts: Vec<_> =
             set.iter().map(|id| Text { id: &id.text, form: id.form.or(self.form) }).collect();
-        let mut ranked = self.guesser.as_ref().map(|it| it.rank_each(&texts)).unwrap_or_default();
+        let mut ranked = match (&self.guesser, self.output) {
+            (None, _) => Vec::new(),
+            (Some(guesser), Output::Column(_)) => guesser.rank_each_for_time(&texts),
+            (Some(guesser), _) => guesser.rank_each(&texts),
+        };
         ranked.iter_mut().for_each(|readings| idgen_guess::put_layout_first(readings));
         let answer = |i: usize| {
             if let Some(both) = &self.succession {
@@ -262,16 +279,11 @@ impl<'a> Inspector<'a> {
         readings: &[Reading<'_>],
         guess: Option<Certainty<'_>>,
     ) -> Result<String, String> {
-        let is_unsure = guess.as_ref().is_some_and(|guess| guess.probability < LIKELY);
+        self.first_scheme.get_or_init(|| readings[0].format.scheme);
         let answer = Answer { given, readings, guess };
-        let shown = || excerpt(given.id);
-        match (self.output, readings[0].time) {
-            (Output::Json, _) => Ok(answer.json()),
-            (Output::Column(_), _) if is_unsure => {
-                Err(format!("the scheme of '{}' is uncertain; give --scheme", shown()))
-            }
-            (Output::Column(_), Some(time)) => Ok(format!("{time}\n")),
-            (Output::Column(_), None) => Err(format!("'{}' holds no time", shown())),
+        match self.output {
+            Output::Json => Ok(answer.json()),
+            Output::Column(_) => self.column.cell(&answer),
             _ => Ok(self.view.show(&answer)),
         }
     }

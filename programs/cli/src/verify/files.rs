@@ -5,14 +5,14 @@ use std::fs::File;
 use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
 
-use idgen::input::{Error, Invalid, Options, Reader, Value};
+use idgen::input::{Error, Fault, Invalid, Options, Reader, Record, Value};
 use idgen_verify::{Checker, Format};
 
 use crate::exit::Failure;
 use crate::input::unreadable;
 
 /// How many records are read from the start of each file to guess the scheme and text form of the
-/// ids. The scheme is guessed again later, from a sample of all ids.
+/// ids. Empty cells do not count. The scheme is guessed again later, from a sample of all ids.
 const FIRST_RECORDS: usize = 200;
 
 /// The size limit of the buffer for a pipe's first records. They are buffered because a pipe cannot
@@ -61,15 +61,23 @@ impl Input {
         };
         let mut source =
             Recording { source, held: bytes.is_none().then(Vec::new), has_ended: false };
-        let mut records = VecDeque::new();
+        let mut first = Vec::new();
         if let Some(options) = text {
             let mut reader = Reader::new(&mut source, options)?;
-            while reader.read(&mut records)?
-                && records.len() < FIRST_RECORDS
-                && reader.bytes_read() < bytes.map_or(MAX_HELD_BYTES, |_| u64::MAX)
-            {}
+            let most_bytes = bytes.map_or(MAX_HELD_BYTES, |_| u64::MAX);
+            let (mut records, mut has_more) = (VecDeque::new(), true);
+            while has_more && first.len() < FIRST_RECORDS {
+                has_more = reader.read(&mut records)? && reader.bytes_read() < most_bytes;
+                // Empty cells tell nothing about the scheme. One explains an input that has no more.
+                for Record { value, .. } in records.drain(..) {
+                    if first.is_empty() || !value.as_ref().is_err_and(|it| it.fault == Fault::Empty)
+                    {
+                        first.push(value);
+                    }
+                }
+            }
         }
-        let first = records.drain(..).take(FIRST_RECORDS).map(|record| record.value).collect();
+        first.truncate(FIRST_RECORDS);
         let pipe = source.held.take().map(|held| Box::new(Cursor::new(held).chain(source)) as _);
         Ok(Self { path: path.into(), name: name.into(), pipe, bytes, first })
     }

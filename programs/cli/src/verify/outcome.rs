@@ -1,11 +1,12 @@
 //! The result of `idgen verify`, and the sentences that its text and HTML reports share.
 
 use idgen::Scheme;
-use idgen_verify::{AnyText, Cause, Event, EventKind, Moment, Place, Report, Rounding, Sample};
+use idgen_verify::{AnyText, Cause, Event, EventKind, Moment, Place, Report, Sample};
 use serde::Serialize;
 
 use super::scheme::{Guess, swapped_part};
 use crate::count::{counted, grouped};
+use crate::rounding;
 
 /// The report, and further facts that the command found.
 #[derive(Debug, Serialize)]
@@ -115,17 +116,6 @@ impl Outcome {
 
     pub(super) fn rounding(&self) -> Option<String> {
         let rounded = self.report.rounded.as_ref()?;
-        let (were, example) =
-            (if rounded.is_certain { "were" } else { "may have been" }, &rounded.example);
-        let cause = match rounded.by {
-            Rounding::Spreadsheet => {
-                let zeros = example.get(15..).unwrap_or_default();
-                format!(
-                    "ids ending in {zeros} {were} rounded by a spreadsheet, which keeps 15 digits"
-                )
-            }
-            _ => format!("ids {were} rounded to doubles, as in JavaScript, which keep 53 bits"),
-        };
         let effect = match rounded.duplicates {
             0 => String::new(),
             ids => format!(
@@ -133,7 +123,7 @@ impl Outcome {
                 counted(ids, "duplicate")
             ),
         };
-        Some(format!("{cause}: {example}.{effect} Export the ids again as text"))
+        Some(format!("{}.{effect} Export the ids again as text", rounding::sentence(rounded)))
     }
 
     /// Explains the steps back that come from the order of the file.

@@ -20,6 +20,58 @@ fn uuid(word: u128) -> String {
     idgen::text::Form::Uuid.encode(word).to_string()
 }
 
+/// Our snowflake from 2026-12-28, whose node id 350 is typical of tweets.
+const OURS: u64 = 925_510_837_732_761_600;
+
+#[test]
+fn a_recent_id_of_ours_is_named_although_it_looks_like_a_tweet() {
+    let shown = expect(&format!("inspect {OURS} --now 2026-12-30"), "", 0, "if snowflake");
+    assert!(shown.starts_with("twitter") && shown.contains("2026-12-28T"), "{shown}");
+    let later = expect(&format!("inspect {OURS} --now 2027-06-01"), "", 0, "twitter");
+    assert!(!later.contains("if snowflake"), "{later}");
+
+    let table =
+        format!("id\n{}", lines((0..2_000).map(|n| OURS - (n << 40) - ((n * 7 % 29) << 12))));
+    let shown = expect("inspect --column id --add-column at --now 2026-12-30", table, 0, ",2017-");
+    assert_eq!(shown.matches("note:").count(), 1, "{shown}");
+    assert!(shown.contains("fits 2,000 ids too") && shown.contains("if snowflake"), "{shown}");
+}
+
+#[test]
+fn a_time_that_no_clock_gives_gets_a_note() {
+    let id = "34a8b4c8-50f1-70a2-9b3c-5d6e7f801a2b";
+    for flags in ["--all", "--json", "--scheme uuid-v7", "--scheme uuid-v7 --add-column at"] {
+        expect(&format!("inspect {flags}"), format!("{id}\n"), 0, "no correct clock");
+    }
+    assert!(!expect("inspect", U, 0, "uuid-v7").contains("note"));
+}
+
+#[test]
+fn a_valid_uuid_is_not_called_swapped() {
+    // These are from `generate --at`. With their first groups reversed, they are valid too.
+    for id in ["00e6463b-c400-7f44-8094-86c221bfe5a5", "016940d9-a800-7d5c-aaa9-cf3b3605f8a7"] {
+        let shown = expect(&format!("convert uuid ulid {id}"), "", 0, "");
+        assert!(!shown.contains("swapped"), "{shown}");
+    }
+    expect("convert uuid ulid 11ecfb57-02d6-c980-9ab6-0242c0a80a0b", "", 0, "look swapped");
+}
+
+#[test]
+fn empty_cells_at_the_start_hide_no_id() {
+    let table = format!("n,ref\n{}2,{U}\n3,{U}\n", "1,\n".repeat(100_000));
+    expect("verify --column ref", table, 1, &format!("{U}, 2 times"));
+}
+
+#[test]
+fn each_subcommand_notes_rounded_ids() {
+    let intact: Vec<_> = (0..300).map(|n| TWEET + n * 7_919 * (1 << 22) + n % 7).collect();
+    let rounded = lines(intact.iter().map(|id| id - id % 10_000));
+    for command in ["verify", "inspect --add-column at twitter", "inspect", "convert twitter hex"] {
+        expect(command, &rounded, 0, "were rounded by a spreadsheet");
+        assert!(!expect(command, lines(&intact), 0, "").contains("were rounded"));
+    }
+}
+
 #[test]
 fn the_first_rows_do_not_decide_the_scheme() {
     let uuids = lines((0..2_000).map(v7).map(uuid));

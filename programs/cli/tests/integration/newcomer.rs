@@ -36,11 +36,79 @@ fn follow(folder: &TempDir, message: &str) -> String {
 #[test]
 fn an_id_in_the_wrong_place_gets_the_right_command() {
     let folder = tempdir().unwrap();
-    for (command, code) in [("validate", 1), ("verify", 1), ("decode", 2), ("", 2)] {
+    for (command, code) in [("validate", 1), ("verify", 1), ("show", 2), ("", 2)] {
         let advice = run(&folder, &format!("{command} {ID}"), code).1;
         assert!(follow(&folder, &advice).contains("2022-06-28T16:07:40.105Z"));
     }
     assert!(!run(&folder, "verify ids-2024-01.txt", 1).1.contains("inspect"));
+}
+
+#[test]
+fn a_synonym_from_another_tool_works() {
+    let folder = tempdir().unwrap();
+    fs::write(folder.path().join("a.csv"), format!("n,id\n1,{ID}\n")).unwrap();
+    for (theirs, ours) in [
+        (format!("decode {ID} --format json"), format!("inspect {ID} --json")),
+        (
+            "parse --file a.csv --field=id --type discord".into(),
+            "inspect discord a.csv --column id".into(),
+        ),
+        (format!("convert twitter hex {ID} -U"), format!("convert twitter hex {ID} --upper")),
+        (
+            "range ulid --at 2024-01-02 --tz CET".into(),
+            "range ulid --at 2024-01-02 --zone CET".into(),
+        ),
+        ("version".into(), "--version".into()),
+    ] {
+        assert_eq!(run(&folder, &theirs, 0), run(&folder, &ours, 0));
+    }
+    let ids = run(&folder, "new uuid -C 3 --format hex", 0).0;
+    assert_eq!(ids.lines().map(str::len).collect::<Vec<_>>(), [32; 3]);
+}
+
+#[test]
+fn other_words_of_other_tools_get_the_command_that_does_the_job() {
+    let folder = tempdir().unwrap();
+    fs::write(folder.path().join("ids.txt"), ID).unwrap();
+    for (theirs, ours) in [
+        ("uuid", "generate uuid"),
+        ("ulid -n 5", "generate ulid -n 5"),
+        ("generate ulid 5", "generate ulid -n 5"),
+        ("-r", "generate uuid-v4"),
+        ("--time-v7 --count 2", "generate uuid-v7 --count 2"),
+        ("uuid -v 1", "generate uuid-v1"),
+        ("generate uuid --no-dashes", "generate uuid --form hex"),
+        ("generate --worker-id 3", "generate --node 3"),
+        ("gen --machine-id=3 --format json", "generate --node 3 --json"),
+        ("generate --start-time 2024-01-01 --ns a", "generate --epoch 2024-01-01 --namespace a"),
+        ("generate uuid-v5 --name a.org", "name uuid-v5 --namespace=dns a.org"),
+        ("generate v3 --namespace url --name=a;b", "name uuid-v3 --namespace url 'a;b'"),
+        ("--md5 -n @dns -N a.org", "name uuid-v3 --namespace dns a.org"),
+        ("dedupe ids.txt", "verify ids.txt"),
+        ("generate nanoid", "generate uuid-v4 --form base62"),
+        ("nanoid --size 10", "generate uuid-v4 --form base62"),
+        ("ksuid", "generate ulid"),
+    ] {
+        let advice = run(&folder, theirs, 2).1;
+        assert!(advice.contains(&format!("`idgen {ours}`")), "{theirs}: {advice}");
+        assert!(!follow(&folder, &advice).is_empty());
+    }
+}
+
+#[test]
+fn a_word_that_has_no_command_gets_a_reason() {
+    let folder = tempdir().unwrap();
+    for (theirs, reason) in [
+        // `--node 3` would be the node id of another worker.
+        ("generate --datacenter-id 1 --worker-id 3", "32 times the datacenter"),
+        (&format!("inspect {ID} --tz Europe/Berlin"), "only in UTC"),
+        ("verify --local", "only in UTC"),
+        ("generate --format csv", "--json"),
+        ("generate uuid --seed 1", "no seed"),
+    ] {
+        let advice = run(&folder, theirs, 2).1;
+        assert!(advice.contains(reason) && !advice.contains("run `"), "{theirs}: {advice}");
+    }
 }
 
 #[test]

@@ -230,12 +230,31 @@ fn a_fit_counts_only_the_times_that_it_explains() {
 }
 
 #[test]
+fn a_date_that_may_begin_with_its_year_gets_its_pattern() {
+    for (text, time) in [
+        ("17/06/09 20:10:40", "2017-06-09T20:10:40Z"),
+        ("17-06-09T20:10:40.5", "2017-06-09T20:10:40.500Z"),
+        ("09.06.17", "2009-06-17T00:00:00Z"),
+    ] {
+        let error = generate("--times --zone UTC", text).2;
+        assert_eq!(error.contains("month-first"), text.starts_with("09"), "{error}");
+        let pattern = error.split("has the pattern '").nth(1).unwrap().split('\'').next().unwrap();
+        let mut command = assert_cmd::cargo::cargo_bin_cmd!("idgen");
+        command.args(["range", "ulid", "--json", "--zone", "UTC", "--at", text]);
+        let shown = command.args(["--time-format", pattern]).output().unwrap().stdout;
+        assert!(String::from_utf8(shown).unwrap().contains(time), "{text} as {pattern}");
+    }
+}
+
+#[test]
 fn the_flag_that_an_error_names_settles_it() {
     for (flags, text, way, time) in [
         ("", "2024-01-02 09:30", "--zone UTC", FIRST),
         ("--zone UTC", "02/01/2024 09:30", "--time-format day-first", FIRST),
         ("--zone UTC", "01/02/2024 09:30", "--time-format month-first", FIRST),
         ("--zone UTC", "02.01.2024 09:30:00", "--time-format day-first", FIRST),
+        ("--zone UTC", "02/01/24 09:30", "--time-format day-first", FIRST),
+        ("--zone UTC", "01/02/24 09:30", "--time-format month-first", FIRST),
         ("--zone UTC", "45293.3958333333", "--time-unit excel", FIRST),
         ("", "2024-01-02 03:30 CST", "--zone America/Chicago", FIRST),
         ("--zone CET", "2024-10-27 02:30", "--repeated-hour earlier", "2024-10-27T00:30:00Z"),

@@ -3,6 +3,7 @@
 //! **Invariant:** a text that can mean two times is refused, and the message names both. No row
 //! changes how another row is read.
 
+mod order;
 mod pattern;
 mod scanner;
 mod unit;
@@ -261,7 +262,8 @@ impl Times {
                 "choose with --repeated-hour earlier or --repeated-hour later",
             )),
             (Offsets::Skipped(before, after), _) => {
-                Err(refusal(&both("skipped", before, after), "check the zone, or add an offset"))
+                let advice = "check the zone, or give one of these offsets to --zone";
+                Err(refusal(&both("skipped", before, after), advice))
             }
         }
     }

@@ -5,6 +5,7 @@
 
 use jiff::civil::Date;
 
+use super::order::one_of;
 use super::unit::decimal_fraction;
 use super::written::{DAY_SECONDS, Written, date, of_day, seconds_of};
 use super::{Format, Refusal, refusal};
@@ -307,7 +308,10 @@ impl<'a> Scanner<'a> {
             _ if a.1 == 4 || (c.1 != 4 && self.text.contains('年')) => of(a, b.0, c.0),
             (_, Format::DayFirst) => of(c, b.0, a.0),
             (_, Format::MonthFirst) => of(c, a.0, b.0),
-            _ => one_of([of(c, b.0, a.0), of(c, a.0, b.0), of(a, b.0, c.0).filter(|_| c.1 <= 2)])?,
+            _ => {
+                let year_first = of(a, b.0, c.0).filter(|_| c.1 <= 2);
+                one_of([of(c, b.0, a.0), of(c, a.0, b.0), year_first], self.text)?
+            }
         };
         only.ok_or_else(|| refusal("has no valid date", ""))
     }
@@ -331,16 +335,4 @@ fn index_of(keys: &[[u8; 3]], names: &[&str], key: [u8; 3], word: &[u8]) -> Opti
     let index = keys.iter().position(|it| *it == key)?;
     (word.len() == 3 || names[index].as_bytes().get(..word.len())?.eq_ignore_ascii_case(word))
         .then_some(index)
-}
-
-/// The valid date among those of several orders. Fails if they give different dates.
-fn one_of(dates: [Option<Date>; 3]) -> Result<Option<Date>, Refusal> {
-    let mut dates = dates.into_iter().flatten();
-    let Some(first) = dates.next() else { return Ok(None) };
-    let others: String = dates.filter(|it| *it != first).map(|it| format!(" or {it}")).collect();
-    if others.is_empty() {
-        return Ok(Some(first));
-    }
-    let advice = "choose with --time-format day-first or --time-format month-first";
-    Err(refusal(&format!("may be {first}{others}"), advice))
 }

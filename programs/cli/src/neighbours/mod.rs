@@ -1,0 +1,242 @@
+//! Answers a command line that has the words of another tool.
+//!
+//! If all such words are plain synonyms, the command runs with ours. Otherwise the error prints the
+//! command that does the job, or says that idgen has none.
+//!
+//! **Invariant:** only a line that does not parse gets here, so no working line changes its meaning.
+
+mod table;
+
+use std::borrow::Cow;
+use std::collections::VecDeque;
+use std::ffi::OsString;
+
+use clap::error::{ContextKind, ContextValue};
+use clap::{ArgMatches, Command};
+
+use self::table::{FLAGS, Meaning, NAME_FLAGS, Row, SUBCOMMANDS, not_generated};
+use crate::grammar;
+
+/// Tries `words` again in our words, which then replace them. Or adds advice to their error.
+pub(crate) fn answer(
+    root: &mut Command,
+    words: &mut Vec<OsString>,
+    mut error: clap::Error,
+) -> Result<ArgMatches, clap::Error> {
+    let texts: Option<VecDeque<_>> =
+        words.iter().skip(1).map(|it| Some(it.to_str()?.into())).collect();
+    let Some(given) = texts.filter(|texts| error.use_stderr() && !texts.is_empty()) else {
+        return Err(error);
+    };
+    let line = Translation::of(root, given);
+    let ours: Vec<_> =
+        words.iter().take(1).cloned().chain(line.words.iter().map(Into::into)).collect();
+    let parsed = grammar::matches(root, &ours);
+    if line.fit == Fit::Same {
+        *words = ours;
+        return parsed;
+    }
+    let works = line.fit == Fit::Near && parsed.is_ok();
+    let command = works.then(|| format!("run `idgen {}`", line.for_a_shell()));
+    let tips: Vec<_> = command.into_iter().chain(line.remarks).map(Into::into).collect();
+    if !tips.is_empty() {
+        // clap's own tips go by spelling, and would point elsewhere.
+        for kind in [
+            ContextKind::SuggestedArg,
+            ContextKind::SuggestedSubcommand,
+            ContextKind::SuggestedValue,
+            ContextKind::Usage,
+        ] {
+            error.remove(kind);
+        }
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
+    }
+    Err(error)
+}
+
+/// How well our words replace the user's, from best to worst.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Fit {
+    #[default]
+    Same,
+    Near,
+    Nothing,
+}
+
+/// A command line in our words, without the program's name.
+#[derive(Default)]
+struct Translation {
+    words: Vec<String>,
+    fit: Fit,
+    remarks: Vec<String>,
+    /// The scheme that a flag has chosen.
+    scheme: Option<String>,
+}
+
+impl Translation {
+    fn of(root: &Command, mut given: VecDeque<String>) -> Self {
+        let mut line = Self::default();
+        line.name_subcommand(root, &mut given);
+        let mut command = root;
+        while let Some(word) = given.pop_front() {
+            if word == "--" {
+                line.words.push(word);
+                line.words.extend(given.drain(..));
+            } else if word.starts_with('-') && word != "-" {
+                line.flag(command, word, &mut given);
+            } else if let Some(inner) = command.find_subcommand(&word) {
+                command = inner;
+                line.words.push(word);
+            } else {
+                line.value(command, word);
+            }
+        }
+        if let Some(scheme) = line.scheme.take() {
+            // A plain `uuid` leaves the version open.
+            if line.words.get(1).is_some_and(|word| word == "uuid") {
+                line.words.remove(1);
+            }
+            line.words.insert(1, scheme);
+        }
+        line
+    }
+
+    /// Puts our subcommand at the start of `given`. Most other tools have none, and only generate.
+    fn name_subcommand(&mut self, root: &Command, given: &mut VecDeque<String>) {
+        let is_ours = |word: &String| root.find_subcommand(word).is_some();
+        let listed = meanings(SUBCOMMANDS, &given[0]).next();
+        if let Some(meaning) = listed {
+            given[0] = self.take(meaning).unwrap_or_default().into();
+        } else if !given.iter().any(is_ours)
+            && (given[0].starts_with('-') || idgen_guess::own_name(&given[0]).is_some())
+        {
+            self.fit = self.fit.max(Fit::Near);
+            given.push_front("generate".into());
+        }
+        if given[0] == "generate" && given.iter().any(|word| is_name_flag(word)) {
+            self.fit = self.fit.max(Fit::Near);
+            given[0] = "name".into();
+            self.scheme = Some("uuid-v5".into());
+            if !given.iter().any(|it| it == "-n" || it.starts_with("--n") && !is_name_flag(it)) {
+                self.take(Meaning::Near("", "the namespace is dns, url, oid, x500 or a UUID"));
+                given.insert(1, "--namespace=dns".into());
+            }
+        }
+    }
+
+    /// Translates a flag, and takes its value from `rest`.
+    fn flag(&mut self, command: &Command, word: String, rest: &mut VecDeque<String>) {
+        let (name, attached) = word.split_once('=').map_or((&*word, None), |it| (it.0, Some(it.1)));
+        let next = attached.or(rest.front().map(String::as_str)).map(str::to_owned);
+        let mut take_value = || attached.map(str::to_owned).or_else(|| rest.pop_front());
+        if command.get_name() == "name" && is_name_flag(name) {
+            self.fit = self.fit.max(Fit::Near);
+            return self.words.extend(take_value());
+        }
+        let own = find_flag(command, name);
+        let with_value = format!("{name} {}", kind_of(next.as_deref().unwrap_or_default()));
+        let applies = |meaning: &Meaning| applies(*meaning, command);
+        let by_value = meanings(FLAGS, &with_value).find(applies);
+        let by_name = || meanings(FLAGS, name).find(applies).filter(|_| own.is_none());
+        let Some(meaning) = by_value.or_else(by_name) else {
+            let has_value = own.is_some_and(|it| it.get_action().takes_values());
+            let value = if has_value && attached.is_none() { take_value() } else { None };
+            return self.words.extend([word].into_iter().chain(value));
+        };
+        let Some(ours) = self.take(meaning) else { return };
+        let value = if by_value.is_some() || ours.contains("{}") { take_value() } else { None };
+        let value = value.as_deref().unwrap_or_default();
+        let value = if by_value.is_some() { value.trim_start_matches('@') } else { value };
+        let mut words = ours.split(' ').map(|word| word.replace("{}", value));
+        match meaning {
+            Meaning::Scheme(_) => self.scheme = words.next(),
+            _ => self.words.extend(words),
+        }
+    }
+
+    /// Translates an argument that is no flag.
+    fn value(&mut self, command: &Command, word: String) {
+        let scheme = idgen_guess::own_name(&word);
+        let mut made = idgen::catalog().iter().chain(idgen::presets());
+        match (command.get_name(), scheme) {
+            ("generate", None) if kind_of(&word) == "N" && word.len() < 10 => {
+                self.fit = self.fit.max(Fit::Near);
+                self.words.push("-n".into());
+            }
+            ("generate", Some(name)) if !made.any(|it| it.scheme.name.as_str() == name) => {
+                self.fit = Fit::Nothing;
+                self.remarks.push(not_generated(name));
+            }
+            // The line began with `generate`, whose `uuid` is version 4.
+            ("name", Some(name)) if self.scheme.is_some() => {
+                if name != "uuid-v4" {
+                    self.scheme = Some(name.into());
+                }
+                return;
+            }
+            _ => {}
+        }
+        self.words.push(word);
+    }
+
+    /// Records how well a meaning fits, and returns our words for it.
+    fn take(&mut self, meaning: Meaning) -> Option<&'static str> {
+        let (fit, ours, remark) = match meaning {
+            Meaning::Same(ours) => (Fit::Same, Some(ours), ""),
+            Meaning::Near(ours, remark) => (Fit::Near, Some(ours), remark),
+            Meaning::Scheme(ours) => (Fit::Near, Some(ours), ""),
+            Meaning::Nothing(remark) => (Fit::Nothing, None, remark),
+        };
+        self.fit = self.fit.max(fit);
+        if !remark.is_empty() && !self.remarks.iter().any(|it| it == remark) {
+            self.remarks.push(remark.into());
+        }
+        ours
+    }
+
+    fn for_a_shell(&self) -> String {
+        self.words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
+    }
+}
+
+fn meanings(rows: &'static [Row], word: &str) -> impl Iterator<Item = Meaning> {
+    rows.iter().filter(move |(words, _)| words.split(", ").any(|it| it == word)).map(|row| row.1)
+}
+
+/// Whether a subcommand has what a meaning leads to.
+fn applies(meaning: Meaning, command: &Command) -> bool {
+    match meaning {
+        Meaning::Same(ours) | Meaning::Near(ours, _) => match ours.split(' ').next() {
+            Some("--scheme") => command.get_arguments().any(|arg| arg.get_id() == "scheme"),
+            flag => flag.and_then(|flag| find_flag(command, flag)).is_some(),
+        },
+        Meaning::Scheme(_) => matches!(command.get_name(), "generate" | "name"),
+        Meaning::Nothing(_) => true,
+    }
+}
+
+fn find_flag<'c>(command: &'c Command, name: &str) -> Option<&'c clap::Arg> {
+    command.get_arguments().find(|arg| grammar::is_called(arg, name))
+}
+
+fn is_name_flag(word: &str) -> bool {
+    NAME_FLAGS.contains(&word.split('=').next().unwrap_or(word))
+}
+
+/// The value of a flag, as [`FLAGS`] writes it.
+fn kind_of(value: &str) -> &str {
+    match value.as_bytes() {
+        [b'@', ..] => "@",
+        digits @ [_, ..] if digits.iter().all(u8::is_ascii_digit) => "N",
+        _ => value,
+    }
+}
+
+/// Quotes a word, if a shell would read it as more than text.
+fn quoted(word: &str) -> Cow<'_, str> {
+    let is_plain = |it: char| it.is_ascii_alphanumeric() || "-_./:=@+,".contains(it);
+    match !word.is_empty() && word.chars().all(is_plain) {
+        true => word.into(),
+        false => format!("'{}'", word.replace('\'', r"'\''")).into(),
+    }
+}

@@ -1,0 +1,105 @@
+//! The words of neighbouring tools, and what each means in idgen.
+//!
+//! They come from uuidgen, OSSP's uuid, the commands for ULIDs and NanoIDs, and snowflake libraries.
+
+use self::Meaning::{Near, Nothing, Same, Scheme};
+use crate::times::ONLY_UTC;
+
+/// What idgen has for a word. In our words, `{}` stands for the value of the other tool's flag.
+#[derive(Clone, Copy)]
+pub(super) enum Meaning {
+    /// Our words mean just the same, so the command runs with them.
+    Same(&'static str),
+    /// Our words do the job, but the user must see them. The second text tells the difference.
+    Near(&'static str, &'static str),
+    /// The flag chooses this scheme.
+    Scheme(&'static str),
+    /// No words can take the place of this one. The text says what to do.
+    Nothing(&'static str),
+}
+
+/// The words of a row are separated by commas.
+pub(super) type Row = (&'static str, Meaning);
+
+pub(super) const SUBCOMMANDS: &[Row] = &[
+    ("gen, new, create, make", Same("generate")),
+    ("decode, parse, explain, decompose, deconstruct", Same("inspect")),
+    ("benchmark", Same("bench")),
+    ("server", Same("serve")),
+    ("version", Same("--version")),
+    ("list, ls, types, formats", Near("schemes", "")),
+    ("info, time, timestamp", Near("inspect", "")),
+    ("check, audit", Near("verify", "")),
+    (
+        "dedupe, dedup, duplicates, dups, uniq, unique",
+        Near("verify", "idgen finds duplicates, but removes none: compare their rows first"),
+    ),
+    ("sort", Nothing("idgen sorts nothing; sort -n puts decimal ids in the order of their times")),
+];
+
+/// A row applies only if the subcommand has the flag that it leads to, and the first such row counts.
+///
+/// A flag may be followed by the value that it must have. `N` is any number, and `@` is uuidgen's name
+/// of a namespace.
+pub(super) const FLAGS: &[Row] = &[
+    ("--num, --number, --amount, --quantity, -C, -c N", Same("--count {}")),
+    ("--type, --kind, --algorithm", Same("--scheme {}")),
+    ("--file", Same("--input {}")),
+    ("--col, --field", Same("--column {}")),
+    ("--format json, --form json, --output json, -o json, --format jsonl", Same("--json")),
+    ("--format decimal, --format hex, --format uuid", Same("--form {}")),
+    ("--format base32, --format base58, --format base62", Same("--form {}")),
+    ("--format, --output, -o", Nothing(OUTPUTS)),
+    ("--no-dashes, --no-hyphens, --simple, --compact, --hex", Near("--form hex", "")),
+    ("--uppercase, -U", Same("--upper")),
+    ("--uppercase, --upper, -U, --braces", Nothing(CASES)),
+    // Times.
+    ("--tz, --timezone, --time-zone", Same("--zone {}")),
+    ("--tz, --timezone, --time-zone, --local, -l", Nothing(ONLY_UTC)),
+    ("--timestamp, --date, --seed-time", Near("--at {}", "")),
+    // Versions of UUIDs.
+    ("--random, -r", Scheme("uuid-v4")),
+    ("--time, -t", Scheme("uuid-v1")),
+    ("--time-v6, -6", Scheme("uuid-v6")),
+    ("--time-v7, -7", Scheme("uuid-v7")),
+    ("--version N, -v N", Scheme("uuid-v{}")),
+    ("--size, --length, --alphabet, -a, -s N", Nothing(NO_NANOID)),
+    ("--md5, -m", Scheme("uuid-v3")),
+    ("--sha1, -s", Scheme("uuid-v5")),
+    ("--seed", Nothing("idgen takes no seed, because equal seeds would repeat ids")),
+    // These decide whether ids are unique, so they never become aliases.
+    ("-n @, --namespace @", Near("--namespace {}", "")),
+    ("--ns, --biz-tag", Near("--namespace {}", "ids of two namespaces can be equal")),
+    ("--worker-id, --worker, --workerId, --worker_id, -w", Near("--node {}", WHOLE_NODE)),
+    ("--machine-id, --machine, --machineId, --instance", Near("--node {}", WHOLE_NODE)),
+    ("--node-id, --nodeId, --shard-id, --shard", Near("--node {}", WHOLE_NODE)),
+    ("--datacenter-id, --datacenter, --datacenterId, --dc, --process-id", Nothing(WHOLE_NODE)),
+    ("--start-time, --custom-epoch, --twepoch, --base-time", Near("--epoch {}", ONE_EPOCH)),
+];
+
+/// These give `idgen name` its names.
+pub(super) const NAME_FLAGS: [&str; 2] = ["--name", "-N"];
+
+const OUTPUTS: &str = "idgen prints lines, or JSON with --json, on standard output; --form chooses \
+    how ids are written";
+
+const CASES: &str =
+    "for upper case or braces, pipe UUIDs through `idgen convert uuid uuid --upper --braces`";
+
+const NO_NANOID: &str = "idgen makes no NanoIDs, and no ids of a free length or alphabet; for a \
+    short random id, run `idgen generate uuid-v4 --form base62`";
+
+const WHOLE_NODE: &str = "--node takes the whole node id, and a worker's number may be only a \
+    part of it. In Twitter's layout, the node id is 32 times the datacenter, plus the worker";
+
+const ONE_EPOCH: &str = "ids with different epochs can be equal, so never change a column's epoch";
+
+/// Advice for a format that idgen can inspect, but not generate.
+pub(super) fn not_generated(name: &str) -> String {
+    match name {
+        "nanoid" => NO_NANOID.into(),
+        _ => format!(
+            "idgen only inspects {name} ids; for an id that sorts by time, run `idgen generate ulid`"
+        ),
+    }
+}

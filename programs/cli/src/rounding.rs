@@ -1,0 +1,46 @@
+//! Tells the user that the ids of an input were rounded, in the same words for every subcommand.
+
+use idgen::Scheme;
+use idgen::text::Form;
+use idgen_verify::{Rounded, Rounding};
+
+use crate::exit::note;
+use crate::input::Id;
+
+/// So many ids are ample evidence.
+const SAMPLE: usize = 100;
+
+/// Watches the first decimal ids of an input.
+#[derive(Default)]
+pub(crate) struct Watch(Vec<u128>);
+
+impl Watch {
+    pub(crate) fn see(&mut self, ids: &[Id]) {
+        let decimal = ids.iter().filter(|id| id.form.is_none_or(|form| form == Form::Decimal));
+        let words = decimal.filter_map(|id| id.text.parse::<u64>().ok()).map(u128::from);
+        self.0.extend(words.take(SAMPLE - self.0.len()));
+    }
+
+    /// Prints a note if the ids were certainly rounded.
+    pub(crate) fn note(self, scheme: &Scheme) {
+        if scheme.text == Form::Decimal
+            && let Some(rounded) = Rounded::among(&scheme.layout, self.0)
+        {
+            let sentence = sentence(&rounded);
+            note(&format!("{sentence}. Their last digits are lost; export them again as text"));
+        }
+    }
+}
+
+/// Says what has rounded the ids, with an example.
+pub(crate) fn sentence(Rounded { by, is_certain, example, .. }: &Rounded) -> String {
+    let were = if *is_certain { "were" } else { "may have been" };
+    let cause = match by {
+        Rounding::Spreadsheet => {
+            let zeros = example.get(15..).unwrap_or_default();
+            format!("ids ending in {zeros} {were} rounded by a spreadsheet, which keeps 15 digits")
+        }
+        _ => format!("ids {were} rounded to doubles, as in JavaScript, which keep 53 bits"),
+    };
+    format!("{cause}: {example}")
+}

@@ -1,0 +1,56 @@
+//! Refuses a date whose numbers make sense in several orders, with advice for each of them.
+
+use jiff::civil::Date;
+
+use super::{Refusal, refusal};
+
+/// The valid date among those with the day first, the month first and the year first. Fails if they
+/// differ.
+#[inline]
+pub(super) fn one_of(dates: [Option<Date>; 3], text: &str) -> Result<Option<Date>, Refusal> {
+    let mut valid = dates.into_iter().flatten();
+    let first = valid.next();
+    if valid.all(|it| Some(it) == first) { Ok(first) } else { Err(ambiguous(dates, text)) }
+}
+
+#[cold]
+fn ambiguous([day, month, year]: [Option<Date>; 3], text: &str) -> Refusal {
+    let month = month.filter(|_| month != day);
+    let year = year.filter(|_| year != day && year != month);
+    let dates: Vec<_> = [day, month, year].iter().flatten().map(Date::to_string).collect();
+    let mut why = format!("may be {}", dates.join(" or "));
+    if let Some(date) = year {
+        why += &match year_first_pattern(text) {
+            Some(pattern) => format!(", where {date} has the pattern '{pattern}'"),
+            None => format!(", where {date} has a pattern that begins like '%y/%m/%d'"),
+        };
+    }
+    let advice = match (day, month, year) {
+        (.., None) => "choose with --time-format day-first or --time-format month-first",
+        (_, None, _) => "choose with --time-format day-first, or give the pattern to that flag",
+        (None, ..) => "choose with --time-format month-first, or give the pattern to that flag",
+        _ => {
+            "choose with --time-format day-first or --time-format month-first, or give the \
+             pattern to that flag"
+        }
+    };
+    refusal(&why, advice)
+}
+
+/// The pattern that reads a text from its year down to its fraction of a second. Returns `None` if the
+/// text has more, such as a zone.
+fn year_first_pattern(text: &str) -> Option<String> {
+    let mut fields = ["%y", "%m", "%d", "%H", "%M", "%S", "%f"].into_iter();
+    let runs = text.as_bytes().chunk_by(|a, b| a.is_ascii_digit() && b.is_ascii_digit());
+    let mut pattern = String::new();
+    for run in runs {
+        let has_date = fields.len() <= 4;
+        match run[0] {
+            b'0'..=b'9' => pattern += fields.next()?,
+            b'-' if has_date => return None,
+            byte if b" /.-:,_T".contains(&byte) => pattern.push(byte.into()),
+            _ => return None,
+        }
+    }
+    Some(pattern)
+}

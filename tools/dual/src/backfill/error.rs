@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::fmt;
 
-use crate::{MintError, PhaseError};
+use crate::{MintError, Phase, PhaseError};
 
 /// Why a page of the backfill failed. `E` is the store's error.
 #[derive(Debug)]
@@ -23,6 +23,21 @@ pub enum BackfillError<E> {
     },
     /// The store's `find` returned a record that lacks the id that was asked for.
     WrongRecord {
+        /// The record's location, as `Debug` prints it.
+        record: String,
+    },
+    /// The store has recorded another phase than that of the pass. The page has changed nothing.
+    OtherPhase {
+        /// The phase of the pass.
+        phase: Phase,
+        /// The phase in the store.
+        recorded: Phase,
+    },
+    /// Before `verified`, a record has only a new id. So the app has been in `old-writes-stopped`,
+    /// and the phase of the pass is stale. The page has changed nothing.
+    LaterRecord {
+        /// The phase of the pass.
+        phase: Phase,
         /// The record's location, as `Debug` prints it.
         record: String,
     },
@@ -49,6 +64,17 @@ impl<E: fmt::Display> fmt::Display for BackfillError<E> {
                 f,
                 "`find` returned the record {record}, which lacks the id that was asked for; check \
                  the store's index"
+            ),
+            Self::OtherPhase { phase, recorded } => write!(
+                f,
+                "the pass is in {phase}, but the store has recorded {recorded}; give the job the \
+                 app's phase, and begin another pass"
+            ),
+            Self::LaterRecord { phase, record } => write!(
+                f,
+                "the pass is in {phase}, but the record {record} has only a new id, as in \
+                 old-writes-stopped; give the job the app's phase, or, if the app has gone back, \
+                 run the passes in swapped and reading-new first"
             ),
         }
     }

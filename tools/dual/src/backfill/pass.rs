@@ -17,7 +17,8 @@ use crate::{Dual, Phase, PhaseError};
 /// requests. A pass cannot check that.
 ///
 /// All instances must write references with [`set_reference`](crate::Moment::set_reference). Before
-/// `verified`, a reference without an old id counts as cleared, and loses its new id.
+/// `verified`, a reference without an old id counts as cleared, and loses its new id. So a job with
+/// a stale phase is dangerous: let the store [record the phase](BackfillStore::recorded_phase).
 ///
 /// # Example
 /// ```
@@ -80,7 +81,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
     /// # Errors
     /// If the store or a generator fails, or a reference cannot be repaired; the next call then
     /// repeats the page. Also if the phase is not one from `backfilling` through `swapped`, or has
-    /// changed since the pass began.
+    /// changed since the pass began, or if the store shows that the app is in another phase.
     pub fn next_page<S: BackfillStore<O, N>>(
         &mut self,
         store: &mut S,
@@ -157,6 +158,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         self.progress.checked += (page.records.len() + page.references.len()) as u64;
         let progress = &mut self.progress;
         let mut repair = Repair { dual: self.dual, stay: self.stay, store, progress, is_blocking };
+        repair.check_phase(&page).await?;
         for record in &page.records {
             repair.record(record).await?;
         }

@@ -5,11 +5,14 @@
 //!   `expanded` may have changed the old id and left the new one.
 //! - From `verified` on, a reference only gains ids. An instance in `swapped` or later may have
 //!   written the new id alone.
+//!
+//! The rules of a stale phase would erase such references. So each page begins with a check of the
+//! phase.
 
 use std::fmt;
 
 use super::error::BackfillError;
-use super::store::{AsyncBackfillStore, Stored};
+use super::store::{AsyncBackfillStore, Page, Stored};
 use crate::dual::Stay;
 use crate::{Dual, Either, Known, Phase, PhaseError};
 
@@ -54,6 +57,50 @@ where
     N: Clone + PartialEq,
     S: AsyncBackfillStore<O, N>,
 {
+    /// Fails if the store shows that the app is in another phase than the pass.
+    ///
+    /// Call this after the page was read. An earlier answer could be older than the page's ids.
+    pub(super) async fn check_phase(
+        &mut self,
+        page: &Page<S::Location, O, N>,
+    ) -> Outcome<(), S::Error> {
+        let phase = self.stay.phase();
+        match self.store.recorded_phase().await.map_err(BackfillError::Store)? {
+            Some(recorded) if recorded != phase => {
+                Err(BackfillError::OtherPhase { phase, recorded })
+            }
+            None if phase < Phase::Verified => self.check_for_later_records(page).await,
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if a record on the page, or the target of a lone new id, has only a new id. No legal
+    /// order of phases leaves such a record before `verified`.
+    async fn check_for_later_records(
+        &mut self,
+        page: &Page<S::Location, O, N>,
+    ) -> Outcome<(), S::Error> {
+        let phase = self.stay.phase();
+        let has_only_new =
+            |entry: &Entry<O, N, S>| entry.ids.old.is_none() && entry.ids.new.is_some();
+        let refusal = |record: &Entry<O, N, S>| BackfillError::LaterRecord {
+            phase,
+            record: format!("{:?}", record.location),
+        };
+        if let Some(record) = page.records.iter().find(|record| has_only_new(record)) {
+            return Err(refusal(record));
+        }
+        for reference in &page.references {
+            if has_only_new(reference)
+                && let Some(target) = self.target(reference).await?
+                && has_only_new(&target)
+            {
+                return Err(refusal(&target));
+            }
+        }
+        Ok(())
+    }
+
     /// Gives a record the id that it lacks. Returns its ids, or `None` if the record has changed
     /// since it was read.
     pub(super) async fn record(

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use crate::{Either, Known};
+use crate::{Either, Known, Phase};
 
 /// The two id fields of a record or of a reference, as they were read in one atomic step.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,6 +69,18 @@ pub trait BackfillStore<O, N> {
         read: &Stored<Self::Location, O, N>,
         ids: &Known<O, N>,
     ) -> Result<bool, Self::Error>;
+
+    /// Reads the phase from the record that the instances of the app read too. By default, it
+    /// returns `None`: the store has no such record.
+    ///
+    /// A pass calls this after it reads each page, and stops if the phase is not its own. Without
+    /// the record, a job with a stale phase can take valid references for cleared ones.
+    ///
+    /// # Errors
+    /// If the store fails.
+    fn recorded_phase(&mut self) -> Result<Option<Phase>, Self::Error> {
+        Ok(None)
+    }
 }
 
 /// Like [`BackfillStore`], for an asynchronous store on any runtime. Implement its methods with
@@ -99,6 +111,11 @@ pub trait AsyncBackfillStore<O, N> {
         read: &Stored<Self::Location, O, N>,
         ids: &Known<O, N>,
     ) -> impl Future<Output = Result<bool, Self::Error>>;
+
+    /// See [`BackfillStore::recorded_phase`].
+    fn recorded_phase(&mut self) -> impl Future<Output = Result<Option<Phase>, Self::Error>> {
+        async { Ok(None) }
+    }
 }
 
 /// Presents a blocking store as an asynchronous one whose futures are always ready.
@@ -126,5 +143,9 @@ impl<O, N, S: BackfillStore<O, N>> AsyncBackfillStore<O, N> for Blocking<'_, S> 
         ids: &Known<O, N>,
     ) -> Result<bool, S::Error> {
         self.0.replace(read, ids)
+    }
+
+    async fn recorded_phase(&mut self) -> Result<Option<Phase>, S::Error> {
+        self.0.recorded_phase()
     }
 }

@@ -9,4 +9,5 @@ mod memory;
 mod reads;
 mod references;
 mod simulation;
+mod stale;
 mod writes;

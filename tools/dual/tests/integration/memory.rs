@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::task::Poll;
 
-use idgen_dual::{AsyncBackfillStore, BackfillStore, Either, Known, New, Old, Page, Stored};
+use idgen_dual::{AsyncBackfillStore, BackfillStore, Either, Known, New, Old, Page, Phase, Stored};
 
 const PAGE: usize = 2;
 
@@ -38,6 +38,7 @@ pub(crate) struct Memory {
     pub(crate) loses_answer: Cell<bool>,
     /// Makes `find` return the record with this key.
     pub(crate) wrong_index: Cell<Option<usize>>,
+    pub(crate) recorded_phase: Cell<Option<Phase>>,
 }
 
 impl Memory {
@@ -92,6 +93,10 @@ impl BackfillStore<u32, u32> for &Memory {
         *fields = *ids;
         if self.loses_answer.take() { Err("timed out") } else { Ok(true) }
     }
+
+    fn recorded_phase(&mut self) -> Result<Option<Phase>, &'static str> {
+        Ok(self.recorded_phase.get())
+    }
 }
 
 /// Yields once before each request, so that a test can act between any two of them.
@@ -121,6 +126,10 @@ impl AsyncBackfillStore<u32, u32> for Slow<'_> {
     async fn replace(&mut self, read: &Entry, ids: &Ids) -> Result<bool, &'static str> {
         yield_once().await;
         self.0.replace(read, ids)
+    }
+
+    async fn recorded_phase(&mut self) -> Result<Option<Phase>, &'static str> {
+        self.0.recorded_phase()
     }
 }
 

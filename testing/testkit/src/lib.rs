@@ -30,6 +30,7 @@
 //! | a generator that depends on random bits | [`drawn`] |
 //! | the ids of your own simulation | [`Oracle`] |
 //! | ids in the child of a real fork (feature `fork`) | `in_child` |
+//! | a store for the backfill of dual write (feature `dual`) | `backfill_store` |
 //!
 //! If a generator breaks a promise, the suite panics. The message shows the values, and the
 //! schedule of events that led there. [`replay`] runs the schedule of a given seed again. If the
@@ -44,6 +45,8 @@
 #[doc = include_str!("../README.md")]
 pub struct Readme;
 
+#[cfg(feature = "dual")]
+mod backfill;
 mod checks;
 mod conformance;
 mod crowd;
@@ -75,6 +78,8 @@ mod vectors;
 mod violation;
 mod worker;
 
+#[cfg(feature = "dual")]
+pub use backfill::{Sample, backfill_store, backfill_store_async};
 pub use conformance::{erased, generator, lane, positional, replay};
 pub use deadline::{Deadline, eventually};
 pub use drawn::drawn;

@@ -10,4 +10,5 @@ mod reads;
 mod references;
 mod simulation;
 mod stale;
+mod store_check;
 mod writes;

@@ -1,0 +1,212 @@
+//! The user's store and functions behind one trait, and two ways to make two writes race.
+
+use std::fmt::Debug;
+use std::future::poll_fn;
+use std::marker::PhantomData;
+use std::panic::resume_unwind;
+use std::pin::pin;
+use std::sync::Barrier;
+use std::task::Poll;
+use std::thread;
+
+use idgen_dual::{AsyncBackfillStore, BackfillStore, Either, Known, New, Old, Page, Stored};
+
+use crate::{Violation, block_on};
+
+/// A record that [`backfill_store`](crate::backfill_store) asks your test to put or delete.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Sample<O, N> {
+    /// The record's old id. It never changes, so it can serve as the key.
+    pub old: O,
+    /// The record's new id, if it has one.
+    pub new: Option<N>,
+    /// `None` for a record that references can lead to, such as a customer. Otherwise the record
+    /// holds a reference with these ids, as an order does. The reference's target need not exist.
+    pub reference: Option<Known<O, N>>,
+}
+
+impl<O: Clone, N: Clone> Sample<O, N> {
+    /// The record's own ids.
+    #[must_use]
+    pub fn ids(&self) -> Known<O, N> {
+        Known { old: Some(Old(self.old.clone())), new: self.new.clone().map(New) }
+    }
+}
+
+pub(super) type Ids<C> = Known<<C as Client>::Old, <C as Client>::New>;
+pub(super) type Record<C> = Sample<<C as Client>::Old, <C as Client>::New>;
+pub(super) type Entry<C> = Stored<<C as Client>::Location, <C as Client>::Old, <C as Client>::New>;
+pub(super) type Entries<C> = Page<<C as Client>::Location, <C as Client>::Old, <C as Client>::New>;
+pub(super) type Outcome<T = ()> = Result<T, Violation>;
+
+/// A write of the backfill or of the app.
+pub(super) enum Write<'a, C: Client> {
+    Replace(&'a Entry<C>, &'a Ids<C>),
+    Put(&'a Record<C>),
+    Delete(&'a Record<C>),
+}
+
+/// One connection to the store.
+pub(super) trait Client: Sized {
+    type Old: Clone + Debug + PartialEq;
+    type New: Clone + Debug + PartialEq;
+    type Location: Debug;
+
+    async fn page(&mut self, cursor: Option<&str>) -> Outcome<Entries<Self>>;
+
+    async fn find(
+        &mut self,
+        reference: &Self::Location,
+        id: Either<Self::Old, Self::New>,
+    ) -> Outcome<Option<Entry<Self>>>;
+
+    /// Returns whether the store says that it made the write.
+    async fn write(&mut self, write: Write<'_, Self>) -> Outcome<bool>;
+}
+
+pub(super) struct Connection<'a, S, O, N, P, D> {
+    store: S,
+    put: &'a P,
+    delete: &'a D,
+    ids: PhantomData<fn(O, N)>,
+}
+
+impl<'a, S, O, N, P, D> Connection<'a, S, O, N, P, D> {
+    pub(super) fn new(store: S, put: &'a P, delete: &'a D) -> Self {
+        Self { store, put, delete, ids: PhantomData }
+    }
+}
+
+impl<S, O, N, P, D> Client for Connection<'_, S, O, N, P, D>
+where
+    S: AsyncBackfillStore<O, N, Error: Debug>,
+    O: Clone + Debug + PartialEq,
+    N: Clone + Debug + PartialEq,
+    P: AsyncFn(&mut S, &Sample<O, N>) -> Result<(), S::Error>,
+    D: AsyncFn(&mut S, &Sample<O, N>) -> Result<(), S::Error>,
+{
+    type Old = O;
+    type New = N;
+    type Location = S::Location;
+
+    async fn page(&mut self, cursor: Option<&str>) -> Outcome<Entries<Self>> {
+        named("page", self.store.page(cursor).await)
+    }
+
+    async fn find(
+        &mut self,
+        reference: &S::Location,
+        id: Either<O, N>,
+    ) -> Outcome<Option<Entry<Self>>> {
+        named("find", self.store.find(reference, id).await)
+    }
+
+    async fn write(&mut self, write: Write<'_, Self>) -> Outcome<bool> {
+        let store = &mut self.store;
+        match write {
+            Write::Replace(read, ids) => named("replace", store.replace(read, ids).await),
+            Write::Put(sample) => named("put", (self.put)(store, sample).await).map(|()| true),
+            Write::Delete(sample) => {
+                named("delete", (self.delete)(store, sample).await).map(|()| true)
+            }
+        }
+    }
+}
+
+fn named<T>(function: &str, result: Result<T, impl Debug>) -> Outcome<T> {
+    result.map_err(|error| Violation::new(format!("`{function}` failed: {error:?}")))
+}
+
+/// Presents a blocking store as an asynchronous one whose futures are always ready.
+pub(super) struct Blocking<S>(pub(super) S);
+
+impl<O, N, S: BackfillStore<O, N>> AsyncBackfillStore<O, N> for Blocking<S> {
+    type Location = S::Location;
+    type Error = S::Error;
+
+    async fn page(&mut self, cursor: Option<&str>) -> Result<Page<S::Location, O, N>, S::Error> {
+        self.0.page(cursor)
+    }
+
+    async fn find(
+        &mut self,
+        reference: &S::Location,
+        id: Either<O, N>,
+    ) -> Result<Option<Stored<S::Location, O, N>>, S::Error> {
+        self.0.find(reference, id)
+    }
+
+    async fn replace(
+        &mut self,
+        read: &Stored<S::Location, O, N>,
+        ids: &Known<O, N>,
+    ) -> Result<bool, S::Error> {
+        self.0.replace(read, ids)
+    }
+}
+
+/// Two connections to one store.
+pub(super) trait Pair {
+    type Client: Client;
+
+    fn clients(&mut self) -> &mut [Self::Client; 2];
+
+    /// Begins one write on each connection at the same moment.
+    async fn race(&mut self, writes: [Write<'_, Self::Client>; 2]) -> [Outcome<bool>; 2];
+}
+
+/// Blocking connections, which race on two threads.
+pub(super) struct Threads<C>(pub(super) [C; 2]);
+
+impl<C: Client<Old: Sync, New: Sync, Location: Sync> + Send> Pair for Threads<C> {
+    type Client = C;
+
+    fn clients(&mut self) -> &mut [C; 2] {
+        &mut self.0
+    }
+
+    async fn race(&mut self, [first, second]: [Write<'_, C>; 2]) -> [Outcome<bool>; 2] {
+        let start = Barrier::new(2);
+        let run = |client: &mut C, write| {
+            start.wait();
+            block_on(client.write(write))
+        };
+        let [one, other] = &mut self.0;
+        thread::scope(|scope| {
+            [scope.spawn(|| run(one, first)), scope.spawn(|| run(other, second))]
+                .map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)))
+        })
+    }
+}
+
+/// Asynchronous connections, which race within one task.
+pub(super) struct Tasks<C>(pub(super) [C; 2]);
+
+impl<C: Client> Pair for Tasks<C> {
+    type Client = C;
+
+    fn clients(&mut self) -> &mut [C; 2] {
+        &mut self.0
+    }
+
+    async fn race(&mut self, [first, second]: [Write<'_, C>; 2]) -> [Outcome<bool>; 2] {
+        let [one, other] = &mut self.0;
+        let mut writes = [pin!(one.write(first)), pin!(other.write(second))];
+        let mut answers = [None, None];
+        poll_fn(|context| {
+            for (write, answer) in writes.iter_mut().zip(&mut answers) {
+                if answer.is_none()
+                    && let Poll::Ready(ready) = write.as_mut().poll(context)
+                {
+                    *answer = Some(ready);
+                }
+            }
+            match &answers {
+                [Some(first), Some(second)] => Poll::Ready([first.clone(), second.clone()]),
+                _ => Poll::Pending,
+            }
+        })
+        .await
+    }
+}

@@ -1,0 +1,94 @@
+//! Checks a store against the rules that the backfill of dual write relies on.
+//!
+//! The checks are asynchronous code. For a blocking store, each of their futures is ready at once.
+
+mod client;
+mod pages;
+mod races;
+mod replace;
+mod trial;
+
+use std::fmt::Debug;
+
+use idgen_dual::{AsyncBackfillStore, BackfillStore};
+
+pub use client::Sample;
+use client::{Blocking, Client, Connection, Pair, Tasks, Threads};
+use trial::Trial;
+
+use crate::{Violation, block_on};
+
+/// Checks that a [`BackfillStore`] keeps the rules of its trait.
+///
+/// - `open` connects to a store, which must be empty at first. The check opens two connections.
+/// - `mint` returns an old and a new id that it has not returned before.
+/// - `put` stores a [`Sample`] in one atomic write, as the app would. It replaces the record that
+///   has the same old id.
+/// - `delete` removes that record.
+///
+/// The check finds a `replace` that is unconditional, compares only one field, inserts or loses a
+/// race, a `find` that misses records, and pages that skip records. It writes until a pass has
+/// several pages, but at most 8,192 records at a time, so use small pages. If the store passes, it
+/// is empty again.
+///
+/// The check runs each kind of race 100 times. It can miss a gap between a read and a write that is
+/// much shorter than a request to a server.
+///
+/// # Panics
+/// If the store breaks a rule or returns an error. The message names the rule.
+///
+/// # Example
+/// `examples/dual_redis/check.rs` in the repository checks a store on Redis.
+#[track_caller]
+pub fn backfill_store<S, O, N>(
+    mut open: impl FnMut() -> S,
+    mint: impl FnMut() -> (O, N),
+    put: impl Fn(&mut S, &Sample<O, N>) -> Result<(), S::Error> + Sync,
+    delete: impl Fn(&mut S, &Sample<O, N>) -> Result<(), S::Error> + Sync,
+) where
+    S: BackfillStore<O, N, Error: Debug, Location: Sync> + Send,
+    O: Clone + Debug + PartialEq + Sync,
+    N: Clone + Debug + PartialEq + Sync,
+{
+    let put = async |store: &mut Blocking<S>, sample: &Sample<O, N>| put(&mut store.0, sample);
+    let delete =
+        async |store: &mut Blocking<S>, sample: &Sample<O, N>| delete(&mut store.0, sample);
+    let clients = [(); 2].map(|()| Connection::new(Blocking(open()), &put, &delete));
+    report(block_on(check(Threads(clients), mint)));
+}
+
+/// Like [`backfill_store`], for an [`AsyncBackfillStore`] on any runtime.
+///
+/// # Panics
+/// If the store breaks a rule or returns an error. The message names the rule.
+pub async fn backfill_store_async<S, O, N>(
+    mut open: impl AsyncFnMut() -> S,
+    mint: impl FnMut() -> (O, N),
+    put: impl AsyncFn(&mut S, &Sample<O, N>) -> Result<(), S::Error>,
+    delete: impl AsyncFn(&mut S, &Sample<O, N>) -> Result<(), S::Error>,
+) where
+    S: AsyncBackfillStore<O, N, Error: Debug>,
+    O: Clone + Debug + PartialEq,
+    N: Clone + Debug + PartialEq,
+{
+    let clients = [open().await, open().await].map(|store| Connection::new(store, &put, &delete));
+    report(check(Tasks(clients), mint).await);
+}
+
+async fn check<C: Client>(
+    pair: impl Pair<Client = C>,
+    mut mint: impl FnMut() -> (C::Old, C::New),
+) -> Result<(), Violation> {
+    let mut trial = Trial::begin(pair, &mut mint).await?;
+    // The other checks read through pages, so a fault of the pages must be found first.
+    pages::check(&mut trial).await?;
+    replace::check(&mut trial).await?;
+    races::check(&mut trial).await
+}
+
+#[track_caller]
+fn report(outcome: Result<(), Violation>) {
+    if let Err(violation) = outcome {
+        panic!("{violation}");
+    }
+}

@@ -3,13 +3,14 @@
 //!
 //! `cargo run -p idgen-examples --example dual_redis --features redis -- redis://127.0.0.1:6379`
 
+mod check;
 mod instance;
 mod store;
 
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread;
 
-use idgen::dual::{Backfill, Phase};
+use idgen::dual::{Backfill, BackfillError, Dual, Phase};
 use idgen::prelude::*;
 
 use crate::instance::{Instance, Ledger, ORDERS};
@@ -29,15 +30,18 @@ const ROUTE: [Phase; 5] = [
 /// An instance confirms a phase after this many requests in it.
 const REQUESTS: usize = 30;
 
-/// Stands for an instance's settings, and for its report that it has switched.
+/// Tells an instance to read the phase from Redis again, and receives its report that it has switched.
 struct Control {
-    setting: Sender<Phase>,
+    reload: Sender<()>,
     switched: Receiver<()>,
 }
 
 fn main() -> Result<(), Error> {
     let address = std::env::args().nth(1).ok_or("give the address of a Redis, as redis://HOST")?;
     let prefix = format!("dual-redis-{}", UuidV7::generate());
+    check::check_store(&address, &prefix)?;
+    println!("the store passes the check");
+
     let ledger = Ledger::new();
     let start = |seed| Instance::start(Shop::connect(&address, &prefix)?, &ledger, seed);
 
@@ -49,10 +53,10 @@ fn main() -> Result<(), Error> {
         let mut threads = Vec::new();
         for seed in 1..=INSTANCES {
             let instance = start(seed)?;
-            let (setting, settings) = channel();
+            let (reload, reloads) = channel();
             let (confirm, switched) = channel();
-            controls.push(Control { setting, switched });
-            threads.push(scope.spawn(move || keep_serving(instance, &settings, &confirm)));
+            controls.push(Control { reload, switched });
+            threads.push(scope.spawn(move || keep_serving(instance, &reloads, &confirm)));
         }
         let migrated = migrate(&mut operator, &controls);
         drop(controls); // ends the instances
@@ -77,17 +81,28 @@ fn migrate(operator: &mut Instance<'_>, controls: &[Control]) -> Result<(), Erro
             if phase.needs_clean_pass(to) {
                 backfill(operator, to)?;
             }
+            operator.shop.set_phase(to)?;
             // One instance switches after the other, so two phases run side by side.
             for control in controls {
-                control.setting.send(to)?;
+                control.reload.send(())?;
                 control.switched.recv()?;
             }
             operator.ids.try_set_phase(to)?;
             phase = to;
         }
+        run_stale_job(&mut operator.shop)?;
         operator.check_all()?;
     }
     Ok(())
+}
+
+/// Runs a job that has stayed in `backfilling`. The phase in Redis must stop it.
+fn run_stale_job(shop: &mut Shop) -> Result<(), Error> {
+    let ids = Dual::new(UuidV4::generate, Ids::<Snowflake>::from_env()?, Phase::Backfilling);
+    match Backfill::new(&ids).next_page(shop) {
+        Err(BackfillError::OtherPhase { .. }) => Ok(()),
+        outcome => Err(format!("a stale job was not stopped: {outcome:?}").into()),
+    }
 }
 
 /// Repeats the backfill until a pass allows the phase `to`.
@@ -105,14 +120,14 @@ fn backfill(Instance { ids, shop, .. }: &mut Instance<'_>, to: Phase) -> Result<
 /// Serves requests until the operator is done, and returns their number.
 fn keep_serving(
     mut instance: Instance<'_>,
-    settings: &Receiver<Phase>,
+    reloads: &Receiver<()>,
     confirm: &Sender<()>,
 ) -> Result<usize, Error> {
     let mut requests = 0;
     loop {
-        match settings.try_recv() {
-            Ok(phase) => {
-                instance.ids.try_set_phase(phase)?;
+        match reloads.try_recv() {
+            Ok(()) => {
+                instance.ids.try_set_phase(instance.shop.phase()?)?;
                 (0..REQUESTS).try_for_each(|_| instance.serve())?;
                 requests += REQUESTS;
                 confirm.send(())?;

@@ -1,11 +1,13 @@
-//! Customers and orders in Redis, and the three functions that the backfill needs.
+//! Customers and orders in Redis, and the functions that the backfill needs.
 //!
 //! A record is a hash with the fields `old` and `new`. An order also has `customer_old` and
 //! `customer_new`. A record's key never changes, and one hash for each kind leads from ids to keys.
+//! One more key holds the phase, for the instances and the backfill.
 
+use std::fmt::Display;
 use std::str::FromStr;
 
-use idgen::dual::{BackfillStore, Change, Either, Known, New, Old, Page, Stored, Update};
+use idgen::dual::{BackfillStore, Change, Either, Known, New, Old, Page, Phase, Stored, Update};
 use idgen::prelude::*;
 use redis::{Commands, Connection};
 
@@ -58,15 +60,39 @@ impl Shop {
         Ok(Self { redis: redis::Client::open(address)?.get_connection()?, prefix: prefix.into() })
     }
 
-    /// Stores a new record with all its ids in one transaction, and returns its key.
+    pub(crate) fn phase(&mut self) -> Result<Phase, Error> {
+        let name = self.redis.get(self.key("settings", "phase"))?;
+        Ok(parse(name)?.unwrap_or(Phase::Planned))
+    }
+
+    pub(crate) fn set_phase(&mut self, phase: Phase) -> Result<(), Error> {
+        Ok(self.redis.set(self.key("settings", "phase"), phase.name())?)
+    }
+
+    /// Stores a new record, and returns its key.
     pub(crate) fn insert(&mut self, kind: &str, ids: Pair) -> Result<String, Error> {
-        let key = format!("{}:{kind}:{}", self.prefix, UuidV7::generate());
-        let mut write = redis::pipe();
-        for (field, id) in OWN.into_iter().zip(texts(&ids)).filter(|(_, id)| !id.is_empty()) {
-            write.hset(&key, field, &id).hset(self.index(kind), &id, &key);
-        }
-        write.atomic().exec(&mut self.redis)?;
+        let key = self.key(kind, UuidV7::generate());
+        self.put(kind, &key, ids, None)?;
         Ok(key)
+    }
+
+    /// Stores a whole record in one transaction.
+    pub(crate) fn put(
+        &mut self,
+        kind: &str,
+        key: &str,
+        ids: Pair,
+        buyer: Option<Pair>,
+    ) -> Result<(), Error> {
+        let mut write = redis::pipe();
+        write.del(key);
+        for (field, id) in filled(OWN, &ids) {
+            write.hset(key, field, &id).hset(self.index(kind), &id, key);
+        }
+        for (field, id) in buyer.iter().flat_map(|ids| filled(BUYER, ids)) {
+            write.hset(key, field, id);
+        }
+        Ok(write.atomic().exec(&mut self.redis)?)
     }
 
     /// An entry of the index may outlive its record, so `find` also reads the record.
@@ -106,8 +132,12 @@ impl Shop {
         keys.iter().try_for_each(|key| self.delete(key))
     }
 
+    pub(crate) fn key(&self, kind: &str, name: impl Display) -> String {
+        format!("{}:{kind}:{name}", self.prefix)
+    }
+
     fn index(&self, kind: &str) -> String {
-        format!("{}:index:{kind}", self.prefix)
+        self.key("index", kind)
     }
 
     /// Reads two fields for the backfill. Returns `None` if both are missing.
@@ -133,7 +163,7 @@ impl BackfillStore<Uuid, Flake> for Shop {
         let next = (next != "0").then_some(next);
         let mut page = Page { records: Vec::new(), references: Vec::new(), next };
         for key in keys {
-            let is_kind = |kind: &&str| key.starts_with(&format!("{}:{kind}:", self.prefix));
+            let is_kind = |kind: &&str| key.starts_with(&self.key(kind, ""));
             let Some(kind) = [CUSTOMER, ORDER].into_iter().find(is_kind) else { continue };
             page.records.extend(self.stored(Location { kind, key: key.clone(), fields: OWN })?);
             if kind == ORDER {
@@ -162,6 +192,10 @@ impl BackfillStore<Uuid, Flake> for Shop {
         }
         Ok(script.query(&mut self.redis)?)
     }
+
+    fn recorded_phase(&mut self) -> Result<Option<Phase>, Error> {
+        self.phase().map(Some)
+    }
 }
 
 fn add_change(write: &mut redis::Pipeline, key: &str, field: &str, change: Change<impl ToString>) {
@@ -177,6 +211,11 @@ fn texts(ids: &Pair) -> [String; 2] {
     let old = ids.old.map(|Old(id)| id.to_string());
     let new = ids.new.map(|New(id)| id.to_string());
     [old.unwrap_or_default(), new.unwrap_or_default()]
+}
+
+/// The fields that have an id, with its text.
+fn filled<'a>(fields: [&'a str; 2], ids: &Pair) -> impl Iterator<Item = (&'a str, String)> {
+    fields.into_iter().zip(texts(ids)).filter(|(_, id)| !id.is_empty())
 }
 
 fn parse<T: FromStr>(text: Option<String>) -> Result<Option<T>, T::Err> {

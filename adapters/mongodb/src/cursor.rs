@@ -1,0 +1,43 @@
+//! Where a pass continues, as a text that a job can save.
+
+use mongodb::bson::{Bson, Document, doc};
+
+use crate::Error;
+
+/// Its text is a BSON document in hexadecimal digits, which keeps the exact type of any `_id`.
+pub(crate) struct Cursor {
+    pub(crate) collection: String,
+    /// The last `_id` that was read. `None` at the beginning of the collection.
+    pub(crate) after: Option<Bson>,
+}
+
+impl Cursor {
+    pub(crate) fn start_of(collection: &str) -> Self {
+        Self { collection: collection.into(), after: None }
+    }
+
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let mut fields = Document::from_reader(hex::decode(text.trim()).ok()?.as_slice()).ok()?;
+        let collection = fields.get_str("collection").ok()?.into();
+        Some(Self { collection, after: fields.remove("after") })
+    }
+
+    pub(crate) fn text(self) -> Result<String, Error> {
+        let mut fields = doc! { "collection": self.collection };
+        fields.extend(self.after.map(|key| ("after".to_owned(), key)));
+        let mut bytes = Vec::new();
+        fields.to_writer(&mut bytes).map_err(mongodb::error::Error::from)?;
+        Ok(hex::encode(bytes))
+    }
+
+    /// The filter for the rest of the collection.
+    ///
+    /// A plain `$gt` matches only values of one type. Within `$expr`, it compares all types in the
+    /// order of the index, and uses that index from MongoDB 5.0 on.
+    pub(crate) fn filter(&self) -> Document {
+        match &self.after {
+            Some(key) => doc! { "$expr": { "$gt": ["$_id", { "$literal": key }] } },
+            None => Document::new(),
+        }
+    }
+}

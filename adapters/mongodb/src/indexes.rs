@@ -1,0 +1,138 @@
+//! Checks that the collections and their indexes exist, and creates the indexes.
+
+use mongodb::IndexModel;
+use mongodb::bson::{Bson, Document, doc};
+use mongodb::options::{IndexOptions, ReadPreference};
+
+use crate::{Error, MongoStore};
+
+/// An index for lookups of records by one id.
+struct Needed<'a> {
+    collection: &'a str,
+    field: String,
+    is_unique: bool,
+}
+
+impl<O, N> MongoStore<O, N> {
+    /// Checks that each collection exists, and that the records' fields have indexes. The first page
+    /// of each pass does this too.
+    ///
+    /// An index counts if it begins with the field, is not hidden, and has the collection's
+    /// collation. If it is partial, its filter must be `{ FIELD: { $exists: true } }`.
+    ///
+    /// # Errors
+    /// If the server fails, a collection or an index is missing, or two `Fields` use one field for
+    /// their new ids.
+    pub async fn check(&self) -> Result<(), Error> {
+        match self.missing_indexes().await?.into_iter().next() {
+            Some(Needed { collection, field, .. }) => {
+                Err(Error::MissingIndex { collection: collection.into(), field })
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Creates the indexes that [`check`](Self::check) misses, and waits until they are built.
+    ///
+    /// Each is partial, so that records may lack the id. The index of new ids is also unique, except
+    /// in an array: there, all elements that lack the id would collide.
+    ///
+    /// # Errors
+    /// As `check`, except for a missing index.
+    pub async fn create_indexes(&self) -> Result<(), Error> {
+        for Needed { collection, field, is_unique } in self.missing_indexes().await? {
+            // The default name could be that of an index that does not count.
+            let options = IndexOptions::builder()
+                .name(format!("idgen_{field}"))
+                .unique(is_unique)
+                .partial_filter_expression(doc! { &field: { "$exists": true } });
+            let index = IndexModel::builder().keys(doc! { field: 1 }).options(options.build());
+            self.on_primary(collection).create_index(index.build()).await?;
+        }
+        Ok(())
+    }
+
+    async fn missing_indexes(&self) -> Result<Vec<Needed<'_>>, Error> {
+        self.check_fields()?;
+        let mut missing = Vec::new();
+        for collection in self.collections() {
+            let collation = self.options_of(collection).await?.remove("collation");
+            let indexes = self.list(doc! { "listIndexes": collection }).await?;
+            missing.extend(self.needed_indexes(collection).filter(|needed| {
+                !indexes.iter().any(|index| serves(index, &needed.field, collation.as_ref()))
+            }));
+        }
+        Ok(missing)
+    }
+
+    fn needed_indexes<'a>(&self, collection: &'a str) -> impl Iterator<Item = Needed<'a>> {
+        let records = self.records.iter().map(|fields| &fields.paths);
+        records.filter(move |paths| paths.collection == collection).flat_map(move |paths| {
+            [(&paths.old, false), (&paths.new, paths.arrays.is_empty())].map(
+                |(field, is_unique)| Needed {
+                    collection,
+                    field: paths.for_query(field),
+                    is_unique,
+                },
+            )
+        })
+    }
+
+    /// Without fields, every pass would be clean. With a shared field, none would be.
+    fn check_fields(&self) -> Result<(), Error> {
+        let all = Vec::from_iter(self.all_fields().map(|fields| &fields.paths));
+        if all.is_empty() {
+            return Err(Error::Invalid("the store has no fields; call `records`".into()));
+        }
+        for (index, one) in all.iter().enumerate() {
+            let new = one.for_query(&one.new);
+            let others = all.iter().enumerate().filter(|(other, _)| *other != index);
+            for (_, other) in others.filter(|(_, other)| other.collection == one.collection) {
+                if [&other.old, &other.new].iter().any(|field| other.for_query(field) == new) {
+                    return Err(Error::Invalid(format!(
+                        "the fields {one} and the fields {other} both use {new}; give each new id \
+                         a field of its own"
+                    )));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if the collection does not exist, because a pass over a misspelt name would be clean.
+    async fn options_of(&self, collection: &str) -> Result<Document, Error> {
+        let found = self.list(doc! { "listCollections": 1, "filter": { "name": collection } });
+        let found = found.await?.pop().ok_or_else(|| {
+            Error::Invalid(format!(
+                "the database {} has no collection {collection}; correct the name, or create the \
+                 collection",
+                self.database.name()
+            ))
+        })?;
+        Ok(found.get_document("options").cloned().unwrap_or_default())
+    }
+
+    /// Runs a command that lists documents. The driver's own types for them cannot be compared.
+    async fn list(&self, command: Document) -> Result<Vec<Document>, Error> {
+        let command = self.database.run_cursor_command(command);
+        let mut found = command.selection_criteria(ReadPreference::Primary.into()).await?;
+        let mut documents = Vec::new();
+        while found.advance().await? {
+            documents.push(found.deserialize_current()?);
+        }
+        Ok(documents)
+    }
+}
+
+/// Whether the server can use this index to find any value of the field.
+fn serves(index: &Document, field: &str, collation: Option<&Bson>) -> bool {
+    let first_key = index.get_document("key").ok().and_then(|keys| keys.iter().next());
+    // A text in place of the direction names a special kind of index.
+    let leads = first_key
+        .is_some_and(|(key, kind)| key == field && matches!(kind.as_str(), None | Some("hashed")));
+    let filter = index.get_document("partialFilterExpression").ok();
+    leads
+        && filter.is_none_or(|filter| *filter == doc! { field: { "$exists": true } })
+        && !index.get_bool("hidden").unwrap_or(false)
+        && index.get("collation") == collation
+}

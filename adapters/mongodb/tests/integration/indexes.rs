@@ -1,0 +1,94 @@
+//! What must exist before a pass.
+
+use idgen::dual::Phase;
+use idgen::prelude::*;
+use idgen_mongodb::{BsonId, Error, Fields, MongoStore};
+use mongodb::bson::{Document, doc};
+
+use crate::server::{Uuid, database, go_to, insert, pass, prepared, shop};
+
+#[tokio::test]
+async fn a_pass_names_a_missing_collection_and_a_missing_index() {
+    let database = database().await;
+    let mut store = shop::<i32>(&database, "buyer", "buyerUuid");
+    go_to(&store, Phase::Backfilling).await;
+    insert(&database, "customers", [doc! { "_id": 7 }]).await;
+    let error = pass(&mut store).await.unwrap_err().to_string();
+    assert!(error.contains("has no collection orders"), "{error}");
+    database.create_collection("orders").await.unwrap();
+    let error = pass(&mut store).await.unwrap_err().to_string();
+    assert!(error.contains("customers has no index for lookups by uuid"), "{error}");
+    store.create_indexes().await.unwrap();
+    assert_eq!(pass(&mut store).await.unwrap().repaired, 1);
+}
+
+#[tokio::test]
+async fn the_index_of_new_ids_is_unique_and_partial() {
+    let database = database().await;
+    prepared(&database, shop::<i32>(&database, "buyer", "buyerUuid"), 9).await;
+    let customer = doc! { "uuid": UuidV7::generate().to_bson() };
+    insert(&database, "customers", [doc! {}, doc! {}, customer.clone()]).await;
+    let error = database.collection("customers").insert_one(customer).await.unwrap_err();
+    assert!(error.to_string().contains("duplicate key"), "{error}");
+}
+
+/// The server's planner is the reference.
+#[tokio::test]
+async fn an_index_counts_only_if_the_server_uses_it() {
+    let database = database().await;
+    let customers = Fields::<i32, String>::new("customers", "_id", "key").unwrap();
+    let store = MongoStore::new(&database, "test").records(&customers);
+    for mut index in [
+        doc! { "key": { "key": -1, "name": 1 } },
+        doc! { "key": { "key": "hashed" } },
+        doc! { "key": { "key": 1 }, "sparse": true },
+        doc! { "key": { "key": 1 }, "partialFilterExpression": { "key": { "$exists": true } } },
+        doc! { "key": { "name": 1, "key": 1 } },
+        doc! { "key": { "key": "text" } },
+        doc! { "key": { "key": 1 }, "hidden": true },
+        doc! { "key": { "key": 1 }, "collation": { "locale": "en" } },
+        doc! { "key": { "key": 1 }, "partialFilterExpression": { "active": true } },
+        doc! { "key": { "key": 1 }, "partialFilterExpression": { "key": { "$type": "string" } } },
+    ] {
+        index.insert("name", "key_1");
+        database
+            .run_command(doc! { "createIndexes": "customers", "indexes": [&index] })
+            .await
+            .unwrap();
+        let explain = doc! { "explain": { "find": "customers", "filter": { "key": "a" } } };
+        let plan = database.run_command(explain).await.unwrap().to_string();
+        let is_missing = matches!(store.check().await, Err(Error::MissingIndex { .. }));
+        assert_eq!(is_missing, plan.contains("COLLSCAN"), "{index}");
+        store.create_indexes().await.unwrap();
+        store.check().await.unwrap();
+        database.collection::<Document>("customers").drop().await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_collection_may_have_a_collation() {
+    let database = database().await;
+    let collation = doc! { "locale": "en", "strength": 2 };
+    database.run_command(doc! { "create": "customers", "collation": collation }).await.unwrap();
+    insert(&database, "customers", ["a", "B", "c"].map(|key| doc! { "_id": key })).await;
+    insert(&database, "orders", [doc! { "buyer": "B" }]).await;
+    let mut store =
+        shop::<String>(&database, "buyer", "buyerUuid").page_size(1.try_into().unwrap());
+    store.create_indexes().await.unwrap();
+    go_to(&store, Phase::Backfilling).await;
+    assert_eq!(pass(&mut store).await.unwrap().repaired, 4);
+    insert(&database, "orders", [doc! { "buyer": "b" }]).await;
+    let error = pass(&mut store).await.unwrap_err().to_string();
+    assert!(error.contains("only by the collation"), "{error}");
+}
+
+#[tokio::test]
+async fn a_store_needs_fields_that_do_not_collide() {
+    let database = database().await;
+    let store = MongoStore::<i32, Uuid>::new(&database, "test");
+    assert!(store.check().await.unwrap_err().to_string().contains("has no fields"));
+    let orders = Fields::new("orders", "_id", "uuid").unwrap();
+    let parent = Fields::new("orders", "parent", "uuid").unwrap();
+    let error = store.references(&parent, &orders).check().await.unwrap_err();
+    assert!(error.to_string().contains("both use uuid"), "{error}");
+}

@@ -1,0 +1,11 @@
+//! The adapter on a real MongoDB. `scripts/test mongodb` starts one, and runs these tests.
+
+#![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test ends where it fails")]
+
+mod arrays;
+mod backfill;
+mod fields;
+mod indexes;
+mod phase;
+mod scale;
+mod server;

@@ -1,0 +1,53 @@
+# The step `mongodb`: the adapter for MongoDB, which has a workspace of its own. Sourced by scripts/test.
+# shellcheck shell=bash disable=SC2154 # scripts/test sets the other variables
+
+step_mongodb() {
+    local adapter=(--manifest-path adapters/mongodb/Cargo.toml)
+    # In a folder of its own, this build makes no other step wait.
+    local -x CARGO_TARGET_DIR=$target_dir/mongodb
+    diff <(lints_of Cargo.toml) <(lints_of adapters/mongodb/Cargo.toml) ||
+        fail "the adapter must have the lints of the root manifest"
+    run cargo fmt "${adapter[@]}" -- --check
+    run cargo clippy --locked "${adapter[@]}" --all-targets -- -D warnings
+    RUSTDOCFLAGS='-D warnings' run cargo doc --locked "${adapter[@]}" --no-deps
+
+    start_mongodb
+    # The tests also initiate the replica set, because the package has no shell.
+    run cargo test --locked "${adapter[@]}"
+    run cargo run --locked "${adapter[@]}" --example shop -- "$IDGEN_TEST_MONGODB"
+    guide_to_mongodb
+    ((!thorough)) || run cargo test --locked "${adapter[@]}" --release --test integration -- --ignored --nocapture
+}
+
+# lints_of MANIFEST: prints the tables of lints.
+lints_of() {
+    awk '/^\[/ { sub(/^\[workspace\./, "["); is_lints = /^\[lints\./ } is_lints && /^[^#]/' "$1"
+}
+
+# Starts the only member of a replica set, and exports its address as IDGEN_TEST_MONGODB.
+start_mongodb() {
+    local programs port data=$scratch/mongodb
+    from_conda 'mongodb=8.*'
+    port=$(free_port)
+    server_folder "$data"
+    start mongodb "${as_server[@]}" "$programs/mongod" --dbpath "$data" --bind_ip 127.0.0.1 --port "$port" \
+        --nounixsocket --replSet idgen --wiredTigerCacheSizeGB 0.5
+    wait_for mongodb listens "$port"
+    export IDGEN_TEST_MONGODB=mongodb://127.0.0.1:$port
+}
+
+# Runs the guide's first program in a new project, which takes the last commit from a git URL.
+guide_to_mongodb() {
+    local page=docs/guides/dual-write-mongodb.md project=$scratch/shop repository=$CARGO_TARGET_DIR/repository.git
+    need_debian git git
+    # Cargo keeps a copy of each repository, so every run uses the same address.
+    rm -rf "$repository"
+    run git clone -q --bare . "$repository"
+    run cargo new -q --vcs none "$project"
+    first_block toml "$page" | sed "s|REPOSITORY|file://$repository|" >>"$project/Cargo.toml"
+    first_block rust "$page" >"$project/src/main.rs"
+    local command=(cargo run --manifest-path "$project/Cargo.toml" --config profile.dev.debug=false)
+    run "${command[@]}" -- "$IDGEN_TEST_MONGODB" | diff - <(first_block text "$page")
+    ((thorough)) || return 0
+    run "${command[@]}" --features mongodb/bson-3 -- "$IDGEN_TEST_MONGODB" | diff - <(first_block text "$page")
+}

@@ -204,7 +204,7 @@ fn check_awaited(fault: Option<Fault>) {
 }
 
 fn assert_names(check: fn(Option<Fault>), fault: Fault, rule: &str) {
-    let panic = catch_unwind(|| check(Some(fault))).expect_err(&format!("{fault:?} passes"));
+    let Err(panic) = catch_unwind(|| check(Some(fault))) else { panic!("{fault:?} passes") };
     let message = panic.downcast_ref::<String>().unwrap();
     assert!(message.contains(rule), "{fault:?}: {message}");
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use idgen::dual::{Backfill, Change, Known, New, Old, Update};
+use idgen::dual::{Backfill, Change, Known, New, Old, Phase, Update};
 use idgen::prelude::*;
 use idgen_mongodb::{BsonId, Fields, MongoStore};
 use idgen_testkit::{Sample, backfill_store_async};
@@ -220,4 +220,17 @@ async fn an_update_sets_and_erases_in_one_write() {
     let update = buyer.update(Update { old: Change::Set(2), new: Change::Erase });
     database.collection::<Document>("orders").update_one(doc! {}, update).await.unwrap();
     assert_eq!(all(&database, "orders").await, [doc! { "_id": 1, "buyer": { "old": 2_i64 } }]);
+}
+
+#[tokio::test]
+async fn a_job_can_be_a_task_of_its_own() {
+    let database = database().await;
+    let mut store = prepared(&database, shop::<i64>(&database, "buyer", "buyerUuid"), 9).await;
+    insert(&database, "customers", [doc! { "_id": 7 }]).await;
+    let task = tokio::spawn(async move {
+        store.create_indexes().await.unwrap();
+        store.set_phase(Phase::Backfilling).await.unwrap();
+        pass(&mut store).await
+    });
+    assert_eq!(task.await.unwrap().unwrap().repaired, 1);
 }

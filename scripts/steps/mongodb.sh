@@ -46,6 +46,8 @@ guide_to_mongodb() {
     run cargo new -q --vcs none "$project"
     first_block toml "$page" | sed "s|REPOSITORY|file://$repository|" >>"$project/Cargo.toml"
     first_block rust "$page" >"$project/src/main.rs"
+    # With the same versions of dependencies, Cargo reuses most of the build.
+    cp adapters/mongodb/Cargo.lock "$project"
     local command=(cargo run --manifest-path "$project/Cargo.toml" --config profile.dev.debug=false)
     run "${command[@]}" -- "$IDGEN_TEST_MONGODB" | diff - <(first_block text "$page")
     ((thorough)) || return 0

@@ -9,4 +9,6 @@ mod memory;
 mod reads;
 mod references;
 mod simulation;
+mod stale;
+mod store_check;
 mod writes;

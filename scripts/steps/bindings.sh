@@ -1,4 +1,4 @@
-# The steps `bindings`, `python`, `pythons` and `c`. Sourced by scripts/test.
+# The steps `bindings`, `python`, `pythons`, `shipped` and `c`. Sourced by scripts/test.
 
 step_bindings() {
     local name changed edges=(-e 'normal,build')
@@ -102,6 +102,15 @@ step_pythons() {
         PYTHONPYCACHEPREFIX=$scratch/cache run timeout --foreground 600 "$scratch/venv/bin/pytest" --quiet \
             bindings/python/tests/test_{vectors,ids}.py $(form '' bindings/python/tests/test_processes.py)
     done
+}
+
+step_shipped() {
+    local wheel
+    need_debian uwsgi-plugin-python3 uwsgi_python3
+    need_debian binutils objdump
+    build_wheel
+    new_venv "$scratch/venv" /usr/bin/python3 -c bindings/python/requirements.txt pytest 'pyinstaller>=6,<7' "$wheel"
+    PYTHONPYCACHEPREFIX=$scratch/cache run "$scratch/venv/bin/pytest" --quiet bindings/python/shipped
 }
 
 # ---- C and Go ------------------------------------------------------------------------

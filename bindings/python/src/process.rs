@@ -4,10 +4,12 @@ use idgen_binding::Environment;
 use idgen_binding::log::{self, Level};
 use pyo3::prelude::*;
 
+use crate::call::helper;
+
 /// Connects the log, and sets the hooks for forks and the exit. Call it before a handle is opened.
 /// Returns `os.environ`, which lacks what `os.putenv` has set.
 pub(crate) fn prepare(py: Python<'_>) -> PyResult<Environment> {
-    let process = py.import("idgen._process")?;
+    let process = helper(py, "process_hooks")?.call0()?;
     if process.call_method0("prepare")?.is_truthy()? {
         log::connect(Level::Debug, to_logging);
     }

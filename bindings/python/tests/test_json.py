@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pydantic
 import pytest
@@ -174,6 +175,10 @@ def test_the_rest_framework_writes_ids_and_references_as_strings(tmp_path):
     manage(tmp_path, "makemigrations", "shop")
     manage(tmp_path, "migrate")
     manage(tmp_path, "shell", "--command", "import use")
+
+
+def test_each_relation_behaves_as_with_a_plain_bigint(tmp_path):
+    subprocess.run([sys.executable, Path(__file__).with_name("like_django.py")], cwd=tmp_path, check=True, timeout=180)
 
 
 def test_django_ninja_reads_and_writes_ids_as_strings(tmp_path):

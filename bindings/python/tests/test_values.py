@@ -3,6 +3,7 @@
 import json
 import os
 import pickle
+import zipfile
 from datetime import datetime, timezone
 from pathlib import Path
 from uuid import UUID
@@ -35,6 +36,28 @@ def test_reference_times_validity_and_bytes():
     assert idgen.Scheme("snowflake").from_bytes(memoryview(bytes(7) + b"*")) == 42
     with pytest.raises(idgen.InvalidError, match="16 bytes"):
         idgen.Scheme("ulid").from_bytes(b"short")
+
+
+def test_a_time_beyond_a_datetime_is_told_from_none():
+    with pytest.raises(idgen.InvalidError, match="beyond the year 9999"):
+        idgen.time_of("7ZZZZZZZZZZZZZZZZZZZZZZZZZ")
+    with pytest.raises(idgen.InvalidError, match="has no time"):
+        idgen.time_of(idgen.uuid4())
+
+
+def test_a_zip_file_is_named_as_the_cause(python, tmp_path):
+    with zipfile.ZipFile(tmp_path / "app.zip", "w") as archive:
+        for file in Path(idgen.__file__).parent.glob("*.py"):
+            archive.write(file, f"idgen/{file.name}")
+    program = """
+        import sys
+        sys.path.insert(0, sys.argv[1])
+        try:
+            import idgen
+        except ImportError as error:
+            print(error)
+    """
+    assert "from a zip file" in python(program, tmp_path / "app.zip")
 
 
 def test_reference_typeid():

@@ -8,6 +8,7 @@
 7
 """
 
+from idgen import _loading  # noqa: F401 - it must come first
 from idgen._native import (
     Ids,
     PublicIds,

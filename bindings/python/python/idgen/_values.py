@@ -53,9 +53,15 @@ def time_of(id: int | str | UUID, scheme: str | None = None) -> datetime:
             scheme = "ulid"
         else:
             raise InvalidError('the id is no UUID, ULID or TypeID; name its scheme, as in time_of(id, "snowflake")')
-    if (time := named(scheme).inspect(id).time) is None:
+    found = named(scheme).inspect(id)
+    if found.unix_ns is None:
         raise InvalidError(f"this id of {scheme} has no time")
-    return time
+    if found.time is None:
+        raise InvalidError(
+            f"the time of this id lies beyond the year 9999, which is the last that a datetime holds; "
+            f'for its nanoseconds, use Scheme("{scheme}").inspect(id).unix_ns'
+        )
+    return found.time
 
 
 def typeid(prefix: str, id: UUID | str | None = None) -> str:

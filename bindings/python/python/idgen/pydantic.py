@@ -6,9 +6,9 @@ import traceback
 from dataclasses import dataclass
 from functools import cache
 from itertools import islice
-from typing import Annotated, Any, get_args
+from typing import Annotated, Any, SupportsIndex, get_args
 
-from pydantic import PlainSerializer, WithJsonSchema
+from pydantic import WithJsonSchema
 from pydantic_core import core_schema
 
 from idgen._types import ROUNDED, SAFE_INTEGER, allows_json_numbers
@@ -47,7 +47,7 @@ def is_from_request(info: core_schema.ValidationInfo) -> bool:
 
 @dataclass(frozen=True)
 class Bits:
-    """The annotation that validates an id."""
+    """The annotation that validates and serializes an id."""
 
     bits: int
 
@@ -60,7 +60,13 @@ class Bits:
     def __get_pydantic_core_schema__(self, _source: object, _handler: object) -> core_schema.CoreSchema:
         if sqlmodel := sys.modules.get("sqlmodel.main"):
             widen_columns(sqlmodel)
-        return core_schema.with_info_plain_validator_function(self.check)
+        # In a union, the serializer of `int` passes the values of other members on to them.
+        as_text = core_schema.wrap_serializer_function_ser_schema(
+            serialize, schema=core_schema.int_schema(), info_arg=True
+        )
+        return core_schema.with_info_before_validator_function(
+            self.check, core_schema.int_schema(), serialization=as_text
+        )
 
 
 def has_bits(*annotations: object) -> bool:
@@ -83,15 +89,21 @@ def widen_columns(sqlmodel: Any) -> None:
     sqlmodel.get_sqlalchemy_type = column_type
 
 
-def serialize(value: int, info: core_schema.SerializationInfo) -> Any:
-    return str(value) if info.mode_is_json() or context_has(info, "response_status") else value
+def serialize(
+    value: object, as_int: core_schema.SerializerFunctionWrapHandler, info: core_schema.SerializationInfo
+) -> object:
+    # A model that was not validated, such as a table of SQLModel, may hold an integer of NumPy.
+    if isinstance(value, SupportsIndex) and not isinstance(value, int):
+        value = value.__index__()
+    plain = as_int(value)
+    is_text = type(plain) is int and (info.mode_is_json() or context_has(info, "response_status"))
+    return str(plain) if is_text else plain
 
 
-AS_TEXT = PlainSerializer(serialize)
 SCHEMA = WithJsonSchema({"type": "string", "pattern": DECIMAL})
 
-Id64 = Annotated[int, Bits(63), AS_TEXT, SCHEMA]
+Id64 = Annotated[int, Bits(63), SCHEMA]
 """An int in Python and a string in JSON, because JavaScript rounds numbers above 2^53. It fits a bigint."""
 
-UnsignedId64 = Annotated[int, Bits(64), AS_TEXT, SCHEMA]
+UnsignedId64 = Annotated[int, Bits(64), SCHEMA]
 """The same for a layout that uses all 64 bits."""

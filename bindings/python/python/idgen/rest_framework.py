@@ -5,6 +5,7 @@ from contextvars import ContextVar
 from typing import Any
 
 from django.core.exceptions import FieldDoesNotExist
+from django.db.models import ForeignKey
 from rest_framework import serializers
 from rest_framework.request import Request
 
@@ -34,6 +35,26 @@ class IdField(serializers.CharField):
         return self.number.run_validation(data)
 
 
+class IdSlugField(serializers.SlugRelatedField):  # type: ignore[type-arg]
+    """A foreign key whose `to_field` is an id."""
+
+    def to_internal_value(self, data: Any) -> Any:
+        return super().to_internal_value(IdField().to_internal_value(data))
+
+    def to_representation(self, value: Any) -> Any:
+        id = super().to_representation(value)
+        return None if id is None else str(id)
+
+
+class IdChoiceField(serializers.ChoiceField):
+    def to_representation(self, value: Any) -> Any:
+        return str(super().to_representation(value))
+
+
+# The other classes that the framework can choose for an id, and ours in their place.
+OURS: dict[type, Any] = {serializers.SlugRelatedField: IdSlugField, serializers.ChoiceField: IdChoiceField}
+
+
 def holds_ids(model: Any, source: str) -> bool:
     """Whether this path from a model leads to an `IdField`, also through foreign keys."""
     for name in source.split("."):
@@ -45,7 +66,9 @@ def holds_ids(model: Any, source: str) -> bool:
         except FieldDoesNotExist:
             return False
         model = field.related_model
-    return holds_ids(model, "pk") if model else getattr(field, "is_text_in_json", False)
+    if model is None:
+        return getattr(field, "is_text_in_json", False)
+    return holds_ids(model, field.target_field.name if isinstance(field, ForeignKey) else "pk")
 
 
 def get_fields(self: Any) -> Any:
@@ -64,6 +87,8 @@ def get_fields(self: Any) -> Any:
             single.pk_field.bind(name, self)
         elif type(field) in USUAL:
             fields[name] = as_text(field)
+        elif ours := OURS.get(type(field)):
+            fields[name] = ours(**vars(field)["_kwargs"])
     return fields
 
 

@@ -132,7 +132,7 @@ func (id *AnyID) UnmarshalJSON(data []byte) error {
 }
 
 // Value returns the id as an int64, for database/sql. An id of 2^63 or more becomes a decimal text,
-// which an unsigned or numeric column accepts.
+// which an unsigned or numeric column accepts. SQLite would round it there, and needs a TEXT column.
 func (id AnyID) Value() (driver.Value, error) {
 	if id > math.MaxInt64 {
 		return id.String(), nil

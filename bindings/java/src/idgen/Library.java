@@ -30,6 +30,13 @@ final class Library {
     }
 
     static void load() {
+        // A tool that relocates the package rewrites each text that begins with its name.
+        String expected = "_idgen".substring(1);
+        if (!Library.class.getPackageName().equals(expected)) {
+            throw new UnsatisfiedLinkError("the package " + expected + " was relocated to "
+                + Library.class.getPackageName() + ", but the native library finds its classes by their names;"
+                + " exclude the package from the relocations of the Shade or Shadow plugin");
+        }
         String chosen = System.getProperty(PROPERTY);
         try (InputStream library = chosen == null
             ? Library.class.getResourceAsStream("/" + resource()) : new FileInputStream(chosen)) {

@@ -1,5 +1,6 @@
 package idgen;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -198,6 +199,25 @@ class IdsTest {
             Thread.currentThread().setContextClassLoader(new URLClassLoader(jar, null));
             return assertThrows(IdgenException.class, () -> Native.scratchAddress(ByteBuffer.allocateDirect(1)));
         }).get();
+    }
+
+    @Test
+    void aRelocationIsNamed() {
+        // A name of the same length leaves a class file valid.
+        var relocating = new ClassLoader(null) {
+            @Override
+            protected Class<?> findClass(String name) throws ClassNotFoundException {
+                try (var file = Ids.class.getResourceAsStream(name.replace("moved.", "") + ".class")) {
+                    String text = new String(file.readAllBytes(), ISO_8859_1);
+                    byte[] moved = text.replace("idgen/", "moved/").getBytes(ISO_8859_1);
+                    return defineClass(name, moved, 0, moved.length);
+                } catch (IOException cause) {
+                    throw new ClassNotFoundException(name, cause);
+                }
+            }
+        };
+        var error = assertThrows(UnsatisfiedLinkError.class, () -> Class.forName("moved.Native", true, relocating));
+        assertTrue(error.getMessage().contains("idgen was relocated to moved"), error.getMessage());
     }
 
     @Test

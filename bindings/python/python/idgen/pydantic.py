@@ -8,7 +8,7 @@ from functools import cache
 from itertools import islice
 from typing import Annotated, Any, SupportsIndex, get_args
 
-from pydantic import WithJsonSchema
+from pydantic import PlainSerializer, WithJsonSchema
 from pydantic_core import core_schema
 
 from idgen._types import ROUNDED, SAFE_INTEGER, allows_json_numbers
@@ -62,7 +62,7 @@ class Bits:
             widen_columns(sqlmodel)
         # In a union, the serializer of `int` passes the values of other members on to them.
         as_text = core_schema.wrap_serializer_function_ser_schema(
-            serialize, schema=core_schema.int_schema(), info_arg=True
+            serialize_if_int, schema=core_schema.int_schema(), info_arg=True
         )
         return core_schema.with_info_before_validator_function(
             self.check, core_schema.int_schema(), serialization=as_text
@@ -89,16 +89,22 @@ def widen_columns(sqlmodel: Any) -> None:
     sqlmodel.get_sqlalchemy_type = column_type
 
 
-def serialize(
+def serialize(value: int, info: core_schema.SerializationInfo) -> Any:
+    return str(value) if info.mode_is_json() or context_has(info, "response_status") else value
+
+
+def serialize_if_int(
     value: object, as_int: core_schema.SerializerFunctionWrapHandler, info: core_schema.SerializationInfo
 ) -> object:
     # A model that was not validated, such as a table of SQLModel, may hold an integer of NumPy.
     if isinstance(value, SupportsIndex) and not isinstance(value, int):
         value = value.__index__()
     plain = as_int(value)
-    is_text = type(plain) is int and (info.mode_is_json() or context_has(info, "response_status"))
-    return str(plain) if is_text else plain
+    return serialize(plain, info) if type(plain) is int else plain
 
+
+AS_TEXT = PlainSerializer(serialize)
+"""Deprecated: use `Id64`. In a union, this also turns the other members into text."""
 
 SCHEMA = WithJsonSchema({"type": "string", "pattern": DECIMAL})
 

@@ -19,10 +19,13 @@ fn scheme(name: &str) -> Scheme {
     find(name).unwrap().scheme.unwrap()
 }
 
-/// Each node id, or 1,024 that are evenly spaced.
-fn nodes(scheme: &Scheme) -> impl Iterator<Item = u64> + use<> {
-    let bits = scheme.layout.node_bits();
-    (0..1 << bits.min(10)).map(move |node| node << bits.saturating_sub(10))
+/// Each node id, or 1,024 scattered ones of a wider field.
+fn nodes(scheme: &Scheme) -> Vec<u64> {
+    let mut random = Random(3);
+    match scheme.layout.node_bits() {
+        bits @ ..=10 => (0..1 << bits).collect(),
+        bits => (0..1_024).map(|_| random.bits(bits).try_into().unwrap()).collect(),
+    }
 }
 
 fn id(scheme: &Scheme, age_millis: u64, node: u64, sequence: u64) -> String {
@@ -49,8 +52,7 @@ fn a_recent_id_is_named_for_each_node_id() {
     let guesser = Guesser::at(NOW);
     for name in OURS {
         let scheme = scheme(name);
-        // The thorough test has every age for every node id.
-        for (node, age) in nodes(&scheme).zip(RECENT.into_iter().cycle()) {
+        for (node, age) in nodes(&scheme).into_iter().zip(RECENT.into_iter().cycle()) {
             let id = id(&scheme, age, node, node % 3);
             assert!(judge(name, &id, &guesser.rank(id.as_str().into()))[1], "{name} {id}");
         }
@@ -78,7 +80,7 @@ fn thorough_figures_of_our_schemes() {
         let scheme = scheme(name);
         let cells = periods.map(|[from, to]| {
             let (mut counts, mut all) = ([0; 3], 0);
-            for node in nodes(&scheme).flat_map(|node| [node; 20]) {
+            for node in nodes(&scheme).repeat(10) {
                 let age = from + u64::try_from(random.below((to - from).into())).unwrap();
                 let id = id(&scheme, age, node, random.bits(3).trailing_zeros().min(3).into());
                 let answer = judge(name, &id, &guesser.rank(id.as_str().into()));

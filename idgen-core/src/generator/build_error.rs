@@ -107,7 +107,8 @@ impl fmt::Display for BuildError {
                  layout; start after that time, or check the clock"
             ),
             Self::NoSpread { scheme, why } => {
-                write!(f, "cannot spread {scheme} ids: {why}; choose the shard by a hash of the id")
+                let advice = "unless the id holds its shard, choose the shard by a hash of the id";
+                write!(f, "cannot spread {scheme} ids: {why}; {advice}")
             }
             Self::NoShard { scheme } => write!(f, "{scheme}: {GIVE_A_SHARD}"),
             Self::NoSetting { scheme, setting } => {

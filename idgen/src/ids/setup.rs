@@ -41,7 +41,8 @@ pub(super) fn recipe(scheme: &str) -> Result<Recipe, OpenError> {
         let text = text.map_err(|error| failed(&error))?;
         return crate::config::validate_config(&text).map_err(|error| failed(&error));
     }
-    let names: Vec<_> = Recipe::built_in().map(|it| it.scheme.name.to_string()).collect();
+    let entries = crate::schemes::built_in().filter(|entry| refuse_names(entry).is_ok());
+    let names: Vec<_> = entries.map(|entry| entry.scheme.name.to_string()).collect();
     let or_file = if cfg!(feature = "config") { ", nor a file" } else { "" };
     Err(OpenError::Setting(format!(
         "{scheme:?} is not a scheme{or_file}; the enabled features have {}",

@@ -89,7 +89,11 @@ fn frequent(words: &[OsString]) -> Option<Command> {
 
 /// Adds the right command to the error for `idgen ID` or `idgen show ID`.
 fn suggest_inspect(error: &mut clap::Error, words: &[OsString]) {
-    let mut words = words.iter().skip(1).filter(|_| error.kind() == ErrorKind::InvalidSubcommand);
+    let begins_with_flag = words.get(1).is_some_and(|it| it.as_encoded_bytes().starts_with(b"-"));
+    let has_no_subcommand = error.kind() == ErrorKind::InvalidSubcommand
+        || (error.kind() == ErrorKind::UnknownArgument && begins_with_flag);
+    let applies = has_no_subcommand && !neighbours::has_command(error);
+    let mut words = words.iter().skip(1).filter(|_| applies);
     if let Some(hint) = words.find_map(|word| inspect_hint(word.to_str()?)) {
         error.remove(ContextKind::SuggestedSubcommand);
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(hint)]));

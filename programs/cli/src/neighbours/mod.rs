@@ -37,7 +37,10 @@ pub(crate) fn answer(
         return parsed;
     }
     let works = line.fit == Fit::Near && parsed.is_ok();
-    let command = works.then(|| format!("run `idgen {}`", line.for_a_shell()));
+    let command = match works {
+        true => Some(format!("run `idgen {}`", line.for_a_shell())),
+        false => line.lacks_generate.then(|| "to make ids, begin with `idgen generate`".into()),
+    };
     let tips: Vec<_> = command.into_iter().chain(line.remarks).map(Into::into).collect();
     if !tips.is_empty() {
         // clap's own tips go by spelling, and would point elsewhere.
@@ -52,6 +55,14 @@ pub(crate) fn answer(
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(tips));
     }
     Err(error)
+}
+
+/// Whether [`answer`] has put a whole command into the error.
+pub(crate) fn has_command(error: &clap::Error) -> bool {
+    let Some(ContextValue::StyledStrs(tips)) = error.get(ContextKind::Suggested) else {
+        return false;
+    };
+    tips.iter().any(|tip| tip.to_string().starts_with("run "))
 }
 
 /// How well our words replace the user's, from best to worst.
@@ -69,6 +80,8 @@ struct Translation {
     words: Vec<String>,
     fit: Fit,
     remarks: Vec<String>,
+    /// Whether the line began with a scheme that idgen generates.
+    lacks_generate: bool,
     /// The scheme that a flag has chosen.
     scheme: Option<String>,
 }
@@ -111,6 +124,7 @@ impl Translation {
             && (given[0].starts_with('-') || idgen_guess::own_name(&given[0]).is_some())
         {
             self.fit = self.fit.max(Fit::Near);
+            self.lacks_generate = idgen_guess::own_name(&given[0]).is_some_and(is_generated);
             given.push_front("generate".into());
         }
         if given[0] == "generate" && given.iter().any(|word| is_name_flag(word)) {
@@ -134,6 +148,13 @@ impl Translation {
             return self.words.extend(take_value());
         }
         let own = find_flag(command, name);
+        if let Some(scheme) = name.strip_prefix("--").and_then(idgen_guess::own_name)
+            && own.is_none()
+            && applies(Meaning::Near("--scheme", ""), command)
+        {
+            self.fit = self.fit.max(Fit::Near);
+            return self.words.extend(["--scheme".into(), scheme.into()]);
+        }
         let with_value = format!("{name} {}", kind_of(next.as_deref().unwrap_or_default()));
         let applies = |meaning: &Meaning| applies(*meaning, command);
         let by_value = meanings(FLAGS, &with_value).find(applies);
@@ -147,7 +168,7 @@ impl Translation {
         let value = if by_value.is_some() || ours.contains("{}") { take_value() } else { None };
         let value = value.as_deref().unwrap_or_default();
         let value = if by_value.is_some() { value.trim_start_matches('@') } else { value };
-        let mut words = ours.split(' ').map(|word| word.replace("{}", value));
+        let mut words = ours.split_whitespace().map(|word| word.replace("{}", value));
         match meaning {
             Meaning::Scheme(_) => self.scheme = words.next(),
             _ => self.words.extend(words),
@@ -157,13 +178,12 @@ impl Translation {
     /// Translates an argument that is no flag.
     fn value(&mut self, command: &Command, word: String) {
         let scheme = idgen_guess::own_name(&word);
-        let mut made = idgen::catalog().iter().chain(idgen::presets());
         match (command.get_name(), scheme) {
             ("generate", None) if kind_of(&word) == "N" && word.len() < 10 => {
                 self.fit = self.fit.max(Fit::Near);
                 self.words.push("-n".into());
             }
-            ("generate", Some(name)) if !made.any(|it| it.scheme.name.as_str() == name) => {
+            ("generate", Some(name)) if !is_generated(name) => {
                 self.fit = Fit::Nothing;
                 self.remarks.push(not_generated(name));
             }
@@ -206,9 +226,9 @@ fn meanings(rows: &'static [Row], word: &str) -> impl Iterator<Item = Meaning> {
 /// Whether a subcommand has what a meaning leads to.
 fn applies(meaning: Meaning, command: &Command) -> bool {
     match meaning {
-        Meaning::Same(ours) | Meaning::Near(ours, _) => match ours.split(' ').next() {
+        Meaning::Same(ours) | Meaning::Near(ours, _) => match ours.split_whitespace().next() {
             Some("--scheme") => command.get_arguments().any(|arg| arg.get_id() == "scheme"),
-            flag => flag.and_then(|flag| find_flag(command, flag)).is_some(),
+            flag => flag.is_none_or(|flag| find_flag(command, flag).is_some()),
         },
         Meaning::Scheme(_) => matches!(command.get_name(), "generate" | "name"),
         Meaning::Nothing(_) => true,
@@ -217,6 +237,10 @@ fn applies(meaning: Meaning, command: &Command) -> bool {
 
 fn find_flag<'c>(command: &'c Command, name: &str) -> Option<&'c clap::Arg> {
     command.get_arguments().find(|arg| grammar::is_called(arg, name))
+}
+
+fn is_generated(scheme: &str) -> bool {
+    idgen::catalog().iter().chain(idgen::presets()).any(|it| it.scheme.name.as_str() == scheme)
 }
 
 fn is_name_flag(word: &str) -> bool {

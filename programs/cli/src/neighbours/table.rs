@@ -52,7 +52,10 @@ pub(super) const FLAGS: &[Row] = &[
     ("--format, --output, -o", Nothing(OUTPUTS)),
     ("--no-dashes, --no-hyphens, --simple, --compact, --hex", Near("--form hex", "")),
     ("--uppercase, -U", Same("--upper")),
-    ("--uppercase, --upper, -U, --braces", Nothing(CASES)),
+    ("--uppercase, --upper, -U", Nothing("pipe UUIDs through `idgen convert uuid uuid --upper`")),
+    ("--braces", Nothing("pipe UUIDs through `idgen convert uuid uuid --braces`")),
+    ("--lowercase, --lower", Nothing("UUIDs are in lower case; pipe ULIDs through tr A-Z a-z")),
+    ("--monotonic", Near("", "the ids of one run ascend already, if their scheme has a time")),
     // Times.
     ("--tz, --timezone, --time-zone", Same("--zone {}")),
     ("--tz, --timezone, --time-zone, --local, -l", Nothing(ONLY_UTC)),
@@ -72,7 +75,8 @@ pub(super) const FLAGS: &[Row] = &[
     ("--ns, --biz-tag", Near("--namespace {}", "ids of two namespaces can be equal")),
     ("--worker-id, --worker, --workerId, --worker_id, -w", Near("--node {}", WHOLE_NODE)),
     ("--machine-id, --machine, --machineId, --instance", Near("--node {}", WHOLE_NODE)),
-    ("--node-id, --nodeId, --shard-id, --shard", Near("--node {}", WHOLE_NODE)),
+    ("--node-id, --nodeId", Near("--node {}", WHOLE_NODE)),
+    ("--shard, --shard-id", Nothing(SHARDS)),
     ("--datacenter-id, --datacenter, --datacenterId, --dc, --process-id", Nothing(WHOLE_NODE)),
     ("--start-time, --custom-epoch, --twepoch, --base-time", Near("--epoch {}", ONE_EPOCH)),
 ];
@@ -83,8 +87,8 @@ pub(super) const NAME_FLAGS: [&str; 2] = ["--name", "-N"];
 const OUTPUTS: &str = "idgen prints lines, or JSON with --json, on standard output; --form chooses \
     how ids are written";
 
-const CASES: &str =
-    "for upper case or braces, pipe UUIDs through `idgen convert uuid uuid --upper --braces`";
+const SHARDS: &str = "in instagram, the shard is the node id, so give --node; ids of the scheme \
+    sharded come only from a Rust program";
 
 const NO_NANOID: &str = "idgen makes no NanoIDs, and no ids of a free length or alphabet; for a \
     short random id, run `idgen generate uuid-v4 --form base62`";

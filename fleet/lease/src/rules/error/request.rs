@@ -38,7 +38,7 @@ pub enum StoreError {
     #[error(
         "{what} of {namespace} is held by another process{} ({place}); choose another node id, or \
          leave it unset to get a free one",
-        .process.map(|process| format!(", {process}")).unwrap_or_default()
+        .process.map(holder).unwrap_or_default()
     )]
     Held {
         /// The node id, or the block.
@@ -335,4 +335,10 @@ mod tests {
             assert!(error.in_short().contains(in_short), "{error}: {}", error.in_short());
         }
     }
+}
+
+/// Names the process that holds a node id. In another container, it can have this process's number.
+fn holder(process: u32) -> String {
+    let is_own = process == std::process::id();
+    format!(", {process}{}", if is_own { ", or by another handle of this one" } else { "" })
 }

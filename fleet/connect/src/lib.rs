@@ -24,7 +24,6 @@ mod kind;
 pub mod mysql;
 mod options;
 mod parts;
-#[cfg(any(feature = "mysql", feature = "postgres"))]
 mod pem;
 #[cfg(feature = "postgres")]
 pub mod postgres;
@@ -38,6 +37,9 @@ mod settings;
 mod spelling;
 mod table;
 mod targets;
+#[cfg(feature = "tls")]
+#[doc(hidden)]
+pub mod tls;
 
 pub use address::Address;
 #[cfg(any(feature = "mysql", feature = "postgres"))]

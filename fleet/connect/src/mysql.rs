@@ -10,7 +10,7 @@ use crate::{Fault, failure, pem};
 /// The settings with which sqlx connects to the server of an address.
 ///
 /// # Errors
-/// If the address is invalid, or names an authority that cannot be read.
+/// If the address is invalid, or names a file for TLS that cannot be read.
 pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
     let (target, protection) = (&address.target, &address.protection);
     let server = target.servers.first().ok_or("write :// after mysql")?;
@@ -19,13 +19,21 @@ pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
             Level::Off => MySqlSslMode::Disabled,
             Level::Preferred => MySqlSslMode::Preferred,
             Level::Encrypted => MySqlSslMode::Required,
-            Level::VerifiedAuthority => MySqlSslMode::VerifyCa,
-            Level::VerifiedName => MySqlSslMode::VerifyIdentity,
+            Level::VerifiedAuthority if !cfg!(feature = "tls") => MySqlSslMode::VerifyCa,
+            // With `VerifyCa`, sqlx would check the name too, and would let rustls choose a provider
+            // of ciphers. That panics in some apps: see `crate::tls`.
+            Level::VerifiedAuthority | Level::VerifiedName => MySqlSslMode::VerifyIdentity,
         });
-    if let Some(authority) = &protection.authority {
-        // sqlx would report a missing file as a fault of the network.
-        pem::read("ssl-ca", authority)?;
-    }
+    // sqlx would report a missing file as a fault of the network.
+    let is_required = protection.level >= Level::Encrypted;
+    let read = |what, text: &Option<String>| match text {
+        Some(text) if is_required => for_driver(what, text).map(Some),
+        Some(text) => Ok(Some(for_driver(what, text).unwrap_or_else(|_| text.clone()))),
+        None => Ok(None),
+    };
+    let authority = read("ssl-ca", &protection.authority)?;
+    let certificate = read("ssl-cert", &protection.certificate)?;
+    let key = read("ssl-key", &protection.key)?;
     type Setter = fn(MySqlConnectOptions, &str) -> MySqlConnectOptions;
     let values: [(Option<&String>, Setter); 8] = [
         (server.host.as_ref(), MySqlConnectOptions::host),
@@ -33,12 +41,18 @@ pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
         (target.user.as_ref(), MySqlConnectOptions::username),
         (target.passwords.first(), MySqlConnectOptions::password),
         (target.database.as_ref(), MySqlConnectOptions::database),
-        (protection.authority.as_ref(), |options, it| match pem::is_inline(it) {
+        (authority.as_ref(), |options, it| match pem::is_inline(it) {
             true => options.ssl_ca_from_pem(it.into()),
             false => options.ssl_ca(it),
         }),
-        (protection.certificate.as_ref(), |options, path| options.ssl_client_cert(path)),
-        (protection.key.as_ref(), |options, path| options.ssl_client_key(path)),
+        (certificate.as_ref(), |options, it| match pem::is_inline(it) {
+            true => options.ssl_client_cert_from_pem(it),
+            false => options.ssl_client_cert(it),
+        }),
+        (key.as_ref(), |options, it| match pem::is_inline(it) {
+            true => options.ssl_client_key_from_pem(it),
+            false => options.ssl_client_key(it),
+        }),
     ];
     for (value, set) in values {
         if let Some(value) = value {
@@ -56,6 +70,18 @@ pub fn options(address: &Address) -> Result<MySqlConnectOptions, Fault> {
     }
     // Logins by IAM, LDAP or PAM send the password itself. Only a verified server may get it.
     Ok(options.enable_cleartext_plugin(protection.level >= Level::VerifiedAuthority))
+}
+
+/// The path of a PEM file, which sqlx reads for each connection. If sqlx would not understand the
+/// file's encoding, returns the content instead.
+fn for_driver(what: &str, path: &str) -> Result<String, Fault> {
+    let content = pem::read(what, path)?;
+    if std::fs::read(path).is_ok_and(|saved| saved == content) {
+        return Ok(path.into());
+    }
+    let content = String::from_utf8_lossy(&content);
+    let start = content.find("-----BEGIN").ok_or_else(|| format!("{path} is not a PEM file"))?;
+    Ok(content[start..].into())
 }
 
 /// Opens a connection.

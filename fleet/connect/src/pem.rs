@@ -1,12 +1,15 @@
 //! Reads certificates and keys. An address gives the path of a PEM file, or its content.
 
+use idgen_lease::saved;
+
 use crate::Fault;
 
+#[cfg_attr(not(any(feature = "mysql", feature = "postgres")), expect(dead_code))]
 pub(crate) fn read(what: &str, text: &str) -> Result<Vec<u8>, Fault> {
     if is_inline(text) {
         return Ok(text.into());
     }
-    Ok(std::fs::read(text)
+    Ok(saved::read(text)
         .map_err(|error| format!("{what} is {text}, which cannot be read: {error}"))?)
 }
 

@@ -10,6 +10,7 @@ use idgen_core::environment::Environment;
 use crate::escapes::{letters, name_and_value};
 use crate::home::user_file;
 use crate::kind::{Kind, has_tls};
+use crate::pem;
 use crate::secrecy::shown_name;
 use crate::settings::{Origin, Setting, Settings};
 use crate::table::{Effect, Level};
@@ -70,6 +71,9 @@ impl Request<'_> {
             ..Protection::default()
         };
         self.choose_level(&mut protection)?;
+        if self.kind() == Some(Kind::Postgres) {
+            self.choose_certificate(&mut protection);
+        }
         if self.is_sql() {
             self.choose_authority(&mut protection)?;
             self.choose_revocations(&mut protection)?;
@@ -186,6 +190,24 @@ impl Request<'_> {
             (Effect::Ciphers, _) => Level::Encrypted,
             _ => Level::Off,
         })
+    }
+
+    /// As in libpq, a missing certificate is no fault, unless the address itself names it. Container
+    /// images often set the variable for a file that may be mounted.
+    fn choose_certificate(&self, protection: &mut Protection) {
+        let is_wanted = |it: &&Setting| {
+            let path = it.path();
+            it.origin == Origin::Address || pem::is_inline(&path) || Path::new(&path).exists()
+        };
+        let Some(setting) = self.settings.get(Effect::Certificate).filter(is_wanted) else {
+            (protection.certificate, protection.key) = (None, None);
+            return;
+        };
+        let default = || Some(self.default_file("postgresql.key")?.to_str()?.to_owned());
+        protection.key = protection.key.take().or_else(default);
+        if protection.key.is_none() && protection.level > Level::Off {
+            protection.warnings.push(format!("{} has no effect; add sslkey", setting.subject()));
+        }
     }
 
     /// As in libpq and MySQL's client, a mode that requires TLS verifies an authority that is given.

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use idgen_core::environment::Environment;
+use idgen_lease::saved;
 
 use crate::escapes::name_and_value;
 use crate::home::{user_file, variable};
@@ -19,7 +20,7 @@ pub(crate) fn options(service: &str, environment: &Environment) -> Option<Vec<(S
         None => SYSTEM_FOLDERS.map(String::from).into(),
     };
     let system = folders.iter().map(|folder| Path::new(folder).join("pg_service.conf"));
-    let mut files = own.into_iter().chain(system).filter_map(|path| std::fs::read(path).ok());
+    let mut files = own.into_iter().chain(system).filter_map(|path| saved::read(path).ok());
     files.find_map(|file| section(&String::from_utf8_lossy(&file), service))
 }
 

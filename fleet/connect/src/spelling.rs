@@ -55,6 +55,22 @@ pub(crate) fn url(address: &str) -> Result<String, String> {
     Ok(format!("{scheme}://{rest}"))
 }
 
+/// Removes the mode from a form such as `jdbc:mariadb:sequential://`. A mode only chooses among
+/// several hosts. A store's address keeps it, because released programs took no login from the options
+/// of such a form.
+pub(crate) fn without_jdbc_mode(address: &str) -> Result<String, String> {
+    let Some((protocol, rest)) = address.split_once("://") else { return Ok(address.into()) };
+    let mut words = protocol.strip_prefix("jdbc:").unwrap_or(protocol).split(':');
+    let scheme = words.next().unwrap_or_default();
+    match (scheme, words.next()) {
+        ("mysql+srv", _) => Err("idgen looks up no SRV records; name the primary's host, after \
+            jdbc:mysql://"
+            .into()),
+        ("mysql" | "mariadb", Some(_)) => Ok(format!("{scheme}://{rest}")),
+        _ => Ok(address.into()),
+    }
+}
+
 /// Returns our scheme for that of the address, and the text after its colon.
 fn scheme_and_rest(address: &str) -> Option<(&str, &str)> {
     let (scheme, rest) = address.strip_prefix("jdbc:").unwrap_or(address).split_once(':')?;
@@ -217,6 +233,46 @@ mod tests {
         ] {
             assert_eq!(url(address).unwrap(), expected);
             assert_eq!(url(expected).unwrap(), expected);
+        }
+    }
+
+    /// The forms are those in the manuals of pgJDBC, MariaDB Connector/J and MySQL Connector/J.
+    #[test]
+    fn a_migration_reads_a_form_of_jdbc_as_its_driver_does_or_refuses_it() {
+        let read = |form: &str| {
+            let address = crate::Address::of_app(&format!("jdbc:{form}?user=app&password=secret"))?;
+            let crate::targets::Target { servers, database, user, passwords, .. } = address.target;
+            let hosts: Vec<_> = servers.iter().filter_map(|it| it.route()).collect();
+            Ok::<_, String>((user, passwords, hosts.join(","), database))
+        };
+        let login = |host: &str| {
+            Ok((Some("app".into()), vec!["secret".into()], host.into(), Some("shop".into())))
+        };
+        for protocol in [
+            "mariadb",
+            "mariadb:sequential",
+            "mariadb:replication",
+            "mariadb:loadbalance",
+            "mariadb:aurora",
+            "mysql",
+            "mysql:loadbalance",
+            "mysql:replication",
+            "postgresql",
+        ] {
+            assert_eq!(read(&format!("{protocol}://db/shop")), login("db"), "{protocol}");
+            assert_eq!(read(&format!("{protocol}://[::1]:7/shop")), login("::1"), "{protocol}");
+        }
+        assert_eq!(read("postgresql://a:1,b:2/shop"), login("a,b"));
+        for form in [
+            "mariadb:sequential://a,b/shop",
+            "mariadb://address=(host=db)(port=7)(type=master)/shop",
+            "mysql://(host=db)/shop",
+            "mysql://(host=db,port=7)/shop",
+            "mysql://[a,b]/shop",
+            "mysql+srv://db/shop",
+            "mysql+srv:replication://db/shop",
+        ] {
+            assert!(read(form).is_err_and(|error| !error.contains("secret")), "{form}");
         }
     }
 

@@ -91,7 +91,7 @@ pub use rules::remedy::Remedy;
 pub use rules::store::{Ask, Hold, NodeState, ReserveStore, Store, Wanted};
 pub use rules::{choice, grant};
 #[doc(hidden)]
-pub use rules::{password, shell, verdict};
+pub use rules::{password, saved, shell, verdict};
 #[cfg(feature = "conformance")]
 pub use stores::conformance;
 pub use stores::folder::{Disk, FileStore, Folder, Lock, SystemDisk};

@@ -18,6 +18,7 @@ pub(crate) mod realm;
 pub(crate) mod records;
 pub(crate) mod remedy;
 pub(crate) mod reserve;
+pub mod saved;
 pub mod shell;
 pub(crate) mod store;
 pub(crate) mod terms;

@@ -4,7 +4,7 @@
 //! of a failure is found by phrases.
 
 /// Phrases in lower case, and the advice for a failure that contains one. The first match counts.
-const ADVICE: [(&[&str], &str); 17] = [
+const ADVICE: [(&[&str], &str); 20] = [
     // The text has the host's name, which may contain one of the other phrases.
     (&["connection refused"], UNREACHED),
     (
@@ -14,6 +14,18 @@ const ADVICE: [(&[&str], &str); 17] = [
     (
         &["unsupportedcertversion"],
         "a certificate of X.509 version 1 cannot be verified; issue one with a subjectAltName",
+    ),
+    (
+        &["causedasendentity"],
+        "the server's certificate is an authority itself; issue one with basicConstraints=CA:FALSE, \
+         or on PostgreSQL name it in sslrootcert",
+    ),
+    (&["which cannot be read"], "correct the path, or the rights on that file"),
+    (
+        &["commonname of client sending a request against gateway"],
+        "if etcd has authentication enabled, its gateway takes only a client's certificate without a \
+         common name; issue one with a subject such as /O=shop, and put a user and a password into \
+         the address",
     ),
     (
         &["mysql_cleartext_plugin"],

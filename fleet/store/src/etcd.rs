@@ -22,7 +22,7 @@ use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
 use crate::check::Finding;
 use crate::check::consensus::Cluster;
 use crate::client::{Client, Fault, Pending, Shelf, Shelves};
-use crate::http::{Http, Reply, presenting};
+use crate::http::{Http, Reply};
 use crate::tls::Certificates;
 
 /// At about 440 bytes each, these fill a fifth of the default quota.
@@ -42,10 +42,7 @@ impl Etcd {
     pub(crate) fn connect(scheme: &str, address: &Address) -> Result<Arc<dyn Client>, Fault> {
         let Parts { login, hosts, .. } = address.parts();
         let servers = hosts.split(',').map(|host| format!("{scheme}://{}", with_port(host, 2_379)));
-        let http = Http::new(
-            servers.collect(),
-            presenting(Certificates::of(address, scheme == "https")?)?,
-        )?;
+        let http = Http::new(servers.collect(), &Certificates::of(address, scheme == "https")?)?;
         let (prefix, token) = (address.prefix().into(), Mutex::new(None));
         Ok(Arc::new(ByVersion(Self { http, prefix, login, token })))
     }

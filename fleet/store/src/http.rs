@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use idgen_core::UnixTime;
 use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, DATE};
 use reqwest::redirect::Policy;
-use reqwest::{Client, ClientBuilder, Method, StatusCode, Url};
+use reqwest::{Client, Method, StatusCode, Url};
 use serde_json::Value;
 use tokio::sync::Mutex;
 
@@ -38,13 +38,9 @@ pub(crate) struct Reply {
 }
 
 impl Http {
-    /// A client of these servers. `configure` can add certificates.
-    pub(crate) fn new(
-        servers: Vec<String>,
-        configure: impl FnOnce(ClientBuilder) -> ClientBuilder,
-    ) -> Result<Self, Fault> {
-        #[cfg(feature = "tls")]
-        install_ciphers();
+    /// A client of these servers.
+    #[cfg_attr(not(feature = "tls"), allow(unused_variables, reason = "there are none then"))]
+    pub(crate) fn new(servers: Vec<String>, certificates: &Certificates) -> Result<Self, Fault> {
         let client = Client::builder().redirect(Policy::custom(|attempt| {
             match may_follow(attempt.status(), attempt.previous(), attempt.url()) {
                 true => attempt.follow(),
@@ -52,14 +48,9 @@ impl Http {
             }
         }));
         let client = client.connect_timeout(CONNECT_WITHIN).no_proxy().pool_max_idle_per_host(1);
-        // Load the system's certificates only if a server uses HTTPS. Loading them is slow: it
-        // takes longer than leasing a node id.
         #[cfg(feature = "tls")]
-        let client = match servers.iter().any(|server| server.starts_with("https:")) {
-            true => client,
-            false => client.tls_certs_only([]),
-        };
-        let client = configure(client).build().map_err(with_causes)?;
+        let client = client.tls_backend_preconfigured(tls_config(&servers, certificates)?);
+        let client = client.build().map_err(with_causes)?;
         Ok(Self { client, servers, current: AtomicUsize::new(0), turn: Mutex::new(()) })
     }
 
@@ -119,25 +110,26 @@ fn may_follow(status: StatusCode, previous: &[Url], to: &Url) -> bool {
         && previous.iter().all(is_kept)
 }
 
-/// Returns a function that gives an HTTP client these certificates.
+/// reqwest's own configuration would need a provider of ciphers for the whole process.
 #[cfg(feature = "tls")]
-pub(crate) fn presenting(
-    Certificates { authority, own }: Certificates,
-) -> Result<impl FnOnce(ClientBuilder) -> ClientBuilder, Fault> {
-    let authority = authority.map(|pem| reqwest::Certificate::from_pem_bundle(&pem)).transpose()?;
-    let own = own.map(|(certificate, key)| [certificate, key].join(&b'\n'));
-    let own = own.map(|pem| reqwest::Identity::from_pem(&pem)).transpose()?;
-    Ok(|client| {
-        let client = authority.into_iter().fold(client, ClientBuilder::tls_certs_only);
-        own.into_iter().fold(client, ClientBuilder::identity)
-    })
-}
-
-#[cfg(not(feature = "tls"))]
-pub(crate) fn presenting(
-    _: Certificates,
-) -> Result<impl FnOnce(ClientBuilder) -> ClientBuilder, Fault> {
-    Ok(|client| client)
+fn tls_config(
+    servers: &[String],
+    certificates: &Certificates,
+) -> Result<rustls::ClientConfig, Fault> {
+    let provider = idgen_connect::tls::provider();
+    // Loading the system's certificates takes longer than leasing a node id.
+    if !servers.iter().any(|server| server.starts_with("https:")) {
+        let config = rustls::ClientConfig::builder_with_provider(provider);
+        let config = config.with_safe_default_protocol_versions()?;
+        return Ok(config
+            .with_root_certificates(rustls::RootCertStore::empty())
+            .with_no_client_auth());
+    }
+    let mut config = certificates
+        .config(|| Ok(std::sync::Arc::new(rustls_platform_verifier::Verifier::new(provider)?)))?;
+    // The app may have enabled HTTP/2 in reqwest, whose connections outlast a request that hangs.
+    config.alpn_protocols = vec![b"http/1.1".into()];
+    Ok(config)
 }
 
 /// When dropped, switches to the server `next`, so that the following requests go there first. If
@@ -151,13 +143,6 @@ impl Drop for FailoverGuard<'_> {
     fn drop(&mut self) {
         self.current.store(self.next, Ordering::Relaxed);
     }
-}
-
-/// Installs the crypto provider for TLS, unless the program has already installed a provider.
-#[cfg(feature = "tls")]
-#[expect(deprecated, reason = "sqlx uses this provider too; a second would double the build")]
-fn install_ciphers() {
-    let _ = rustls::crypto::ring::default_provider().install_default();
 }
 
 async fn read(response: reqwest::Response) -> Result<Reply, Fault> {

@@ -16,13 +16,13 @@ use idgen_connect::{Address, Parts};
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
 use idgen_range::Entry as SequenceEntry;
-use reqwest::{Certificate, Method, StatusCode};
+use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::by_version::{ByVersion, Entry, Key, Read, Records, Write};
 use crate::check::consensus::Cluster;
 use crate::client::{Client, Fault, Pending, Refusal, Shelf, Shelves};
-use crate::http::{Http, Reply, presenting};
+use crate::http::{Http, Reply};
 use crate::tls::Certificates;
 
 /// The folder of a pod's service account.
@@ -80,15 +80,14 @@ impl Kubernetes {
             let port =
                 address.environment.text("KUBERNETES_SERVICE_PORT").unwrap_or_else(|| "443".into());
             let host = if host.contains(':') { format!("[{host}]") } else { host };
-            let certificates = Certificate::from_pem_bundle(&account("ca.crt")?)?;
-            let http = Http::new(vec![format!("https://{host}:{port}")], |client| {
-                client.tls_certs_only(certificates)
-            })?;
+            let authority = Some((format!("{ACCOUNT}/ca.crt"), account("ca.crt")?));
+            let certificates = Certificates { authority, own: None };
+            let http = Http::new(vec![format!("https://{host}:{port}")], &certificates)?;
             let own = String::from_utf8(account("namespace")?)?;
             let space = if space.is_empty() { own.trim().to_owned() } else { space.to_owned() };
             (http, space, Credentials::Pod)
         } else {
-            let http = Http::new(vec![format!("{scheme}://{host}")], presenting(certificates)?)?;
+            let http = Http::new(vec![format!("{scheme}://{host}")], &certificates)?;
             let space = if space.is_empty() { "default" } else { space };
             (http, space.to_owned(), login.map_or(Credentials::None, |it| Credentials::Token(it.1)))
         };

@@ -6,24 +6,25 @@
 
 mod check;
 pub(crate) mod endpoint;
+mod hash;
+mod link;
+mod sentinels;
 
 use core::fmt::Display;
-use core::time::Duration;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use idgen_connect::Address;
 use idgen_core::{Name, UnixTime};
 use idgen_lease::Block;
-use idgen_lease::remote::{
-    Acquisition, Incarnation, Margins, Namespace, Node, Reading, Record, Rewrite, Update,
-};
+use idgen_lease::remote::{Acquisition, Margins, Namespace, Reading, Rewrite, Update};
 use idgen_range::Entry;
-use redis::aio::MultiplexedConnection;
 use redis::{Script, ScriptInvocation};
 use tokio::sync::Mutex;
 
 use self::endpoint::Endpoint;
+use self::hash::{field, fields, parse_reading, time};
+use self::link::Link;
 use crate::check::Finding;
 use crate::client::{Answer, Client, Fault, Pending, Refusal, Search, Shelf, Shelves};
 use crate::request;
@@ -36,7 +37,7 @@ const QUICK_SCANS: u64 = 10;
 /// A client with one connection, which it opens when it needs it.
 pub(crate) struct RedisClient {
     endpoint: Endpoint,
-    connection: Mutex<Option<MultiplexedConnection>>,
+    connection: Mutex<Option<Link>>,
     prefix: String,
     scripts: Scripts,
     /// See [`Client::is_visited`]. No other memory depends on it, so relaxed ordering is enough.
@@ -86,9 +87,35 @@ impl RedisClient {
         hash: impl Display,
         arguments: Vec<String>,
     ) -> Result<Vec<String>, Fault> {
+        self.run_on(self.connection().await?, script, hash, arguments).await
+    }
+
+    /// Runs a script whose answer can grant a window. The answer counts only if no Sentinel names
+    /// another primary afterwards: see [`sentinels`].
+    async fn run_confirmed(
+        &self,
+        script: &Script,
+        namespace: Name,
+        arguments: Vec<String>,
+    ) -> Result<Vec<String>, Fault> {
+        let link = self.connection().await?;
+        let answer = self.run_on(link.clone(), script, namespace, arguments).await?;
+        if self.endpoint.is_replaced(&link).await {
+            self.connection.lock().await.take_if(|present| present.is_same(&link));
+            return Err(Refusal("the Sentinels have replaced the primary; try again".into()).into());
+        }
+        Ok(answer)
+    }
+
+    async fn run_on(
+        &self,
+        mut connection: Link,
+        script: &Script,
+        hash: impl Display,
+        arguments: Vec<String>,
+    ) -> Result<Vec<String>, Fault> {
         let mut call: ScriptInvocation<'_> = script.key(format!("{}:{hash}", self.prefix));
         call.arg(arguments);
-        let mut connection = self.connection().await?;
         let answer = match call.invoke_async(&mut connection).await {
             // The slot is migrating, and this key has left. `ASKING` lasts for one command.
             Err(error) if error.code() == Some("ASK") => {
@@ -118,7 +145,7 @@ impl RedisClient {
 
     async fn scan(
         &self,
-        mut connection: MultiplexedConnection,
+        mut connection: Link,
         search: Search,
         names: &mut Vec<Name>,
     ) -> Result<(), Fault> {
@@ -153,7 +180,7 @@ impl RedisClient {
         Ok(answer.inspect(|_| request::note_answer())?)
     }
 
-    async fn connection(&self) -> Result<MultiplexedConnection, Fault> {
+    async fn connection(&self) -> Result<Link, Fault> {
         let mut connection = self.connection.lock().await;
         if let Some(connection) = &*connection {
             return Ok(connection.clone());
@@ -223,7 +250,7 @@ impl Client for RedisClient {
         Box::pin(async move {
             let range = block.map(|it| [it.first().to_string(), it.last().to_string(), fields(it)]);
             let range = range.into_iter().flatten().collect();
-            let answer = self.run(&self.scripts.read, namespace, range).await?;
+            let answer = self.run_confirmed(&self.scripts.read, namespace, range).await?;
             let reading = parse_reading(&answer);
             reading.ok_or_else(|| format!("the hash is not in idgen's format: {answer:?}").into())
         })
@@ -291,7 +318,7 @@ impl Client for RedisClient {
                 format!("{} {}", update.write.0, update.write.1),
                 (update.not_before.as_nanos() / 1_000).to_string(),
             ];
-            let answer = self.run(&self.scripts.update, namespace, arguments).await?;
+            let answer = self.run_confirmed(&self.scripts.update, namespace, arguments).await?;
             Ok(answer.first().and_then(|now| time(now)))
         })
     }
@@ -324,63 +351,4 @@ impl Shelves for RedisClient {
     fn sequences(&self) -> Pending<'_, Vec<Entry>> {
         Box::pin(self.entries(Shelf::Sequences, &[]))
     }
-}
-
-/// Returns the name of the hash field that holds a block's record: `node FIRST BITS LAST`. The
-/// block has 2^`BITS` node ids, from `FIRST` to `LAST`.
-fn field(block: Block) -> String {
-    field_at(block.first(), block.bits())
-}
-
-fn time(micros: &str) -> Option<UnixTime> {
-    micros.parse::<i128>().ok().map(|micros| UnixTime::from_nanos(micros * 1_000))
-}
-
-/// Parses the answer of `read.lua`.
-/// The fields of all blocks that can overlap a small block, with commas between them. For a large
-/// block the text is empty, and the script searches the whole hash.
-fn fields(block: Block) -> String {
-    if block.bits() > 5 {
-        return String::new();
-    }
-    let of_size = |bits: u32| {
-        let indexes = block.first() >> bits..=block.last() >> bits;
-        indexes.map(move |index| field_at(index << bits, bits))
-    };
-    (0..u64::BITS).flat_map(of_size).collect::<Vec<_>>().join(",")
-}
-
-fn field_at(first: u64, bits: u32) -> String {
-    format!("node {first} {bits} {}", first | ((1 << bits) - 1))
-}
-
-fn parse_reading(answer: &[String]) -> Option<Reading> {
-    let ([now, server, record @ ..], nodes) = answer.split_first_chunk::<7>()?;
-    let namespace = if record[3].is_empty() { None } else { Some(parse_namespace(record)?) };
-    let nodes = nodes.as_chunks().0.iter().map(|[field, record]| read_node(field, record));
-    let (server, nodes) = (Some(server.clone()), nodes.collect::<Option<_>>()?);
-    Some(Reading { server, now: time(now)?, namespace, nodes })
-}
-
-fn parse_namespace(
-    [format, realm, margins, incarnation, server]: &[String; 5],
-) -> Option<Namespace> {
-    let mut micros = margins.split(' ').map(|time| time.parse().map(Duration::from_micros));
-    let mut margin = || micros.next()?.ok();
-    let margins =
-        Margins { longest_window: margin()?, max_skew: margin()?, server_skew: margin()? };
-    let (token, first_seen) = incarnation.split_once(' ')?;
-    let (token, first_seen) = (token.parse().ok()?, time(first_seen));
-    let incarnation = Incarnation { token, server: server.clone(), first_seen };
-    Some(Namespace { format: format.parse().ok()?, realm: realm.clone(), margins, incarnation })
-}
-
-fn read_node(field: &str, record: &str) -> Option<Node> {
-    let mut block = field.strip_prefix("node ")?.split(' ');
-    let (first, bits) = (block.next()?.parse().ok()?, block.next()?.parse().ok()?);
-    let mut parts = record.splitn(5, ' ');
-    let mut number = || parts.next()?.parse().ok();
-    let (stamp, mark, term) = (number()?, number()?, number()?);
-    let (written, holder) = (time(parts.next()?)?, parts.next()?.to_owned());
-    Some(Node { first, bits, record: Record { stamp, mark, term, written }, holder })
 }

@@ -1,15 +1,22 @@
 //! Reads the certificates that an address names, for client libraries that take no such options.
 
+#[cfg(feature = "tls")]
+use std::sync::Arc;
+
 use idgen_connect::Address;
+#[cfg(feature = "tls")]
+use idgen_connect::tls::{self, Authorities, Verifier};
+use idgen_lease::saved;
+#[cfg(feature = "tls")]
+use rustls::{ClientConfig, client::danger::ServerCertVerifier};
 
 use crate::client::Fault;
 
 /// The contents of PEM files.
-#[derive(Clone)]
 #[cfg_attr(not(feature = "tls"), expect(dead_code, reason = "it is then always empty"))]
 pub(crate) struct Certificates {
-    /// The authorities to trust instead of the system's: `ssl-ca`.
-    pub(crate) authority: Option<Vec<u8>>,
+    /// The authorities to trust instead of the system's, with the path of their file: `ssl-ca`.
+    pub(crate) authority: Option<(String, Vec<u8>)>,
     /// The client's certificate and its key: `ssl-cert` and `ssl-key`.
     pub(crate) own: Option<(Vec<u8>, Vec<u8>)>,
 }
@@ -25,7 +32,7 @@ impl Certificates {
             Some(_) if !cfg!(feature = "tls") => {
                 Err(format!("{option} needs the feature store-tls"))
             }
-            Some(path) => match std::fs::read(&path) {
+            Some(path) => match saved::read(&path) {
                 Ok(pem) if pem.windows(10).any(|it| it == b"-----BEGIN") => Ok(Some(pem)),
                 Ok(_) => Err(format!("{option} is {path}, which is not a PEM file")),
                 Err(error) => Err(format!("{option} is {path}, which cannot be read: {error}")),
@@ -38,6 +45,21 @@ impl Certificates {
         if certificate.is_some() != key.is_some() {
             return Err("a client's certificate needs both ssl-cert and ssl-key".into());
         }
-        Ok(Self { authority, own: certificate.zip(key) })
+        Ok(Self { authority: address.option("ssl-ca").zip(authority), own: certificate.zip(key) })
+    }
+
+    /// The configuration of a client. Without an authority, `otherwise` judges the servers.
+    #[cfg(feature = "tls")]
+    pub(crate) fn config(
+        &self,
+        otherwise: impl FnOnce() -> Result<Arc<dyn ServerCertVerifier>, Fault>,
+    ) -> Result<ClientConfig, Fault> {
+        let verifier = match &self.authority {
+            Some((file, pem)) => {
+                Arc::new(Verifier::new(Authorities::in_file(file, pem)?, Vec::new(), true)?)
+            }
+            None => otherwise()?,
+        };
+        tls::config(verifier, self.own.as_ref(), rustls::DEFAULT_VERSIONS)
     }
 }

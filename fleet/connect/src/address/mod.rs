@@ -6,6 +6,7 @@ use core::fmt;
 
 use idgen_core::environment::Environment;
 use idgen_lease::password::{passwords, without_password};
+use idgen_lease::saved;
 use idgen_lease::shell::with_options;
 
 use crate::escapes::{decoded, encoded_name, trimmed_as_url};
@@ -71,7 +72,8 @@ impl Address {
     /// If an option is invalid, would leave the connection less protected than it says, or selects
     /// data in a way that idgen cannot follow. No error shows the password.
     pub fn of_app(text: &str) -> Result<Self, String> {
-        let address = Self::of_url(&selection::followed(&spelling::url(text)?)?, false)?;
+        let url = spelling::url(&spelling::without_jdbc_mode(text)?)?;
+        let address = Self::of_url(&selection::followed(&url)?, false)?;
         selection::check_ignored(&address.options.ignored)?;
         let service = address.settings.missing_service.as_ref();
         if service.is_some_and(|it| it.origin == Origin::Address)
@@ -353,10 +355,10 @@ impl fmt::Debug for Address {
 /// Puts the password from a file into an address without options.
 fn with_password(address: &str, file: &str) -> Result<String, String> {
     let file = decoded(file);
-    let text = std::fs::read_to_string(&file)
+    let text = saved::read_text(&file)
         .map_err(|error| format!("password-file is {file}, which cannot be read: {error}"))?;
     // Editors and `echo` add these.
-    let password = text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
+    let password = text.trim_end_matches(['\r', '\n']);
     if password.is_empty() {
         return Err(format!("password-file is {file}, which is empty"));
     }

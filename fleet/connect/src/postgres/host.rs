@@ -53,8 +53,9 @@ impl Host {
             Level::Preferred if is_allow(address) => PgSslMode::Allow,
             Level::Preferred => PgSslMode::Prefer,
             Level::Encrypted => PgSslMode::Require,
-            Level::VerifiedAuthority => PgSslMode::VerifyCa,
-            Level::VerifiedName => PgSslMode::VerifyFull,
+            // sqlx verifies only against the system's authorities, and then the name counts too.
+            Level::VerifiedAuthority if !cfg!(feature = "tls") => PgSslMode::VerifyCa,
+            Level::VerifiedAuthority | Level::VerifiedName => PgSslMode::VerifyFull,
         });
         let name = server.host.as_deref().filter(|host| !host.starts_with('/'));
         let passfiles = address.settings.with(Effect::Passfile).rev().map(|it| it.path().into());
@@ -120,11 +121,24 @@ impl Host {
         has_other_name || *needs_tls_1_3 || !revocations.is_empty()
     }
 
+    /// sqlx reads fewer forms of a client's files than libpq. It also fails on the files that the
+    /// process's variables name, even where libpq ignores them.
+    #[cfg(feature = "tls")]
+    fn involves_own_certificate(&self) -> bool {
+        let is_set = |name| std::env::var_os(name).is_some();
+        let is_named =
+            self.protection.certificate.is_some() || is_set("PGSSLCERT") || is_set("PGSSLKEY");
+        is_named && !matches!(self.options.get_ssl_mode(), PgSslMode::Disable | PgSslMode::Allow)
+    }
+
     #[cfg(feature = "tls")]
     async fn open(&self, options: PgConnectOptions) -> sqlx::Result<PgConnection> {
         let relayed = || super::tunnel::connect(&options, &self.name, &self.protection);
         // sqlx trusts the system's authorities beside a named one.
-        if self.exceeds_driver(&options) || self.protection.authority.is_some() {
+        if self.exceeds_driver(&options)
+            || self.protection.authority.is_some()
+            || self.involves_own_certificate()
+        {
             return relayed().await;
         }
         match self.open_directly(options.clone()).await {

@@ -1,11 +1,11 @@
 //! Connects to PostgreSQL as libpq would.
 
+#[cfg(feature = "tls")]
+mod files;
 mod host;
 mod passfile;
 #[cfg(feature = "tls")]
 mod tunnel;
-#[cfg(feature = "tls")]
-mod verifier;
 
 use core::fmt;
 use core::time::Duration;

@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use idgen_lease::saved;
+
 /// What a line must match.
 pub(super) struct Login<'a> {
     /// All names of the server.
@@ -14,7 +16,7 @@ pub(super) struct Login<'a> {
 /// The password of each file that has one. If it has a backslash, the first reading keeps that, as
 /// released programs did, and the second is libpq's.
 pub(super) fn passwords(files: &[PathBuf], login: &Login<'_>) -> Vec<String> {
-    let texts = files.iter().filter(|it| is_private(it)).filter_map(|it| std::fs::read(it).ok());
+    let texts = files.iter().filter(|it| is_private(it)).filter_map(|it| saved::read(it).ok());
     let found = texts.filter_map(|text| {
         String::from_utf8_lossy(&text).lines().find_map(|line| password(line, login))
     });

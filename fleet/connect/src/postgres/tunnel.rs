@@ -1,7 +1,9 @@
-//! Encrypts a connection to PostgreSQL where sqlx would not judge the certificate as libpq does.
+//! Encrypts a connection to PostgreSQL where sqlx would not treat the certificates as libpq does.
 //!
 //! sqlx accepts neither a verifier nor a stream from its caller. So it connects to a port on
 //! loopback, from which we relay.
+
+use std::sync::Arc;
 
 use futures_util::future::try_join;
 use rustls::pki_types::ServerName;
@@ -11,8 +13,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsConnector;
 
-use super::verifier;
+use super::files;
 use crate::protection::Protection;
+use crate::table::Level;
 
 /// The message `SSLRequest`: its length and its code.
 const ASK_FOR_TLS: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
@@ -26,13 +29,17 @@ pub(super) async fn connect(
     name: &str,
     protection: &Protection,
 ) -> sqlx::Result<PgConnection> {
-    let connector = TlsConnector::from(verifier::config(protection).map_err(Error::Tls)?);
     let mut server = TcpStream::connect((options.get_host(), options.get_port())).await?;
     server.set_nodelay(true)?;
     server.write_all(&ASK_FOR_TLS).await?;
     if server.read_u8().await? != b'S' {
-        return Err(Error::Tls("server does not support TLS".into()));
+        if protection.level >= Level::Encrypted {
+            return Err(Error::Tls("server does not support TLS".into()));
+        }
+        drop(server);
+        return PgConnection::connect_with(&options.clone().ssl_mode(PgSslMode::Disable)).await;
     }
+    let connector = TlsConnector::from(Arc::new(files::config(protection).map_err(Error::Tls)?));
     let name = ServerName::try_from(name.to_owned()).map_err(|it| Error::Tls(it.into()))?;
     let mut server = connector.connect(name, server).await?;
 

@@ -17,7 +17,7 @@ pub(super) fn target(reader: &Reader<'_>) -> Option<Target> {
     let (_, rest) = place.split_once("://")?;
     let (login, rest) = rest.split_at(rest.rfind('@').map_or(0, |at| at + 1));
     let (hosts, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    if reader.kind == Kind::MySql && hosts.contains(',') {
+    if reader.kind == Kind::MySql && hosts.contains([',', '(']) {
         return None;
     }
     let mut target = Target::default();

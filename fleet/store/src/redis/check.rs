@@ -1,7 +1,6 @@
 //! Checks the settings of Redis and Valkey.
 
-use redis::aio::MultiplexedConnection;
-
+use super::link::Link;
 use crate::check::durability::Durability;
 use crate::check::{Finding, Level, SPLIT, connections};
 use crate::{Fault, request};
@@ -19,7 +18,7 @@ const RIGHTS: &str =
     "+eval +evalsha +script|load +hget +hset +hmget +hgetall +info +time +scan +select";
 
 pub(crate) async fn findings(
-    mut connection: MultiplexedConnection,
+    mut connection: Link,
     prefix: &str,
     is_durable: bool,
 ) -> Result<Vec<Finding>, Fault> {
@@ -74,9 +73,7 @@ pub(crate) async fn findings(
 }
 
 /// The settings that decide whether a crash loses writes.
-pub(crate) async fn persistence(
-    connection: &mut MultiplexedConnection,
-) -> redis::RedisResult<Durability> {
+pub(crate) async fn persistence(connection: &mut Link) -> redis::RedisResult<Durability> {
     let flush = setting(connection, "appendfsync").await;
     let pause = setting(connection, "no-appendfsync-on-rewrite").await;
     // This comes last, so that a broken connection does not look like hidden settings.
@@ -94,7 +91,7 @@ pub(crate) async fn persistence(
 }
 
 /// Warns if the server can evict idgen's records.
-pub(crate) async fn warnings(mut connection: MultiplexedConnection) -> Result<Vec<String>, Fault> {
+pub(crate) async fn warnings(mut connection: Link) -> Result<Vec<String>, Fault> {
     let info: String = redis::cmd("INFO").arg("memory").query_async(&mut connection).await?;
     let field = |name: &str| info.lines().find_map(|it| it.strip_prefix(name)?.strip_prefix(':'));
     let Finding { level, fact, remedy, .. } =
@@ -104,7 +101,7 @@ pub(crate) async fn warnings(mut connection: MultiplexedConnection) -> Result<Ve
 }
 
 /// Reads a setting. Managed services often forbid or rename `CONFIG`.
-async fn setting(connection: &mut MultiplexedConnection, name: &str) -> Option<String> {
+async fn setting(connection: &mut Link, name: &str) -> Option<String> {
     let pairs = redis::cmd("CONFIG").arg("GET").arg(name).query_async(connection).await;
     if !pairs.as_ref().is_err_and(redis::RedisError::is_io_error) {
         request::note_answer();
@@ -112,7 +109,7 @@ async fn setting(connection: &mut MultiplexedConnection, name: &str) -> Option<S
     pairs.ok().and_then(|mut pairs: std::collections::HashMap<String, String>| pairs.remove(name))
 }
 
-async fn rights(connection: &mut MultiplexedConnection, prefix: &str) -> Finding {
+async fn rights(connection: &mut Link, prefix: &str) -> Finding {
     let key = format!("{prefix}:{}", crate::client::Shelf::Sequences.name());
     let denied = redis::cmd("EVAL").arg(DENIED).arg(1).arg(key).query_async(connection).await;
     let remedy = format!("give the user {RIGHTS} on the keys {prefix}:*");

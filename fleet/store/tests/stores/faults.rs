@@ -67,16 +67,20 @@ impl Redis {
 
     /// Starts a Sentinel that knows `primary` as `ids`, and replaces it after half a second.
     pub(crate) fn sentinel_of(primary: &Self) -> Self {
+        Self::sentinel(&format!(
+            "sentinel monitor ids 127.0.0.1 {} 1\n\
+             sentinel down-after-milliseconds ids 500\nsentinel failover-timeout ids 3000\n",
+            primary.port
+        ))
+    }
+
+    /// Starts a Sentinel with these lines in its file `conf`.
+    pub(crate) fn sentinel(settings: &str) -> Self {
         let (folder, port) = (tempfile::tempdir().unwrap(), free_port());
         folder_of_server(folder.path());
         let (program, file) = (folder.path().join("redis-sentinel"), folder.path().join("conf"));
         std::os::unix::fs::symlink(redis_program(), &program).unwrap();
-        let settings = format!(
-            "bind 127.0.0.1\nport {port}\nsentinel monitor ids 127.0.0.1 {} 1\n\
-             sentinel down-after-milliseconds ids 500\nsentinel failover-timeout ids 3000\n",
-            primary.port
-        );
-        fs::write(&file, settings).unwrap();
+        fs::write(&file, format!("bind 127.0.0.1\nport {port}\n{settings}")).unwrap();
         fs::set_permissions(&file, Permissions::from_mode(0o666)).unwrap();
         let server = Daemon::start(port, &[program.to_str().unwrap(), file.to_str().unwrap()]);
         Self { folder, port, server }

@@ -38,6 +38,8 @@ mod rest;
 mod restores;
 mod schemas;
 #[cfg(unix)]
+mod sentinels;
+#[cfg(unix)]
 mod sequences;
 mod server;
 mod takeover;

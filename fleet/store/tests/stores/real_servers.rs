@@ -43,6 +43,13 @@ fn needs_certificates(address: &str, folder: &Path) {
     assert!(failure(&trusting.replace("s://", "://")).contains("needs TLS"));
     let whole = format!("{trusting}&ssl-cert={folder}/own.pem&ssl-key={folder}/own.key");
     works(&whole);
+    // The same files, as Windows' editors save them.
+    for name in ["ca.pem", "own.pem", "own.key"] {
+        let text = fs::read_to_string(format!("{folder}/{name}")).unwrap().replace('\n', "\r\n");
+        fs::write(format!("{folder}/marked-{name}"), format!("\u{feff}{text}")).unwrap();
+    }
+    let marked = whole.replace(&format!("{folder}/"), &format!("{folder}/marked-"));
+    RemoteStore::connect(&marked).unwrap().nodes(&realm()).unwrap();
     let rotated = format!("{folder}/rotated.pem");
     fs::copy(certificates().path().join("ca.pem"), &rotated).unwrap();
     let store = RemoteStore::connect(&whole.replace("ca.pem", "rotated.pem")).unwrap();
@@ -85,6 +92,37 @@ fn etcd_with_a_private_authority_and_client_certificates() {
     );
     let (_etcd, port) = etcd(folder.path(), "https", &settings);
     needs_certificates(&format!("etcds://127.0.0.1:{port}"), folder.path());
+}
+
+#[test]
+#[ignore = "needs etcd: scripts/test stores"]
+fn etcd_with_logins_needs_a_certificate_without_a_common_name() {
+    let folder = certificates();
+    let at = folder.path().display();
+    let settings = format!(
+        "--bcrypt-cost 4 --client-cert-auth --trusted-ca-file {at}/ca.pem --cert-file {at}/own.pem \
+         --key-file {at}/own.key"
+    );
+    let (_etcd, port) = etcd(folder.path(), "https", &settings);
+    let script = format!(
+        r#"openssl req -x509 -key own.key -subj /CN=root -CA ca.pem -CAkey ca.key -out named.pem
+        post() {{ curl -f --retry 5 --cacert ca.pem --cert own.pem --key own.key -d "$2" https://127.0.0.1:{port}/v3/auth/$1; }}
+        post user/add '{{"name":"root","password":"secret"}}'
+        post user/grant '{{"user":"root","role":"root"}}'
+        post enable {{}}"#
+    );
+    assert!(
+        as_server("sh").current_dir(&folder).args(["-ec", &script]).status().unwrap().success()
+    );
+    let address = |name| {
+        format!(
+            "etcds://root:secret@127.0.0.1:{port}?ssl-ca={at}/ca.pem&ssl-cert={at}/{name}.pem\
+             &ssl-key={at}/own.key"
+        )
+    };
+    let error = failure(&address("named"));
+    assert!(error.contains("certificate without a common name"), "{error}");
+    works(&address("own"));
 }
 
 #[test]

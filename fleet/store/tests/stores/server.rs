@@ -110,6 +110,9 @@ async fn forget_in_etcd(host: &str, prefix: &str) {
     use base64::Engine as _;
     let code = |text: String| base64::engine::general_purpose::STANDARD.encode(text);
     let all = json!({ "key": code(format!("{prefix}/")), "range_end": code(format!("{prefix}0")) });
+    // reqwest needs a provider of ciphers even for plain HTTP.
+    #[cfg(feature = "tls")]
+    let _ = (*idgen_connect::tls::provider()).clone().install_default();
     let request = reqwest::Client::new()
         .request(Method::POST, format!("http://{host}/v3/kv/deleterange"))
         .body(all.to_string());

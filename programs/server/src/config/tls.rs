@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::server::ParsedCertificate;
@@ -42,8 +43,9 @@ impl Tls {
         let key = PrivateKeyDer::from_pem_slice(read(&key_file)?.as_bytes())
             .map_err(|_| fault(&key_file, "found no unencrypted private key in PEM form"))?;
         #[allow(deprecated, reason = "ring lacks post-quantum keys, but the stores use ring too")]
-        let provider = rustls::crypto::ring::default_provider();
-        ServerConfig::builder_with_provider(Arc::new(provider))
+        let ring = || rustls::crypto::ring::default_provider().into();
+        let provider = CryptoProvider::get_default().cloned().unwrap_or_else(ring);
+        ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
             .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key))
             .map(|config| Identity { acceptor: Arc::new(config).into(), certificate })

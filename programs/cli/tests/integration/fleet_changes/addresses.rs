@@ -1,5 +1,6 @@
 //! An address means the same to the store, to the takeovers and to a migration.
 
+mod certificates;
 mod comparison;
 mod libpq;
 mod mariadb;
@@ -60,7 +61,7 @@ fn unprivileged(folder: &Path, line: &str) -> Command {
 }
 
 /// A folder with the authorities `ca.pem` and `other.pem`, with `own.pem` and `own.key` for
-/// 127.0.0.1 from the first, and with the file `password`.
+/// 127.0.0.1 from the first, and with the file `password`. Those named `wide` are copies in UTF-16.
 fn secrets() -> TempDir {
     let folder = tempdir().unwrap();
     fs::set_permissions(&folder, PermissionsExt::from_mode(0o777)).unwrap();
@@ -68,7 +69,8 @@ fn secrets() -> TempDir {
             -subj /CN=$1 -keyout $1.key -out $1.pem ${@:2}; }
         new ca; new other; echo 's3cret@/' >password
         new own -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE \
-            -addext subjectAltName=IP:127.0.0.1";
+            -addext subjectAltName=IP:127.0.0.1
+        iconv -t UTF-16 ca.pem >wide.pem; iconv -t UTF-16 password >wide-password";
     let output = unprivileged(folder.path(), script).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     folder
@@ -214,6 +216,8 @@ fn every_command_reads_the_addresses_of_mariadb() {
         (format!("{plain}&tls=true"), Some("does not support TLS")),
         (format!("mysql://iam@{shop}?{password}"), Some("cleartext")),
     ]);
+    let sequential = format!("jdbc:mariadb:sequential://{shop}?user=app&password=s3cret@/");
+    Machine::new().ok(&format!("migrate plan customers --to uuid-v7 --database {sequential}"));
 
     drop(server);
     let server = mariadb(secrets.path(), "--ssl-cert=$PWD/own.pem --ssl-key=$PWD/own.key");
@@ -225,6 +229,8 @@ fn every_command_reads_the_addresses_of_mariadb() {
     });
     check_all(&[
         (format!("{app}&ssl-ca={at}/ca.pem"), WORKS),
+        (format!("{app}&ssl-ca={at}/wide.pem").replace("/password", "/wide-password"), WORKS),
+        (format!("{app}&ssl-cert={at}/missing.pem"), Some("missing.pem, which cannot be read")),
         (format!("{app}&ssl-ca={at}/other.pem"), Some("UnknownIssuer")),
         (format!("{iam}&ssl-ca={at}/ca.pem"), WORKS),
         (iam, Some("cleartext")),
@@ -277,6 +283,12 @@ fn redis_accepts_an_unknown_certificate_only_if_the_address_says_so() {
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn generated_addresses_mean_what_they_mean_to_psql() {
     comparison::compare(&postgres::Pair::start(&Machine::new()), None);
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn generated_certificates_mean_what_they_mean_to_psql() {
+    comparison::compare(&certificates::Certified::start(), None);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use super::comparison::{PASSWORD, Servers};
 use super::postgres::Pair;
 
 /// An address, a variable, and what must happen. The test fills in the words in capitals.
-const TABLE: [(&str, &str, Expected); 27] = [
+const TABLE: [(&str, &str, Expected); 28] = [
     // Protection is never dropped.
     ("PLAIN?application_name=worker#1&sslmode=verify-full", "", Fails("does not support TLS")),
     ("PLAIN?%73slmode=require", "", Fails("does not support TLS")),
@@ -32,6 +32,7 @@ const TABLE: [(&str, &str, Expected); 27] = [
     ("SECURE?passfile=FOLDER/passfile", "PGPASSWORD=", Encrypts),
     ("host=FOLDER port=TLS_PORT sslmode=require", "", Reaches("server 1 user=app database=shop")),
     ("SECURE?sslmode=verify-full", "HOME=FOLDER/home-ca", Encrypts),
+    ("PLAIN", "PGSSLCERT=FOLDER/missing.pem", Reaches("server 0 user=app database=shop")),
     ("service=elsewhere", "", Reaches("server 1 user=other database=a b")),
     // Errors name the way out.
     ("SECURE?sslmode=verify-full", "", Fails("private authority")),

@@ -210,7 +210,7 @@ impl Servers for Pair {
     }
 }
 
-fn port_of(server: &Postgres) -> u16 {
+pub(super) fn port_of(server: &Postgres) -> u16 {
     server.address().rsplit([':', '/']).nth(1).unwrap().parse().unwrap()
 }
 

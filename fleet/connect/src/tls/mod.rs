@@ -1,0 +1,65 @@
+//! Configures TLS for the client libraries that accept a stream or a configuration from us.
+//!
+//! Invariant: idgen never installs a provider of ciphers for the process, and never lets rustls choose
+//! one. The first would make the app's own call fail. The second panics if the app has enabled
+//! another provider in rustls' features.
+
+mod certificate;
+mod verifier;
+
+use std::sync::Arc;
+
+use rustls::client::danger::ServerCertVerifier;
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{ClientConfig, InconsistentKeys, SupportedProtocolVersion};
+
+pub use self::verifier::{Authorities, Verifier};
+use crate::Fault;
+
+/// The provider of ciphers that the app has installed, or else ring.
+#[must_use]
+pub fn provider() -> Arc<CryptoProvider> {
+    #[expect(deprecated, reason = "sqlx uses this provider too; a second would double the build")]
+    let ring = || rustls::crypto::ring::default_provider().into();
+    CryptoProvider::get_default().cloned().unwrap_or_else(ring)
+}
+
+/// The configuration of a client. `own` has the contents of the files with its certificate and its
+/// key.
+///
+/// # Errors
+/// If the certificate or the key cannot be used.
+pub fn config(
+    verifier: Arc<dyn ServerCertVerifier>,
+    own: Option<&(Vec<u8>, Vec<u8>)>,
+    versions: &[&'static SupportedProtocolVersion],
+) -> Result<ClientConfig, Fault> {
+    let config =
+        ClientConfig::builder_with_provider(provider()).with_protocol_versions(versions)?;
+    let config = config.dangerous().with_custom_certificate_verifier(verifier);
+    let Some((chain, key)) = own else { return Ok(config.with_no_client_auth()) };
+    Ok(config.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity(chain, key)?))))
+}
+
+fn identity(chain: &[u8], key: &[u8]) -> Result<CertifiedKey, Fault> {
+    let chain = CertificateDer::pem_slice_iter(chain).collect::<Result<Vec<_>, _>>().ok();
+    let chain = chain.filter(|chain| !chain.is_empty());
+    let chain = chain.ok_or("the client's certificate is not in PEM form")?;
+    // pgJDBC wants its keys in DER, and libpq reads those too.
+    let key = PrivateKeyDer::from_pem_slice(key).ok().or_else(|| key.to_vec().try_into().ok());
+    let key = key.and_then(|key| provider().key_provider.load_private_key(key).ok()).ok_or(
+        "the key of the client's certificate is encrypted, or is no key of RSA, P-256, P-384 or \
+         Ed25519; `openssl pkey` decrypts a key",
+    )?;
+    let identity = CertifiedKey::new(chain, key);
+    // rustls cannot read a certificate of version 1, but the server may.
+    match identity.keys_match() {
+        Err(rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => {
+            Err("the client's key belongs to another certificate".into())
+        }
+        _ => Ok(identity),
+    }
+}

@@ -1,0 +1,60 @@
+//! Reads the files with tokens, passwords and certificates as editors and shells save them.
+//!
+//! Windows' editors begin a file with a byte-order mark, and its PowerShell writes UTF-16.
+
+use std::io;
+use std::path::Path;
+
+const MARK: char = '\u{feff}';
+
+/// Returns the content of a file. A text comes in UTF-8 and without byte-order marks. Other bytes,
+/// such as a key in DER, stay as they are.
+///
+/// # Errors
+/// If the file cannot be read.
+pub fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
+    std::fs::read(path).map(decoded)
+}
+
+/// Like [`read`], for a file that must be a text.
+///
+/// # Errors
+/// If the file cannot be read, or is neither in UTF-8 nor in UTF-16 with a byte-order mark.
+pub fn read_text(path: impl AsRef<Path>) -> io::Result<String> {
+    let unknown = |_| io::Error::new(io::ErrorKind::InvalidData, "it is no text; save it as UTF-8");
+    String::from_utf8(read(path)?).map_err(unknown)
+}
+
+fn decoded(bytes: Vec<u8>) -> Vec<u8> {
+    let of_utf16 = |unit: fn([u8; 2]) -> u16| {
+        let units: Vec<_> = bytes.as_chunks().0.iter().copied().map(unit).collect();
+        String::from_utf16(&units).ok()
+    };
+    let text = match bytes[..] {
+        [0xFF, 0xFE, ..] => of_utf16(u16::from_le_bytes),
+        [0xFE, 0xFF, ..] => of_utf16(u16::from_be_bytes),
+        _ => str::from_utf8(&bytes).ok().map(String::from),
+    };
+    let Some(text) = text else { return bytes };
+    // If files were joined, any line can begin with a mark.
+    let lines = text.split_inclusive('\n').map(|line| line.trim_start_matches(MARK));
+    lines.collect::<String>().into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_loses_its_marks_and_other_bytes_stay() {
+        for (saved, read) in [
+            (&b"\xEF\xBB\xBFa\r\n\xEF\xBB\xBFb"[..], &b"a\r\nb"[..]),
+            (b"\xFF\xFEa\0\xE4\0\n\0", "aä\n".as_bytes()),
+            (b"\xFE\xFF\0a", b"a"),
+            (b"\x30\x82\n\xEF\xBB\xBF", b"\x30\x82\n\xEF\xBB\xBF"),
+            (b"", b""),
+        ] {
+            assert_eq!(decoded(saved.into()), read);
+        }
+    }
+}

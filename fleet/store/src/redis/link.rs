@@ -1,0 +1,184 @@
+//! A connection to one server of Redis, and how it is opened.
+//!
+//! The redis crate takes no provider of ciphers, and would let rustls choose one. That panics in some
+//! apps, so we make the TLS stream ourselves.
+
+use core::time::Duration;
+use std::sync::Arc;
+
+use idgen_connect::Address;
+use redis::aio::{ConnectionLike, MultiplexedConnection};
+use redis::{
+    AsyncConnectionConfig, Client, Cmd, ConnectionAddr, ConnectionInfo, IntoConnectionInfo,
+    Pipeline, RedisFuture, RedisResult, Value,
+};
+use tokio::task::AbortHandle;
+
+use crate::client::Fault;
+use crate::tls::Certificates;
+
+const CONNECT_WITHIN: Duration = Duration::from_secs(2);
+
+/// How long to wait for an answer before the connection counts as dead.
+///
+/// This must be shorter than every caller's timeout. The connection is discarded only if the
+/// request fails here. If the caller gave up first, the next request would use the dead connection
+/// again.
+const ANSWER_WITHIN: Duration = Duration::from_millis(1_500);
+
+/// A connection. It ends with its last clone.
+#[derive(Clone)]
+pub(crate) struct Link {
+    connection: MultiplexedConnection,
+    shared: Arc<Shared>,
+}
+
+struct Shared {
+    server: ConnectionAddr,
+    /// The task that drives a stream of ours. By itself, it would wait for a frozen server for ever.
+    driver: Option<AbortHandle>,
+}
+
+/// Opens connections with the protection that an address asks for.
+#[derive(Clone)]
+pub(super) struct Dialer {
+    accepts_any_certificate: bool,
+    #[cfg(feature = "tls")]
+    tls: Option<tokio_rustls::TlsConnector>,
+}
+
+impl Link {
+    pub(super) fn server(&self) -> &ConnectionAddr {
+        &self.shared.server
+    }
+
+    /// Whether both are clones of one connection.
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.shared, &other.shared)
+    }
+
+    #[cfg(all(feature = "postgres", feature = "mysql"))]
+    pub(crate) fn set_response_timeout(&mut self, limit: Duration) {
+        self.connection.set_response_timeout(limit);
+    }
+}
+
+impl ConnectionLike for Link {
+    fn req_packed_command<'a>(&'a mut self, command: &'a Cmd) -> RedisFuture<'a, Value> {
+        self.connection.req_packed_command(command)
+    }
+
+    fn req_packed_commands<'a>(
+        &'a mut self,
+        commands: &'a Pipeline,
+        offset: usize,
+        count: usize,
+    ) -> RedisFuture<'a, Vec<Value>> {
+        self.connection.req_packed_commands(commands, offset, count)
+    }
+
+    fn get_db(&self) -> i64 {
+        self.connection.get_db()
+    }
+}
+
+impl Drop for Shared {
+    fn drop(&mut self) {
+        self.driver.iter().for_each(AbortHandle::abort);
+    }
+}
+
+impl Dialer {
+    /// Reads the certificates of the address.
+    pub(super) fn new(address: &Address, is_encrypted: bool) -> Result<Self, Fault> {
+        let accepts_any_certificate = address.accepts_any_certificate();
+        #[cfg_attr(not(feature = "tls"), allow(unused_variables, reason = "it only checks then"))]
+        let certificates = Certificates::of(address, is_encrypted)?;
+        Ok(Self {
+            accepts_any_certificate,
+            #[cfg(feature = "tls")]
+            tls: is_encrypted
+                .then(|| connector(&certificates, accepts_any_certificate))
+                .transpose()?,
+        })
+    }
+
+    /// The server of a URL, with its login and its database.
+    pub(super) fn host(&self, url: &str) -> RedisResult<ConnectionInfo> {
+        // The fragment counts if the app has enabled TLS in the redis crate, and not in ours.
+        let fragment = if self.accepts_any_certificate { "#insecure" } else { "" };
+        format!("{url}{fragment}").into_connection_info()
+    }
+
+    pub(super) async fn open(&self, host: &ConnectionInfo) -> RedisResult<Link> {
+        let opened = tokio::time::timeout(CONNECT_WITHIN, self.log_in(host)).await;
+        opened.map_err(std::io::Error::from)?
+    }
+
+    async fn log_in(&self, host: &ConnectionInfo) -> RedisResult<Link> {
+        let settings = AsyncConnectionConfig::new()
+            .set_connection_timeout(None)
+            .set_response_timeout(Some(ANSWER_WITHIN));
+        let link = |connection, driver| Link {
+            connection,
+            shared: Arc::new(Shared { server: host.addr().clone(), driver }),
+        };
+        #[cfg(feature = "tls")]
+        if let (Some(tls), ConnectionAddr::TcpTls { host: name, port, .. }) =
+            (&self.tls, host.addr())
+        {
+            let stream = connect_to_any(name, *port).await?;
+            let name = name.clone().try_into().map_err(std::io::Error::other)?;
+            let stream = tls.connect(name, stream).await?;
+            let (connection, driver) =
+                MultiplexedConnection::new_with_config(host.redis_settings(), stream, settings)
+                    .await?;
+            return Ok(link(connection, Some(tokio::spawn(driver).abort_handle())));
+        }
+        let client = Client::open(host.clone())?;
+        Ok(link(client.get_multiplexed_async_connection_with_config(&settings).await?, None))
+    }
+}
+
+#[cfg(feature = "tls")]
+fn connector(
+    certificates: &Certificates,
+    accepts_any: bool,
+) -> Result<tokio_rustls::TlsConnector, Fault> {
+    use idgen_connect::tls::{Authorities, Verifier};
+
+    let config = certificates.config(|| {
+        Ok(Arc::new(match accepts_any {
+            true => Verifier::accepting_any(),
+            false => Verifier::new(Authorities::of_system()?, Vec::new(), true)?,
+        }))
+    })?;
+    Ok(Arc::new(config).into())
+}
+
+/// Tries all addresses of a name side by side, as the redis crate does. One of them may be silent.
+#[cfg(feature = "tls")]
+async fn connect_to_any(name: &str, port: u16) -> std::io::Result<tokio::net::TcpStream> {
+    let addresses = tokio::net::lookup_host((name, port)).await?;
+    let attempts: Vec<_> =
+        addresses.map(|it| Box::pin(tokio::net::TcpStream::connect(it))).collect();
+    if attempts.is_empty() {
+        return Err(std::io::Error::other(format!("{name} has no address")));
+    }
+    Ok(futures_util::future::select_ok(attempts).await?.0)
+}
+
+/// The server with this name and port, reached in the same way as `known`. An empty name means the
+/// same machine.
+pub(super) fn beside(known: &ConnectionInfo, (name, number): (String, u16)) -> ConnectionInfo {
+    let mut address = known.addr().clone();
+    if let ConnectionAddr::Tcp(host, port) | ConnectionAddr::TcpTls { host, port, .. } =
+        &mut address
+    {
+        *port = number;
+        if !name.is_empty() {
+            *host = name;
+        }
+    }
+    known.clone().set_addr(address)
+}

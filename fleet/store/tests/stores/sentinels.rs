@@ -1,0 +1,126 @@
+//! Which Sentinel a holder believes. Two servers accept writes, as they do after a planned failover.
+//! `bindings/fleet/failovers.py` has the real failover.
+
+use std::fs;
+
+use idgen_lease::{Ask, Hold, Store, Wanted};
+use idgen_store::RemoteStore;
+use idgen_testkit::eventually;
+
+use crate::faults::Redis;
+use crate::{failure, now, realm, take};
+
+/// A holder on the first of two servers, which both its Sentinels name at epoch 5.
+struct Fleet {
+    servers: [Redis; 2],
+    sentinels: [Redis; 2],
+    store: RemoteStore,
+    hold: Box<dyn Hold>,
+}
+
+impl Fleet {
+    fn start() -> Self {
+        let servers = [(); 2].map(|()| Redis::start(&[]));
+        let sentinels = [(); 2].map(|()| Redis::sentinel(&watching("127.0.0.1", &servers[0], 5)));
+        let [first, second] = sentinels.each_ref().map(|it| it.port);
+        let address =
+            format!("redis+sentinel://127.0.0.1:{first},127.0.0.1:{second}/ids?outage=1h");
+        let store = RemoteStore::connect(&address).unwrap();
+        store.declare_unused(&realm()).unwrap();
+        let hold = take(&store, Wanted::Any { bits: 0 });
+        Self { servers, sentinels, store, hold }
+    }
+
+    /// Restarts the second Sentinel with another opinion.
+    fn name(&mut self, host: &str, server: usize, epoch: u64) {
+        let sentinel = &mut self.sentinels[1];
+        sentinel.server.kill();
+        let watch = watching(host, &self.servers[server], epoch);
+        let settings = format!("bind 127.0.0.1\nport {}\n{watch}", sentinel.port);
+        fs::write(sentinel.folder.path().join("conf"), settings).unwrap();
+        sentinel.server.restart();
+    }
+
+    fn has_used_second_server(&self) -> bool {
+        self.servers[1].ask(&["DBSIZE"]) != redis::Value::Int(0)
+    }
+}
+
+/// Sentinels tell each other their opinions through the server, unless they may not publish there.
+fn watching(host: &str, server: &Redis, epoch: u64) -> String {
+    format!(
+        "sentinel resolve-hostnames yes\nsentinel announce-hostnames yes\n\
+         sentinel monitor ids {host} {} 9\nsentinel config-epoch ids {epoch}\n\
+         sentinel rename-command ids PUBLISH ECHO\n",
+        server.port
+    )
+}
+
+fn is_granted(hold: &mut dyn Hold) -> bool {
+    hold.grant(Ask { from: now(), length: 100 }).is_ok()
+}
+
+/// On a loaded machine, a Sentinel can miss its 250 ms, and is then skipped. So these tests wait for
+/// the refusal, which never comes if no Sentinel is asked.
+fn is_refused_soon(hold: &mut dyn Hold) -> bool {
+    (0..5).any(|_| !is_granted(hold))
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn one_sentinel_with_a_higher_epoch_ends_the_windows_of_the_old_primary() {
+    let mut fleet = Fleet::start();
+    assert!(is_granted(&mut *fleet.hold));
+    fleet.name("127.0.0.1", 1, 6);
+    assert!(is_refused_soon(&mut *fleet.hold));
+    eventually(|| !is_granted(&mut *fleet.hold) && fleet.has_used_second_server());
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn the_reserve_follows_the_same_rule() {
+    let mut fleet = Fleet::start();
+    let reserve = fleet.store.reserve(&realm()).unwrap();
+    let mut hold = reserve.store.acquire(&reserve.realm, Wanted::Any { bits: 0 }, &|_| ()).unwrap();
+    assert!(is_granted(&mut *hold));
+    fleet.name("127.0.0.1", 1, 6);
+    assert!(is_refused_soon(&mut *hold));
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn at_equal_epochs_only_another_primary_counts() {
+    let mut fleet = Fleet::start();
+    fleet.name("localhost", 0, 5);
+    assert!(is_granted(&mut *fleet.hold), "it is the same server");
+    fleet.servers[1].ask(&["REPLICAOF", "127.0.0.1", &fleet.servers[0].port.to_string()]);
+    fleet.name("127.0.0.1", 1, 5);
+    assert!(is_granted(&mut *fleet.hold), "it is a replica");
+    fleet.servers[1].ask(&["REPLICAOF", "NO", "ONE"]);
+    assert!(is_refused_soon(&mut *fleet.hold));
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn stale_frozen_and_killed_sentinels_stop_no_holder() {
+    let mut fleet = Fleet::start();
+    fleet.name("127.0.0.1", 1, 4);
+    assert!(is_granted(&mut *fleet.hold));
+    fleet.sentinels[0].server.frozen(|| assert!(is_granted(&mut *fleet.hold)));
+    fleet.sentinels.iter_mut().for_each(|sentinel| sentinel.server.kill());
+    assert!(is_granted(&mut *fleet.hold));
+    fleet.servers[0].ask(&["CLIENT", "KILL", "TYPE", "normal"]);
+    eventually(|| is_granted(&mut *fleet.hold));
+    assert!(!fleet.has_used_second_server());
+}
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn a_sentinel_may_need_the_login_and_hide_its_epoch() {
+    let server = Redis::start(&["--requirepass", "secret"]);
+    let rights = "user default on >secret +sentinel|get-master-addr-by-name";
+    let sentinel = Redis::sentinel(&format!("{rights}\n{}", watching("127.0.0.1", &server, 5)));
+    let address = format!("redis+sentinel://:secret@127.0.0.1:{}", sentinel.port);
+    crate::works(&format!("{address}/ids"));
+    assert!(failure(&format!("{address}/other")).contains("know no primary 'other'"));
+}

@@ -25,10 +25,13 @@
 //! - [`Lending`]: no tick is granted twice when replicas without state lend node ids, even if
 //!   requests are repeated, borrowers are cloned and the store loses writes. The model can switch off
 //!   each [`Precaution`].
+//! - [`Failover`]: no tick is granted twice while two primaries of Redis accept writes, if holders ask
+//!   the Sentinels after each grant. Every other [`Confirmation`] fails.
 //!
 //! `cargo test` shows which models hold, and a shortest counterexample for each model that does
 //! not.
 
+mod failover;
 mod fleet;
 mod lease;
 mod lending;
@@ -38,6 +41,7 @@ mod verdict;
 mod vote;
 mod windows;
 
+pub use failover::{Confirmation, Failover};
 pub use fleet::{Change, Fleet, Guard, Loss};
 pub use lease::Lease;
 pub use lending::{Lending, Precaution};

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/url"
-	"os"
 	"strings"
 )
 
@@ -75,7 +74,7 @@ func (a *address) trust(config *tls.Config) (*tls.Config, error) {
 	if a.authorityFile == "" {
 		return config, nil
 	}
-	certificates, err := os.ReadFile(a.authorityFile)
+	certificates, err := readText(a.authorityFile)
 	if err != nil {
 		return nil, fmt.Errorf("%w: cannot read the file of ssl-ca=: %w", ErrInvalid, err)
 	}
@@ -83,7 +82,7 @@ func (a *address) trust(config *tls.Config) (*tls.Config, error) {
 		config = &tls.Config{}
 	}
 	config.RootCAs = x509.NewCertPool()
-	if !config.RootCAs.AppendCertsFromPEM(certificates) {
+	if !config.RootCAs.AppendCertsFromPEM([]byte(certificates)) {
 		return nil, fmt.Errorf("%w: %s has no certificate in PEM", ErrInvalid, a.authorityFile)
 	}
 	return config, nil

@@ -185,10 +185,20 @@ func (b *borrower) pauseAfter(asked time.Duration) time.Duration {
 	return asked + rand.N(asked)
 }
 
-// isQueued reports whether a replica has said in the last round that it is busy.
-func (b *borrower) isQueued() bool {
+// furtherWait returns how much longer a start should wait after the last round, or 0. If a large fleet
+// starts at once, a borrower's turn can come later. After a failover, a store waits for a window and 2 s.
+func (b *borrower) furtherWait() (wait time.Duration) {
 	var round failures
-	return errors.As(b.problem, &round) && !round.every(func(f *failure) bool { return f.code != "busy" })
+	errors.As(b.problem, &round)
+	for _, failed := range round {
+		if failed.code == "busy" {
+			wait = max(wait, openWait)
+		}
+		if failed.window > 0 {
+			wait = max(wait, failed.window+5*time.Second)
+		}
+	}
+	return wait
 }
 
 // isWrongRequest reports whether the replica will refuse the request until an operator acts.

@@ -92,8 +92,15 @@ func TestARevokedTokenNeedsAnOperator(t *testing.T) {
 		b.receive(at(9000), grant{}, &refusal)
 		wraps(t, b.health(at(9000)).Err, ErrUnavailable, refusal.cause)
 		equal(t, errors.Is(b.hindrance(at(9000)), ErrRefused), refusal.status == 401)
-		equal(t, b.isQueued(), refusal.status == 503)
+		equal(t, b.furtherWait() == openWait, refusal.status == 503)
 	}
+}
+
+func TestAStartOutlastsTheWaitAfterAFailover(t *testing.T) {
+	b := newBorrower(1, nil, at(0))
+	b.request(at(0))
+	reply(b, at(0), 503, 0, []byte(`{"error": {"code": "none_free", "window_ms": 60000}}`))
+	equal(t, b.furtherWait(), 65*time.Second)
 }
 
 // Whatever the lender answers and the clocks show, ids rise and lie in the last answer's windows.

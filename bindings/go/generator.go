@@ -42,7 +42,8 @@ type Health struct {
 // other layouts, use [OpenAs]. Without a lender, use [OpenFixed].
 //
 // It waits until ids can be made, or until the context ends. If the context has no deadline, it waits
-// for 30 s, or for 60 s if the lender is busy. The context has no effect after Open has returned.
+// for 30 s, for 60 s if the lender is busy, and for a window longer after a failover of the store. The
+// context has no effect after Open has returned.
 func Open(ctx context.Context, namespace string, options ...Option) (*Generator[ID], error) {
 	return OpenAs[ID](ctx, namespace, options...)
 }
@@ -93,9 +94,8 @@ func OpenAs[T Integer](ctx context.Context, namespace string, options ...Option)
 	waiting, cancel := limitWait(ctx, openWait)
 	defer cancel()
 	first, err := g.Generate(waiting)
-	// If a large fleet starts at once, a borrower's turn can come later.
-	if errors.Is(err, ErrUnavailable) && ctx.Err() == nil && l.isQueued() {
-		waiting, cancel = limitWait(ctx, openWait)
+	if wait := l.furtherWait(); errors.Is(err, ErrUnavailable) && ctx.Err() == nil && wait > 0 {
+		waiting, cancel = limitWait(ctx, wait)
 		defer cancel()
 		first, err = g.Generate(waiting)
 	}

@@ -1,6 +1,10 @@
 package idgen
 
-import "idgen.invalid/idgen/internal/clock"
+import (
+	"time"
+
+	"idgen.invalid/idgen/internal/clock"
+)
 
 // lease shares a borrower between the callers and the keeper goroutine.
 type lease struct {
@@ -31,9 +35,9 @@ func (l *lease) wakeKeeper() {
 	}
 }
 
-func (l *lease) isQueued() (isQueued bool) {
-	l.update(func(b *borrower, _ clock.Instant) { isQueued = b.isQueued() })
-	return isQueued
+func (l *lease) furtherWait() (wait time.Duration) {
+	l.update(func(b *borrower, _ clock.Instant) { wait = b.furtherWait() })
+	return wait
 }
 
 // stop ends the ids. The keeper then releases the ticket.

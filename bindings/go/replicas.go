@@ -16,8 +16,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"idgen.invalid/idgen/internal/clock"
 )
 
 const (
@@ -36,11 +34,10 @@ func nextPause(last time.Duration) time.Duration { return min(max(2*last, firstP
 
 // replicas sends requests to the replicas of a server.
 type replicas struct {
-	addresses     []string
-	client        http.Client
-	ownsTransport bool
-	token         *token
-	preferred     atomic.Int64 // the replica at which a round begins
+	*connections
+	addresses []string
+	token     *token
+	preferred atomic.Int64 // the replica at which a round begins
 }
 
 func newReplicas(s settings) (*replicas, error) {
@@ -48,39 +45,16 @@ func newReplicas(s settings) (*replicas, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &replicas{addresses: store.replicas, ownsTransport: s.client == nil}
+	r := &replicas{addresses: store.replicas}
 	// All processes have the same list, and must not all begin at the same replica.
 	rand.Shuffle(len(r.addresses), func(i, j int) { r.addresses[i], r.addresses[j] = r.addresses[j], r.addresses[i] })
 	if r.token, err = newToken(s.token, store.tokenFile); err != nil {
 		return nil, err
 	}
-	config, err := store.trust(s.tls)
-	switch {
-	case err != nil:
+	if r.connections, err = newConnections(store, s); err != nil {
 		return nil, err
-	case s.client == nil:
-		r.client.Transport = &http.Transport{
-			TLSClientConfig:     config,
-			TLSHandshakeTimeout: requestTimeout,
-			IdleConnTimeout:     90 * time.Second,
-			MaxIdleConnsPerHost: 16,
-			// An idle connection would keep the clock of a bubble of testing/synctest from advancing.
-			DisableKeepAlives: clock.Now().IsInBubble,
-		}
-	case config == nil:
-		r.client = *s.client
-	default:
-		return nil, fmt.Errorf("%w: WithTLS and ssl-ca= have no effect on your own client; configure its transport", ErrInvalid)
 	}
-	// A redirect could send the token to another host.
-	r.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return r, nil
-}
-
-func (r *replicas) close() {
-	if r.ownsTransport {
-		r.client.CloseIdleConnections()
-	}
 }
 
 // segment escapes a name for a path.
@@ -101,9 +75,14 @@ type failure struct {
 	cause   error
 	// The pause that the answer asks for, or 0.
 	retryAfter time.Duration
+	// The store's window, if the replica says that a first window can take about that long, or 0.
+	window time.Duration
 }
 
-var errUntrusted = errors.New("the lender's certificate is not trusted")
+var (
+	errUntrusted = errors.New("the lender's certificate is not trusted")
+	errNoAnswer  = errors.New("no answer in time")
+)
 
 // response is what a replica, or a proxy before it, has answered.
 type response struct {
@@ -122,7 +101,12 @@ type reader func(body []byte) error
 func (r *replicas) send(ctx context.Context, replica int, method, path string, body any, read reader) *failure {
 	address := r.addresses[replica]
 	token := r.token.get()
+	client := r.client()
 	answer, err := r.exchange(ctx, method, address+path, token, body)
+	// If the handshake has failed, the request was not sent.
+	if err != nil && r.reread(client) && errors.Is(err, errUntrusted) {
+		answer, err = r.exchange(ctx, method, address+path, token, body)
+	}
 	// An operator may have replaced the token.
 	if answer.status == http.StatusUnauthorized && r.token.reload() == nil && r.token.get() != token {
 		token = r.token.get()
@@ -144,8 +128,16 @@ func (r *replicas) send(ctx context.Context, replica int, method, path string, b
 }
 
 func (r *replicas) exchange(ctx context.Context, method, address, token string, body any) (response, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	client := r.client()
+	ctx, cancel := context.WithTimeoutCause(ctx, requestTimeout, errNoAnswer)
 	defer cancel()
+	// The idle connections may lead to the same silent replica. If the program's own client uses
+	// HTTP/2, the connection that has just failed becomes idle a moment later.
+	defer func() {
+		if errors.Is(context.Cause(ctx), errNoAnswer) {
+			time.AfterFunc(firstPause/2, client.CloseIdleConnections)
+		}
+	}()
 	var content bytes.Buffer
 	if body != nil {
 		if err := json.NewEncoder(&content).Encode(body); err != nil {
@@ -162,10 +154,10 @@ func (r *replicas) exchange(ctx context.Context, method, address, token string, 
 	if token != "" {
 		request.Header.Set("Authorization", "Bearer "+token)
 	}
-	answer, err := r.client.Do(request)
+	answer, err := client.Do(request)
 	if err != nil {
 		if ctx.Err() != nil {
-			return response{}, errors.New("no answer in time")
+			return response{}, errNoAnswer
 		}
 		return response{}, explained(errors.Unwrap(err)) // without the method and the address
 	}
@@ -195,12 +187,21 @@ func interpret(status int, body []byte, read reader) *failure {
 		return nil
 	}
 	var refusal struct {
-		Error struct{ Code, Kind, Message string }
+		Error struct {
+			Code, Kind, Message string
+			WindowMS            uint32 `json:"window_ms"`
+		}
 	}
 	if json.Unmarshal(body, &refusal) != nil || refusal.Error.Code == "" {
 		return &failure{status: status, cause: fmt.Errorf("status %d without an error of idgen", status)}
 	}
-	return &failure{status: status, code: refusal.Error.Code, kind: refusal.Error.Kind, cause: errors.New(refusal.Error.Message)}
+	return &failure{
+		status: status,
+		code:   refusal.Error.Code,
+		kind:   refusal.Error.Kind,
+		cause:  errors.New(refusal.Error.Message),
+		window: time.Duration(refusal.Error.WindowMS) * time.Millisecond,
+	}
 }
 
 // round asks each replica once, until one answers. It returns nil or their failures.

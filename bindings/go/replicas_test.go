@@ -3,7 +3,6 @@ package idgen
 import (
 	"bytes"
 	"context"
-	"encoding/pem"
 	"fmt"
 	"io"
 	"log"
@@ -130,8 +129,7 @@ func TestOnlyTheGivenAuthorityIsTrusted(t *testing.T) {
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.StartTLS()
 	defer server.Close()
-	authority := writeFile(t, filepath.Join(t.TempDir(), "ca.pem"),
-		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
+	authority := writeFile(t, filepath.Join(t.TempDir(), "ca.pem"), authorityOf(server))
 	for _, trust := range []Option{
 		WithStore(server.URL + "?ssl-ca=" + authority),
 		WithTLS(server.Client().Transport.(*http.Transport).TLSClientConfig),

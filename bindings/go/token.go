@@ -36,7 +36,8 @@ func newToken(secret, file string) (*token, error) {
 func (t *token) get() string { return *t.secret.Load() }
 
 func (t *token) set(secret string) error {
-	secret = strings.TrimSpace(secret)
+	// A variable that was filled from a file has the file's byte-order mark.
+	secret = strings.TrimSpace(strings.TrimPrefix(secret, byteOrderMark))
 	if secret == "" || strings.ContainsFunc(secret, func(r rune) bool { return r < ' ' || r == 0x7f }) {
 		return fmt.Errorf("%w: the token is empty, or has a control character", ErrInvalid)
 	}
@@ -49,10 +50,10 @@ func (t *token) reload() error {
 	if t.file == "" {
 		return nil
 	}
-	text, err := os.ReadFile(t.file)
+	text, err := readText(t.file)
 	if err != nil {
 		// Leave out the path, in case the variable has the token itself.
 		return fmt.Errorf("%w: cannot read the token's file: %w", ErrInvalid, errors.Unwrap(err))
 	}
-	return t.set(string(text))
+	return t.set(text)
 }

@@ -2,7 +2,7 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `address`, `token`, `replicas` | where requests go, and how they are sent |
+//! | `address`, `token`, `connections`, `replicas` | where requests go, and how they are sent |
 //! | `answer`, `borrower` | the protocol, without sockets, threads or clocks |
 //! | `loan` | runs a borrower on the system's clock and on the replicas |
 //! | `hold`, `node_ids` | give a loan's windows to a lease |
@@ -12,6 +12,7 @@
 mod address;
 mod answer;
 mod borrower;
+mod connections;
 mod hold;
 mod loan;
 mod node_ids;

@@ -233,10 +233,12 @@ fn has_host_and_valid_port(uri: &Uri) -> bool {
 }
 
 pub(crate) fn bearer(token: &str) -> Result<HeaderValue, Error> {
-    let token = token.trim();
-    let value = HeaderValue::try_from(format!("Bearer {token}")).ok().filter(|_| !token.is_empty());
-    let mut value = value
-        .ok_or_else(|| Error::Setting("the token is empty or has a control character".into()))?;
+    // A variable that was filled from a file has the file's byte-order mark.
+    let token = token.trim_start_matches('\u{feff}').trim();
+    let is_usable = !token.is_empty() && token.is_ascii();
+    let value = HeaderValue::try_from(format!("Bearer {token}")).ok().filter(|_| is_usable);
+    let problem = "the token is empty, or has a control character or one outside ASCII";
+    let mut value = value.ok_or_else(|| Error::Setting(problem.into()))?;
     value.set_sensitive(true);
     Ok(value)
 }
@@ -278,6 +280,12 @@ mod tests {
         for bad in ["", "host:7474", "redis://host", "http://", "http://:1", "http://host:99999"] {
             assert!(base_url(bad).unwrap_err().to_string().contains("http://host:7474"), "{bad}");
         }
+    }
+
+    #[test]
+    fn a_token_may_begin_with_a_byte_order_mark() {
+        assert_eq!(bearer("\u{feff}secret\r\n").unwrap(), "Bearer secret");
+        assert!(bearer("sécret").unwrap_err().to_string().contains("outside ASCII"));
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Lends node ids, after checking the caller's rights, its limits and its ticket.
 //! [`Lending`] makes all decisions about node ids and windows.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use idgen::lease::change::Configuration;
@@ -20,6 +21,10 @@ use crate::service::Service;
 /// borrower leaves. Its repetition costs more than the request did, so the queue would never drain.
 const SHORT_WAIT: Duration = Duration::from_millis(500);
 
+/// How long a request waits while the store is failing. It still calls the store, so the first
+/// request after an outage succeeds, or at least ends the outage for the next.
+const WAIT_IN_OUTAGE: Duration = Duration::from_millis(100);
+
 /// A borrower's request for windows.
 pub(crate) struct LeaseRequest<'a> {
     pub(crate) holder: &'a str,
@@ -35,6 +40,8 @@ pub(crate) struct Admitted<'a> {
     keys: TicketKeys,
     scope: TicketScope<'a>,
     realm: Realm,
+    /// Whether the store was failing when the request came.
+    is_in_outage: bool,
 }
 
 impl<'a> Admitted<'a> {
@@ -60,7 +67,8 @@ impl<'a> Admitted<'a> {
         }
         let scope = TicketScope { account: &caller.name, namespace: recipe.scheme.name.as_str() };
         let realm = Realm::of(generators.leased(recipe).scheme);
-        Ok(Self { service, caller, right, keys, scope, realm })
+        let is_in_outage = service.outage.is_going_on(Instant::now());
+        Ok(Self { service, caller, right, keys, scope, realm, is_in_outage })
     }
 
     /// Returns the windows, and the ticket for the next request.
@@ -69,11 +77,13 @@ impl<'a> Admitted<'a> {
         let loan = ticket.map(|ticket| self.verify(ticket)).transpose()?;
         let digest = self.keys.digest(self.scope, holder, nonce, ticket);
         // Only the replica's own lease notices that the store has silently lost writes.
-        self.service.generators.get(self.scope.namespace, self.short_wait()).await?;
+        let own = self.service.generators.get(self.scope.namespace, self.short_wait()).await;
+        own.map_err(|refusal| self.with_window(refusal))?;
         let turn = match loan {
-            Some(_) => self.right.turn_to_renew(self.short_wait()).await?,
-            None => self.right.turn_to_start(self.short_wait()).await?,
+            Some(_) => self.right.turn_to_renew(self.short_wait()).await,
+            None => self.right.turn_to_start(self.short_wait()).await,
         };
+        let turn = turn.map_err(|refusal| self.without_turn(refusal))?;
         let (holder, account, cap) = (holder.to_owned(), self.caller.name.clone(), self.right.cap);
         let lend = move |lending: &Lending, realm: &Realm| {
             let borrower = Borrower { holder: &holder, account: &account, cap, digest };
@@ -86,7 +96,8 @@ impl<'a> Admitted<'a> {
 
     pub(crate) async fn release(&self, ticket: &str) -> Result<(), Refusal> {
         let loan = self.verify(ticket)?;
-        let turn = self.right.turn_to_renew(self.short_wait()).await?;
+        let turn = self.right.turn_to_renew(self.short_wait()).await;
+        let turn = turn.map_err(|refusal| self.without_turn(refusal))?;
         self.run(turn, move |lending, realm| lending.release(realm, &loan)).await
     }
 
@@ -104,23 +115,43 @@ impl<'a> Admitted<'a> {
         let max_wait = self.max_wait();
         let lending = self.service.lending().ok_or_else(|| store_failed("it is a folder"))?;
         let realm = self.realm;
+        let outage = Arc::clone(&self.service.outage);
         let running = tokio::task::spawn_blocking(move || {
             let _turn = turn;
-            call(&lending, &realm)
+            outage.begin_call(Instant::now());
+            let answer = call(&lending, &realm);
+            let is_failure = |error| refusal_for(error).reason == Reason::Unavailable;
+            outage.end_call(answer.as_ref().is_err_and(is_failure), Instant::now());
+            answer
         });
         match timeout(max_wait, running).await {
             Ok(Ok(Ok(done))) => {
                 self.caller.served(0);
                 Ok(done)
             }
+            Ok(Ok(Err(error @ LendError::NotYet(_)))) => Err(self.with_window(refusal_for(&error))),
             Ok(Ok(Err(error))) => Err(refusal_for(&error)),
             Ok(Err(panic)) => Err(store_failed(panic)),
             Err(_) => Err(store_failed(format!("no answer within {max_wait:?}"))),
         }
     }
 
+    /// In an outage, the calls that hang have all turns. A start should not wait as for a busy lender.
+    fn without_turn(&self, refusal: Refusal) -> Refusal {
+        match refusal.reason {
+            Reason::Busy if self.is_in_outage => store_failed("it does not answer"),
+            _ => refusal,
+        }
+    }
+
+    /// Adds the window to a refusal that can last that long, so that a start waits for its end.
+    fn with_window(&self, refusal: Refusal) -> Refusal {
+        refusal.lasting(self.service.lending().map(|lending| lending.window(&self.realm)))
+    }
+
     fn max_wait(&self) -> Duration {
-        self.service.config().limits.max_wait
+        let max_wait = self.service.config().limits.max_wait;
+        if self.is_in_outage { max_wait.min(WAIT_IN_OUTAGE) } else { max_wait }
     }
 
     fn short_wait(&self) -> Duration {

@@ -48,6 +48,7 @@ mod memory;
 mod monitor;
 mod names;
 mod numbers;
+mod outage;
 mod rate;
 mod redis;
 mod refusal;

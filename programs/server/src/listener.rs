@@ -32,12 +32,21 @@ const MAX_REFUSING: usize = 128;
 /// leaves room for an operator.
 const MAX_PATIENT: usize = 64;
 
-/// How many requests of operators are answered over the limit at a time.
-const MAX_OPERATORS: usize = 32;
+/// How many requests of each [`Exemption`] are answered over the limit at a time.
+const MAX_EXEMPT: usize = 32;
 
 /// The number of file descriptors to keep free when admitting connections, so that the server can
 /// always open its store.
 const RESERVED_FILES: usize = 256 + MAX_REFUSING;
+
+/// Why a request is answered although its connection is over the limit.
+#[derive(Clone, Copy)]
+pub(crate) enum Exemption {
+    /// It asks for health, metrics, the dashboard or a reload.
+    Operator,
+    /// It asks for a window. A balancer may lead each of its retries here again.
+    Borrower,
+}
 
 /// HTTP, or the Redis protocol.
 pub(crate) trait Protocol: Clone + Send + Sync + 'static {
@@ -48,9 +57,9 @@ pub(crate) trait Protocol: Clone + Send + Sync + 'static {
     /// Counts a refused connection in the metrics, and returns the refusal as bytes to send.
     fn refuse(&self, refusal: &Refusal) -> Vec<u8>;
 
-    /// Whether a connection over the limit asks for health, metrics, the dashboard or a reload.
-    fn is_operator(&self, _stream: &mut Timed) -> impl Future<Output = bool> + Send {
-        async { false }
+    /// Looks at the first request of a connection over the limit.
+    fn exemption(&self, _stream: &mut Timed) -> impl Future<Output = Option<Exemption>> + Send {
+        async { None }
     }
 
     /// Answers one request, and closes the connection.
@@ -67,7 +76,8 @@ pub(crate) struct Connections {
     refusing: watch::Sender<()>,
     /// The latest connections over the limit. Cancelling one ends its waits.
     patient: Arc<Mutex<VecDeque<CancellationToken>>>,
-    operators: Arc<Semaphore>,
+    /// The turns of each [`Exemption`].
+    exempt: Arc<[Semaphore; 2]>,
     /// The number of connections that the limit on open files allows.
     possible: usize,
     stop: CancellationToken,
@@ -97,8 +107,8 @@ impl Connections {
             warn!("the limit on open files caps connections at {possible}; raise `ulimit -n`");
         }
         let (refusing, patient, stop) = Default::default();
-        let operators = Arc::new(Semaphore::new(MAX_OPERATORS));
-        Self { service, refusing, patient, operators, possible, stop }
+        let exempt = Arc::new([MAX_EXEMPT; 2].map(Semaphore::new));
+        Self { service, refusing, patient, exempt, possible, stop }
     }
 
     /// Accepts connections until [`drain`](Self::drain) is called.
@@ -169,13 +179,13 @@ impl Connections {
         if self.refusing.receiver_count() < MAX_REFUSING {
             let counted = self.refusing.subscribe();
             let hurry = self.make_room();
-            let operators = Arc::clone(&self.operators);
+            let exempt = Arc::clone(&self.exempt);
             spawn(async move {
                 let _counted = counted;
                 let prepared = until(&hurry, prepare(socket, peer, config)).await;
                 let Some(Ok(mut stream)) = prepared else { return };
-                if until(&hurry, protocol.is_operator(&mut stream)).await == Some(true)
-                    && let Ok(_permit) = operators.try_acquire()
+                if let Some(Some(exemption)) = until(&hurry, protocol.exemption(&mut stream)).await
+                    && let Ok(_permit) = exempt[exemption as usize].try_acquire()
                 {
                     return protocol.answer_once(stream).await;
                 }

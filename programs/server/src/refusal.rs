@@ -23,6 +23,8 @@ pub(crate) struct Refusal {
     pub(crate) kind: ErrorKind,
     /// The steps that the message advises.
     pub(crate) remedies: Box<[Remedy]>,
+    /// The store's window, if a borrower may have to wait about that long for its first one.
+    pub(crate) window: Option<Duration>,
 }
 
 /// The kinds of refusals that programs can tell apart.
@@ -78,6 +80,10 @@ impl Refusal {
         Self { kind, ..self }
     }
 
+    pub(crate) fn lasting(self, window: Option<Duration>) -> Self {
+        Self { window, ..self }
+    }
+
     /// The cause, or the message if that has the cause already.
     pub(crate) fn cause(&self) -> &str {
         self.cause.as_deref().unwrap_or(&self.message)
@@ -102,6 +108,7 @@ impl Reason {
             cause: None,
             kind,
             remedies: [].into(),
+            window: None,
         }
     }
 

@@ -28,6 +28,7 @@ use crate::generators::Generators;
 use crate::leftovers::{Leftovers, earlier_folder};
 use crate::memory::{Buffer, Memory, Reservation};
 use crate::numbers::{Answer, Numbers, Subject};
+use crate::outage::Outage;
 use crate::refusal::{Reason, Refusal};
 use crate::served::Order;
 use crate::taken::{Form, Taken, open_or_explain};
@@ -45,6 +46,7 @@ pub(crate) struct Service {
     pub(crate) numbers: Numbers,
     pub(crate) leftovers: Leftovers,
     pub(crate) troubles: Arc<Troubles>,
+    pub(crate) outage: Arc<Outage>,
     pub(crate) occupancy: Occupancy,
     pub(crate) arguments: Arguments,
     pub(crate) started: Instant,
@@ -66,6 +68,11 @@ impl Service {
                  single machine, use --store 'sqlite:ids.db?mode=rwc'",
             ));
         }
+        if config.ticket_keys.is_some() {
+            // This marks the node ids that the generators will take as a lender's own.
+            let next = place.next().map(|next| next.next_store().lending());
+            drop((place.remote().map(|store| store.lending()), next));
+        }
         let (store, options) = (place.sequence_store(), config.sequences.options()?);
         let sequences = match earlier_folder(&place) {
             Some(folder) => Sequences::after_folder(folder, store, options),
@@ -84,6 +91,7 @@ impl Service {
             started: Instant::now(),
             place,
             numbers: Numbers::new(sequences),
+            outage: Arc::default(),
             occupancy: Occupancy::default(),
             memory: Memory::default(),
             arguments: arguments.clone(),

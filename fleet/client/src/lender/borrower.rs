@@ -173,6 +173,12 @@ impl Borrower {
         matches!(&self.trouble, Some(Trouble::Unavailable(misses)) if misses.iter().any(is_busy))
     }
 
+    /// The store's window, if a replica of the last round has said that a start can take that long.
+    pub(super) fn awaited_window(&self) -> Option<Duration> {
+        let Some(Trouble::Unavailable(misses)) = &self.trouble else { return None };
+        misses.iter().filter_map(|miss| miss.window).max()
+    }
+
     pub(super) const fn trouble(&self) -> Option<&Trouble> {
         self.trouble.as_ref()
     }

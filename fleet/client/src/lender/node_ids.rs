@@ -90,6 +90,7 @@ impl Lender {
         // The trouble of a spare loan is old, so it gets a round of its own.
         let mut has_asked = false;
         let mut least_patience = Duration::ZERO;
+        let mut knows_wait = false;
         loop {
             let (era, now) = (restore::era(), loan.store_tick().unwrap_or(0));
             if let Some(window) = loan.next_window(now) {
@@ -97,7 +98,13 @@ impl Lender {
             }
             let longest = loan.borrower.longest_window().unwrap_or_else(|| self.longest_window());
             if loan.borrower.is_lender_busy() {
-                least_patience = BUSY_START;
+                least_patience = least_patience.max(BUSY_START);
+            }
+            // The store's own wait may have begun after ours, at the end of an outage.
+            if let Some(window) = loan.borrower.awaited_window().filter(|_| !knows_wait) {
+                least_patience =
+                    least_patience.max(clock.monotonic() - began + window + START_MARGIN);
+                knows_wait = true;
             }
             let patience = least_patience.max(longest + START_MARGIN);
             let left = (began + patience).saturating_sub(clock.monotonic());

@@ -9,17 +9,15 @@ use serde_json::Value;
 use ureq::http::Method;
 
 use super::address::Address;
+use super::connections::{Connections, TIMEOUT, distrust};
 use super::token::Token;
 use crate::error::{Error, printable};
-use crate::transport::{Credentials, Transport, retry_after};
-
-/// How long a replica may take for a whole request.
-const TIMEOUT: Duration = Duration::from_secs(2);
+use crate::transport::retry_after;
 
 pub(crate) struct Replicas {
     /// The addresses, for messages.
     pub(crate) place: String,
-    transport: Transport,
+    connections: Connections,
     token: Token,
     /// The index of the replica that answered last. It guards no other memory.
     preferred: AtomicUsize,
@@ -43,17 +41,19 @@ pub(crate) struct Miss {
     pub(crate) message: String,
     /// The pause that the replica has asked for, or zero.
     pub(crate) retry_after: Duration,
+    /// The store's window, if the replica says that a first window can take about that long.
+    pub(crate) window: Option<Duration>,
 }
 
 impl Replicas {
     pub(super) fn new(address: &Address, token: Token) -> Result<Self, Error> {
-        let transport = Transport::new(&address.replicas, &credentials(address)?, TIMEOUT)?;
+        let connections = Connections::new(address)?;
         // A random start spreads the borrowers over the replicas.
-        let preferred = getrandom::u32().unwrap_or(0) as usize % transport.addresses.len();
-        let place = transport.addresses.join(",");
+        let preferred = getrandom::u32().unwrap_or(0) as usize % connections.addresses().len();
+        let place = connections.addresses().join(",");
         Ok(Self {
             place,
-            transport,
+            connections,
             token,
             preferred: AtomicUsize::new(preferred),
             #[cfg(feature = "simulation")]
@@ -90,7 +90,7 @@ impl Replicas {
     }
 
     pub(super) fn addresses(&self) -> &[String] {
-        &self.transport.addresses
+        self.connections.addresses()
     }
 
     /// Sends a request to each replica at most once, first to the one that answered last. The round
@@ -155,7 +155,7 @@ impl Replicas {
             };
         }
         let url = format!("{replica}{path}");
-        let send = |token: &_| self.transport.send_json((method, &url), token, body);
+        let send = |token: &_| self.connections.send((method, &url), token, body);
         let token = self.token.header();
         let answer = send(&token).and_then(|answer| match answer.status().as_u16() {
             401 => self.token.replacement(&token).map_or(Ok(answer), |token| send(&token)),
@@ -184,11 +184,13 @@ impl Miss {
             kind: String::new(),
             message,
             retry_after: Duration::ZERO,
+            window: None,
         }
     }
 
     pub(super) fn of_answer(replica: &str, status: u16, body: &Value) -> Self {
         let field = |name| body["error"][name].as_str().map(printable);
+        let window_ms = body["error"]["window_ms"].as_u64().and_then(|it| u32::try_from(it).ok());
         Self {
             replica: replica.into(),
             status: Some(status),
@@ -197,6 +199,7 @@ impl Miss {
             kind: field("kind").unwrap_or_default(),
             message: field("message").unwrap_or_else(|| format!("status {status}")),
             retry_after: Duration::ZERO,
+            window: window_ms.map(|millis| Duration::from_millis(millis.into())),
         }
     }
 
@@ -226,49 +229,4 @@ impl fmt::Display for Miss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.replica, self.message)
     }
-}
-
-/// Why the replica's certificate is not trusted, if that is the error.
-#[cfg(feature = "tls")]
-fn distrust(error: &ureq::Error) -> Option<String> {
-    use rustls::CertificateError::UnknownIssuer;
-    use rustls::Error::InvalidCertificate;
-
-    let cause = match error {
-        ureq::Error::Rustls(cause) => cause,
-        ureq::Error::Io(error) => error.get_ref()?.downcast_ref()?,
-        _ => return None,
-    };
-    match cause {
-        InvalidCertificate(UnknownIssuer) => Some(format!(
-            "{cause}; if your own authority has signed it, add ?ssl-ca=FILE to the address"
-        )),
-        InvalidCertificate(_) => Some(cause.to_string()),
-        _ => None,
-    }
-}
-
-#[cfg(not(feature = "tls"))]
-const fn distrust(_: &ureq::Error) -> Option<String> {
-    None
-}
-
-#[cfg(feature = "tls")]
-fn credentials(address: &Address) -> Result<Credentials, Error> {
-    let read = |file: &std::path::Path| {
-        std::fs::read(file).map_err(|error| {
-            Error::Setting(format!("cannot read ssl-ca={}: {error}", file.display()))
-        })
-    };
-    let roots_pem = address.authority_file.as_deref().map(read).transpose()?;
-    Ok(Credentials { token: None, roots_pem })
-}
-
-#[cfg(not(feature = "tls"))]
-fn credentials(address: &Address) -> Result<Credentials, Error> {
-    if address.replicas.iter().any(|replica| replica.starts_with("https://")) {
-        let need = "https:// needs the feature store-tls of idgen, or tls of idgen-client";
-        return Err(Error::Setting(need.into()));
-    }
-    Ok(Credentials::default())
 }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use idgen_core::environment::variable;
-use idgen_lease::PerProcess;
+use idgen_lease::{PerProcess, saved};
 use ureq::http::HeaderValue;
 
 use crate::error::Error;
@@ -67,6 +67,6 @@ fn read(file: &Path) -> Result<HeaderValue, Error> {
     let failed = |why: &dyn core::fmt::Display| {
         Error::Setting(format!("cannot read the token in {}: {why}", file.display()))
     };
-    let text = std::fs::read_to_string(file).map_err(|error| failed(&error))?;
+    let text = saved::read_text(file).map_err(|error| failed(&error))?;
     bearer(&text).map_err(|error| failed(&error))
 }

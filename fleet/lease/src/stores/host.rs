@@ -1,5 +1,5 @@
 //! Names the process that holds a block of node ids. The name is stored in the block's record. It is
-//! for display, and lets a process recognise its own block after a move.
+//! for display, lets a process recognise its own block after a move, and marks a lender's own block.
 
 use core::fmt;
 
@@ -9,6 +9,9 @@ pub(crate) struct Holder {
     pub(crate) host: String,
     pub(crate) process: Option<u32>,
 }
+
+/// Follows the host in the record of a lender's own node id: `ids-1 (lender):4711`.
+const LENDER: &str = " (lender)";
 
 /// The longest host name that is recorded, in characters.
 const MAX_HOST: usize = 200;
@@ -23,9 +26,21 @@ impl Holder {
         let parts = text.rsplit_once(':');
         let known = parts.and_then(|(host, process)| Some((host, process.parse().ok()?)));
         match known {
-            Some((host, process)) => Self { host: host.into(), process: Some(process) },
+            Some((host, process)) => {
+                Self { host: host.trim_end_matches(LENDER).into(), process: Some(process) }
+            }
             None => Self { host: text.into(), process: None },
         }
+    }
+
+    /// The text for the record of a lender's own node id.
+    pub(crate) fn as_lender(&self) -> String {
+        Self { host: format!("{}{LENDER}", self.host), process: self.process }.to_string()
+    }
+
+    /// Whether this text is [that of a lender](Self::as_lender).
+    pub(crate) fn is_lender(text: &str) -> bool {
+        text.rsplit_once(':').is_some_and(|(host, _)| host.ends_with(LENDER))
     }
 }
 
@@ -62,6 +77,8 @@ mod tests {
     fn a_holder_is_read_as_it_is_written() {
         let here = Holder::here();
         assert_eq!(Holder::read(&here.to_string()), here);
+        assert_eq!(Holder::read(&here.as_lender()), here);
+        assert!(Holder::is_lender(&here.as_lender()) && !Holder::is_lender(&here.to_string()));
         let of_ipv6 = Holder { host: "fe80::1".into(), process: Some(7) };
         assert_eq!(Holder::read("fe80::1:7"), of_ipv6);
         assert_eq!(Holder::read("by hand"), Holder { host: "by hand".into(), process: None });

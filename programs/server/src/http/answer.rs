@@ -66,7 +66,7 @@ fn routes_for(remedies: &[Remedy]) -> &'static str {
     }
 }
 
-fn refused(Refusal { reason, message, kind, remedies, .. }: &Refusal) -> Response<String> {
+fn refused(Refusal { reason, message, kind, remedies, window, .. }: &Refusal) -> Response<String> {
     let (status, code) = reason.status_and_code();
     let message = format!("{message}{}", routes_for(remedies));
     let kind = match kind {
@@ -74,7 +74,10 @@ fn refused(Refusal { reason, message, kind, remedies, .. }: &Refusal) -> Respons
         ErrorKind::Unavailable => "unavailable",
         ErrorKind::Refused => "refused",
     };
-    let body = json!({ "error": { "code": code, "kind": kind, "message": message } });
+    let mut body = json!({ "error": { "code": code, "kind": kind, "message": message } });
+    if let Some(window) = window {
+        body["error"]["window_ms"] = json!(window.as_millis());
+    }
     let mut response = with_type(JSON, ()).map(|_| format!("{body}\n"));
     *response.status_mut() = status.try_into().unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     if let Some(seconds) = reason.retry_after() {

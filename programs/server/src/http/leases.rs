@@ -2,7 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use axum::http::header::RETRY_AFTER;
+use axum::http::HeaderValue;
+use axum::http::header::{CONNECTION, RETRY_AFTER};
 use axum::response::IntoResponse;
 use serde_json::json;
 use tokio::time::Instant;
@@ -33,10 +34,14 @@ pub(super) async fn lend(Name(namespace): Name, call: Call) -> Answer {
         Err(refusal) => refused(&call.service, &caller, refusal),
     };
     let is_busy = refusal.reason == Reason::Busy;
-    let may_pass_soon = is_busy || refusal.reason == Reason::Unavailable;
+    let is_unavailable = refusal.reason == Reason::Unavailable;
     let mut answer = refusal.into_response();
+    // Behind a balancer of TCP connections, only a new connection can lead to another replica.
+    if is_unavailable || (is_renewal && is_busy) {
+        answer.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+    }
     // A running borrower has little time left, so it should retry at its own, faster pace.
-    if is_renewal && may_pass_soon {
+    if is_renewal && (is_busy || is_unavailable) {
         answer.headers_mut().remove(RETRY_AFTER);
     } else if is_busy && let Some(right) = &caller.lease {
         answer.headers_mut().insert(RETRY_AFTER, right.pause_of_start(Instant::now()).into());

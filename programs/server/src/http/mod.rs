@@ -39,7 +39,7 @@ use tower_service::Service as _;
 use tracing::info;
 
 use crate::departure::{self, Shared};
-use crate::listener::Protocol;
+use crate::listener::{Exemption, Protocol};
 use crate::log::ACCESS;
 use crate::refusal::{Reason, Refusal};
 use crate::service::Service;
@@ -49,7 +49,7 @@ use call::Call;
 /// The greatest size of a request's first line and headers together.
 const MAX_HEAD_BYTES: usize = 32 * 1_024;
 
-/// How long a connection over the limit has to show that it is an operator's.
+/// How long a connection over the limit has to show that it is exempt from it.
 const PROBE_TIME: Duration = Duration::from_millis(250);
 
 #[derive(Clone)]
@@ -208,12 +208,16 @@ impl Protocol for Http {
         answer::raw(refusal, "close")
     }
 
-    async fn is_operator(&self, stream: &mut Timed) -> bool {
+    async fn exemption(&self, stream: &mut Timed) -> Option<Exemption> {
         let mut start = [0; 64];
-        let Ok(Ok(len)) = timeout(PROBE_TIME, stream.read(&mut start)).await else { return false };
+        let len = timeout(PROBE_TIME, stream.read(&mut start)).await.ok()?.ok()?;
         stream.put_back(&start[..len]);
-        let path = start[..len].split(|byte| b" ?".contains(byte)).nth(1).unwrap_or_default();
-        str::from_utf8(path).is_ok_and(is_for_operators)
+        let path = start[..len].split(|byte| b" ?".contains(byte)).nth(1)?;
+        match str::from_utf8(path).ok()? {
+            path if is_for_operators(path) => Some(Exemption::Operator),
+            path if path.starts_with("/v1/leases/") => Some(Exemption::Borrower),
+            _ => None,
+        }
     }
 
     async fn answer_once(&self, mut stream: Timed) {

@@ -9,7 +9,7 @@
 use core::ops::RangeInclusive;
 
 use super::client::{Client, Opened};
-use super::occupancy::Occupancy;
+use super::occupancy::{Occupancy, Taker};
 use crate::rules::choice::{Order, comes_last};
 use crate::rules::fleet_record::Fleet;
 use crate::{Block, Realm, StoreError, Wanted};
@@ -93,14 +93,15 @@ impl Client {
         &self,
         realm: &Realm,
         opened: &Opened,
-        occupancy: &Occupancy,
+        (occupancy, taker): (&Occupancy, Taker),
         (bits, lost): (u32, u32),
         random: u64,
         may_wait: bool,
     ) -> Result<Block, StoreError> {
         let first = self.first_to_try(opened, occupancy, bits + lost, random);
         let order = Order::within(realm, bits, first, &opened.granted.nodes);
-        let free = occupancy.free_or_lapsed(realm, order, due(realm, opened), may_wait);
+        let rule = occupancy.rule_for(taker, realm, opened.margins.longest_window);
+        let free = occupancy.free_or_lapsed(order, due(realm, opened), may_wait, &rule);
         free.ok_or_else(|| opened.granted.none_free(realm, bits, 0, self.server().place()))
     }
 

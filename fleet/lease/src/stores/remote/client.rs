@@ -1,7 +1,7 @@
 //! The client of a server: its settings, and how it opens a namespace and obeys the fleet's record.
 
 use core::time::Duration;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use idgen_core::{Name, UnixTime};
@@ -93,6 +93,8 @@ pub(crate) struct Shared {
     /// The smallest `longest_window` of the namespaces opened so far, in nanoseconds, or 0 before
     /// the first is opened. That margin limits how far ahead a holder may reserve ticks.
     pub(super) longest: AtomicU64,
+    /// Whether the process [lends](super::Lending) node ids. It guards no other memory.
+    pub(super) lends: AtomicBool,
 }
 
 /// What a running process knows that the server may forget.

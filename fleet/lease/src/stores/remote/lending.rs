@@ -13,6 +13,7 @@
 
 mod answer;
 mod book;
+mod connections;
 mod first;
 mod list;
 mod loan;
@@ -22,6 +23,7 @@ mod ticket;
 
 use core::time::Duration;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 pub use self::answer::Lent;
 pub use self::loan::{Borrower, LendError, LentWindow, Loan, Usage};
@@ -29,13 +31,14 @@ pub use self::loan::{Borrower, LendError, LentWindow, Loan, Usage};
 pub use self::ticket::{TicketKeys, TicketScope};
 
 use self::book::{Book, Books};
+use self::connections::Connections;
 use self::list::{List, Lists, RECENT};
 use super::{Client, Server};
-use crate::Realm;
 use crate::rules::configuration::Stage;
 use crate::rules::margins::before;
 use crate::rules::process::lock;
 use crate::stores::notes;
+use crate::{Realm, Store};
 
 /// The limits of [`Lent::again`]. The longest pause leaves time for retries before a node id counts
 /// as free, and for a ballot before a vote ends.
@@ -47,8 +50,7 @@ const AGAIN: (Duration, Duration) = (Duration::from_millis(100), Duration::from_
 /// that the store has silently lost writes.
 #[derive(Debug)]
 pub struct Lending {
-    /// A client for each connection. Each running request holds a clone of the second value.
-    clients: Vec<(Arc<Client>, Arc<()>)>,
+    connections: Connections,
     books: Books,
     lists: Lists,
 }
@@ -56,11 +58,15 @@ pub struct Lending {
 impl Lending {
     /// Lends through `client`. While that is busy, it also uses the `spare` connections to the same
     /// server. Sends nothing yet.
+    ///
+    /// The node ids that `client` takes from now on are marked as a lender's own. No lender lends
+    /// those while this one restarts.
     pub fn new(client: &Client, spare: impl IntoIterator<Item = Arc<dyn Server>>) -> Self {
+        client.shared.lends.store(true, Ordering::Relaxed);
         let clients = spare.into_iter().map(|server| client.through(server));
-        let clients = [client.clone()].into_iter().chain(clients);
-        let clients = clients.map(|client| (Arc::new(client), Arc::new(())));
-        Self { clients: clients.collect(), books: Books::default(), lists: Lists::default() }
+        let clients = [client.clone()].into_iter().chain(clients).map(Arc::new);
+        let connections = Connections::new(clients.collect());
+        Self { connections, books: Books::default(), lists: Lists::default() }
     }
 
     /// Extends the windows of `loan`, or without one takes a free node id. The namespace may be one
@@ -77,12 +83,16 @@ impl Lending {
         if realm.scheme().timebase.is_none() {
             return Err(LendError::NoTime);
         }
-        let (client, _in_use) = self.least_busy();
-        let (book, mut loan) = match loan {
-            Some(loan) => self.renew(client, &realm_of(client, realm, loan)?, borrower, loan)?,
-            None => self.take(client, &first::present(client, realm), borrower, &[])?,
-        };
-        book.vote(&mut loan);
+        let (book, mut loan) = self.connections.run(|client| {
+            let (book, mut loan) = match loan {
+                Some(loan) => {
+                    self.renew(client, &realm_of(client, realm, loan)?, borrower, loan)?
+                }
+                None => self.take(client, &first::present(client, realm), borrower, &[])?,
+            };
+            book.vote(&mut loan);
+            Ok((book, loan))
+        })?;
         loan.forget_before(book.now_tick());
         let (scheme, now, window) = (*book.realm.scheme(), book.now(), book.window());
         let again = again(&book, &loan);
@@ -95,11 +105,12 @@ impl Lending {
     /// # Errors
     /// If the loan is outdated, or the store fails.
     pub fn release(&self, realm: &Realm, loan: &Loan) -> Result<(), LendError> {
-        let (client, _in_use) = self.least_busy();
-        let realm = realm_of(client, realm, loan)?;
-        let (mut book, _) = self.books.open(client, &realm, Some(loan.block()))?;
-        book.check_fleet(loan)?;
-        if book.release(loan)? { Ok(()) } else { Err(LendError::Outdated) }
+        self.connections.run(|client| {
+            let realm = realm_of(client, realm, loan)?;
+            let (mut book, _) = self.books.open(client, &realm, Some(loan.block()))?;
+            book.check_fleet(loan)?;
+            if book.release(loan)? { Ok(()) } else { Err(LendError::Outdated) }
+        })
     }
 
     /// How many node ids an account has in the configuration that is in force. `cap` is that of
@@ -113,7 +124,7 @@ impl Lending {
         account: &str,
         cap: Option<u64>,
     ) -> Result<Usage, LendError> {
-        let (client, _in_use) = self.least_busy();
+        let client = self.connections.first();
         let realm = first::present(client, realm);
         let borrower = Borrower { holder: "", account, cap, digest: 0 };
         let shared = self.lists.of(&realm);
@@ -131,14 +142,16 @@ impl Lending {
     /// which that clock is ahead, or behind if negative. The call sends no request.
     #[must_use]
     pub fn clock_jump(&self) -> Option<f64> {
-        self.clients[0].0.memory().time?.jump()
+        self.connections.first().memory().time?.jump()
     }
 
-    /// The first of the clients with the fewest running requests.
-    fn least_busy(&self) -> (&Arc<Client>, Arc<()>) {
-        let chosen = self.clients.iter().min_by_key(|(_, requests)| Arc::strong_count(requests));
-        let (client, requests) = chosen.unwrap_or(&self.clients[0]);
-        (client, Arc::clone(requests))
+    /// The longest window of the configuration that is in force, as far as this process knows. The
+    /// call sends no request.
+    #[must_use]
+    pub fn window(&self, realm: &Realm) -> Duration {
+        let client = self.connections.first();
+        let book = self.books.kept(client, &first::present(client, realm));
+        book.map_or_else(|| client.longest_window(), |book| book.window())
     }
 }
 

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 
 use idgen_core::UnixTime;
 
-use super::Node;
+use super::{Node, after};
 use crate::rules::choice::{Order, take_any};
+use crate::stores::host::Holder;
 use crate::{Block, Realm};
 
 #[derive(Debug)]
@@ -21,6 +22,25 @@ pub(super) struct Occupancy {
     time_to_live: Duration,
     held: u64,
     lowest_held: Option<u64>,
+}
+
+/// What a block is chosen for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Taker {
+    /// A process that uses the store directly.
+    Process,
+    /// The own lease of a lender.
+    Lender,
+    Borrower,
+}
+
+/// What a record means for the search of a [`Taker`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Standing {
+    Free,
+    /// The block may be taken if no other is free.
+    Lapsed,
+    Taken,
 }
 
 impl Occupancy {
@@ -69,20 +89,52 @@ impl Occupancy {
     /// The block that [`take_any`] prefers among those without a holder. A block whose mark is
     /// after the tick `due` counts only if the caller `may_wait`.
     pub(super) fn free(&self, order: Order, due: u64, may_wait: bool) -> Option<Block> {
-        self.search(order, due, may_wait, &|_| true)
+        self.search(order, due, may_wait, &|node| self.is_held(node))
     }
 
-    /// Like [`free`](Self::free), but a holder that has [lapsed](has_lapsed) is not in the way.
+    /// Like [`free`](Self::free), by a [rule](Self::rule_for) that can also offer a lapsed block.
     pub(super) fn free_or_lapsed(
         &self,
-        realm: &Realm,
         order: Order,
         due: u64,
         may_wait: bool,
+        rule: &dyn Fn(&Node) -> Standing,
     ) -> Option<Block> {
-        let is_alive = |node: &Node| !has_lapsed(realm, node, self.read_at);
-        self.free(order.clone(), due, may_wait)
-            .or_else(|| self.search(order, due, may_wait, &is_alive))
+        self.search(order.clone(), due, may_wait, &|node| rule(node) != Standing::Free)
+            .or_else(|| self.search(order, due, may_wait, &|node| rule(node) == Standing::Taken))
+    }
+
+    /// Judges the records for this taker. `window` is the longest one of the namespace.
+    ///
+    /// A lender cannot serve without a node id. So its node id is not lent for a time to live after
+    /// its last write, even if it has released it. And a restarted lender waits until the node id of
+    /// its killed predecessor lapses, because the borrowers' may lapse first, for lack of a lender.
+    pub(super) fn rule_for(
+        &self,
+        taker: Taker,
+        realm: &Realm,
+        window: Duration,
+    ) -> impl Fn(&Node) -> Standing {
+        let is_lender = |node: &Node| Holder::is_lender(&node.holder);
+        // A running lender renews when half of its window is left.
+        let is_overdue = |node: &Node| {
+            let end = realm.dated(node.record.mark).time;
+            self.is_held(node) && end.is_some_and(|end| end <= after(self.read_at, window / 2))
+        };
+        let awaits_own = taker == Taker::Lender
+            && self.nodes.values().any(|node| is_lender(node) && is_overdue(node));
+        move |node| {
+            let is_recent = self.read_at < after(node.record.written, self.time_to_live);
+            if taker == Taker::Borrower && is_recent && is_lender(node) {
+                Standing::Taken
+            } else if !self.is_held(node) {
+                Standing::Free
+            } else if has_lapsed(realm, node, self.read_at) && (!awaits_own || is_lender(node)) {
+                Standing::Lapsed
+            } else {
+                Standing::Taken
+            }
+        }
     }
 
     fn search(
@@ -94,7 +146,7 @@ impl Occupancy {
     ) -> Option<Block> {
         let mark = |block| Some(self.mark(block)).filter(|&mark| mark <= due || may_wait);
         let Ok(free) = take_any(order, due, mark, |block| {
-            let holder = self.overlapping(block).find(|it| self.is_held(it) && is_in_the_way(it));
+            let holder = self.overlapping(block).find(|it| is_in_the_way(it));
             Ok::<_, core::convert::Infallible>(holder.map_or(Ok(block), |it| Err(it.block())))
         });
         free
@@ -130,6 +182,34 @@ mod tests {
 
     fn any_block() -> impl Strategy<Value = Block> {
         (0..64_u64, 0..=6_u32).prop_map(|(node, bits)| Block::containing(node, bits))
+    }
+
+    #[test]
+    fn a_lender_s_node_id_waits_for_a_lender() {
+        use Standing::{Free, Lapsed, Taken};
+
+        let realm = Realm::of(idgen_core::Scheme::of::<idgen_snowflake::Snowflake>());
+        let at = |second: i64| UnixTime::from_seconds(1_800_000_000 + second);
+        let node = |first, holder: &str, stamp, written| {
+            let mark = realm.tick_at(at(written + 10)).unwrap();
+            let record = Record { stamp, mark, term: 1, written: at(written) };
+            Node { first, bits: 0, record, holder: holder.into() }
+        };
+        // The lender last writes at second 4, and its borrower at second 0.
+        for (taker, stamp, now, expected) in [
+            (Taker::Borrower, 0, 5, [Taken, Taken]),
+            (Taker::Lender, 0, 5, [Free, Taken]),
+            (Taker::Lender, 1, 11, [Taken, Taken]),
+            (Taker::Process, 1, 11, [Taken, Lapsed]),
+            (Taker::Lender, 1, 15, [Lapsed, Taken]),
+            (Taker::Borrower, 1, 15, [Taken, Lapsed]),
+            (Taker::Borrower, 0, 65, [Free, Free]),
+        ] {
+            let nodes = [node(0, "a (lender):1", stamp, 4), node(1, "b (lent to shop):2", 1, 0)];
+            let occupancy = Occupancy::new(nodes.to_vec(), at(now), Duration::from_secs(60));
+            let rule = occupancy.rule_for(taker, &realm, Duration::from_secs(10));
+            assert_eq!(nodes.each_ref().map(rule), expected, "{taker:?} at {now}");
+        }
     }
 
     proptest! {

@@ -9,6 +9,7 @@ use idgen_core::UnixTime;
 use super::choosing::is_probed;
 use super::client::{Client, Opened};
 use super::namespaces::{CLOCKS_AGREE_WITHIN, TRIES};
+use super::occupancy::Taker;
 use super::remote_hold::RemoteHold;
 use super::{Acquisition, Holding, Margins, Node, Record, Update};
 use crate::rules::configuration::Changes;
@@ -82,10 +83,11 @@ impl Client {
     ) -> Result<Option<Box<dyn Hold>>, StoreError> {
         // The node ids and the margins depend on the configuration.
         learn_origin(self, realm.namespace())?;
-        let here = Holder::here().to_string();
+        let here = Holder::here();
         for _ in 0..TRIES {
             let opened = self.open(realm, Some(block))?;
-            let is_taken = self.holder(&opened, block).is_some_and(|node| node.holder != here);
+            let holder = self.holder(&opened, block).map(|node| Holder::read(&node.holder));
+            let is_taken = holder.is_some_and(|holder| holder != here);
             if is_taken || !opened.granted.contains(block) {
                 return Ok(None);
             }
@@ -207,7 +209,12 @@ impl Client {
         let random = self.server().random()?;
         // A window of the reserve is too long to wait for.
         let may_wait = self.leases.is_none();
-        self.choose_any(realm, opened, &self.occupancy(opened), (bits, lost), random, may_wait)
+        let occupancy = self.occupancy(opened);
+        self.choose_any(realm, opened, (&occupancy, self.taker()), (bits, lost), random, may_wait)
+    }
+
+    fn taker(&self) -> Taker {
+        if self.shared.lends.load(Ordering::Relaxed) { Taker::Lender } else { Taker::Process }
     }
 
     /// Tries to take `block`, which was free when the records in `opened` were read. Returns `None`
@@ -223,7 +230,11 @@ impl Client {
         let records = opened.nodes.iter().map(|node| (node.block(), node.record));
         let acquisition = Acquisition::new(realm, &margins, &incarnation, block, stamp, records);
         let holding = Holding::new(*realm, margins, incarnation, &acquisition);
-        let (term, holder) = (acquisition.term, Holder::here().to_string());
+        let term = acquisition.term;
+        let holder = match self.taker() {
+            Taker::Lender => Holder::here().as_lender(),
+            _ => Holder::here().to_string(),
+        };
         let now = match self.server().acquire(realm.namespace(), acquisition, holder) {
             Ok(Some(now)) => now,
             Ok(None) => return Ok(None),

@@ -15,6 +15,7 @@ use crate::rules::process::lock;
 use crate::rules::records::Records;
 use crate::stores::remote::client::Opened;
 use crate::stores::remote::holding::holder;
+use crate::stores::remote::occupancy::Taker;
 use crate::stores::remote::{Acquisition, Client, Node, Record, TRIES};
 use crate::{Block, Realm};
 
@@ -175,7 +176,8 @@ fn suggest(
     check(fences.begins() > now || fences.ticks_left(now).is_err(), "a vote is taking effect")?;
     // Two replicas that get the same request then choose the same node id.
     let random = borrower.stamp() >> 1;
-    let choose = |waits| client.choose_any(realm, &opened, &list.occupancy, (0, 0), random, waits);
+    let records = (&list.occupancy, Taker::Borrower);
+    let choose = |waits| client.choose_any(realm, &opened, records, (0, 0), random, waits);
     // The node id of a holder that has probably ended is better than a refusal.
     let block = choose(false).or_else(|_| choose(true))?;
     let records = list.occupancy.overlapping(block).map(|node| (node.block(), node.record));

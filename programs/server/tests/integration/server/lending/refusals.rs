@@ -3,7 +3,9 @@
 use idgen_testkit::eventually;
 use serde_json::json;
 
-use super::{Fleet, ROUTE, after, first};
+use super::super::peer::Peer;
+use super::super::running::Server;
+use super::{Fleet, KEY, ROUTE, TOKENS, after, first};
 
 #[test]
 fn a_debt_for_numbers_stops_no_borrower() {
@@ -45,4 +47,37 @@ fn a_token_at_its_cap_is_reported_and_the_replica_stays_ready() {
     let shop = status["borrowers"].as_array().unwrap().iter().find(|it| it["token"] == "shop");
     let share = json!([{ "namespace": "snowflake", "lent": 3, "cap": 3 }]);
     assert_eq!(shop.unwrap()["namespaces"], share);
+}
+
+/// A replica with a window of 60 s, whose store hangs up on every connection.
+fn without_store(limits: &str) -> Server {
+    let store = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = format!("redis://{}?window=60s", store.local_addr().unwrap());
+    std::thread::spawn(move || store.incoming().for_each(drop));
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("key"), KEY).unwrap();
+    let flags = ["--store", &address, "--lend-key-file", "key"];
+    Server::start_in(folder, &format!("{limits}\n{TOKENS}"), &flags)
+}
+
+const SHOP: &str = "authorization: Bearer shop-secret\r\n";
+
+#[test]
+fn a_replica_without_its_store_closes_the_connection_and_names_the_window() {
+    let server = without_store("");
+    let mut borrower = Peer::connect(&server.http);
+    let reply = borrower.request(&format!("POST {ROUTE}"), SHOP, &first().to_string());
+    reply.assert_refused(503, "unavailable");
+    assert_eq!(reply.header("connection"), Some("close"));
+    assert_eq!(reply.json()["error"]["window_ms"], 60_000);
+    assert_eq!(borrower.line(), "");
+}
+
+#[test]
+fn a_borrower_is_heard_over_the_limit_of_connections() {
+    let server = without_store("max-connections = 1");
+    let mut other = Peer::connect(&server.redis);
+    assert_eq!(other.command("PING"), "+PONG");
+    let ask = || server.request(&format!("POST {ROUTE}"), SHOP, &first().to_string());
+    eventually(|| ask().json()["error"]["code"] == "unavailable");
 }

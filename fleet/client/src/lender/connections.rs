@@ -1,0 +1,127 @@
+//! A borrower's connections, and the authorities that they trust.
+//!
+//! After a failed request, the file of `ssl-ca=` is read again, because an operator may have changed it.
+
+use core::time::Duration;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use idgen_lease::{PerProcess, saved};
+use ureq::http::{HeaderValue, Method, Response};
+
+use super::address::Address;
+use crate::error::Error;
+use crate::transport::{Credentials, Transport};
+
+/// How long a replica may take for a whole request.
+pub(super) const TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(super) struct Connections {
+    first: Arc<Pool>,
+    authority_file: Option<PathBuf>,
+    /// What has replaced `first` in this process.
+    latest: PerProcess<Mutex<Option<Arc<Pool>>>>,
+}
+
+struct Pool {
+    transport: Transport,
+    /// What the file of authorities contained when the transport was made.
+    authorities: Option<Vec<u8>>,
+}
+
+impl Connections {
+    pub(super) fn new(address: &Address) -> Result<Self, Error> {
+        if cfg!(not(feature = "tls"))
+            && address.replicas.iter().any(|it| it.starts_with("https://"))
+        {
+            let need = "https:// needs the feature store-tls of idgen, or tls of idgen-client";
+            return Err(Error::Setting(need.into()));
+        }
+        let authority_file = address.authority_file.clone();
+        let authorities = authority_file.as_deref().map(read).transpose()?;
+        let first = Arc::new(Pool::new(&address.replicas, authorities)?);
+        Ok(Self { first, authority_file, latest: PerProcess::new() })
+    }
+
+    pub(super) fn addresses(&self) -> &[String] {
+        &self.first.transport.addresses
+    }
+
+    /// Sends a request with a body in JSON, and returns any answer.
+    pub(super) fn send(
+        &self,
+        route: (&Method, &str),
+        token: &HeaderValue,
+        json: &str,
+    ) -> Result<Response<Vec<u8>>, ureq::Error> {
+        let pool = Arc::clone(self.latest().as_ref().unwrap_or(&self.first));
+        pool.transport.send_json(route, token, json).or_else(|error| {
+            match self.replace(&pool, matches!(error, ureq::Error::Timeout(_))) {
+                // The handshake has failed, so the request was not sent.
+                Some(new) if distrust(&error).is_some() => {
+                    new.transport.send_json(route, token, json)
+                }
+                _ => Err(error),
+            }
+        })
+    }
+
+    /// Replaces a pool if the authorities have changed. Also replaces it after a timeout, because
+    /// behind a balancer its idle connections may lead to the same silent replica.
+    fn replace(&self, old: &Pool, is_timeout: bool) -> Option<Arc<Pool>> {
+        let reread = self.authority_file.as_deref().and_then(|file| read(file).ok());
+        let changed = reread.filter(|it| old.authorities.as_ref() != Some(it));
+        // A file that is half written leaves the old authorities in force.
+        let new = match changed.and_then(|it| Pool::new(self.addresses(), Some(it)).ok()) {
+            Some(new) => new,
+            None if is_timeout => Pool::new(self.addresses(), old.authorities.clone()).ok()?,
+            None => return None,
+        };
+        Some(Arc::clone(self.latest().insert(Arc::new(new))))
+    }
+
+    fn latest(&self) -> MutexGuard<'_, Option<Arc<Pool>>> {
+        self.latest.here().lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Pool {
+    fn new(addresses: &[String], authorities: Option<Vec<u8>>) -> Result<Self, Error> {
+        let credentials = Credentials {
+            token: None,
+            #[cfg(feature = "tls")]
+            roots_pem: authorities.clone(),
+        };
+        Ok(Self { transport: Transport::new(addresses, &credentials, TIMEOUT)?, authorities })
+    }
+}
+
+fn read(file: &Path) -> Result<Vec<u8>, Error> {
+    saved::read(file)
+        .map_err(|error| Error::Setting(format!("cannot read ssl-ca={}: {error}", file.display())))
+}
+
+/// Why the replica's certificate is not trusted, if that is the error.
+#[cfg(feature = "tls")]
+pub(super) fn distrust(error: &ureq::Error) -> Option<String> {
+    use rustls::CertificateError::UnknownIssuer;
+    use rustls::Error::InvalidCertificate;
+
+    let cause = match error {
+        ureq::Error::Rustls(cause) => cause,
+        ureq::Error::Io(error) => error.get_ref()?.downcast_ref()?,
+        _ => return None,
+    };
+    match cause {
+        InvalidCertificate(UnknownIssuer) => Some(format!(
+            "{cause}; if your own authority has signed it, add ?ssl-ca=FILE to the address"
+        )),
+        InvalidCertificate(_) => Some(cause.to_string()),
+        _ => None,
+    }
+}
+
+#[cfg(not(feature = "tls"))]
+pub(super) const fn distrust(_: &ureq::Error) -> Option<String> {
+    None
+}

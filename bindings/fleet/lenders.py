@@ -4,6 +4,7 @@ import http.client
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
@@ -38,20 +39,11 @@ lease = 16384
 admin = true
 """
 
-# The lines of docs/guides/deploy.md.
-BALANCER = """
-listen idgen
-    mode http
-    bind 127.0.0.1:{port}
-    timeout connect 1s
-    timeout client 30s
-    timeout server 30s
-    option forwardfor
-    option httpchk GET /health/ready
-    retry-on conn-failure empty-response 503
-    option redispatch 1
-    balance roundrobin
-"""
+GUIDE = (Path(__file__).absolute().parents[2] / "docs/guides/deploy.md").read_text()
+
+# Borrowers or direct holders that are light enough to run by the dozen. A call fails if it waits for a second.
+SLOW_GO = ["go-borrower", "-batch", "1", "-pause", "10ms", "-wait", "1s"]
+SLOW_RUST = ["idgen-fleet-member", "--no-fork", "--slow"]
 
 # PostgreSQL refuses to run as root.
 AS_SERVER = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups"] if os.geteuid() == 0 else []
@@ -113,12 +105,13 @@ class PostgresStore(Process):
         self.start()
 
 
-def set_up(address: str, *flags: str) -> str:
+def set_up(address: str, *flags: str, has_reserve: bool = False) -> str:
     """Prepares the store and the replicas' files. Returns the address to deploy."""
     Path("token").write_text(TOKEN)
     Path("lend.key").write_text(KEY)
     Path("server.toml").write_text(SETTINGS)
-    return str(json.loads(output_of("idgen", "store", "setup", address, "--no-reserve", "--json", *flags))["address"])
+    reserve = [] if has_reserve else ["--no-reserve"]
+    return str(json.loads(output_of("idgen", "store", "setup", address, *reserve, "--json", *flags))["address"])
 
 
 def borrowing(ports: list[int]) -> dict[str, str]:
@@ -127,9 +120,11 @@ def borrowing(ports: list[int]) -> dict[str, str]:
 
 
 class Replica(Process):
-    def __init__(self, store: str, *flags: str, clock: str = "", serve: Sequence[str] = SERVE) -> None:
+    def __init__(
+        self, store: str, *flags: str, clock: str = "", serve: Sequence[str] = SERVE, config: str = "server.toml"
+    ) -> None:
         self.port = free_port()
-        files = ["--config", "server.toml", "--lend-key-file", "lend.key"]
+        files = ["--config", config, "--lend-key-file", "lend.key"]
         command = [*serve, "--listen", str(self.port), "--store", store, *files, *flags]
         super().__init__(f"replica-{self.port}", command, wrong_clock(clock) if clock else {})
 
@@ -147,14 +142,41 @@ class Replica(Process):
         assert answer and answer[0] == 200, answer
 
 
-class Balancer(Process):
-    """HAProxy, which sends each request to the next replica."""
+def from_guide(language: str, port: int, replicas: list[Replica]) -> str:
+    """The lines of the guide for a balancer on this port."""
+    lines = []
+    for line in GUIDE.split(f"```{language}\n")[1].split("```")[0].splitlines():
+        if ":7474" in line:
+            lines += [line.replace("first", it.name).replace("7474", str(it.port)) for it in replicas]
+        else:
+            lines.append(re.sub(":?8080", f"127.0.0.1:{port}", line))
+    return "\n".join(lines) + "\n"
 
+
+class Nginx(Process):
     def __init__(self, replicas: list[Replica]) -> None:
         self.port = free_port()
-        servers = [f"    server {it.name} 127.0.0.1:{it.port} check inter 1s fall 2\n" for it in replicas]
-        Path("haproxy.cfg").write_text(BALANCER.format(port=self.port) + "".join(servers))
-        super().__init__("balancer", ["haproxy", "-db", "-n", "2000", "-f", "haproxy.cfg"])
+        folders = "".join(f"{kind}_temp_path nginx; " for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        lines = from_guide("nginx", self.port, replicas)
+        Path("nginx.conf").write_text(
+            f"daemon off; pid nginx.pid; events {{}} http {{ access_log off; {folders}{lines}}}"
+        )
+        super().__init__("nginx", ["nginx", "-e", "stderr", "-p", ".", "-c", "nginx.conf"])
+        wait_until("nginx answers", lambda: exchange(self.port, "GET", "/health/ready"))
+
+
+class Balancer(Process):
+    """HAProxy, which sends each request to the next replica. In the mode `tcp`, it does so with each connection."""
+
+    def __init__(self, replicas: list[Replica], mode: str = "http") -> None:
+        self.port = free_port()
+        lines = from_guide("haproxy", self.port, replicas)
+        if mode == "tcp":
+            # Like a Service whose pods have a reserve, it keeps a replica that has lost its store.
+            lines = re.sub(r".*(http-|forwardfor|retry-on).*\n", "", lines)
+            lines = lines.replace("mode http", "mode tcp").replace("/health/ready", "/health/live")
+        Path(f"{mode}.cfg").write_text(f"{lines}    balance roundrobin\n")
+        super().__init__(f"balancer-{mode}", ["haproxy", "-db", "-n", "2000", "-f", f"{mode}.cfg"])
         wait_until("the balancer answers", lambda: exchange(self.port, "GET", "/health/ready"))
 
     def wait_for(self, replica: Replica) -> None:

@@ -18,7 +18,20 @@ from collections.abc import Callable
 from pathlib import Path
 
 from lenders import Balancer, Network, PostgresStore, RedisStore, Replica, borrowing, output_of, set_up, wrong_clock
-from processes import Member, check_ids, kill, made, node_of, report, running_in, see_working, send, wait_until
+from processes import (
+    Member,
+    check_ids,
+    check_no_failure,
+    kill,
+    made,
+    node_of,
+    report,
+    running_in,
+    see_working,
+    send,
+    time_of,
+    wait_until,
+)
 
 Store = PostgresStore | RedisStore
 
@@ -29,7 +42,6 @@ PYTHON = ["python", str(Path(__file__).absolute().with_name("member.py"))]
 WINDOW_SECONDS = 3
 # Three replicas, three direct holders, and two teams of seven. So a third team must reuse node ids.
 NODE_IDS = 3 + 3 + 2 * 7
-SNOWFLAKE_EPOCH = 1_577_836_800
 
 # With two ids a millisecond, `idgen generate` keeps the pace of the other members.
 SLOW_SCHEME = """
@@ -159,14 +171,6 @@ def steady_team(replicas: list[Replica]) -> list[Member]:
     return team
 
 
-def check_no_failure(team: list[Member]) -> None:
-    kill(team)
-    for member in team:
-        assert not member.errors(), f"a call of the {member.name} borrower has failed: {member.errors()[0]}"
-    check_ids()
-    print("no call has failed")
-
-
 def one_left(store: Store) -> None:
     """No call fails while one replica is left."""
     address = set_up(store.address)
@@ -220,7 +224,7 @@ def layout(store: Store) -> None:
     wait_until("the borrowers say why they stop", lambda: all(map(has_stopped, borrowers)))
     kill(borrowers)
     for (name, _), ids in made.items():
-        early = fence - SNOWFLAKE_EPOCH - (ids[-1] >> 22) / 1000
+        early = fence - time_of(ids[-1])
         assert 0 < early < WINDOW_SECONDS, f"the last id of {name} is from {early} s before the fence"
     report(f"left behind, they stop at the fence: {borrowers[0].errors()[-1]}")
     check_ids()

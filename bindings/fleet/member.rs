@@ -1,5 +1,5 @@
 //! A member of the mixed fleet: see `fleet.py`. It forks after its first id, unless it gets the flag
-//! `--no-fork`.
+//! `--no-fork`. With `--slow`, it makes an id every 10 ms instead of every millisecond.
 
 use std::io::Write as _;
 use std::time::Duration;
@@ -12,7 +12,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let print =
         |id| std::io::stdout().write_all(format!("{} {id}\n", std::process::id()).as_bytes());
     print(ids.generate()?)?;
-    if !std::env::args().any(|argument| argument == "--no-fork") {
+    let has_flag = |flag| std::env::args().any(|argument| argument == flag);
+    let pause = Duration::from_millis(if has_flag("--slow") { 10 } else { 1 });
+    if !has_flag("--no-fork") {
         // SAFETY: the only other threads are idgen's, and idgen is made for a fork.
         assert!(unsafe { libc::fork() } >= 0);
     }
@@ -21,6 +23,6 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             Ok(id) => print(id)?,
             Err(error) => std::io::stderr().write_all(format!("error: {error}\n").as_bytes())?,
         }
-        SystemClock.wait(Duration::from_millis(1));
+        SystemClock.wait(pause);
     }
 }

@@ -17,6 +17,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 BEGUN = time.monotonic()
+SNOWFLAKE_EPOCH = 1_577_836_800
 
 # The ids of each process, by its member's name and its process id.
 made: dict[tuple[str, int], list[int]] = defaultdict(list)
@@ -142,6 +143,10 @@ class Member(Process):
         assert not self.has_ended(), f"the {self.name} member has ended:\n{self.log.read_text()[-2000:]}"
         return Counter({pid: len(made[self.name, pid]) for pid in self.pids.copy()})
 
+    def ids(self) -> list[int]:
+        """The ids of its first process."""
+        return made[self.name, self.popen.pid]
+
     def wait_for_ids(self, before: Counter[int]) -> None:
         def is_working() -> bool:
             return sum(new >= 300 for new in (self.counts() - before).values()) == self.processes
@@ -172,6 +177,32 @@ def send(number: signal.Signals, processes: Sequence[Process]) -> None:
 def node_of(snowflake: int) -> int:
     """A snowflake has 12 bits of sequence, and above them 10 bits of node id."""
     return snowflake >> 12 & 1023
+
+
+def time_of(snowflake: int) -> float:
+    """In seconds since 1970."""
+    return SNOWFLAKE_EPOCH + (snowflake >> 22) / 1000
+
+
+def see_started(members: list[Member]) -> None:
+    wait_until("all members have a first id", lambda: all(member.counts() for member in members))
+
+
+def see_ids_after(moment: float, members: list[Member]) -> None:
+    """Waits until each member has made an id after this time, in seconds since 1970."""
+
+    def has_passed(member: Member) -> bool:
+        return bool(member.counts()) and time_of(member.ids()[-1]) > moment
+
+    wait_until("all members go on", lambda: all(map(has_passed, members)))
+
+
+def check_no_failure(team: list[Member]) -> None:
+    kill(team)
+    for member in team:
+        assert not member.errors(), f"a call of the {member.name} member has failed: {member.errors()[0]}"
+    check_ids()
+    print("no call has failed")
 
 
 def check_ids() -> dict[int, set[str]]:

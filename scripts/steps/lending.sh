@@ -1,4 +1,4 @@
-# The step `lending`: borrowers of three languages under faults, and the load of many borrowers.
+# The steps `lending`, `balancers` and `failovers`: borrowers under faults, and the load of many borrowers.
 # Sourced by scripts/test.
 
 step_lending() {
@@ -6,6 +6,8 @@ step_lending() {
     need_debian faketime faketime
     enter_lending
     enter_python
+    need_debian haproxy /usr/sbin/haproxy
+    lending_test balancers.py refused tcp
     if ((!thorough)); then
         lending_test lending.py faults redis
         return
@@ -25,10 +27,34 @@ step_lending() {
     lending_under_load
 }
 
+# Every balancer with every fault of a lender.
+step_balancers() {
+    local fault
+    need_debian haproxy /usr/sbin/haproxy
+    need_debian nginx /usr/sbin/nginx
+    need_debian postgresql '/usr/lib/postgresql/*/bin/initdb'
+    PATH=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$PATH
+    enter_lending
+    for fault in killed frozen cut_off refused full starved; do
+        lending_test balancers.py "$fault"
+    done
+}
+
+step_failovers() {
+    local scenario runs
+    need_debian openssl openssl
+    enter_lending
+    for ((runs = $(form 1 5); runs > 0; runs--)); do
+        lending_test failovers.py planned
+    done
+    for scenario in planned_with_settings sentinels long_window restarts new_authority; do
+        lending_test failovers.py "$scenario"
+    done
+}
+
 # The tests with many borrowers need an optimised server.
 lending_under_load() {
     local many=${IDGEN_TEST_BORROWERS:-5000}
-    need_debian haproxy /usr/sbin/haproxy
     run cargo build --locked --profile full -p idgen-server
     run go build -C bindings/go -o "$scratch/programs/go-crowd" ./internal/crowd
     local -x IDGEN_TEST_SERVER=$target_dir/full/idgen-server

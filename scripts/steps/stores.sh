@@ -92,8 +92,8 @@ start_redis() {
     export IDGEN_TEST_REDIS=redis://127.0.0.1:$port
 }
 
-# start_etcd: starts an etcd on the loopback interface, and exports its address as IDGEN_TEST_ETCD.
-# Does nothing if the variable is already set.
+# start_etcd [URL]: starts an etcd on the loopback interface, and exports its address as IDGEN_TEST_ETCD.
+# It also listens at the URL. Does nothing if the variable is already set.
 start_etcd() {
     [[ -z ${IDGEN_TEST_ETCD:-} ]] || return 0
     local data=$scratch/etcd port peer
@@ -102,7 +102,7 @@ start_etcd() {
     peer=$(free_port)
     server_folder "$data"
     start etcd "${as_server[@]}" etcd --data-dir "$data" \
-        --listen-client-urls "http://127.0.0.1:$port" \
+        --listen-client-urls "http://127.0.0.1:$port${1:+,$1}" \
         --advertise-client-urls "http://127.0.0.1:$port" \
         --listen-peer-urls "http://127.0.0.1:$peer" \
         --initial-advertise-peer-urls "http://127.0.0.1:$peer" \

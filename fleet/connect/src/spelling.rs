@@ -58,17 +58,19 @@ pub(crate) fn url(address: &str) -> Result<String, String> {
 /// Removes the mode from a form such as `jdbc:mariadb:sequential://`. A mode only chooses among
 /// several hosts. A store's address keeps it, because released programs took no login from the options
 /// of such a form.
-pub(crate) fn without_jdbc_mode(address: &str) -> Result<String, String> {
-    let Some((protocol, rest)) = address.split_once("://") else { return Ok(address.into()) };
-    let mut words = protocol.strip_prefix("jdbc:").unwrap_or(protocol).split(':');
-    let scheme = words.next().unwrap_or_default();
-    match (scheme, words.next()) {
-        ("mysql+srv", _) => Err("idgen looks up no SRV records; name the primary's host, after \
-            jdbc:mysql://"
-            .into()),
-        ("mysql" | "mariadb", Some(_)) => Ok(format!("{scheme}://{rest}")),
-        _ => Ok(address.into()),
-    }
+pub(crate) fn without_jdbc_mode(address: &str) -> String {
+    let parts = scheme_and_rest(address).and_then(|(scheme, rest)| {
+        let (mode, place) = rest.split_once("://")?;
+        let is_mode = mode.chars().all(|c| c.is_ascii_alphabetic() || c == '-');
+        (is_mode && Kind::of_scheme(scheme) == Some(Kind::MySql)).then_some((scheme, place))
+    });
+    parts.map_or_else(|| address.into(), |(scheme, place)| format!("{scheme}://{place}"))
+}
+
+/// The warning for a form whose driver finds its servers in the SRV records of the host.
+pub(crate) fn srv_warning(address: &str) -> Option<String> {
+    let warning = "idgen looks up no SRV records, and takes the name for a host; name the primary";
+    address.starts_with("jdbc:mysql+srv:").then(|| warning.into())
 }
 
 /// Returns our scheme for that of the address, and the text after its colon.
@@ -269,11 +271,11 @@ mod tests {
             "mysql://(host=db)/shop",
             "mysql://(host=db,port=7)/shop",
             "mysql://[a,b]/shop",
-            "mysql+srv://db/shop",
-            "mysql+srv:replication://db/shop",
         ] {
             assert!(read(form).is_err_and(|error| !error.contains("secret")), "{form}");
         }
+        let srv = crate::Address::of_app("jdbc:mysql+srv:replication://db/shop").unwrap();
+        assert!(srv.warnings()[0].contains("no SRV records"));
     }
 
     #[test]

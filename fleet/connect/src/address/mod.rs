@@ -60,7 +60,8 @@ impl Address {
     /// If an option is invalid, would leave the connection less protected than it says, or looks
     /// like a mistyped one of ours. No error shows the password.
     pub fn read(text: &str) -> Result<Self, String> {
-        let address = Self::of_url(&spelling::url(text)?, true)?;
+        let mut address = Self::of_url(&spelling::url(text)?, true)?;
+        address.warnings.extend(spelling::srv_warning(text));
         address.options.check_spelling()?;
         Ok(address)
     }
@@ -72,8 +73,9 @@ impl Address {
     /// If an option is invalid, would leave the connection less protected than it says, or selects
     /// data in a way that idgen cannot follow. No error shows the password.
     pub fn of_app(text: &str) -> Result<Self, String> {
-        let url = spelling::url(&spelling::without_jdbc_mode(text)?)?;
-        let address = Self::of_url(&selection::followed(&url)?, false)?;
+        let url = spelling::url(&spelling::without_jdbc_mode(text))?;
+        let mut address = Self::of_url(&selection::followed(&url)?, false)?;
+        address.warnings.extend(spelling::srv_warning(text));
         selection::check_ignored(&address.options.ignored)?;
         let service = address.settings.missing_service.as_ref();
         if service.is_some_and(|it| it.origin == Origin::Address)

@@ -2,6 +2,7 @@ package idgen
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/pem"
 	"net"
 	"net/http"
@@ -38,24 +39,36 @@ func halfSilent(t *testing.T) *httptest.Server {
 	return server
 }
 
-func TestASilentConnectionOfHTTP2IsLeft(t *testing.T) {
-	t.Run("the default client", func(t *testing.T) {
-		t.Parallel()
-		// net/http would choose HTTP/2 only for a transport with the system's authorities.
-		transport := ownClient(nil).Transport.(*http.Transport)
-		transport.CloseIdleConnections() // chooses the protocols
-		equal(t, len(transport.TLSNextProto), 0)
-	})
-	t.Run("the program's client", func(t *testing.T) {
-		t.Parallel()
-		server := halfSilent(t)
-		servers := must(newReplicas(newSettings([]Option{WithStore(server.URL), WithToken("secret"), WithHTTPClient(server.Client())})))
-		equal(t, asks(servers), false)
-		eventually(t, func() bool {
-			time.Sleep(firstPause) // as a borrower does
-			return asks(servers)
+func TestASilentConnectionIsLeft(t *testing.T) {
+	for name, hasOwnClient := range map[string]bool{"the default client": false, "the program's client": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := halfSilent(t)
+			options := []Option{WithStore(server.URL), WithToken("secret")}
+			if hasOwnClient {
+				options = append(options, WithHTTPClient(server.Client()))
+			}
+			servers := must(newReplicas(newSettings(options)))
+			if !hasOwnClient {
+				trustLate(servers.client().Transport.(*http.Transport), server)
+			}
+			equal(t, asks(servers), false)
+			eventually(t, func() bool {
+				time.Sleep(firstPause) // as a borrower does
+				return asks(servers)
+			})
 		})
-	})
+	}
+}
+
+// trustLate adds the server's authority after the transport has chosen its protocols. net/http chooses
+// HTTP/2 by itself only for a transport with the system's authorities.
+func trustLate(transport *http.Transport, server *httptest.Server) {
+	transport.CloseIdleConnections() // chooses the protocols
+	if transport.TLSClientConfig == nil {
+		transport.TLSClientConfig = &tls.Config{}
+	}
+	transport.TLSClientConfig.RootCAs = server.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
 }
 
 func TestFilesAreReadAsPeopleSaveThem(t *testing.T) {

@@ -26,6 +26,8 @@ from processes import (
     see_ids_after,
     see_started,
     send,
+    started,
+    time_of,
     wait_until,
 )
 
@@ -48,9 +50,10 @@ class Watched:
         """Asks the last Sentinel of the address, so that the first learns of it late."""
         wait_until("the failover begins", lambda: "OK" in self.sentinels[-1].ask("SENTINEL FAILOVER ids"))
 
-    def wait_for_new_primary(self) -> None:
-        old, question = f"\n{self.primary.port}\n", "SENTINEL GET-MASTER-ADDR-BY-NAME ids"
-        wait_until("all name the new primary", lambda: all(old not in it.ask(question) for it in self.sentinels))
+    def has_new_primary(self) -> bool:
+        """Whether all Sentinels name another server."""
+        old = f"\n{self.primary.port}\n"
+        return all(old not in it.ask("SENTINEL GET-MASTER-ADDR-BY-NAME ids") for it in self.sentinels)
 
 
 def team(name: str, variables: dict[str, str]) -> list[Member]:
@@ -61,30 +64,39 @@ def planned(settings: str = "") -> None:
     """No id comes twice, although the old primary accepts writes for another 11 s."""
     redis = Watched(settings)
     address = set_up(f"{redis.address}?nodes=0-127", has_reserve=True)
-    lenders = borrowing([Replica(address).port for _ in range(2)])
     direct = [Member(f"direct-{at}", SLOW_RUST, {"IDGEN_STORE": address}, 1) for at in range(3)]
-    others = team("running", lenders)
-    see_started(direct + others)
+    see_started(direct)
     time.sleep(12)  # a holder takes its reserve after 10 s
+    lenders = borrowing([Replica(address).port for _ in range(2)])
+    others = team("running", lenders)
+    see_started(others)
 
+    begun = time.time()
     redis.fail_over()
+    late: list[Member] = []
     for step in range(40):
-        others.append(Member(f"borrower-{step}", [SLOW_GO, SLOW_RUST][step % 2], lenders, 1))
+        group = late if redis.has_new_primary() else others
+        group.append(Member(f"borrower-{step}", [SLOW_GO, SLOW_RUST][step % 2], lenders, 1))
         if step % 4 == 0 and step > 0:
-            others.append(Member(f"late-direct-{step}", SLOW_RUST, {"IDGEN_STORE": address}, 1))
+            group.append(Member(f"direct-at-{step}", SLOW_RUST, {"IDGEN_STORE": address}, 1))
         time.sleep(0.5)
+    # A direct holder's start can fail, for example while the new primary still lacks a replica.
+    others = started(*others, *late)
     see_ids_after(time.time() + 5, direct + others)
     assert "role:slave" in redis.primary.ask("INFO")
     kill(others)
-    assert all(len(set(map(node_of, it.ids()))) > 1 for it in direct), "a holder has not used its reserve"
     check_no_failure(direct)
+    # Ids repeat only if two processes happen to get the same node id. This check needs no such luck.
+    first = min(time_of(it.ids()[0]) for it in late) - begun
+    assert first > 12, f"the replaced primary has granted a window, {first:.1f} s after the failover began"
+    assert all(len(set(map(node_of, it.ids()))) > 1 for it in direct), "a holder has not used its reserve"
 
 
 def sentinels() -> None:
     """Running processes go on, whatever happens to the Sentinels."""
     redis = Watched()
     redis.fail_over()
-    redis.wait_for_new_primary()
+    wait_until("all name the new primary", redis.has_new_primary)
     wait_until("the old primary follows", lambda: "role:slave" in redis.primary.ask("INFO"))
     address = set_up(f"{redis.address}?window=4s")
     members = [Member("direct", SLOW_RUST, {"IDGEN_STORE": address}, 1)]

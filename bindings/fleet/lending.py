@@ -29,6 +29,7 @@ from processes import (
     running_in,
     see_working,
     send,
+    started,
     time_of,
     wait_until,
 )
@@ -63,19 +64,6 @@ def new_team(name: str, ports: list[int]) -> list[Member]:
         Member(f"{name}-rust-behind", [*RUST, "--no-fork"], variables | wrong_clock("-0.6"), 1),
         Member(f"{name}-python", PYTHON, variables, 2),
     )
-
-
-def started(*members: Member) -> list[Member]:
-    """Waits for each member's first id. Like a supervisor, restarts a member that found no free node id."""
-
-    def has_started(member: Member) -> bool:
-        if not member.pids and member.has_ended():
-            member.kill()
-            member.start()
-        return bool(member.pids)
-
-    wait_until("all members have a first id", lambda: sum(map(has_started, members)) == len(members))
-    return list(members)
 
 
 def see_renewing(step: str, members: list[Member], window_seconds: int = WINDOW_SECONDS) -> None:

@@ -184,6 +184,19 @@ def time_of(snowflake: int) -> float:
     return SNOWFLAKE_EPOCH + (snowflake >> 22) / 1000
 
 
+def started(*members: Member) -> list[Member]:
+    """Waits for each member's first id. Like a supervisor, restarts a member whose start has failed."""
+
+    def has_started(member: Member) -> bool:
+        if not member.pids and member.has_ended():
+            member.kill()
+            member.start()
+        return bool(member.pids)
+
+    wait_until("all members have a first id", lambda: sum(map(has_started, members)) == len(members))
+    return list(members)
+
+
 def see_started(members: list[Member]) -> None:
     wait_until("all members have a first id", lambda: all(member.counts() for member in members))
 

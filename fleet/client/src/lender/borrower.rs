@@ -176,7 +176,8 @@ impl Borrower {
     /// The store's window, if a replica of the last round has said that a start can take that long.
     pub(super) fn awaited_window(&self) -> Option<Duration> {
         let Some(Trouble::Unavailable(misses)) = &self.trouble else { return None };
-        misses.iter().filter_map(|miss| miss.window).max()
+        let millis = misses.iter().filter_map(|miss| miss.window_ms).max()?;
+        Some(Duration::from_millis(millis.into()))
     }
 
     pub(super) const fn trouble(&self) -> Option<&Trouble> {

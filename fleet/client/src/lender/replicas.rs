@@ -28,7 +28,7 @@ pub(crate) struct Replicas {
 /// Why a replica gave no usable answer.
 #[derive(Clone, Debug)]
 pub(crate) struct Miss {
-    pub(crate) replica: String,
+    pub(crate) replica: Box<str>,
     /// `None` if the replica did not answer.
     pub(crate) status: Option<u16>,
     /// Whether the replica took too long. It may be waiting for its store.
@@ -42,7 +42,7 @@ pub(crate) struct Miss {
     /// The pause that the replica has asked for, or zero.
     pub(crate) retry_after: Duration,
     /// The store's window, if the replica says that a first window can take about that long.
-    pub(crate) window: Option<Duration>,
+    pub(crate) window_ms: Option<u32>,
 }
 
 impl Replicas {
@@ -184,7 +184,7 @@ impl Miss {
             kind: String::new(),
             message,
             retry_after: Duration::ZERO,
-            window: None,
+            window_ms: None,
         }
     }
 
@@ -199,7 +199,7 @@ impl Miss {
             kind: field("kind").unwrap_or_default(),
             message: field("message").unwrap_or_else(|| format!("status {status}")),
             retry_after: Duration::ZERO,
-            window: window_ms.map(|millis| Duration::from_millis(millis.into())),
+            window_ms,
         }
     }
 

@@ -22,7 +22,7 @@ pub(crate) struct Endpoint {
 enum Kind {
     Direct,
     /// The hosts are these Sentinels.
-    Sentinel(Sentinels),
+    Sentinel(Box<Sentinels>),
     /// The hosts belong to a cluster. This key lies in the same slot as all of idgen's keys.
     Cluster(String),
 }
@@ -52,7 +52,7 @@ impl Endpoint {
         let hosts = hosts.split(',').map(|host| dialer.host(&url(host)));
         let hosts: Vec<_> = hosts.collect::<Result<_, _>>()?;
         let kind = match name {
-            Some(name) => Kind::Sentinel(Sentinels::new(&hosts, name, &dialer)),
+            Some(name) => Kind::Sentinel(Sentinels::new(&hosts, name, &dialer).into()),
             None => Kind::Cluster(tagged(address.prefix())),
         };
         Ok(Self { hosts, first, kind, dialer })

@@ -133,7 +133,6 @@ impl AnyIds {
     }
 }
 
-#[expect(clippy::wrong_self_convention, reason = "the calls have the names of the handle's own")]
 impl IdsBuilder<AnyIds> {
     /// [`AnyIds::from_env`] with these settings.
     ///

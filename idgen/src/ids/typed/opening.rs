@@ -112,7 +112,6 @@ impl<S: IdScheme> Ids<S> {
     }
 }
 
-#[expect(clippy::wrong_self_convention, reason = "the calls have the names of the handle's own")]
 impl<S: IdScheme> IdsBuilder<Ids<S>> {
     /// [`Ids::from_env`] with these settings.
     ///

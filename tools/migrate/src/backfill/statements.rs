@@ -37,19 +37,21 @@ pub(super) fn reading(plan: &Plan, condition: &str) -> Reading {
     let Some([gather, list]) = facts.json_lists else {
         return Reading { sql: in_order(plan, &fields, &and, &order), is_gathered: false, name };
     };
-    let aliases = &["made", "old_id", "locator"][..fields.len()];
-    let named = fields.iter().zip(aliases).map(|(field, alias)| format!("{field} AS {alias}"));
-    let rows = in_order(plan, &named.collect::<Vec<_>>(), &and, &order);
-    let sql =
-        format!("SELECT CAST({gather}({list}({})) AS TEXT) FROM ({rows}) r", aliases.join(", "));
+    let rows = format!("CAST({gather}({list}({}) ORDER BY {order}) AS TEXT)", fields.join(", "));
+    let sql = unfilled(plan, &rows, &and);
     Reading { sql, is_gathered: true, name }
 }
 
-/// Returns SQL that selects rows without a new id.
+/// Returns SQL that selects rows without a new id, in this order.
 fn in_order(plan: &Plan, fields: &[String], and: &str, order: &str) -> String {
+    format!("{} ORDER BY {order}", unfilled(plan, &fields.join(", "), and))
+}
+
+/// Returns SQL that selects from the rows without a new id.
+fn unfilled(plan: &Plan, fields: &str, and: &str) -> String {
     let sql = dialect(plan.engine);
-    let (fields, table, new) = (fields.join(", "), sql.table(plan, 0), sql.quote(&plan.key().new));
-    format!("SELECT {fields} FROM {table} c WHERE c.{new} IS NULL{and} ORDER BY {order}")
+    let (table, new) = (sql.table(plan, 0), sql.quote(&plan.key().new));
+    format!("SELECT {fields} FROM {table} c WHERE c.{new} IS NULL{and}")
 }
 
 /// The statement that gives rows their new ids.

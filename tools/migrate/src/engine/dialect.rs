@@ -273,8 +273,8 @@ pub(crate) struct Facts {
     /// must stay valid until the transaction ends. `None` if the engine cannot guarantee this,
     /// because its rows can move.
     pub(crate) row_locator: Option<&'static str>,
-    /// The aggregate that gathers the rows of a sorted subquery into a JSON list, in their order, and
-    /// the function that makes a JSON list of fields. `None` if the engine may cut off such a list.
+    /// The aggregate that gathers rows into a JSON list, which must accept ORDER BY, and the function
+    /// that makes a JSON list of fields. `None` if the engine may cut off such a list.
     pub(crate) json_lists: Option<[&'static str; 2]>,
     /// Whether `(a, b) > (1, 2)` uses an index.
     pub(crate) compares_rows: bool,

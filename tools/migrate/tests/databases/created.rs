@@ -11,6 +11,7 @@ use crate::every_engine;
 use crate::references::quick_options;
 use crate::server::{Database, run};
 use crate::shop::flakes;
+use crate::trial::Trial;
 
 /// Creates the table `d` with one row for each value in `times`. `created` is the type of its
 /// column `created_at`.
@@ -116,3 +117,13 @@ every_engine!(
     numbers_are_seconds_or_milliseconds_by_their_size,
     most_rows_outlying_stop_the_plan_until_they_are_accepted
 );
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sqlite_times_with_different_offsets_are_a_finding() {
+    let schema = "CREATE TABLE p (id INT PRIMARY KEY, created_at TEXT NOT NULL); \
+        INSERT INTO p VALUES (1, '2024-05-01 12:00:00+09:00'), (2, '2024-05-01 13:00:00+09:00')";
+    let mut trial = Trial::new(Engine::Sqlite, schema).await;
+    assert_eq!(trial.plan().await.findings, []);
+    trial.run("INSERT INTO p VALUES (3, '2024-05-01 11:00:00-05:00')").await;
+    trial.assert_finding("", "does not sort by time").await;
+}

@@ -149,7 +149,7 @@ async fn check_journal(session: &mut Session, plan: &mut Plan) -> Result<(), Err
 /// The backfill stores the bounds of each chunk as text, and must later convert them back to
 /// exactly the same values. That is not possible for NULL, for REAL values, or for a column with
 /// mixed types.
-async fn stored(
+async fn stored_kind(
     session: &mut Session,
     table: &str,
     column: &Column,
@@ -171,7 +171,7 @@ async fn read_key_kinds(session: &mut Session, plan: &mut Plan) -> Result<(), Er
     for table in &mut plan.tables {
         let mut known = true;
         for column in &mut table.key {
-            match stored(session, &table.name, column).await? {
+            match stored_kind(session, &table.name, column).await? {
                 Some(kind) => column.kind = kind,
                 None => known = false,
             }
@@ -208,7 +208,7 @@ async fn kind_of_times(session: &mut Session, plan: &mut Plan) -> Result<(), Err
             row.text(1)?
         )));
     }
-    column.kind = match stored(session, &root, column).await? {
+    column.kind = match stored_kind(session, &root, column).await? {
         Some(kind) => kind,
         // A BLOB or untyped column has no type affinity, so SQLite converts none of its values.
         None if column.kind == Kind::Bytes => {
@@ -222,7 +222,8 @@ async fn kind_of_times(session: &mut Session, plan: &mut Plan) -> Result<(), Err
     Ok(())
 }
 
-/// Adds a finding if creation times are texts in different formats, which would not sort by time.
+/// Adds a finding if creation times are texts in different formats or with different offsets from
+/// UTC, which would not sort by time.
 async fn check_times(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     kind_of_times(session, plan).await?;
     let Order::Time { column, .. } = &plan.order else { return Ok(()) };
@@ -237,6 +238,16 @@ async fn check_times(session: &mut Session, plan: &mut Plan) -> Result<(), Error
         plan.findings.push(Finding::care(format!(
             "{name} has {forms} formats, so its text does not sort by time: convert all values to \
              one format"
+        )));
+    }
+    let offsets = format!(
+        "SELECT count(DISTINCT substr({column}, -6)) FROM {root} WHERE {column} GLOB '*[+-][0-9][0-9]:[0-9][0-9]'"
+    );
+    let offsets = session.number(&offsets, &[]).await?;
+    if offsets > 1 {
+        plan.findings.push(Finding::care(format!(
+            "{name} has {offsets} offsets from UTC, so its text does not sort by time: convert all \
+             values to UTC, or new ids will be out of order by up to the difference"
         )));
     }
     Ok(())

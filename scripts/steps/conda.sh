@@ -54,7 +54,8 @@ migrations_on_mysql() {
     if ((!thorough)); then
         IDGEN_TEST_MIGRATE_ROWS=200 tests tools/migrate --ignored --test-threads 6 \
             course::mariadb::sequence_to rollback::mariadb::a_rollback_restores_all renamed::mariadb \
-            ending::mariadb afterwards::mariadb copied::mariadb_only only_mysql_an_expression
+            ending::mariadb afterwards::mariadb copied::mariadb_only only_mysql_an_expression \
+            altered::mariadb cascades::mariadb::
         return
     fi
     new_mysql "logging-$1" IDGEN_TEST_MYSQL_LOGGING

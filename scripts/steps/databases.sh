@@ -19,7 +19,7 @@ step_databases() {
 
 # The tests of migrations that guard a promise under load, crashes and races. The step `schemas` runs the others.
 migration_promises=(
-    acting:: between:: clocks:: counter:: course:: crashes:: drift:: instances:: lanes:: mint:: pooled:: races::
+    a_sample_of_changes acting:: between:: clocks:: counter:: course:: crashes:: drift:: instances:: lanes:: mint:: pooled:: races::
     released:: rollback:: segments:: silence:: snapshots:: views::generated::
 )
 

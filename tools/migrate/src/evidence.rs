@@ -43,6 +43,13 @@ impl Evidence {
         evidence
     }
 
+    /// Adds the result of a check that has run again, unless it has found the same as before.
+    pub(crate) fn add(&mut self, check: Check) {
+        if !self.checks.contains(&check) {
+            self.checks.push(check);
+        }
+    }
+
     /// Adds steps that were carried out.
     pub(crate) fn record(&mut self, steps: Vec<Done>) {
         for step in steps {

@@ -1,4 +1,4 @@
-//! `idgen migrate adopt`: takes in what the app has added during a migration.
+//! `idgen migrate adopt`: takes in what the app has changed during a migration.
 
 use std::sync::Arc;
 
@@ -38,7 +38,7 @@ pub(super) async fn run(address: &str, arguments: &Arguments) -> Result<(), Fail
     let (names, findings) = adopted.map_err(failure)?;
     findings.iter().for_each(|finding| exit::note(&finding.what));
     exit::note(&match names.is_empty() {
-        true => "no reference or index needs a twin".into(),
+        true => "the schema has no change to take in".into(),
         false => format!(
             "took in {}; if the migration has views, run `idgen migrate views` now",
             names.join(", ")

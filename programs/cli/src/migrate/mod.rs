@@ -74,8 +74,8 @@ enum Action {
     Advance(Advance),
     /// Go back to the previous phase, or to an earlier one
     Rollback(Move),
-    /// Take in the foreign keys and indexes on old ids that the app has added since the start,
-    /// without changing the phase or any id
+    /// Take in what the app has changed in the foreign keys, indexes and NOT NULL of ids, without
+    /// changing the phase or any id
     Adopt(adopt::Arguments),
     /// Show a migration's phase, progress, history and the checks for its next phase, or list all
     /// migrations

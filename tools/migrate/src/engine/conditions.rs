@@ -95,6 +95,16 @@ pub(crate) enum Side {
     New,
 }
 
+impl Side {
+    /// The name of a carrier's column on this side.
+    pub(super) fn column(self, carrier: &Carrier) -> &str {
+        match self {
+            Self::Old => &carrier.column.name,
+            Self::New => &carrier.new,
+        }
+    }
+}
+
 /// The quoted names with which a trigger looks up one id of a reference from the other.
 pub(crate) struct Lookup {
     /// The reference's column that has its id, and the one that gets it.

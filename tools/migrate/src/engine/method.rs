@@ -4,7 +4,7 @@ use super::adopting::Adopting;
 use super::reader::{Answer, Dependents};
 use super::step::Step;
 use super::table_copies::TableCopies;
-use crate::schema::{Breakage, Plan};
+use crate::schema::{Breakage, Carrier, Catalog, Column, Plan, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -59,6 +59,23 @@ pub(crate) trait Method: Sync {
     /// broken trigger can stay in the server's cache.
     fn read_triggers(&self, _plan: &Plan, _lanes: &Lanes) -> Result<Vec<Step>, Error> {
         Ok(Vec::new())
+    }
+
+    /// Returns the steps that make a repair. Without [`adopting`](Self::adopting), a migration needs
+    /// only the repairs that an advance makes by itself.
+    fn repair(&self, _plan: &Plan, _repair: &Repair) -> Vec<Step> {
+        Vec::new()
+    }
+
+    /// Whether the migration has set the default of `column`, the old or new column of a carrier.
+    fn has_placeholder(&self, _plan: &Plan, _carrier: &Carrier, _column: &Column) -> bool {
+        false
+    }
+
+    /// If steps create tables again from their planned SQL, lists the objects whose SQL has changed,
+    /// each with its change.
+    fn changed_definitions(&self, _plan: &Plan, _catalog: &Catalog) -> Vec<(String, String)> {
+        Vec::new()
     }
 
     /// Returns the steps that take in what the app has added, if the engine has them.

@@ -34,7 +34,7 @@ mod tokens;
 pub(crate) mod viewing;
 
 pub(crate) use bounds::{NUMBERED, between};
-pub(crate) use conditions::{and_refers, passes, type_constant};
+pub(crate) use conditions::{Side, and_refers, passes, type_constant};
 pub(crate) use dialect::{Dialect, Facts, Link};
 pub(crate) use ids::made_by_trigger;
 use method::Method;
@@ -42,13 +42,13 @@ pub(crate) use numbers::Grant;
 pub(crate) use programs::column_counts;
 pub(crate) use reader::{RECREATED, SAFEGUARD};
 pub(crate) use rehearsing::{Blocking, statements};
-pub(crate) use shape::Twin;
+pub(crate) use shape::{Twin, in_old_names, original_shape};
 pub use step::{Lock, Step, Work};
 
 use fired::Firing;
 use table_copies::TableCopies;
 
-use crate::schema::Plan;
+use crate::schema::{Plan, Repair};
 use crate::session::{Engine, Session};
 use crate::{Error, Phase};
 
@@ -78,6 +78,11 @@ impl Plan {
             .collect())
     }
 
+    /// Returns the steps that make these repairs.
+    pub(crate) fn steps_of(&self, repairs: &[Repair]) -> Vec<Step> {
+        repairs.iter().flat_map(|repair| self.method().repair(self, repair)).collect()
+    }
+
     /// Returns the SQL for the copies, if this plan is a widening that copies whole tables.
     pub(crate) fn table_copies(&self) -> Option<&'static dyn TableCopies> {
         self.method().table_copies()
@@ -96,9 +101,9 @@ impl Plan {
     pub(crate) async fn key_dependents(
         &self,
         session: &mut Session,
-        new: bool,
+        side: Side,
     ) -> Result<Vec<String>, Error> {
-        let Some(query) = dialect(self.engine).key_dependents(self, new) else {
+        let Some(query) = dialect(self.engine).key_dependents(self, side) else {
             return Ok(Vec::new());
         };
         session.texts(&query).await

@@ -2,6 +2,7 @@
 
 use futures_util::future::BoxFuture;
 
+use super::conditions::Side;
 use super::fired::Firing;
 use crate::Error;
 use crate::schema::{Catalog, Plan};
@@ -41,9 +42,14 @@ pub(crate) trait Reader {
     fn fired<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<Firing>>;
 
     /// Returns SQL that lists the app's objects that depend on the primary key constraints, which
-    /// the migration replaces. `new` selects the constraints: those on the new columns if true, and
-    /// those on the old columns if false.
-    fn key_dependents(&self, _plan: &Plan, _new: bool) -> Option<String> {
+    /// the migration replaces. `side` selects the constraints on the old or on the new columns.
+    fn key_dependents(&self, _plan: &Plan, _side: Side) -> Option<String> {
+        None
+    }
+
+    /// Returns SQL for a digest of the objects on a plan's columns, if the steps that drop originals
+    /// can check it under their locks: see [`Property::Digest`](crate::schema::Property::Digest).
+    fn schema_digest(&self, _plan: &Plan) -> Option<String> {
         None
     }
 

@@ -1,9 +1,9 @@
 //! Copies an index to the new columns when its definition is more than a list of columns. The copy,
 //! called the *twin*, has the original's SQL with each old column replaced by its new column.
 
-use super::Dialect;
 use super::tokens::{Token, replaced, tokens_of};
-use crate::schema::Plan;
+use super::{Dialect, dialect};
+use crate::schema::{Index, Plan, Property};
 
 /// The definition of an index on the new columns.
 pub(crate) struct Twin {
@@ -36,6 +36,23 @@ impl Twin {
     }
 }
 
+/// Returns the shape of a planned index on its old columns. `None` for a plain list of columns.
+pub(crate) fn original_shape(plan: &Plan, index: &Index) -> Option<String> {
+    let shape = plan.text_of(Property::Shape(index.table, &index.name))?;
+    Some(Twin::rewrite(dialect(plan.engine), &plan.mirrored(), index.table, shape).shape)
+}
+
+/// Returns the shape of a twin with the names of the old columns, and without quotes around any name.
+/// The server's spelling of a shape then equals ours.
+pub(crate) fn in_old_names(plan: &Plan, table: usize, shape: &str) -> String {
+    let all = tokens_of(dialect(plan.engine).facts().syntax, shape);
+    replaced(shape, &all, |i| {
+        let name = all[i].name()?;
+        let carrier = plan.carriers_of(table).find(|carrier| carrier.new == name);
+        Some(carrier.map_or(name, |carrier| carrier.column.name.clone()))
+    })
+}
+
 /// Rewrites the text of a CHECK constraint for the new columns. `is_same` compares two names.
 ///
 /// Returns `None` if the check uses the value of an old id. Only a test for NULL means the same on
@@ -47,7 +64,7 @@ pub(super) fn twin_of_check(
     check: &str,
     is_same: fn(&str, &str) -> bool,
 ) -> Option<String> {
-    let sql = super::dialect(plan.engine);
+    let sql = dialect(plan.engine);
     let (all, mut is_exact) = (tokens_of(sql.facts().syntax, check), true);
     let twin = replaced(check, &all, |i| {
         let name = all[i].name()?;

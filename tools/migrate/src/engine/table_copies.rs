@@ -20,6 +20,10 @@ pub(crate) trait TableCopies: Sync {
     /// time in Unix milliseconds.
     fn older_snapshots(&self) -> &'static str;
 
-    /// Describes each change since the plan was made that the copies would lose.
-    fn changes<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<String>>;
+    /// Lists each object whose change the copies would lose, with that change.
+    fn changes<'a>(
+        &self,
+        session: &'a mut Session,
+        plan: &'a Plan,
+    ) -> Answer<'a, Vec<(String, String)>>;
 }

@@ -3,6 +3,7 @@
 mod apps;
 mod keys;
 mod objects;
+pub(crate) mod schema;
 mod verdict;
 pub(crate) mod views;
 
@@ -15,14 +16,13 @@ use idgen_core::UnixTime;
 use crate::backfill::{copies, missing, missing_ids_check};
 use crate::check::{
     Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES,
-    SCHEMA, SHADOW, UNLINKED,
+    SHADOW, UNLINKED,
 };
-use crate::engine::{dialect, made_by_trigger};
+use crate::engine::{Side, dialect, made_by_trigger};
 use crate::options::Options;
-use crate::schema::{self, Catalog, Plan, Property};
+use crate::schema::{Plan, Property};
 use crate::session::Session;
 use crate::store::{self, State};
-use crate::survey::sharing;
 use crate::{Error, Phase, millis, plural, survey, verify};
 
 /// Runs the checks that must pass before the migration enters the phase `to`. The slow checks that
@@ -36,24 +36,17 @@ pub(crate) async fn before(
     if let Some(check) = adopting(&state.plan) {
         return Ok(vec![check]);
     }
-    let schema = match state.phase {
-        Phase::Planned => as_planned(session, &state.plan).await?,
-        _ => as_needed(session, state).await?,
-    };
-    let mut checks = vec![schema];
-    if let Some(copies) = state.plan.table_copies().filter(|_| !state.is_contracting())
-        && checks[0].open
-    {
-        let changes = copies.changes(session, &state.plan).await?;
-        checks[0] = schema_check(&changes, "undo that, or roll back to planned and plan again");
-    }
+    let mut checks = vec![match state.phase {
+        Phase::Planned => schema::as_planned(session, &state.plan).await?,
+        _ => schema::before(session, state, to).await?.0,
+    }];
     // An app instance must never be more than one phase behind the database. So every instance must
     // have reached the current phase before the next one begins.
     if to > Phase::Expanded && state.plan.has_phase(Phase::DualWrite) {
         checks.push(apps::instances(session, state, options).await?);
     }
     if to <= Phase::Backfilled {
-        checks.push(fired(session, &state.plan).await?);
+        checks.push(backfill_fires_no_trigger(session, &state.plan).await?);
     }
     // From these phases on, views and the app's library write new ids alone.
     if matches!(to, Phase::Verified | Phase::OldWritesStopped) {
@@ -66,8 +59,8 @@ pub(crate) async fn before(
         Phase::Expanded => checks.push(objects::column_counts(session, &state.plan).await?),
         Phase::DualWrite => checks.push(apps::fence(session, state, options).await?),
         Phase::Swapped => {
-            checks.push(shadow(session, state).await?);
-            checks.push(objects::key_dependents(session, &state.plan, false).await?);
+            checks.push(shadow_reads(session, state).await?);
+            checks.push(objects::key_dependents(session, &state.plan, Side::Old).await?);
             if dialect(state.plan.engine).facts().swap_drops_index {
                 checks.extend(objects::outside(session, &state.plan).await?);
             }
@@ -133,7 +126,7 @@ pub(crate) async fn rows(
     }
     for (number, carrier) in state.plan.carriers.iter().enumerate() {
         if asks(MISSING) {
-            checks.push(filled(session, state, number).await?);
+            checks.push(rows_have_new_ids(session, state, number).await?);
         }
         if asks(REFERENCES) && copies(&state.plan, number) && state.plan.has_old_ids(carrier.table)
         {
@@ -171,7 +164,7 @@ const UNWATCHED_ADVICE: &str = "; clients wrote while the last phase was interru
 
 /// Checks that the backfill's updates will fire none of the app's triggers, except for those that
 /// the operator accepted with the plan.
-async fn fired(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
+async fn backfill_fires_no_trigger(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
     let fired = plan.fired(session).await?.into_iter();
     let added: Vec<_> =
         fired.filter(|it| !plan.stops_at(ON_UPDATE, &it.trigger)).map(|it| it.what).collect();
@@ -189,13 +182,12 @@ pub(crate) async fn back(
     if let Some(check) = adopting(&state.plan) {
         return Ok(vec![check]);
     }
-    let gone = gone(state, &session.sql().catalog(session).await?);
-    let mut checks = vec![schema_check(&gone, RECREATE_ADVICE)];
+    let mut checks = vec![schema::back(session, state).await?];
     if state.plan.has_phase(Phase::DualWrite) {
         checks.push(apps::instances(session, state, options).await?);
     }
     if state.phase == Phase::Swapped || state.under_way == Some(Phase::Swapped) {
-        checks.push(objects::key_dependents(session, &state.plan, true).await?);
+        checks.push(objects::key_dependents(session, &state.plan, Side::New).await?);
     }
     if let Some(schema) = state.plan.text_of(Property::Views)
         && state.way_back().is_some_and(|(_, to)| to < Phase::Verified)
@@ -212,69 +204,23 @@ pub(crate) async fn back(
     Ok(checks)
 }
 
-/// Checks, before the first step, that the schema is exactly the one for which the plan was made.
-pub(crate) async fn as_planned(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
-    let catalog = session.sql().catalog(session).await?;
-    let others = sharing::others(session, &plan.name).await?;
-    let catalog = sharing::as_defined(&catalog, plan, &others);
-    let changes = schema::changes(plan, &catalog, others.iter().map(|other| &other.plan));
-    Ok(schema_check(&changes, "plan again"))
-}
-
 /// Returns a failed check if an adoption is unfinished. The steps of a phase would miss its columns.
 fn adopting(plan: &Plan) -> Option<Check> {
     let found = "an adoption was interrupted: run `idgen migrate adopt` again";
     plan.adopting().map(|_| Check::new(DEPENDENTS, false, found))
 }
 
-/// Checks the schema once the migration is under way. Every object that later steps need must still
-/// exist. Objects that were created after the plan was made must not depend on old ids.
-async fn as_needed(session: &mut Session, state: &State) -> Result<Check, Error> {
-    let catalog = session.sql().catalog(session).await?;
-    let gone = gone(state, &catalog);
-    if !gone.is_empty() {
-        return Ok(schema_check(&gone, RECREATE_ADVICE));
-    }
-    let plan = &state.plan;
-    let catalog = sharing::as_defined(&catalog, plan, &sharing::others(session, &plan.name).await?);
-    let added = schema::left_behind(plan, &catalog, plan.keeps_index_names());
-    let advice = match plan.method().adopting() {
-        Some(_) => format!(
-            "take it in with `idgen migrate adopt {}`, or drop it",
-            idgen_lease::shell::quoted(&plan.name)
-        ),
-        None => format!("drop it, or {}", plan.goal().starting_again),
-    };
-    Ok(schema_check(&added, &advice))
-}
-
-/// Lists the objects that later steps or a rollback need, but that have been dropped.
-fn gone(state: &State, catalog: &Catalog) -> Vec<String> {
-    match state.plan.table_copies() {
-        // The last phase drops the foreign keys of the original tables.
-        Some(_) if state.is_contracting() => Vec::new(),
-        Some(_) => schema::gone(&state.plan, catalog, true, false),
-        None => schema::gone(&state.plan, catalog, !state.is_contracting(), state.has_new_ids()),
-    }
-}
-
-/// What the operator has to do if a step needs something that was removed.
-const RECREATE_ADVICE: &str = "create it again as it was; if a table is no longer needed, an empty one is enough until the migration ends";
-
-/// Builds the result of the schema check, which fails if there are any `changes`. `advice` tells
-/// the operator what to do about them.
-fn schema_check(changes: &[String], advice: &str) -> Check {
-    let fault = |changes| format!("{changes} after the plan was made: {advice}");
-    Check::of_list(SCHEMA, changes, "the schema matches the plan", fault)
-}
-
-async fn filled(session: &mut Session, state: &State, number: usize) -> Result<Check, Error> {
+async fn rows_have_new_ids(
+    session: &mut Session,
+    state: &State,
+    number: usize,
+) -> Result<Check, Error> {
     let missing = missing(session, &state.plan, number).await?;
     let advice = "roll back to backfilling, and advance: the backfill then fills these rows too";
     Ok(missing_ids_check(&state.plan, number, missing, advice))
 }
 
-async fn shadow(session: &mut Session, state: &State) -> Result<Check, Error> {
+async fn shadow_reads(session: &mut Session, state: &State) -> Result<Check, Error> {
     let all = store::instances(session, &state.plan.name).await?;
     let compared: i64 = all.iter().map(|instance| instance.compared).sum();
     let mismatches: i64 = all.iter().map(|instance| instance.mismatches).sum();

@@ -1,7 +1,7 @@
 //! The checks for objects and columns of the app that a phase would break.
 
 use crate::check::{COLUMNS, Check, DEPENDENTS, LOST, MISSING, READERS, UNLINKED};
-use crate::engine::{self, SAFEGUARD, dialect};
+use crate::engine::{self, SAFEGUARD, Side, dialect};
 use crate::schema::{self, Plan};
 use crate::session::Session;
 use crate::{Error, plural, survey};
@@ -47,13 +47,13 @@ fn accepted_losses(plan: &Plan) -> String {
 /// Checks that none of the app's objects depends on a primary key that is about to be replaced. For
 /// example, `SELECT id, name … GROUP BY id` in a view is valid only while `id` is the primary key.
 ///
-/// If `new` is true, checks the keys on the new columns, which a rollback replaces.
+/// The swap replaces the keys on the old `side`, and its rollback those on the new one.
 pub(super) async fn key_dependents(
     session: &mut Session,
     plan: &Plan,
-    new: bool,
+    side: Side,
 ) -> Result<Check, Error> {
-    let found = plan.key_dependents(session, new).await?;
+    let found = plan.key_dependents(session, side).await?;
     let advice = "list all selected columns in its GROUP BY, or drop it";
     let fault = |names| format!("{names} depends on a primary key: {advice}");
     Ok(Check::of_list(DEPENDENTS, &found, "no object depends on the primary keys alone", fault))
@@ -138,10 +138,7 @@ pub(super) async fn copies(session: &mut Session, plan: &Plan) -> Result<Vec<Che
 pub(crate) async fn new_names(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
     let sql = dialect(plan.engine);
     // Look for the new columns as the last gate looks for the old ones.
-    let mut renamed = plan.clone();
-    for carrier in &mut renamed.carriers {
-        std::mem::swap(&mut carrier.column.name, &mut carrier.new);
-    }
+    let renamed = plan.mirrored();
     let found = match sql.facts().renames_in_programs {
         true => Vec::new(),
         false => plan.method().dependents(session, &renamed).await?,

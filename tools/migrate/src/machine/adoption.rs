@@ -1,21 +1,28 @@
-//! Takes in what the app has added during a migration, and keeps the indexes that migrations share.
+//! Takes in what the app has changed during a migration, and keeps the indexes that migrations share.
 
 use super::Migration;
 use crate::engine::Step;
 use crate::engine::adopting::Adopting;
-use crate::schema::{Extent, Finding, Plan, Property};
+use crate::schema::{Extent, Finding, Plan, Property, Repairs};
 use crate::session::Session;
 use crate::store::{self, State};
-use crate::survey::{self, Links, sharing};
+use crate::survey::{self, Links, Remedy, sharing};
 use crate::{Error, Phase, backfill, gate, runner};
 
 /// The name of the lock under which a migration changes the indexes that it shares with another.
 const SHARING: &str = "migrations share an index";
 
+/// The most rounds of one adoption. The first may finish an interrupted adoption, and the last follows
+/// an index that the server has renamed with its foreign key.
+const ROUNDS: usize = 3;
+
 impl Migration {
-    /// Takes in the foreign keys and indexes on old ids that the app has added since the plan was
-    /// made, and the columns that `links` declares. They get their new columns, triggers and twins,
-    /// as far as the migration has come. The phase stays the same, and so do all new ids.
+    /// Takes in what the app has changed since the plan was made: added, changed, renamed and dropped
+    /// foreign keys and indexes on ids, and changes of NOT NULL. If the app has changed only an
+    /// original or only its twin, the other one gets the same change.
+    ///
+    /// Also takes in the columns that `links` declares. Added columns get their new columns, triggers
+    /// and twins, as far as the migration has come. The phase stays the same, and so do all new ids.
     ///
     /// Returns the names of what was taken in, and the findings about it. After an interruption,
     /// call this method again.
@@ -23,29 +30,89 @@ impl Migration {
     /// # Errors
     /// - The migration is a widening, runs on SQLite, has not begun, has ended, or is between phases.
     /// - A finding stops the adoption, and the operator has not accepted it.
+    /// - The app has made a change that no adoption can follow.
     /// - Another operator is at work, or the database refuses.
     pub async fn adopt(&mut self, links: &Links) -> Result<(Vec<String>, Vec<Finding>), Error> {
         self.hold().await?;
         let adopting = self.adopting()?;
-        let mut plan = survey::extended(&mut self.session, &self.state, links).await?;
-        let findings = plan.findings[self.state.plan.findings.len()..].to_vec();
-        gate::accepted("adopted", &findings, &self.options)?;
-        let before = self.state.plan.adopting().unwrap_or(self.state.plan.extent());
-        let names = names_since(&plan, before);
-        if names.is_empty() && findings.is_empty() {
-            return Ok((names, findings));
+        let (mut names, mut findings) = (Vec::new(), Vec::new());
+        for round in 0..ROUNDS {
+            let links = (round == 0).then_some(links);
+            let Some((plan, changes)) = self.revised_plan(links).await? else { break };
+            let found = &plan.findings[self.state.plan.findings.len()..];
+            gate::accepted("adopted", found, &self.options)?;
+            findings.extend_from_slice(found);
+            names.extend(self.adopt_plan(adopting, plan, changes).await?);
         }
-        plan.set_text(Property::Adopting, Some(store::json(&before)?));
+        Ok((names, findings))
+    }
+
+    /// Returns the plan with an adoption of all differences, and the names of the changes that add
+    /// nothing to it. Returns `None` if there is nothing to do. Only the first round has `links`.
+    async fn revised_plan(
+        &mut self,
+        links: Option<&Links>,
+    ) -> Result<Option<(Plan, Vec<String>)>, Error> {
+        let (session, state) = (&mut self.session, &self.state);
+        let catalog = session.sql().catalog(session).await?;
+        let mut followed = Vec::new();
+        // An interrupted adoption has left one side outdated, which is no change of the app.
+        if state.plan.adopting().is_none() {
+            let missing = Vec::from_iter(gate::schema::missing(state, &catalog));
+            gate::require("adopted", &missing, &self.options)?;
+            let mut others = survey::differences(session, state, &catalog).await?;
+            followed.extend(
+                others.extract_if(.., |it| matches!(it.remedy, Remedy::Automatic | Remedy::Adopt)),
+            );
+            if followed.is_empty() && links.is_none() {
+                return Ok(None);
+            }
+            let check = gate::schema::verdict(state, state.phase, &others);
+            gate::require("adopted", &[check], &self.options)?;
+        }
+        let links = &links.cloned().unwrap_or_default();
+        let plan = survey::revised(session, state, &catalog, &followed, links).await?;
+        let changes = followed.iter().filter(|it| it.edit.is_some() && it.addition.is_none());
+        let changes = changes.map(|it| format!("the change of {}", it.subject)).collect();
+        Ok(plan.adopting().map(|_| (plan, changes)))
+    }
+
+    /// Stores a revised plan, and brings the database up to date with it. Returns `names`, followed by
+    /// the names of all that the plan has gained.
+    async fn adopt_plan(
+        &mut self,
+        adopting: &dyn Adopting,
+        plan: Plan,
+        mut names: Vec<String>,
+    ) -> Result<Vec<String>, Error> {
+        let before = plan.adopting().unwrap_or(plan.extent());
+        names.extend(names_since(&plan, before));
         self.store_under_way(None, &plan, "adopting").await?;
+        self.free_names().await?;
         sharing::refresh(&mut self.session, &mut self.state.plan).await?;
         self.catch_up(adopting, before).await?;
         let mut plan = self.state.plan.clone();
         plan.set(Property::Adopting, false);
+        plan.set(Property::Repairs, false);
         self.options.pass("before the state")?;
         // The audit trail has room for 200 characters of an event.
         let event: String = format!("adopted {}", names.join(", ")).chars().take(200).collect();
         self.store_under_way(None, &plan, &event).await?;
-        Ok((names, findings))
+        Ok(names)
+    }
+
+    /// Makes the early repairs, and records that. Run again later, they would hit the successors of
+    /// the objects that they remove.
+    async fn free_names(&mut self) -> Result<(), Error> {
+        let mut plan = self.state.plan.clone();
+        let repairs = plan.repairs();
+        if repairs.early.is_empty() {
+            return Ok(());
+        }
+        runner::carry_out(&mut self.session, &plan.steps_of(&repairs.early), &self.options).await?;
+        let left = Repairs { early: Vec::new(), ..repairs };
+        plan.set_text(Property::Repairs, Some(store::json(&left)?));
+        self.store_under_way(None, &plan, "adopting: removed what is outdated").await
     }
 
     fn adopting(&self) -> Result<&'static dyn Adopting, Error> {
@@ -59,20 +126,22 @@ impl Migration {
             (.., Phase::Contracted) => "has ended, so all references hold new ids".into(),
             (Some(adopting), ..) => return Ok(adopting),
             (None, ..) => format!(
-                "can take nothing in, as a widening or on SQLite: drop what was added, or {}",
+                "can take nothing in, as a widening or on SQLite: undo the change, or {}",
                 plan.goal().starting_again
             ),
         };
         Err(Error::Schema(format!("{name} {why}")))
     }
 
-    /// Brings the part of the plan that follows `before` to the phase of the migration.
+    /// Brings the part of the plan that follows `before` to the phase of the migration, and makes the
+    /// late repairs.
     async fn catch_up(&mut self, adopting: &dyn Adopting, before: Extent) -> Result<(), Error> {
         let (plan, phase) = (&self.state.plan, self.state.phase);
         let lanes = plan.target.lanes()?;
         let has_references = plan.references.len() > before.references;
         let has_columns = !plan.carriers_since(before).is_empty();
-        if has_columns || has_references {
+        let repairs = plan.repairs();
+        if has_columns || has_references || repairs.replaces_triggers {
             let steps = adopting.expand(plan, &lanes, before, phase)?;
             runner::carry_out(&mut self.session, &steps, &self.options).await?;
         }
@@ -82,11 +151,14 @@ impl Migration {
             gate::require("adopted", &checks, &self.options)?;
         }
         if phase < Phase::Constrained {
-            return Ok(());
+            let steps = self.state.plan.steps_of(&repairs.late);
+            return runner::carry_out(&mut self.session, &steps, &self.options).await.map(drop);
         }
         let _lock = self.hold_shared_indexes().await?;
         let mut steps = self.missing_indexes(adopting).await?;
         let plan = &self.state.plan;
+        // A new twin of a foreign key must not come to depend on an outdated index.
+        steps.extend(plan.steps_of(&repairs.late));
         let has_primary = plan.indexes[before.indexes..].iter().any(|index| index.primary);
         if has_columns || has_references || has_primary {
             steps.extend(adopting.constrain(plan, &lanes, before, phase)?);
@@ -113,7 +185,7 @@ impl Migration {
 
     /// Returns the steps that build the twins that another migration's change of phase has made
     /// necessary, or has dropped.
-    pub(super) async fn mend_indexes(&mut self) -> Result<Vec<Step>, Error> {
+    pub(super) async fn steps_for_missing_twins(&mut self) -> Result<Vec<Step>, Error> {
         let State { plan, phase, .. } = &self.state;
         match plan.method().adopting() {
             Some(adopting)

@@ -3,23 +3,23 @@
 
 mod adoption;
 mod ending;
+mod following;
 mod start;
+mod under_way;
 mod way;
 
 use std::time::Duration;
 
 use crate::backfill;
 use crate::check::Check;
-use crate::engine::Step;
 use crate::evidence::Evidence;
 use crate::gate;
 use crate::options::Options;
-use crate::runner::Done;
 use crate::schema::{Plan, check_name};
 use crate::session::{Address, Session, without_password};
 use crate::status::{self, Status};
 use crate::store::{self, Note, State, Transition};
-use crate::survey::{conflict, sharing};
+use crate::survey::{self, conflict, sharing};
 use crate::verify::{self, Report};
 use crate::{Error, Phase, runner};
 
@@ -58,7 +58,7 @@ impl Migration {
         gate::check_accepted_names(&options)?;
         gate::accepted(Phase::Planned.name(), &plan.findings, &options)?;
         let mut session = Session::connect_for_long(address).await?;
-        let check = gate::as_planned(&mut session, plan).await?;
+        let check = gate::schema::as_planned(&mut session, plan).await?;
         gate::require(Phase::Planned.name(), &[check], &options)?;
         store::prepare(&mut session).await?;
         create(&mut session, address, plan).await?;
@@ -133,21 +133,25 @@ impl Migration {
             backfill::wait_for_exchange(&mut self.session, &self.state, &self.options).await?;
         }
         let _lock = if to >= Phase::Constrained { self.hold_shared_indexes().await? } else { None };
-        let mending = self.mend_indexes().await?;
+        let mut evidence = Evidence::new(from, to, checks, Vec::new());
+        self.follow_schema(&mut evidence).await?;
+        let missing_twins = self.steps_for_missing_twins().await?;
         // Choose the fence (the first tick that apps may use) now. The steps depend on it, so it
         // must be stored before they run.
         self.state.plan = self.plan_with_fence(to)?;
-        let [preparing, entering] = self.state.plan.steps_into(to)?;
-        let mut evidence = Evidence::new(from, to, checks, Vec::new());
-        let preparing = [mending, preparing].concat();
+        let [preparing, mut entering] = self.state.plan.steps_into(to)?;
+        let preparing = [missing_twins, preparing].concat();
         evidence.record(runner::carry_out(&mut self.session, &preparing, &self.options).await?);
+        if matches!(to, Phase::Swapped | Phase::Contracted) {
+            [_, entering] = self.plan_to_drop_originals(&mut evidence).await?.steps_into(to)?;
+        }
         // The steps of `verified` show the new ids to apps, so the verification comes first.
         if to == Phase::Verified {
             self.verify_ids(&mut evidence).await?;
         }
-        evidence.record(self.carry_out(to, &entering).await?);
+        self.carry_out(&entering, &mut evidence).await?;
         self.backfill(to, &mut evidence).await?;
-        self.shift(to, false, &evidence).await?;
+        self.store_phase(&evidence).await?;
         Ok(evidence)
     }
 
@@ -164,14 +168,15 @@ impl Migration {
         let checks = self.gate(from, to).await?;
         gate::pass(to.name(), &checks, &self.options)?;
         let _lock = self.hold_shared_indexes().await?;
+        self.follow_foreign_keys().await?;
         let (_, steps) = self.steps_back()?;
-        let steps = self.carry_out(to, &steps).await?;
+        let mut evidence = Evidence::new(from, to, checks, Vec::new());
+        self.carry_out(&steps, &mut evidence).await?;
         if from == Phase::Expanded {
             store::forget_chunks(&mut self.session, &self.state.plan.name).await?;
             self.state.plan.fence = None;
         }
-        let evidence = Evidence::new(from, to, checks, steps);
-        self.shift(to, true, &evidence).await?;
+        self.store_phase(&evidence).await?;
         Ok(evidence)
     }
 
@@ -221,55 +226,6 @@ impl Migration {
         let seen = store::json(&Evidence::new(from, to, checks.clone(), Vec::new()))?;
         self.note(&format!("the gate of {to} was checked"), &seen).await?;
         Ok(checks)
-    }
-
-    /// Stores the target phase `to` in `under_way`, and then runs the steps.
-    ///
-    /// After a crash, `under_way` tells the next operator which steps may be half done. If `to` is
-    /// the last phase, which drops the old ids, `under_way` also prevents a rollback.
-    async fn carry_out(&mut self, to: Phase, steps: &[Step]) -> Result<Vec<Done>, Error> {
-        if steps.is_empty() {
-            return Ok(Vec::new());
-        }
-        let begins = self.state.under_way != Some(to);
-        self.options.pass("before it is under way")?;
-        if begins {
-            let plan = self.state.plan.clone();
-            self.store_under_way(Some(to), &plan, &format!("under way to {to}")).await?;
-        }
-        // Steps that generate their statements only prepare the first real step.
-        let real = steps.iter().position(|step| step.generator().is_none()).unwrap_or(0);
-        let (first, others) = steps.split_at(real + 1);
-        let mut done = match runner::carry_out(&mut self.session, first, &self.options).await {
-            Ok(done) => done,
-            Err(error) => {
-                // The last phase drops the old ids, so `under_way` forbids a rollback once that
-                // phase has begun. But if its first step fails and is atomic, nothing has been
-                // dropped yet. In that case, clear `under_way` to allow a rollback again. Skip this
-                // if a test is simulating a crash.
-                let nothing_dropped = first[real].is_whole() && !error.is_failpoint();
-                if begins && to.is_destructive() && nothing_dropped {
-                    let plan = self.state.plan.clone();
-                    let _ = self.store_under_way(None, &plan, "nothing was dropped").await;
-                }
-                return Err(error);
-            }
-        };
-        done.extend(runner::carry_out(&mut self.session, others, &self.options).await?);
-        Ok(done)
-    }
-
-    async fn store_under_way(
-        &mut self,
-        under_way: Option<Phase>,
-        plan: &Plan,
-        event: &str,
-    ) -> Result<(), Error> {
-        let entry = Note::new(&self.options, event, "");
-        let transition =
-            Transition { phase: self.state.phase, under_way, plan, resets_shadow_reads: false };
-        self.state = store::shift(&mut self.session, &self.state, &transition, &entry).await?;
-        Ok(())
     }
 
     /// Pauses or resumes the backfill, in whatever process it runs.
@@ -355,13 +311,18 @@ impl Migration {
     ///
     /// - With only the reset, the migration would stay in its phase but lose its counts.
     /// - With only the new phase, the next advance could rely on stale counts.
-    async fn shift(&mut self, to: Phase, back: bool, evidence: &Evidence) -> Result<(), Error> {
+    async fn store_phase(&mut self, evidence: &Evidence) -> Result<(), Error> {
+        let to = evidence.to;
         self.options.pass("before the state")?;
         let event = format!("{} -> {to}", evidence.from);
         let entry = Note::new(&self.options, event, store::json(evidence)?);
         let plan = self.state.plan.clone();
-        let transition =
-            Transition { phase: to, under_way: None, plan: &plan, resets_shadow_reads: back };
+        let transition = Transition {
+            phase: to,
+            under_way: None,
+            plan: &plan,
+            resets_shadow_reads: to < evidence.from,
+        };
         self.state = store::shift(&mut self.session, &self.state, &transition, &entry).await?;
         self.options.pass("after the state")
     }
@@ -377,6 +338,9 @@ impl Migration {
 async fn refresh(session: &mut Session, state: &mut State) -> Result<(), Error> {
     if state.is_contracting() {
         state.plan.find_dropped(&session.sql().catalog(session).await?);
+    }
+    if state.phase == Phase::Contracted && !state.plan.widens() {
+        survey::follow_twins(&mut state.plan, &session.sql().catalog(session).await?);
     }
     sharing::refresh(session, &mut state.plan).await?;
     state.plan.method().refresh(session, &mut state.plan).await

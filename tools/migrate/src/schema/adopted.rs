@@ -1,13 +1,13 @@
 //! The part of a plan that was appended during the migration, and has not caught up yet.
 //!
-//! **Invariant:** a plan only grows at the ends of its lists. The names of triggers and the chunks of
-//! the backfill depend on the positions in these lists.
+//! **Invariant:** a plan's lists of tables and carriers only grow, at their ends. The names of
+//! triggers and the chunks of the backfill depend on the positions in these lists.
 
 use serde::{Deserialize, Serialize};
 
 use super::{Carrier, Plan, Property};
 
-/// The lengths of a plan's lists before an adoption.
+/// The lengths of a plan's lists before an adoption appends to them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Extent {
     pub(crate) tables: usize,

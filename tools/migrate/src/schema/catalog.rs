@@ -1,6 +1,8 @@
 //! A database's schema, as it was read.
 
-use super::{Column, Definition, Index, Made, Reference, Table};
+use std::collections::BTreeMap;
+
+use super::{Column, Definition, Index, Made, Reference, Settings, Table};
 
 /// A database's schema, as it was read.
 #[derive(Clone, Debug, Default)]
@@ -9,6 +11,10 @@ pub(crate) struct Catalog {
     pub(crate) columns: Vec<(usize, Column)>,
     pub(crate) indexes: Vec<FoundIndex>,
     pub(crate) references: Vec<Reference>,
+    /// The foreign keys that are NOT VALID, by table and name.
+    pub(crate) unvalidated: Vec<(usize, String)>,
+    /// The settings of the columns that have any, by table and name.
+    pub(crate) settings: BTreeMap<(usize, String), Settings>,
     pub(crate) definitions: Vec<Definition>,
     pub(crate) odd: Vec<Odd>,
     /// Each partition, with the partitioned table at the top of its tree.
@@ -35,10 +41,22 @@ impl Catalog {
         self.columns.iter().filter(move |(number, _)| *number == table).map(|(_, column)| column)
     }
 
+    pub(crate) fn column(&self, table: &Table, name: &str) -> Option<&Column> {
+        let mut named = self.columns.iter().filter(|(_, column)| column.name == name);
+        named.find(|(number, _)| self.tables[*number].is_same(table)).map(|(_, column)| column)
+    }
+
+    pub(crate) fn indexes_of(&self, table: &Table) -> impl Iterator<Item = &FoundIndex> {
+        self.indexes.iter().filter(|found| self.tables[found.index.table].is_same(table))
+    }
+
     pub(crate) fn index(&self, table: &Table, name: &str) -> Option<&FoundIndex> {
-        let is_it =
-            |it: &&FoundIndex| it.index.name == name && self.tables[it.index.table].is_same(table);
-        self.indexes.iter().find(is_it)
+        let mut named = self.indexes.iter().filter(|found| found.index.name == name);
+        named.find(|found| self.tables[found.index.table].is_same(table))
+    }
+
+    pub(crate) fn foreign_key(&self, table: &Table, name: &str) -> Option<&Reference> {
+        self.references.iter().find(|it| it.name == name && self.tables[it.table].is_same(table))
     }
 
     /// Appends to these columns every column that refers to one of them, directly or through other

@@ -18,9 +18,15 @@ pub(crate) struct Declared {
 }
 
 impl Plan {
-    /// Returns the declaration of a column, or `None` if a foreign key led to the column.
+    /// Returns the declaration of a column, or `None` if a foreign key leads to the column. A column
+    /// whose foreign key the app has dropped counts as declared.
     pub(crate) fn declared(&self, carrier: &Carrier) -> Option<Declared> {
-        self.json_of(Property::Declared(carrier.table, &carrier.column.name))
+        let name = &carrier.column.name;
+        let is_unlinked = self.has(Property::HadForeignKey(carrier.table, name))
+            && carrier != self.key()
+            && self.references_through(carrier).next().is_none();
+        self.json_of(Property::Declared(carrier.table, name))
+            .or(is_unlinked.then(Declared::default))
     }
 
     /// Whether a column has the default 0, which stands for no row and so stays.
@@ -31,6 +37,6 @@ impl Plan {
 
     /// Whether the operator has declared any reference.
     pub(crate) fn has_declared(&self) -> bool {
-        self.carriers.iter().any(|carrier| self.declared(carrier).is_some())
+        self.carriers.iter().any(|it| self.has(Property::Declared(it.table, &it.column.name)))
     }
 }

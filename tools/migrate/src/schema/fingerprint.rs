@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Catalog, Column, Table};
+use super::{Catalog, Column, Reference, Table};
 
 /// In a fingerprint, a key with this prefix holds an engine-specific property, and all other keys
 /// hold schema definitions. [`Fingerprint::until`] compares only the definitions.
@@ -41,14 +41,9 @@ impl Fingerprint {
             |own, other| planned(own) && (planned(other) || !catalog.is_partitioned(other));
         let references = catalog.references.iter();
         for reference in references.filter(|r| counts(r.table, r.to) || counts(r.to, r.table)) {
-            let (columns, to_columns) =
-                (reference.columns.join(", "), reference.to_columns.join(", "));
-            let to = full_name(table(reference.to));
-            let cleared = reference.cleared.iter().map(|column| format!(" of {column}"));
-            let cleared: String = cleared.collect();
             facts.insert(
                 reference_fact(&reference.name, table(reference.table)),
-                format!("({columns}) to {to} ({to_columns}){}{cleared}", reference.clauses),
+                reference_definition(reference, table(reference.to)),
             );
         }
         Self(facts)
@@ -87,8 +82,9 @@ impl Fingerprint {
         };
     }
 
-    pub(super) fn has(&self, fact: &str) -> bool {
-        self.0.contains_key(fact)
+    /// The definition of the object that `fact` names.
+    pub(crate) fn get(&self, fact: &str) -> Option<&str> {
+        self.0.get(fact).map(String::as_str)
     }
 
     pub(super) fn copy(&mut self, fact: &str, from: &Self) {
@@ -100,15 +96,15 @@ impl Fingerprint {
     }
 }
 
-pub(super) fn column_fact(name: &str, table: &Table) -> String {
+pub(crate) fn column_fact(name: &str, table: &Table) -> String {
     format!("column {name} of {}", full_name(table))
 }
 
-pub(super) fn index_fact(name: &str, table: &Table) -> String {
+pub(crate) fn index_fact(name: &str, table: &Table) -> String {
     format!("index {name} of {}", full_name(table))
 }
 
-pub(super) fn reference_fact(name: &str, table: &Table) -> String {
+pub(crate) fn reference_fact(name: &str, table: &Table) -> String {
     format!("reference {name} of {}", full_name(table))
 }
 
@@ -117,6 +113,14 @@ pub(crate) fn full_name(table: &Table) -> String {
         Some(schema) => format!("{schema}.{}", table.name),
         None => table.name.clone(),
     }
+}
+
+/// Describes a foreign key that refers to the table `to`. Plans store this text, so it must not change.
+pub(crate) fn reference_definition(reference: &Reference, to: &Table) -> String {
+    let columns = reference.columns.join(", ");
+    let to_columns = reference.to_columns.join(", ");
+    let cleared: String = reference.cleared.iter().map(|column| format!(" of {column}")).collect();
+    format!("({columns}) to {} ({to_columns}){}{cleared}", full_name(to), reference.clauses)
 }
 
 fn column_definition(column: &Column) -> String {

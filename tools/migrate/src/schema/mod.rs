@@ -15,6 +15,8 @@ mod goal;
 mod name;
 mod plan;
 mod property;
+mod revision;
+mod setting;
 mod source;
 mod subjects;
 mod table;
@@ -23,16 +25,20 @@ mod twins;
 pub(crate) use adopted::Extent;
 pub use breakage::Breakage;
 pub(crate) use catalog::{Catalog, FoundIndex, Odd};
-pub(crate) use changes::{added_by_app, changes, gone, left_behind, outside, outside_partitioned};
+pub(crate) use changes::{changes, gone, gone_foreign_keys, outside, outside_partitioned};
 pub(crate) use declared::Declared;
 #[cfg(test)]
 pub(crate) use example::example;
 pub use finding::{Finding, Risk};
 pub use fingerprint::Fingerprint;
-pub(crate) use fingerprint::full_name;
+pub(crate) use fingerprint::{
+    column_fact, full_name, index_fact, reference_definition, reference_fact,
+};
 pub(crate) use name::{check_name, words_of};
 pub(crate) use plan::{KEPT, LONGEST_SUFFIX, suffixed};
 pub use plan::{Order, Plan};
 pub(crate) use property::Property;
+pub(crate) use revision::{Edit, PlannedIndex, Repair, Repairs};
+pub(crate) use setting::{Setting, Settings};
 pub use source::{Counter, Source};
 pub use table::{Carrier, Column, Definition, Index, Kind, Made, Reference, Table};

@@ -160,6 +160,22 @@ impl Plan {
         self.tables.iter().position(|own| own.is_same(table))
     }
 
+    /// Whether one of these columns of a table holds old ids.
+    pub(crate) fn holds_old_ids(&self, table: &Table, columns: &[String]) -> bool {
+        let Some(table) = self.place(table) else { return false };
+        self.carriers_of(table).any(|carrier| columns.contains(&carrier.column.name))
+    }
+
+    /// Returns the plan with the names of the old and the new columns exchanged. Code that leads from
+    /// old columns to new ones then leads back.
+    pub(crate) fn mirrored(&self) -> Self {
+        let mut mirrored = self.clone();
+        for carrier in &mut mirrored.carriers {
+            std::mem::swap(&mut carrier.column.name, &mut carrier.new);
+        }
+        mirrored
+    }
+
     /// If `column` holds old ids, returns the name of its new column. Otherwise returns `column`
     /// unchanged.
     #[must_use]
@@ -209,8 +225,11 @@ impl Plan {
                 && index.columns.iter().eq(columns.iter().copied())
                 && !self.has(Property::Shape(0, &index.name))
         };
-        let name = || suffixed(&self.root().name, "_idgen_order");
-        (!self.indexes.iter().any(serves)).then(|| (name(), columns))
+        (!self.indexes.iter().any(serves)).then(|| (self.order_index_name(), columns))
+    }
+
+    pub(crate) fn order_index_name(&self) -> String {
+        suffixed(&self.root().name, "_idgen_order")
     }
 
     /// The primary keys that include a column of migrated ids.

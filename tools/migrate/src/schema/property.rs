@@ -104,6 +104,20 @@ pub(crate) enum Property<'a> {
     KeptName(&'a str),
     /// Another migration replaces a column of this table's key.
     UnstableKey(usize),
+    /// The plan records every detail that the migration copies. Plans up to `4708cc9d` lack the
+    /// settings of columns, and the first ones lack some details of indexes and foreign keys.
+    WholeDefinitions,
+    /// The stored text is the JSON of the settings of this old column: see `Plan::settings`.
+    Settings(usize, &'a str),
+    /// The stored text is the JSON of the `Repairs` of an unfinished adoption.
+    Repairs,
+    /// This column was part of a foreign key that the app has changed or dropped.
+    HadForeignKey(usize, &'a str),
+    /// This old or new column has a comment, which MariaDB's MODIFY must repeat. The stored text is
+    /// the SQL of that clause.
+    ColumnComment(usize, &'a str),
+    /// The text is the digest that the schema had at its last comparison. Never stored.
+    Digest,
 }
 
 impl Property<'_> {
@@ -145,6 +159,12 @@ impl Property<'_> {
             Self::TwinName(index) => format!("twin-name {index}"),
             Self::KeptName(index) => format!("kept-name {index}"),
             Self::UnstableKey(table) => format!("unstable-key {table}"),
+            Self::WholeDefinitions => "whole-definitions".into(),
+            Self::Settings(table, column) => format!("settings {table} {column}"),
+            Self::Repairs => "repairs".into(),
+            Self::HadForeignKey(table, column) => format!("had-foreign-key {table} {column}"),
+            Self::ColumnComment(table, column) => format!("column-comment {table} {column}"),
+            Self::Digest => "digest".into(),
             Self::Dropped(table) => format!("dropped {table}"),
             Self::LacksViewRights => "lacks-view-rights".into(),
             Self::Views => "views".into(),

@@ -1,50 +1,87 @@
-//! Appends to the plan of a running migration the references and indexes that the app has added.
+//! Revises the plan of a running migration: follows what the app has changed, and appends what it
+//! has added.
 
+use super::comparison::{Addition, Difference};
 use super::graph::extend;
 use super::links::{self, Links};
 use super::losses::{check_names_unused, find_defaults};
 use super::{conflict, sharing};
 use crate::check::ON_UPDATE;
 use crate::engine::dialect;
-use crate::schema::{Carrier, Catalog, Extent, Order, Plan, Property};
+use crate::schema::{Carrier, Catalog, Extent, Order, Plan, Property, Repair, Repairs};
 use crate::session::Session;
-use crate::store::State;
+use crate::store::{self, State};
 use crate::{Error, Phase, plural};
 
-/// Returns the plan with all that it lacks. The new findings follow the earlier ones.
+/// Returns the plan that follows these differences and has the declared columns. The new findings
+/// follow the earlier ones. If there is something to do, the plan has an unfinished adoption.
 ///
 /// # Errors
 /// If an added reference cannot be migrated. Nothing has been changed then.
-pub(crate) async fn extended(
+pub(crate) async fn revised(
     session: &mut Session,
     State { plan: known, phase, .. }: &State,
+    catalog: &Catalog,
+    differences: &[Difference],
     links: &Links,
 ) -> Result<Plan, Error> {
-    let catalog = session.sql().catalog(session).await?;
     let others = sharing::others(session, &known.name).await?;
-    let (mut plan, before) = (known.clone(), known.extent());
+    let mut plan = known.clone();
     plan.forget_variants();
-    let declared = links.columns(&catalog)?;
-    check_undeclared(known, &catalog, &declared)?;
-    let catalog = extend(&catalog, &others, known, declared, &mut plan)?;
+    let mut repairs = known.repairs();
+    for difference in differences {
+        difference.edit.iter().for_each(|edit| plan.apply(edit));
+        repairs.extend(&difference.repairs);
+    }
+    let additions = Vec::from_iter(differences.iter().filter_map(|it| it.addition.clone()));
+    // A changed foreign key needs a new twin, just like an added one.
+    let tables = plan.tables.clone();
+    plan.references
+        .retain(|it| !additions.contains(&Addition::foreign_key(&tables[it.table], &it.name)));
+    let before = plan.extent();
+    let declared = links.columns(catalog)?;
+    check_undeclared(known, catalog, &declared)?;
+    let catalog = extend(catalog, &others, &additions, declared, &mut plan)?;
     if *phase >= Phase::Constrained {
         check_twins_stay(&plan, before)?;
     }
     sharing::choose_marks(&mut plan, &others, before.indexes);
     conflict::check(&plan, &others)?;
-    check_names_unused(&part(&plan, before), &catalog)?;
-    inspect(session, known, &mut plan).await?;
+    check_names_unused(&appended(&plan, before), &repaired(&catalog, &plan, &repairs))?;
+    inspect(session, known, before, &mut plan).await?;
     links::record(session, &catalog, links, &mut plan).await?;
     check_rows(session, &plan, before).await?;
+    check_no_nulls(session, &plan, &repairs).await?;
     find_fired(session, &mut plan, before).await?;
     let mut found = plan.findings.split_off(known.findings.len());
     found.retain(|finding| !known.findings.contains(finding));
+    let has_work = !found.is_empty()
+        || plan.extent() != before
+        || differences.iter().any(|it| it.edit.is_some());
     plan.findings.extend(found);
+    if has_work {
+        let before = known.adopting().unwrap_or(before);
+        plan.set_text(Property::Adopting, Some(store::json(&before)?));
+        plan.set_text(Property::Repairs, Some(store::json(&repairs)?));
+    }
     Ok(plan)
 }
 
+/// The catalog without the indexes and foreign keys whose names the repairs free.
+fn repaired(catalog: &Catalog, plan: &Plan, repairs: &Repairs) -> Catalog {
+    let place = |table: usize| plan.place(&catalog.tables[table]);
+    let mut repaired = catalog.clone();
+    repaired.indexes.retain(|it| {
+        !place(it.index.table).is_some_and(|table| repairs.removes_index(table, &it.index.name))
+    });
+    repaired.references.retain(|it| {
+        !place(it.table).is_some_and(|table| repairs.removes_foreign_key(table, &it.name))
+    });
+    repaired
+}
+
 /// The plan with only the indexes and foreign keys that it has gained.
-fn part(plan: &Plan, before: Extent) -> Plan {
+fn appended(plan: &Plan, before: Extent) -> Plan {
     let mut part = plan.clone();
     part.indexes.drain(..before.indexes);
     part.references.drain(..before.references);
@@ -95,12 +132,16 @@ fn check_twins_stay(plan: &Plan, before: Extent) -> Result<(), Error> {
     Ok(())
 }
 
-/// Runs the engine's inspection, and keeps what it finds about the added part.
+/// Runs the engine's inspection, and keeps what it finds about the changed and the added part.
 ///
 /// The inspection expects a schema that no migration has touched. So it runs on copies of the plan,
 /// with and without that part, and only the difference counts.
-async fn inspect(session: &mut Session, known: &Plan, plan: &mut Plan) -> Result<(), Error> {
-    let before = known.extent();
+async fn inspect(
+    session: &mut Session,
+    known: &Plan,
+    before: Extent,
+    plan: &mut Plan,
+) -> Result<(), Error> {
     let without = inspected(session, known).await?;
     let with = inspected(session, plan).await?;
     plan.findings.extend(with.findings.iter().filter(|it| !without.findings.contains(it)).cloned());
@@ -143,6 +184,34 @@ async fn check_rows(session: &mut Session, plan: &Plan, before: Extent) -> Resul
         plural::form(count, "refers", "refer"),
         plan.root().name
     )))
+}
+
+/// Checks that no column holds NULL if a repair makes it NOT NULL. The app's own NOT NULL may be
+/// NOT VALID.
+async fn check_no_nulls(
+    session: &mut Session,
+    plan: &Plan,
+    repairs: &Repairs,
+) -> Result<(), Error> {
+    let sql = dialect(plan.engine);
+    for repair in &repairs.late {
+        let Repair::SetNullable { carrier, column } = repair else { continue };
+        let table = plan.carriers[*carrier].table;
+        let query = format!(
+            "SELECT count(*) FROM {} WHERE {} IS NULL",
+            sql.table(plan, table),
+            sql.quote(column)
+        );
+        let count = session.number(&query, &[]).await?;
+        if count > 0 {
+            return Err(Error::Schema(format!(
+                "{column} is NULL in {} of {}, so it cannot become NOT NULL: correct that first",
+                plural::rows(count),
+                plan.tables[table].name
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Adds a finding for each of the app's triggers that the backfill of the added columns would fire.

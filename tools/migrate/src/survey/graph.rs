@@ -4,14 +4,15 @@
 use std::collections::BTreeSet;
 
 use super::Wish;
+use super::comparison::Addition;
 use super::losses::{compares_differently, untwinned, without_twin};
 use super::sharing::without_variants;
 use crate::Error;
-use crate::check::OUTSIDE;
+use crate::check::{LOST, OUTSIDE};
 use crate::engine::{Twin, dialect};
 use crate::schema::{
     Carrier, Catalog, Column, Definition, Finding, Fingerprint, FoundIndex, Index, LONGEST_SUFFIX,
-    Order, Plan, Property, Reference, Table, added_by_app, outside_partitioned, suffixed,
+    Order, Plan, PlannedIndex, Property, Reference, Table, outside_partitioned, suffixed,
 };
 use crate::session::Engine;
 use crate::store::State;
@@ -26,7 +27,8 @@ pub(super) fn graph(
     wish: &Wish,
 ) -> Result<Plan, Error> {
     let graph = Graph::from(catalog, vec![(root, key.name.clone())], declared);
-    let catalog = &without_variants(catalog, others, |table, columns| graph.holds(table, columns));
+    let catalog =
+        &without_variants(catalog, others, |table, columns| graph.holds_ids(table, columns));
     let graph = Graph { catalog, ..graph };
     let mut findings = Vec::new();
     let tables: Vec<_> = graph.order.iter().map(|table| with_key(catalog, *table)).collect();
@@ -34,7 +36,7 @@ pub(super) fn graph(
         findings.extend(tables.iter().filter(|table| table.key.is_empty()).map(keyless));
     }
     let carriers = graph.carriers(&wish.suffix, 0)?;
-    let holds = |table: usize, columns: &[String]| graph.holds(table, columns);
+    let holds = |table: usize, columns: &[String]| graph.holds_ids(table, columns);
     let mut plan = Plan {
         name: wish.name.clone().unwrap_or_else(|| tables[0].name.clone()),
         engine,
@@ -51,6 +53,8 @@ pub(super) fn graph(
         keep_key: wish.keep_key,
         definitions: graph.definitions(),
     };
+    plan.set(Property::WholeDefinitions, true);
+    plan.read_settings(catalog, 0);
     plan.findings.extend(without_twin(catalog, &holds, &plan));
     graph.add_indexes(&mut plan, |_| true);
     let outside = outside_partitioned(&plan, catalog);
@@ -62,15 +66,16 @@ pub(super) fn graph(
     Ok(plan)
 }
 
-/// Appends to `plan` the columns, foreign keys and indexes that the running migration `known` lacks.
-/// Returns the catalog without the twins of other migrations.
+/// Appends to the plan of a running migration the `additions` and the `declared` columns, with all
+/// that refers to them. Returns the catalog without the twins of other migrations.
 pub(super) fn extend(
     catalog: &Catalog,
     others: &[State],
-    known: &Plan,
+    additions: &[Addition],
     declared: Vec<(usize, String)>,
     plan: &mut Plan,
 ) -> Result<Catalog, Error> {
+    let known = &plan.clone();
     let before = plan.extent();
     let mut found = Vec::new();
     for Carrier { table, column, .. } in &plan.carriers {
@@ -81,35 +86,68 @@ pub(super) fn extend(
         found.push((number.ok_or_else(gone)?, column.name.clone()));
     }
     let graph = Graph::from(catalog, found, declared);
-    let plain = without_variants(catalog, others, |table, columns| graph.holds(table, columns));
+    let plain = without_variants(catalog, others, |table, columns| graph.holds_ids(table, columns));
     let graph = Graph { catalog: &plain, ..graph };
     plan.tables.extend(graph.order[before.tables..].iter().map(|table| with_key(&plain, *table)));
     plan.carriers.extend(graph.carriers(&known.suffix, before.carriers)?);
-    let is_known = |it: &Reference| {
-        known.references.iter().any(|own| own.table == it.table && own.columns == it.columns)
-    };
-    plan.references.extend(graph.references().into_iter().filter(|it| !is_known(it)));
+    plan.read_settings(&plain, before.carriers);
     let has_added_column = |table: usize, columns: &[String]| {
         graph.found[before.carriers..].iter().any(|(t, c)| *t == table && columns.contains(c))
     };
-    let was_known = |table: usize, columns: &[String]| {
-        graph.found[..before.carriers].iter().any(|(t, c)| *t == table && columns.contains(c))
-    };
-    let earlier = without_twin(&plain, &was_known, known);
-    let all = without_twin(&plain, &|table, columns| graph.holds(table, columns), plan);
+    for reference in graph.references() {
+        let addition = Addition::foreign_key(&plan.tables[reference.table], &reference.name);
+        let is_added = additions.contains(&addition)
+            || has_added_column(graph.order[reference.table], &reference.columns);
+        if is_added && known.foreign_key_named(reference.table, &reference.name).is_none() {
+            plan.references.push(reference);
+        }
+    }
+    let had_ids =
+        |table: usize, columns: &[String]| known.holds_old_ids(&plain.tables[table], columns);
+    let mut earlier = without_twin(&plain, &had_ids, known);
+    // The app may have added a loss on known columns. Only the plan's findings can tell, and only if
+    // this release has worded them.
+    earlier.retain(|finding| finding.name != LOST || !known.has(Property::WholeDefinitions));
+    let all = without_twin(&plain, &|table, columns| graph.holds_ids(table, columns), plan);
     plan.findings.extend(all.into_iter().filter(|finding| !earlier.contains(finding)));
     let is_added = |index: &Index| {
+        let addition = Addition::index(&plain.tables[index.table], &index.name);
         let is_it =
             |it: &Index| Some(it.table) == graph.place(index.table) && it.name == index.name;
         !known.indexes.iter().cloned().chain(known.added_indexes()).any(|it| is_it(&it))
-            && (has_added_column(index.table, &index.columns)
-                || added_by_app(known, &plain, index, known.keeps_index_names()))
+            && (has_added_column(index.table, &index.columns) || additions.contains(&addition))
     };
     graph.add_indexes(plan, is_added);
     for found in plain.indexes.iter().filter(|found| is_added(&found.index)) {
         plan.note_index(&plain, &found.index);
     }
     Ok(plain)
+}
+
+/// Returns what the plan records of an index of `plan.tables[table]`, if the index can be copied to
+/// the new columns. Returns a finding if it cannot, or if its copy means something else.
+pub(super) fn copy_of_index(
+    plan: &Plan,
+    table: usize,
+    FoundIndex { index, odd, shape, .. }: &FoundIndex,
+) -> (Option<PlannedIndex>, Option<Finding>) {
+    let index = Index { table, ..index.clone() };
+    let twin = shape.as_ref().map(|shape| Twin::rewrite(dialect(plan.engine), plan, table, shape));
+    match (twin, odd) {
+        (Some(Twin { shape, is_exact: true }), _) => {
+            (Some(PlannedIndex { index, shape: Some(shape) }), None)
+        }
+        (_, Some(_)) if plan.table_copies().is_some() => (None, None),
+        (twin, Some(odd)) => (None, Some(untwinned(plan, &index, odd, twin))),
+        // An ordinary index that could not be copied exactly. For example, its old column may have an
+        // operator class or a collation, which would not suit the type of the new ids. Create the new
+        // index from a plain list of columns.
+        (twin, None) => {
+            let is_weaker = twin.is_some() && index.unique && !plan.keep_key;
+            let finding = is_weaker.then(|| compares_differently(plan, &index));
+            (Some(PlannedIndex { index, shape: None }), finding)
+        }
+    }
 }
 
 /// The tables and columns that hold ids.
@@ -152,7 +190,7 @@ impl<'a> Graph<'a> {
     }
 
     /// Whether one of these columns holds ids.
-    fn holds(&self, table: usize, columns: &[String]) -> bool {
+    fn holds_ids(&self, table: usize, columns: &[String]) -> bool {
         columns.iter().any(|column| self.found.iter().any(|(t, c)| *t == table && c == column))
     }
 
@@ -185,36 +223,24 @@ impl<'a> Graph<'a> {
     /// Adds to the plan each wanted index that can be copied to the new columns. Adds a finding for
     /// each that cannot.
     fn add_indexes(&self, plan: &mut Plan, is_wanted: impl Fn(&Index) -> bool) {
-        for FoundIndex { index, odd, shape, .. } in &self.catalog.indexes {
-            let holds = self.holds(index.table, &index.columns) && is_wanted(index);
+        for found in &self.catalog.indexes {
+            let index = &found.index;
+            let holds = self.holds_ids(index.table, &index.columns) && is_wanted(index);
             let Some(table) = self.place(index.table).filter(|_| holds) else { continue };
-            let index = Index { table, ..index.clone() };
-            let twin =
-                shape.as_ref().map(|shape| Twin::rewrite(dialect(plan.engine), plan, table, shape));
-            match (twin, odd) {
-                (Some(Twin { shape, is_exact: true }), _) => {
-                    plan.set_text(Property::Shape(table, &index.name), Some(shape));
-                    plan.indexes.push(index);
-                }
-                (_, Some(_)) if plan.table_copies().is_some() => {}
-                (twin, Some(odd)) => plan.findings.push(untwinned(plan, &index, odd, twin)),
-                // An ordinary index that could not be copied exactly. For example, its old column
-                // may have an operator class or a collation, which would not suit the type of the
-                // new ids. Create the new index from a plain list of columns.
-                (twin, None) => {
-                    if twin.is_some() && index.unique && !plan.keep_key {
-                        plan.findings.push(compares_differently(plan, &index));
-                    }
-                    plan.indexes.push(index);
-                }
+            let (copy, finding) = copy_of_index(plan, table, found);
+            plan.findings.extend(finding);
+            if let Some(PlannedIndex { index, shape }) = copy {
+                plan.set_text(Property::Shape(table, &index.name), shape);
+                plan.indexes.push(index);
             }
         }
     }
 
     /// The foreign keys between columns that hold ids.
     fn references(&self) -> Vec<Reference> {
-        let holds =
-            |r: &&Reference| self.holds(r.table, &r.columns) && self.holds(r.to, &r.to_columns);
+        let holds = |r: &&Reference| {
+            self.holds_ids(r.table, &r.columns) && self.holds_ids(r.to, &r.to_columns)
+        };
         let placed = |r: &Reference| {
             Some(Reference { table: self.place(r.table)?, to: self.place(r.to)?, ..r.clone() })
         };

@@ -3,7 +3,7 @@
 
 use crate::Error;
 use crate::check::{DEFAULTS, DEPENDENTS, LOST, ROOM};
-use crate::engine::{RECREATED, SAFEGUARD, Twin, dialect};
+use crate::engine::{RECREATED, SAFEGUARD, Side, Twin, dialect};
 use crate::schema::{Carrier, Catalog, Column, Finding, Index, Plan, Reference};
 use crate::session::Session;
 
@@ -187,7 +187,7 @@ pub(super) async fn find_dependents(session: &mut Session, plan: &mut Plan) -> R
     if plan.widens() {
         return Ok(());
     }
-    for what in plan.key_dependents(session, false).await? {
+    for what in plan.key_dependents(session, Side::Old).await? {
         plan.findings.push(Finding::care(format!(
             "{what} groups by the primary key alone: list all its columns in GROUP BY before the \
              phase swapped"

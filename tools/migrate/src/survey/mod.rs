@@ -1,6 +1,7 @@
 //! Makes a plan from a database's schema and rows.
 
 mod adoption;
+mod comparison;
 pub(crate) mod conflict;
 mod dangling;
 mod graph;
@@ -17,7 +18,8 @@ pub(crate) mod sharing;
 mod unlinked;
 mod widening;
 
-pub(crate) use adoption::extended;
+pub(crate) use adoption::revised;
+pub(crate) use comparison::{Difference, Remedy, differences, follow_twins};
 pub(crate) use dangling::dangling_indirectly;
 pub use links::Links;
 pub(crate) use links::dismiss;

@@ -14,6 +14,8 @@
 //!
 //! **Invariant:** variants are never stored. They are derived from the catalog before each change.
 
+use std::collections::BTreeSet;
+
 use crate::engine::{Twin, dialect};
 use crate::schema::{Carrier, Catalog, FoundIndex, Index, KEPT, Plan, Property, Table, suffixed};
 use crate::session::Session;
@@ -81,6 +83,11 @@ fn sharers<'a>(others: &'a [State], table: &Table, index: &str) -> Vec<Sharer<'a
         has_index.then_some(Sharer { state, table })
     };
     others.iter().filter_map(sharer).collect()
+}
+
+/// Whether another migration has this index in its plan too.
+pub(super) fn is_shared(others: &[State], table: &Table, index: &str) -> bool {
+    !sharers(others, table, index).is_empty()
 }
 
 fn subsets<T: Copy>(all: &[T]) -> Vec<Vec<T>> {
@@ -170,7 +177,9 @@ pub(super) fn share(plan: &mut Plan, catalog: &Catalog, others: &[State]) -> Vec
         let mut sharers = sharers(others, &plan.tables[table], &name);
         sharing.extend(sharers.iter().map(|it| (it.state.plan.name.clone(), it.state.phase)));
         sharers.retain(|sharer| sharer.is_expanded(catalog, found.index.table));
-        follow_columns(plan, number, found, &sharers);
+        if !sharers.is_empty() || twin_agrees(plan, table, found, catalog) {
+            follow_columns(plan, number, found, &sharers);
+        }
         if !sharers.is_empty() || plan.has(Property::Mark(table, &name)) {
             add_variants(plan, number, catalog, &found.index, &sharers);
         }
@@ -178,6 +187,17 @@ pub(super) fn share(plan: &mut Plan, catalog: &Catalog, others: &[State]) -> Vec
     sharing.sort();
     sharing.dedup();
     sharing
+}
+
+/// Whether the twin of an index has the columns that the index has now. Another migration changes the
+/// columns of both, but the app may have changed only one of them. A primary key that has moved to the
+/// new ids is its own twin.
+fn twin_agrees(plan: &Plan, table: usize, found: &FoundIndex, catalog: &Catalog) -> bool {
+    let twin = catalog.index(&plan.tables[table], &plan.twin_name(&found.index.name));
+    let columns = BTreeSet::from_iter(plan.twin_columns(table, &found.index.columns));
+    twin.map_or(found.index.primary, |twin| {
+        BTreeSet::from_iter(twin.index.columns.clone()) == columns
+    })
 }
 
 /// Gives a planned index the columns that it has now. The last phase and the rename of another

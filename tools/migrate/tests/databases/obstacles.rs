@@ -201,3 +201,26 @@ async fn postgres_a_rollback_restores_a_sequence_unless_it_has_wrapped() {
     trial.run("INSERT INTO p (n) VALUES (4)").await;
     assert_eq!(trial.count("p WHERE id < 0").await, 2);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL 18: scripts/test latest"]
+async fn postgres_18_a_null_under_an_unvalidated_not_null_is_a_finding() {
+    let schema = format!(
+        "{PAIR}; UPDATE a SET x = NULL; ALTER TABLE a ADD CONSTRAINT has_x NOT NULL x NOT VALID"
+    );
+    let trial = Trial::new(Engine::Postgres, &schema).await;
+    trial.assert_finding("", "rows of a violate the check has_x").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL 18: scripts/test latest"]
+async fn postgres_18_not_null_constraints_keep_their_names() {
+    for target in [crate::shop::flakes(), idgen_migrate::target::Target::bigint()] {
+        let schema = format!("{PAIR}; ALTER TABLE a RENAME CONSTRAINT a_p_not_null TO owned");
+        let mut trial = Trial::of(Engine::Postgres, &schema, "p", target).await;
+        let names = "SELECT conname FROM pg_constraint WHERE connamespace = 'public'::regnamespace";
+        let before = dump::rows(&mut trial.session, names).await;
+        advance_to(&mut trial.begin(&[]).await, Phase::Contracted).await;
+        assert_eq!(dump::rows(&mut trial.session, names).await, before);
+    }
+}

@@ -170,12 +170,12 @@ async fn objects_added_since_the_plan_are_not_lost() {
     let mut migration = Migration::begin(&database.address, &plan, quick_options()).await.unwrap();
     advance_to(&mut migration, Phase::ReadingNew).await;
     // The next step copies the tables. It copes with triggers, views and indexes that the app has
-    // changed since the plan was made. But it would not copy a column that the app has added, so it
-    // must refuse to run.
+    // changed since the plan was made. But it would not copy a column that the app has added, so the
+    // gate must close.
     run(&mut session, "CREATE INDEX by_time ON people (created); DROP TRIGGER noted").await;
     run(&mut session, "ALTER TABLE notes ADD COLUMN colour TEXT DEFAULT 'red'").await;
     let error = migration.advance().await.unwrap_err();
-    let expected = "column colour of notes, which is not in the plan, would be lost";
+    let expected = "`colour TEXT DEFAULT 'red'` of notes was added";
     assert!(error.to_string().contains(expected), "{error}");
     assert_eq!(migration.phase(), Phase::ReadingNew);
     assert_eq!(

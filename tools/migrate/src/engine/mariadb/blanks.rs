@@ -17,7 +17,7 @@ use super::{Dialect, MariaDb, is_unsigned};
 use crate::engine::Step;
 use crate::engine::conditions::Stage;
 use crate::engine::numbers::Numbers;
-use crate::schema::{Carrier, Column, Kind, Plan};
+use crate::schema::{Carrier, Column, Kind, Plan, Property};
 
 /// The default that marks a new id as left out. No scheme generates this value.
 pub(super) fn of_new(plan: &Plan) -> String {
@@ -40,6 +40,17 @@ fn of_old(column: &Column) -> Option<String> {
         Kind::Text => "''".into(),
         Kind::Time | Kind::Other => return None,
     })
+}
+
+/// Whether `column`, the old or the new column of a carrier, has no default but its blank.
+pub(super) fn is_default_of(plan: &Plan, carrier: &Carrier, column: &Column) -> bool {
+    if column.name == carrier.new {
+        let added = plan.text_of(Property::Added(carrier.table, &carrier.new));
+        return !added.is_some_and(|added| added.starts_with(" DEFAULT "));
+    }
+    let blank = of_old(&Column { nullable: false, ..carrier.column.clone() });
+    // The catalog does not show the exact bytes of a binary default.
+    blank.is_some_and(|blank| column.kind == Kind::Bytes || column.default.as_ref() == Some(&blank))
 }
 
 /// Returns the first statements of a table's insert trigger. They replace blanks (the defaults that

@@ -1,4 +1,4 @@
-//! Finds composite foreign keys whose ON UPDATE CASCADE would fail during the migration.
+//! Finds foreign keys whose cascades could fail during the migration.
 
 use crate::check::CASCADES;
 use crate::schema::{Finding, Plan, Reference};
@@ -29,4 +29,31 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
         Finding::stop(CASCADES, what)
     };
     cascades.filter(shares_a_column).map(finding).collect()
+}
+
+/// Findings about cascades whose twins act in another order.
+///
+/// InnoDB runs the foreign keys to a table in the order of their names. A suffix changes that order
+/// if one name begins with another one. A DELETE may rely on the first cascade to remove the rows that
+/// would block the second foreign key.
+pub(super) fn reordered(plan: &Plan) -> Vec<Finding> {
+    let cascades =
+        plan.references.iter().filter(|it| it.clauses.contains("ON DELETE") && !plan.keep_key);
+    let pairs =
+        cascades.flat_map(|first| plan.references.iter().map(move |second| (first, second)));
+    let is_reordered = |(first, second): &(&Reference, &Reference)| {
+        first.to == second.to
+            && first.table != second.table
+            && first.name < second.name
+            && plan.twin_name(&first.name) > plan.twin_name(&second.name)
+    };
+    let finding = |(first, second): (&Reference, &Reference)| {
+        let [first, second] =
+            [first, second].map(|it| format!("{} of {}", it.name, plan.tables[it.table].name));
+        Finding::care(format!(
+            "{first} acts before {second}, but their twins act in the other order until the rename: if \
+             a DELETE relies on the order, give them names that differ before the end of the shorter one"
+        ))
+    };
+    pairs.filter(is_reordered).map(finding).collect()
 }

@@ -11,10 +11,10 @@ use super::lookup::has_ids;
 use super::{Dialect, MariaDb, flavor};
 use crate::Error;
 use crate::check::{DEPENDENTS, LOCKED};
-use crate::engine::Step;
 use crate::engine::reader::Dependents;
 use crate::engine::shape::twin_of_check;
 use crate::engine::step::none_of;
+use crate::engine::{Side, Step};
 use crate::schema::{Finding, Plan, Property};
 use crate::session::Session;
 
@@ -66,7 +66,7 @@ async fn read(session: &mut Session, plan: &Plan, table: usize) -> Result<Vec<Ch
 }
 
 /// The checks of a table that move, or have moved, as they were on the old ids.
-fn moving(plan: &Plan, table: usize) -> Vec<Check> {
+fn moving_checks(plan: &Plan, table: usize) -> Vec<Check> {
     plan.json_of(Property::Checks(table)).unwrap_or_default()
 }
 
@@ -83,7 +83,7 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
 /// the plan before it moves a check, so [`around_rename`] later knows the checks that have moved.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     for table in 0..plan.tables.len() {
-        let [old, new] = [false, true].map(|new| has_ids(plan, table, new));
+        let [old, new] = [Side::Old, Side::New].map(|side| has_ids(plan, table, side));
         if session.number(&format!("{old} AND EXISTS ({new})"), &[]).await? == 1 {
             find(session, plan, table).await?;
         }
@@ -92,7 +92,7 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
 }
 
 async fn find(session: &mut Session, plan: &mut Plan, table: usize) -> Result<(), Error> {
-    let (mut known, mut checks) = (moving(plan, table), Vec::new());
+    let (mut known, mut checks) = (moving_checks(plan, table), Vec::new());
     for check in read(session, plan, table).await? {
         if check.moves(plan, table) {
             checks.push(check);
@@ -109,7 +109,7 @@ async fn find(session: &mut Session, plan: &mut Plan, table: usize) -> Result<()
 fn findings(plan: &Plan) -> Vec<Finding> {
     let large = plan.tables.iter().enumerate().filter(|(_, table)| table.rows > FEW_ROWS);
     let each = large.flat_map(|(number, table)| {
-        moving(plan, number).into_iter().map(|check| {
+        moving_checks(plan, number).into_iter().map(|check| {
             let what = "moves to the new ids in the last phase, so the server copies the table \
                 under a lock: drop the constraint, or accept that writes are blocked during the copy";
             Finding::stop(LOCKED, format!("constraint {} of {} {what}", check.name, table.name))
@@ -148,7 +148,7 @@ fn any_of(plan: &Plan, table: usize, checks: &[Check]) -> String {
 
 /// Returns the step that replaces a table's checks with their twins, if it has any.
 pub(super) fn replace(plan: &Plan, table: usize) -> Option<Step> {
-    let checks = Some(moving(plan, table)).filter(|checks| !checks.is_empty())?;
+    let checks = Some(moving_checks(plan, table)).filter(|checks| !checks.is_empty())?;
     let twins = checks.iter().filter_map(|check| Some(add(check, &check.twin(plan, table)?)));
     let changes: Vec<_> =
         checks.iter().map(drop).chain(twins).chain([SERVER_CHOICE.into()]).collect();
@@ -163,14 +163,15 @@ pub(super) fn replace(plan: &Plan, table: usize) -> Option<Step> {
 /// Returns the steps before and after a table's columns get their old names. MySQL renames no column
 /// that a check names, so the checks are dropped and added again.
 pub(super) fn around_rename(plan: &Plan, table: usize) -> (Option<Step>, Option<Step>) {
-    let checks = moving(plan, table);
+    let checks = moving_checks(plan, table);
     if checks.is_empty() || flavor(plan).keeps_checks {
         return (None, None);
     }
     let exists = any_of(plan, table, &checks);
     let dropped: Vec<_> = checks.iter().map(drop).chain([ONLINE.into()]).collect();
     let before = quick(plan, table, titled("drop the checks of", plan, table), &dropped);
-    let is_dropped = format!("{} OR EXISTS ({})", none_of(&exists), has_ids(plan, table, false));
+    let is_dropped =
+        format!("{} OR EXISTS ({})", none_of(&exists), has_ids(plan, table, Side::Old));
     let added: Vec<_> =
         checks.iter().map(|it| add(it, &it.sql)).chain([SERVER_CHOICE.into()]).collect();
     let after = rewritten(plan, table, titled("add the checks of", plan, table), &added);

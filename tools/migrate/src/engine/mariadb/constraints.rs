@@ -1,43 +1,69 @@
 //! Adds NOT NULL and foreign keys to the new columns. The server adds a foreign key without reading
 //! the rows, so a separate step checks the rows.
 
-use super::alter::{ONLINE, alter, on_mariadb, on_mysql_unless, quick};
+use super::alter::{ONLINE, alter, on_mariadb, on_mysql_unless, quick, rewritten};
 use super::lookup::{has_column, has_reference};
-use super::{Dialect, MariaDb, untouched};
+use super::{Dialect, MariaDb, blanks, untouched};
 use crate::engine::step::none_of;
 use crate::engine::{Step, Work};
 use crate::schema::{Carrier, Plan, Property, Reference};
 
-/// Returns the MODIFY clause that makes a new column NULL or NOT NULL.
+/// Returns the step that lets the old or the new `column` of a carrier allow or refuse NULL, as the
+/// carrier says.
 ///
-/// MODIFY replaces the column's whole definition. So if the column is hidden, the clause has to say
-/// INVISIBLE again, or the column would become visible.
-pub(super) fn modify(plan: &Plan, carrier: &Carrier, null: &str) -> String {
-    let kind = MariaDb.new_column(&plan.target, "").sql_type;
-    let is_visible = plan.has(Property::Visible(carrier.table, &carrier.new));
-    let hidden = if is_visible { "" } else { " INVISIBLE" };
-    format!("MODIFY {} {kind} {null}{hidden}", MariaDb.quote(&carrier.new))
+/// MODIFY replaces the column's whole definition. So the clause has to repeat the default, the comment
+/// and INVISIBLE.
+pub(super) fn set_nullable(plan: &Plan, carrier: &Carrier, column: &str) -> Step {
+    let Carrier { table, column: old, new } = carrier;
+    let (null, is_nullable) = if old.nullable { ("NULL", "YES") } else { ("NOT NULL", "NO") };
+    let definition = if column == new {
+        let kind = MariaDb.new_column(&plan.target, "").sql_type;
+        let blank =
+            if old.nullable { String::new() } else { format!(" DEFAULT {}", blanks::of_new(plan)) };
+        let hidden = if plan.has(Property::Visible(*table, new)) { "" } else { " INVISIBLE" };
+        format!("{kind} {null}{blank}{hidden}")
+    } else {
+        let default = old.constant_default().map(|it| format!(" DEFAULT {it}"));
+        format!("{} {null}{}", old.sql_type, default.unwrap_or_default())
+    };
+    let comment = plan.text_of(Property::ColumnComment(*table, column)).unwrap_or_default();
+    let change = [format!("MODIFY {} {definition}{comment}", MariaDb.quote(column)), ONLINE.into()];
+    let name = &plan.tables[*table].name;
+    let title = match old.nullable {
+        true => format!("allow NULL in {name}.{column} again"),
+        false => format!("make {name}.{column} NOT NULL"),
+    };
+    rewritten(plan, *table, title, &change).unless(nullable(plan, *table, column, is_nullable))
 }
 
 pub(super) fn nullable(plan: &Plan, table: usize, column: &str, yes_or_no: &str) -> String {
     format!("{} AND is_nullable = '{yes_or_no}'", has_column(&plan.tables[table].name, column))
 }
 
-/// Returns a step that adds a foreign key to the new columns, without copying the table. The server
+/// Returns a step that adds a foreign key, without copying the table. The server
 /// does not check the existing rows; `check_reference` does that.
-pub(super) fn add_reference(plan: &Plan, twin: &Reference) -> Step {
-    let add = alter(plan, twin.table, &[add_clause(plan, twin), ONLINE.into()]);
-    let step = Step::beside(format!("add {}", twin.name), vec![add]).on(twin.tables());
-    unchecked(step).unless(has_reference(&plan.tables[twin.table].name, &twin.name))
+pub(super) fn add_reference(plan: &Plan, reference: &Reference) -> Step {
+    let Reference { table, name, .. } = reference;
+    let add = alter(plan, *table, &[add_clause(plan, reference), ONLINE.into()]);
+    let step = Step::beside(format!("add {name}"), vec![add]).on(reference.tables());
+    unchecked(step).unless(has_reference(&plan.tables[*table].name, name))
 }
 
-pub(super) fn add_clause(plan: &Plan, reference: &Reference) -> String {
+/// A foreign key cannot be renamed, so one statement replaces the one named `from`. The rows need no
+/// new check. The caller must skip the step if that foreign key does not exist.
+pub(super) fn rename_reference(plan: &Plan, from: &str, to: &Reference) -> Step {
+    let changes =
+        [format!("DROP FOREIGN KEY {}", MariaDb.quote(from)), add_clause(plan, to), ONLINE.into()];
+    unchecked(quick(plan, to.table, format!("rename {from} to {}", to.name), &changes))
+}
+
+fn add_clause(plan: &Plan, reference: &Reference) -> String {
     let (name, key) = (MariaDb.quote(&reference.name), MariaDb.foreign_key(plan, reference));
     format!("ADD CONSTRAINT {name} {key}{}", reference.clauses)
 }
 
 /// Lets a step add a foreign key without reading the rows.
-pub(super) fn unchecked(step: Step) -> Step {
+fn unchecked(step: Step) -> Step {
     step.framed("SET foreign_key_checks = 0", "SET foreign_key_checks = 1")
 }
 
@@ -62,8 +88,8 @@ pub(super) fn check_reference(plan: &Plan, reference: &Reference) -> Step {
     Step { none: Some(MariaDb.dangling(plan, &twin)), ..step.on([twin.table]).doing(Work::Read) }
 }
 
-pub(super) fn drop_reference(plan: &Plan, reference: &Reference, name: &str) -> Step {
-    let (table, if_exists) = (reference.table, on_mariadb(plan, "IF EXISTS "));
+pub(super) fn drop_reference(plan: &Plan, table: usize, name: &str) -> Step {
+    let if_exists = on_mariadb(plan, "IF EXISTS ");
     let change = [format!("DROP FOREIGN KEY {if_exists}{}", MariaDb.quote(name)), ONLINE.into()];
     let step = quick(plan, table, format!("drop {name}"), &change);
     on_mysql_unless(plan, step, none_of(&has_reference(&plan.tables[table].name, name)))

@@ -10,7 +10,7 @@ use super::lookup::has_ids;
 use super::{Dialect, MariaDb, blanks, checks, defaults, flavor, mapping, triggers};
 use crate::Error;
 use crate::engine::step::none_of;
-use crate::engine::{Step, lookup};
+use crate::engine::{Side, Step, lookup};
 use crate::schema::{Carrier, Index, Plan, Property};
 use crate::target::Lanes;
 
@@ -35,10 +35,10 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     // other tables look them up.
     for table in (0..plan.tables.len()).rev() {
         if plan.has_old_ids(table) {
-            steps.push(reveal(plan, table));
+            steps.push(make_visible(plan, table));
         }
         let references = plan.references.iter().filter(|it| it.table.max(it.to) == table);
-        steps.extend(references.map(|it| drop_reference(plan, it, &it.name)));
+        steps.extend(references.map(|it| drop_reference(plan, it.table, &it.name)));
         if plan.has(Property::Clustered(table)) {
             // An index with a column that allows NULL cannot hold the rows, so its twin takes them.
             let old = plan.carriers_of(table).filter(|carrier| !carrier.column.is_identity());
@@ -74,7 +74,7 @@ fn drop_columns(plan: &Plan, table: usize, mut changes: Vec<String>, way: &str) 
     let old = plan.carriers_of(table).map(|carrier| MariaDb.quote(&carrier.column.name));
     changes.extend(old.map(|name| format!("DROP COLUMN {name}")));
     let title = format!("drop the old ids of {} permanently", plan.tables[table].name);
-    columns(plan, table, title, changes, way).only_if(&has_ids(plan, table, false))
+    columns(plan, table, title, changes, way).only_if(&has_ids(plan, table, Side::Old))
 }
 
 /// Normally one statement drops the old indexes and the old columns, and makes the changes
@@ -133,7 +133,7 @@ fn allow_null(plan: &Plan, Carrier { table, column, .. }: &Carrier) -> Step {
 
 /// Makes a table's new columns visible. They keep their blanks, by which the triggers tell that a
 /// client has written only the old id.
-fn reveal(plan: &Plan, table: usize) -> Step {
+fn make_visible(plan: &Plan, table: usize) -> Step {
     let blank = format!(" DEFAULT {}", blanks::of_new(plan));
     let each = plan
         .carriers_of(table)

@@ -1,6 +1,7 @@
 //! Queries of the information schema. Each `has_*` query yields 1 if its object exists.
 
 use super::{Dialect, MariaDb};
+use crate::engine::Side;
 use crate::schema::Plan;
 
 /// Returns a WHERE condition that selects the rows of a view that describe this table.
@@ -23,9 +24,9 @@ pub(super) fn has_column(table: &str, column: &str) -> String {
 }
 
 /// One statement adds or drops all old or all new columns of a table, so its first stands for all.
-pub(super) fn has_ids(plan: &Plan, table: usize, new: bool) -> String {
+pub(super) fn has_ids(plan: &Plan, table: usize, side: Side) -> String {
     let first = plan.carriers_of(table).next();
-    let column = first.map_or("", |it| if new { &it.new } else { &it.column.name });
+    let column = first.map_or("", |carrier| side.column(carrier));
     has_column(&plan.tables[table].name, column)
 }
 

@@ -24,6 +24,7 @@ mod numbers;
 mod old_ids;
 mod positions;
 mod rehearsing;
+mod repairs;
 mod server;
 mod steps;
 mod triggers;

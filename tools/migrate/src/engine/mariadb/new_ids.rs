@@ -3,15 +3,15 @@
 use super::alter::with_locks;
 use super::contract::{contract, last_triggers};
 use super::{
-    cascades, catalog, checks, copies, defaults, dependents, flavor, mapping, numbers, server,
-    steps,
+    blanks, cascades, catalog, checks, copies, defaults, dependents, flavor, mapping, numbers,
+    repairs, server, steps,
 };
 use crate::engine::adopting::Adopting;
 use crate::engine::conditions::Stage;
 use crate::engine::method::Method;
 use crate::engine::reader::{self, Answer, Dependents};
 use crate::engine::{Step, programs};
-use crate::schema::{Breakage, Finding, Kind, Plan, Property};
+use crate::schema::{Breakage, Carrier, Column, Finding, Kind, Plan, Property, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -26,6 +26,7 @@ impl Method for NewIds {
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
         Box::pin(async {
             plan.findings.extend(cascades::findings(plan));
+            plan.findings.extend(cascades::reordered(plan));
             server::inspect(session, plan).await?;
             plan.findings.extend(defaults::findings(plan));
             ids_are_uuids(plan)?;
@@ -88,6 +89,14 @@ impl Method for NewIds {
             }
             _ => steps::repair_triggers(plan, lanes, from)?,
         }))
+    }
+
+    fn repair(&self, plan: &Plan, repair: &Repair) -> Vec<Step> {
+        with_locks(repairs::steps(plan, repair))
+    }
+
+    fn has_placeholder(&self, plan: &Plan, carrier: &Carrier, column: &Column) -> bool {
+        blanks::is_default_of(plan, carrier, column)
     }
 
     fn adopting(&self) -> Option<&'static dyn Adopting> {

@@ -134,10 +134,14 @@ async fn refresh_columns(
                 added += &format!(" DEFAULT {default}");
             }
         }
+        let comments = [&new, &old].map(|column| {
+            let comment = row_of(column).and_then(|row| row.optional(3));
+            let clause = comment.map(|comment| format!(" COMMENT {}", MariaDb.literal(&comment)));
+            plan.set_text(Property::ColumnComment(table, column), clause.clone());
+            clause
+        });
         // A new column without a comment gets that of the old one.
-        if let Some(comment) = [row, row_of(&old)].into_iter().find_map(|row| row?.optional(3)) {
-            added += &format!(" COMMENT {}", MariaDb.literal(&comment));
-        }
+        added.extend(comments.into_iter().flatten().next());
         plan.set_text(Property::Added(table, &new), Some(added).filter(|added| !added.is_empty()));
     }
     Ok(())

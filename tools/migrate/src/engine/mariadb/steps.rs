@@ -3,15 +3,13 @@
 //! The server commits after each change of the schema, so an interrupted step may be half done. Each
 //! statement must therefore be safe to run again.
 
-use super::alter::{
-    INSTANT, ONLINE, columns, moment, on_mariadb, on_mysql_unless, rewritten, titled,
-};
-use super::constraints::{add_reference, check_reference, drop_reference, modify, nullable};
+use super::alter::{INSTANT, ONLINE, columns, moment, on_mariadb, on_mysql_unless, titled};
+use super::constraints::{add_reference, check_reference, drop_reference, set_nullable};
 use super::indexes::{change_primary_key, drop_index, index};
 use super::lookup::has_ids;
 use super::{Dialect, MariaDb, blanks, triggers};
 use crate::engine::Step;
-use crate::engine::conditions::Stage;
+use crate::engine::conditions::{Side, Stage};
 use crate::engine::step::none_of;
 use crate::schema::{Carrier, Plan, Property, Reference};
 use crate::target::Lanes;
@@ -51,7 +49,7 @@ pub(super) fn expand(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
         vec![Step::beside("create the triggers' counters", triggers::create_counters(plan, lanes))];
     for table in 0..plan.tables.len() {
         let step = add_columns(plan, table, plan.carriers_of(table));
-        steps.push(on_mysql_unless(plan, step, has_ids(plan, table, true)));
+        steps.push(on_mysql_unless(plan, step, has_ids(plan, table, Side::New)));
         let made = triggers::triggers(plan, lanes, table, Stage::Filling)?;
         steps.push(moment(table, titled("create the triggers of", plan, table), made));
     }
@@ -103,7 +101,7 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
             .collect();
         let step =
             columns(plan, table, titled("drop the new columns of", plan, table), dropped, INSTANT);
-        steps.push(on_mysql_unless(plan, step, none_of(&has_ids(plan, table, true))));
+        steps.push(on_mysql_unless(plan, step, none_of(&has_ids(plan, table, Side::New))));
     }
     steps.extend(drop_order_index(plan));
     steps.push(Step::beside("drop the triggers' counters", triggers::drop_counters(plan)));
@@ -123,13 +121,8 @@ pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
 /// of these foreign keys.
 pub(super) fn add_constraints(plan: &Plan, first: usize, references: &[Reference]) -> Vec<Step> {
     let mut steps = blanks::set_old(plan, &plan.carriers[first.max(1)..]);
-    let not_null = format!("NOT NULL DEFAULT {}", blanks::of_new(plan));
-    for carrier in plan.carriers[first..].iter().filter(|carrier| !carrier.column.nullable) {
-        let change = vec![modify(plan, carrier, &not_null), ONLINE.into()];
-        let title = format!("make {}.{} NOT NULL", plan.tables[carrier.table].name, carrier.new);
-        let step = rewritten(plan, carrier.table, title, &change);
-        steps.push(step.unless(nullable(plan, carrier.table, &carrier.new, "NO")));
-    }
+    let required = plan.carriers[first..].iter().filter(|carrier| !carrier.column.nullable);
+    steps.extend(required.map(|carrier| set_nullable(plan, carrier, &carrier.new)));
     for reference in references {
         steps.push(add_reference(plan, &plan.twin_reference(reference)));
         steps.push(check_reference(plan, reference));
@@ -153,14 +146,11 @@ pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Er
     let mut steps = switch_triggers(plan, lanes, Stage::Filling)?;
     steps.extend(blanks::drop_old(plan, &plan.carriers[1..]));
     for reference in &plan.references {
-        steps.push(drop_reference(plan, reference, &plan.twin_name(&reference.name)));
+        steps.push(drop_reference(plan, reference.table, &plan.twin_name(&reference.name)));
     }
-    for carrier in plan.carriers.iter().filter(|carrier| !carrier.column.nullable) {
-        let change = vec![modify(plan, carrier, "NULL"), ONLINE.into()];
-        let title =
-            format!("allow NULL in {}.{} again", plan.tables[carrier.table].name, carrier.new);
-        let step = rewritten(plan, carrier.table, title, &change);
-        steps.push(step.unless(nullable(plan, carrier.table, &carrier.new, "YES")));
+    for mut carrier in plan.carriers.iter().filter(|carrier| !carrier.column.nullable).cloned() {
+        carrier.column.nullable = true;
+        steps.push(set_nullable(plan, &carrier, &carrier.new));
     }
     steps.extend(plan.added_indexes().map(|it| drop_index(plan, &it)));
     Ok(steps)

@@ -1,5 +1,8 @@
 //! Reads the schema from PostgreSQL's catalog.
+//!
+//! The queries skip the server's own tables, whose object ids are below 16384.
 
+use super::rights;
 use crate::Error;
 use crate::check::{DEPENDENTS, LOST, OPERATORS, OUTSIDE};
 use crate::engine::tokens::tokens_of;
@@ -31,7 +34,7 @@ SELECT a.attrelid::bigint, a.attname::text, format_type(a.atttypid, a.atttypmod)
     CASE WHEN t.typtype = 'b' AND t.typnamespace <> 'pg_catalog'::regnamespace THEN format_type(t.oid, NULL) END
 FROM pg_attribute a JOIN base ON base.of = a.atttypid JOIN pg_type t ON t.oid = base.oid AND t.typtype <> 'd'
 LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
-WHERE a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attrelid, a.attnum";
+WHERE a.attrelid >= 16384 AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attrelid, a.attnum";
 
 /// Lists all valid indexes. For each index, the list of columns starts with the indexed columns. It
 /// continues with the columns that the index uses in expressions or in its WHERE clause.
@@ -60,7 +63,7 @@ SELECT i.indrelid::bigint, c.relname::text, i.indisprimary::int, i.indisunique::
     CASE WHEN i.indisunique AND num_nonnulls(i.indpred, i.indexprs) = 0 THEN i.indnkeyatts ELSE 0 END::bigint,
     CASE WHEN i.indimmediate AND NOT i.indisexclusion AND NOT i.indisprimary THEN pg_get_indexdef(i.indexrelid) END
 FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid JOIN pg_am m ON m.oid = c.relam
-WHERE i.indisvalid ORDER BY i.indrelid, c.relname";
+WHERE i.indrelid >= 16384 AND i.indisvalid ORDER BY i.indrelid, c.relname";
 
 const REFERENCES: &str = "
 SELECT k.conrelid::bigint, k.conname::text, k.confrelid::bigint,
@@ -78,7 +81,8 @@ SELECT k.conrelid::bigint, k.conname::text, k.confrelid::bigint,
     || CASE to_jsonb(k) ->> 'conenforced' WHEN 'false' THEN ' NOT ENFORCED' ELSE '' END,
     (SELECT json_agg(a.attname ORDER BY u.n) FROM jsonb_array_elements_text(CASE jsonb_typeof(to_jsonb(k) -> 'confdelsetcols')
             WHEN 'array' THEN to_jsonb(k) -> 'confdelsetcols' END) WITH ORDINALITY AS u (attnum, n)
-        JOIN pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = u.attnum::int)::text
+        JOIN pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = u.attnum::int)::text,
+    k.convalidated::int
 FROM pg_constraint k WHERE k.contype = 'f' AND k.conparentid = 0 ORDER BY k.conrelid, k.conname";
 
 /// Lists the partitioned tables and partitions of all levels. Each comes with the table at the top,
@@ -97,7 +101,7 @@ FROM pg_constraint k WHERE k.contype = 'f' AND k.conparentid = 0 AND to_jsonb(k)
 
 /// Lists the tables that take part in inheritance, as a child or as a parent, with all their
 /// columns.
-const FAMILIES: &str = "
+const INHERITANCE: &str = "
 SELECT c.oid::bigint, o.oid::regclass::text, (i.inhrelid = c.oid)::int,
     (SELECT json_agg(a.attname) FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped)::text
 FROM pg_inherits i JOIN pg_class c ON c.oid IN (i.inhrelid, i.inhparent) AND c.relkind = 'r' AND NOT c.relispartition
@@ -113,19 +117,24 @@ pub(super) async fn read(session: &mut Session) -> Result<Catalog, Error> {
     let path = session.texts("SELECT current_setting('search_path')").await?.concat();
     let search = "SELECT set_config('search_path', $1, false)";
     session.rows(search, &["pg_catalog".into()]).await?;
-    let found = read_as_is(session).await;
+    let found = read_with_present_path(session).await;
     let back = session.rows(search, &[path.into()]).await;
     let found = found?;
     back.map(|_| found)
 }
 
-async fn read_as_is(session: &mut Session) -> Result<Catalog, Error> {
+async fn read_with_present_path(session: &mut Session) -> Result<Catalog, Error> {
     let mut catalog = Catalog::default();
     let known = tables(session, &mut catalog).await?;
     columns(session, &mut catalog, &known).await?;
     indexes(session, &mut catalog, &known).await?;
     references(session, &mut catalog, &known).await?;
     partitions(session, &mut catalog, &known).await?;
+    for row in session.rows(rights::SETTINGS, &[]).await? {
+        let Some(table) = known.number(&row, 0)? else { continue };
+        let (setting, value) = rights::setting(&row)?;
+        catalog.settings.entry((table, row.text(1)?)).or_default().insert(setting, value);
+    }
     for row in session.rows(PERIODS, &[]).await? {
         let Some(table) = known.number(&row, 0)? else { continue };
         let columns = row.texts(2)?;
@@ -137,7 +146,7 @@ async fn read_as_is(session: &mut Session) -> Result<Catalog, Error> {
         );
         catalog.odd.push(Odd { table, columns, name: DEPENDENTS, what });
     }
-    for row in session.rows(FAMILIES, &[]).await? {
+    for row in session.rows(INHERITANCE, &[]).await? {
         let Some(table) = known.number(&row, 0)? else { continue };
         let (name, other) = (&catalog.tables[table].name, row.text(1)?);
         let what = match row.integer(2)? {
@@ -157,9 +166,9 @@ async fn read_as_is(session: &mut Session) -> Result<Catalog, Error> {
 }
 
 /// The object ids of the catalog's tables.
-struct Known(Vec<i64>);
+struct TableOids(Vec<i64>);
 
-impl Known {
+impl TableOids {
     /// Reads a table's object id from this column of `row`, and returns the table's number in the
     /// catalog. `None` if the catalog does not include the table.
     fn number(&self, row: &Row, column: usize) -> Result<Option<usize>, Error> {
@@ -168,17 +177,21 @@ impl Known {
     }
 }
 
-async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<Known, Error> {
+async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<TableOids, Error> {
     let mut oids = Vec::new();
     for row in session.rows(TABLES, &[]).await? {
         oids.push(row.integer(0)?);
         let table = Table::new(Some(row.text(1)?), row.text(2)?);
         catalog.tables.push(Table { rows: row.integer(3)?, bytes: row.integer(4)?, ..table });
     }
-    Ok(Known(oids))
+    Ok(TableOids(oids))
 }
 
-async fn columns(session: &mut Session, catalog: &mut Catalog, known: &Known) -> Result<(), Error> {
+async fn columns(
+    session: &mut Session,
+    catalog: &mut Catalog,
+    known: &TableOids,
+) -> Result<(), Error> {
     for row in session.rows(COLUMNS, &[]).await? {
         let Some(table) = known.number(&row, 0)? else { continue };
         let column = Column {
@@ -204,7 +217,11 @@ async fn columns(session: &mut Session, catalog: &mut Catalog, known: &Known) ->
     Ok(())
 }
 
-async fn indexes(session: &mut Session, catalog: &mut Catalog, known: &Known) -> Result<(), Error> {
+async fn indexes(
+    session: &mut Session,
+    catalog: &mut Catalog,
+    known: &TableOids,
+) -> Result<(), Error> {
     for row in session.rows(INDEXES, &[]).await? {
         let Some(table) = known.number(&row, 0)? else { continue };
         let index = Index {
@@ -254,12 +271,15 @@ fn shape_of(definition: &str) -> Option<String> {
 async fn references(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &Known,
+    known: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows(REFERENCES, &[]).await? {
         let (Some(table), Some(to)) = (known.number(&row, 0)?, known.number(&row, 2)?) else {
             continue;
         };
+        if row.integer(7)? == 0 {
+            catalog.unvalidated.push((table, row.text(1)?));
+        }
         catalog.references.push(Reference {
             table,
             name: row.text(1)?,
@@ -277,7 +297,7 @@ async fn references(
 async fn partitions(
     session: &mut Session,
     catalog: &mut Catalog,
-    known: &Known,
+    known: &TableOids,
 ) -> Result<(), Error> {
     for row in session.rows(PARTITIONS, &[]).await? {
         let Some(root) = known.number(&row, 1)? else { continue };

@@ -63,14 +63,16 @@ pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<()
     Ok(())
 }
 
-/// Adds a finding for each NOT VALID check that a row violates. The backfill cannot update that row.
+/// Adds a finding for each NOT VALID check or NOT NULL that a row violates. The backfill cannot update
+/// that row.
 pub(super) async fn find_violated(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
-    let unproven = "SELECT conname::text, pg_get_expr(conbin, conrelid) FROM pg_constraint \
-        WHERE conrelid = to_regclass(?::text) AND contype = 'c' AND NOT convalidated \
+    let unvalidated = "SELECT conname::text, coalesce(pg_get_expr(conbin, conrelid), \
+        (SELECT format('num_nulls(%I) = 0', attname) FROM pg_attribute WHERE attrelid = conrelid AND attnum = conkey[1])) \
+        FROM pg_constraint WHERE conrelid = to_regclass(?::text) AND contype IN ('c', 'n') AND NOT convalidated \
         AND to_jsonb(pg_constraint) ->> 'conenforced' IS DISTINCT FROM 'false' ORDER BY 1";
     for table in 0..plan.tables.len() {
         let on = Postgres.table(plan, table);
-        for row in session.rows(unproven, &[on.as_str().into()]).await? {
+        for row in session.rows(unvalidated, &[on.as_str().into()]).await? {
             let violating = format!("SELECT 1 FROM {on} WHERE NOT ({}) LIMIT 1", row.text(1)?);
             let (name, check) = (&plan.tables[table].name, row.text(0)?);
             let what = match session.batch(&violating, "").await {

@@ -4,7 +4,7 @@
 use super::names::{block, for_each, literals, table_literal};
 use super::partitions::tree_of;
 use super::{Dialect, Postgres};
-use crate::engine::{Step, Work};
+use crate::engine::{Side, Step, Work};
 use crate::schema::{Carrier, Plan, suffixed};
 
 pub(super) fn constraint_exists(plan: &Plan, table: usize, name: &str, and: &str) -> String {
@@ -52,11 +52,10 @@ pub(super) fn keep_comments(plan: &Plan) -> Vec<String> {
     kept.collect()
 }
 
-/// Returns statements that put the saved comments back: on the new constraints if `twins` is true,
-/// and on the original constraints otherwise.
-pub(super) fn restore_comments(plan: &Plan, twins: bool) -> Vec<String> {
+/// Returns statements that put the saved comments back on the constraints of this side.
+pub(super) fn restore_comments(plan: &Plan, side: Side) -> Vec<String> {
     let given = replaced_constraints(plan).map(|(number, table, [old, twin])| {
-        let name = if twins { twin } else { old };
+        let name = if side == Side::New { twin } else { old };
         block(&format!(
             "BEGIN IF current_setting('idgen_migrate.comment_{number}') <> '' THEN \
              EXECUTE format('COMMENT ON CONSTRAINT %I ON %s IS %L', {}, {}, current_setting('idgen_migrate.comment_{number}')); \
@@ -68,6 +67,7 @@ pub(super) fn restore_comments(plan: &Plan, twins: bool) -> Vec<String> {
     given.collect()
 }
 
+/// Returns the step that validates a constraint, unless it is valid or the app has dropped it.
 pub(super) fn validate(plan: &Plan, table: usize, name: &str) -> Step {
     let sql = format!(
         "ALTER TABLE {} VALIDATE CONSTRAINT {}",
@@ -77,7 +77,7 @@ pub(super) fn validate(plan: &Plan, table: usize, name: &str) -> Step {
     Step::beside(format!("validate {name}"), vec![sql])
         .on([table])
         .doing(Work::Read)
-        .unless(constraint_exists(plan, table, name, "AND convalidated"))
+        .only_if(&constraint_exists(plan, table, name, "AND NOT convalidated"))
 }
 
 /// The name of the temporary CHECK constraint that forbids NULL in a new column. The constraint is
@@ -143,22 +143,48 @@ pub(super) fn allow_null(plan: &Plan, carrier: &Carrier) -> Step {
     Step::moment(title, sql).on([carrier.table])
 }
 
-/// PostgreSQL 18 names a NOT NULL constraint after its column. Returns SQL that gives this
-/// constraint the default name again, once the new column has the name of the old one. The
-/// server can rename it only if every partition uses the same name.
-pub(super) fn rename_not_null(plan: &Plan, carrier: &Carrier) -> String {
-    let table = Postgres.table(plan, carrier.table);
-    let [old, new] = [&carrier.column.name, &carrier.new]
-        .map(|column| format!("{}_{column}_not_null", plan.tables[carrier.table].name));
+/// Returns SQL for the name of the NOT NULL constraint of a column. It is NULL before PostgreSQL 18,
+/// which has introduced these names.
+fn not_null_name(plan: &Plan, carrier: &Carrier, side: Side) -> String {
+    format!(
+        "(SELECT conname::text FROM pg_constraint JOIN pg_attribute ON attrelid = conrelid AND attnum = conkey[1] \
+         WHERE contype = 'n' AND conrelid = {}::regclass AND attname = {})",
+        table_literal(plan, carrier.table),
+        Postgres.literal(side.column(carrier))
+    )
+}
+
+/// Returns SQL that saves the name of the NOT NULL constraint of `plan.carriers[number]`'s old column,
+/// until the transaction ends.
+pub(super) fn keep_not_null_name(plan: &Plan, number: usize) -> String {
+    let name = not_null_name(plan, &plan.carriers[number], Side::Old);
+    format!("SELECT set_config('idgen_migrate.not_null_{number}', coalesce({name}, ''), true)")
+}
+
+/// Returns SQL that names the NOT NULL constraint of a new column, which now has the name of `side`.
+///
+/// The constraint gets the name that `keep_not_null_name` has saved. Without one, a name that the server
+/// has derived from the new column is derived from the old one instead. The server can rename the
+/// constraint only if every partition uses the same name.
+pub(super) fn rename_not_null(plan: &Plan, number: usize, side: Side) -> String {
+    let carrier = &plan.carriers[number];
+    let table = table_literal(plan, carrier.table);
+    let [old, new] = [&carrier.column.name, &carrier.new].map(|column| {
+        Postgres.literal(&format!("{}_{column}_not_null", plan.tables[carrier.table].name))
+    });
     block(&format!(
-        "BEGIN IF NOT EXISTS ({0} EXCEPT SELECT conrelid::regclass FROM pg_constraint WHERE conname = {1} AND contype = 'n') \
-         AND NOT EXISTS ({2}) THEN \
-         ALTER TABLE {table} RENAME CONSTRAINT {3} TO {4}; END IF; END",
-        tree_of(plan, carrier.table),
-        Postgres.literal(&new),
-        constraint_exists(plan, carrier.table, &old, ""),
-        Postgres.quote(&new),
-        Postgres.quote(&old)
+        "DECLARE
+    present text := {};
+    wanted text := coalesce(nullif(current_setting('idgen_migrate.not_null_{number}', true), ''),
+        CASE present WHEN {new} THEN {old} END);
+BEGIN
+    IF wanted IS NOT NULL AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid IN {tree} AND conname = wanted)
+        AND NOT EXISTS ({tree} EXCEPT SELECT conrelid::regclass FROM pg_constraint WHERE conname = present AND contype = 'n') THEN
+        EXECUTE format('ALTER TABLE %s RENAME CONSTRAINT %I TO %I', {table}, present, wanted);
+    END IF;
+END",
+        not_null_name(plan, carrier, side),
+        tree = tree_of(plan, carrier.table)
     ))
 }
 

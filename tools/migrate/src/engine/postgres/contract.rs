@@ -3,16 +3,17 @@
 //! **Invariant:** one transaction drops the triggers and the old columns. So a write by an old id
 //! either passes the triggers, or fails because its column is gone.
 
-use super::indexes::{bequeath, succeed};
+use super::constraints::{keep_comments, keep_not_null_name, rename_not_null, restore_comments};
+use super::indexes::{copy_index_settings, take_over_name};
 use super::locks::lock_all;
-use super::references::rename_twin;
+use super::references::{drop_reference, rename_twin};
 use super::steps::{alter_each, drop_column, drop_order_index, is_contracted};
 use super::{
     Dialect, Postgres, checks, key_default, logical, mapping, names, old_ids, partition_indexes,
     partitions, recreated, triggers,
 };
 use crate::Error;
-use crate::engine::conditions::Stage;
+use crate::engine::conditions::{Side, Stage};
 use crate::engine::{Step, lookup};
 use crate::schema::{Index, Plan, Property};
 use crate::target::Lanes;
@@ -26,7 +27,12 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     sql.extend((0..plan.tables.len()).flat_map(|table| checks::replace(plan, table)));
     sql.extend(key_default::zeros(plan));
     sql.extend(key_default::statements(plan, lanes)?);
+    // The swap has dropped the original foreign keys, but the app may have added one again.
+    let originals = plan.references.iter().filter(|reference| plan.has_old_ids(reference.table));
+    sql.extend(keep_comments(plan));
+    sql.extend(originals.map(|reference| drop_reference(plan, reference, Side::Old)));
     sql.extend(plan.tables_with_old_ids().rev().flat_map(|table| drop_old_ids(plan, table)));
+    sql.extend(restore_comments(plan, Side::Old));
     let title = "drop the triggers, and drop the old ids permanently";
     let step = Step::moment(title, sql).on(0..plan.tables.len()).unless(is_contracted(plan));
     let mut step = recreated::locked_around(plan, step);
@@ -41,13 +47,18 @@ pub(super) fn contract(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
 
 /// The statements that drop a table's old columns, and give the twins the names of their originals.
 fn drop_old_ids(plan: &Plan, table: usize) -> Vec<String> {
-    let mut sql = partition_indexes::pass_names(plan, table);
+    let mut sql = partition_indexes::swap_index_names(plan, table);
     let twins = plan.indexes.iter().filter(|index| index.table == table && !index.primary);
-    sql.extend(twins.clone().map(|it| bequeath(plan, it, &plan.twin_name(&it.name))));
+    sql.extend(twins.clone().map(|it| copy_index_settings(plan, it, &plan.twin_name(&it.name))));
+    let carriers = (0..plan.carriers.len()).filter(|number| plan.carriers[*number].table == table);
+    sql.extend(carriers.clone().map(|number| keep_not_null_name(plan, number)));
     sql.push(alter_each(plan, table, |carrier| drop_column(&carrier.column.name)));
-    sql.extend(twins.filter_map(|original| succeed(plan, original)));
+    sql.extend(carriers.map(|number| rename_not_null(plan, number, Side::New)));
+    sql.extend(twins.filter_map(|original| take_over_name(plan, original)));
     sql.extend(
-        plan.primaries().filter(|it| it.table == table).filter_map(|it| pass_spare(plan, it)),
+        plan.primaries()
+            .filter(|it| it.table == table)
+            .filter_map(|it| rename_spare_index(plan, it)),
     );
     let references = plan.references.iter().filter(|reference| reference.table == table);
     sql.extend(references.map(|reference| rename_twin(plan, reference)));
@@ -56,7 +67,7 @@ fn drop_old_ids(plan: &Plan, table: usize) -> Vec<String> {
 
 /// Another migration that shares a primary key keeps a spare index on the key's columns, for its own
 /// swap. That index has the name of our twin, and takes the name of our dropped index on old ids.
-fn pass_spare(plan: &Plan, primary: &Index) -> Option<String> {
+fn rename_spare_index(plan: &Plan, primary: &Index) -> Option<String> {
     let kept = Postgres.quote(plan.text_of(Property::KeptName(&primary.name))?);
     let spare = partition_indexes::full_name(plan, primary.table, &plan.twin_name(&primary.name));
     Some(format!("ALTER INDEX IF EXISTS {spare} RENAME TO {kept}"))

@@ -2,14 +2,14 @@
 
 use super::partitions::tree_of;
 use super::{
-    Dialect, Postgres, SCHEMA, catalog, checks, fired, names, policies, recreated, steps,
+    Dialect, Postgres, SCHEMA, catalog, checks, digest, fired, names, policies, recreated, steps,
     stored_rows,
 };
 use crate::Error;
 use crate::check::{DEPENDENTS, LOST};
-use crate::engine::SAFEGUARD;
 use crate::engine::fired::Firing;
 use crate::engine::reader::{self, Answer, Dependents, Reader};
+use crate::engine::{SAFEGUARD, Side};
 use crate::schema::{Catalog, Plan};
 use crate::session::Session;
 
@@ -53,6 +53,10 @@ impl Reader for Postgres {
         )
     }
 
+    fn schema_digest(&self, plan: &Plan) -> Option<String> {
+        Some(digest::query(plan))
+    }
+
     fn unready_triggers(&self, plan: &Plan) -> Vec<String> {
         recreated::of(plan).into_iter().filter_map(|it| it.warning).collect()
     }
@@ -77,7 +81,7 @@ impl Reader for Postgres {
     /// An example is the view `SELECT id, name FROM users GROUP BY id`. PostgreSQL accepts the
     /// ungrouped column `name` only because `id` is the primary key, so the view depends on that
     /// constraint.
-    fn key_dependents(&self, plan: &Plan, new: bool) -> Option<String> {
+    fn key_dependents(&self, plan: &Plan, side: Side) -> Option<String> {
         let each = plan.replaced().map(|primary| {
             format!(
                 "SELECT coalesce((SELECT 'view ' || w.ev_class::regclass::text FROM pg_rewrite w \
@@ -86,7 +90,7 @@ impl Reader for Postgres {
                  FROM pg_constraint k JOIN pg_depend d ON d.refclassid = 'pg_constraint'::regclass AND d.refobjid = k.oid \
                  WHERE k.contype = 'p' AND k.conrelid IN {} AND d.deptype NOT IN ('i', 'P', 'S') AND EXISTS ({})",
                 tree_of(plan, primary.table),
-                steps::primary_has(plan, primary, new)
+                steps::primary_has(plan, primary, side)
             )
         });
         let each: Vec<_> = each.collect();

@@ -4,18 +4,20 @@ use super::locks::lock;
 use super::names::{for_each, table_literal};
 use super::{Dialect, Postgres, partition_indexes};
 use crate::engine::{Step, Work};
-use crate::schema::{Index, Plan};
+use crate::schema::{Index, Plan, Property};
 
 /// A query that yields 1 if the table has an index with this name on these columns. Any other index
 /// of this name belongs to the app and is left alone.
-fn is_ours(plan: &Plan, index: &Index, and: &str) -> String {
+fn exists_as_planned(plan: &Plan, index: &Index, and: &str) -> String {
     let &Index { table, ref name, ref columns, .. } = index;
     let schema = plan.tables[table].schema.as_deref().unwrap_or("public");
     let columns: Vec<_> = columns.iter().map(|column| Postgres.literal(column)).collect();
     // The query compares `columns` with `pg_index.indkey`, which omits columns that appear only in
     // an expression or in the WHERE clause. So if the index is more than a plain list of columns,
     // it is enough that `indkey` is a subset (`<@`) of `columns`.
-    let are = if plan.shape_of_twin(table, name).is_some() { "<@" } else { "=" };
+    let has_shape =
+        plan.shape_of_twin(table, name).is_some() || plan.has(Property::Shape(table, name));
+    let are = if has_shape { "<@" } else { "=" };
     format!(
         "SELECT 1 FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid \
          JOIN pg_namespace n ON n.oid = c.relnamespace \
@@ -32,13 +34,18 @@ fn is_ours(plan: &Plan, index: &Index, and: &str) -> String {
 /// Creates an index. A failed attempt leaves an invalid index behind, so the step first drops any
 /// such index.
 pub(super) fn index(plan: &Plan, index: &Index) -> Vec<Step> {
+    shaped_index(plan, index, plan.shape_of_twin(index.table, &index.name))
+}
+
+/// Like `index`, with the SQL that follows the table's name, unless that is a plain list of columns.
+pub(super) fn shaped_index(plan: &Plan, index: &Index, shape: Option<&str>) -> Vec<Step> {
     let &Index { table, ref name, ref columns, unique, .. } = index;
     let quoted = Postgres.quote(name);
     let (kind, is_unique) = if unique { ("UNIQUE ", "AND i.indisunique") } else { ("", "") };
     let listed = format!("({})", Postgres.quote_all(columns));
-    let shape = plan.shape_of_twin(table, name).unwrap_or(&listed);
+    let shape = shape.unwrap_or(&listed);
     let (on, title) = (Postgres.table(plan, table), format!("create index {name}"));
-    let state = |and: &str| is_ours(plan, index, and);
+    let state = |and: &str| exists_as_planned(plan, index, and);
     let done = state(&format!("AND i.indisvalid {is_unique}"));
     if plan.is_partitioned(table) {
         let mut sql = lock(plan, &[table]);
@@ -46,7 +53,7 @@ pub(super) fn index(plan: &Plan, index: &Index) -> Vec<Step> {
             true => partition_indexes::adopt_as_constraint(plan, table, name, shape),
             false => vec![format!("CREATE {kind}INDEX {quoted} ON {on} {shape}")],
         });
-        let pieces = partition_indexes::create_pieces(plan, table, name, shape, unique);
+        let pieces = partition_indexes::create_pieces(plan, index, shape);
         return vec![pieces.unless(&done), Step::moment(title, sql).on([table]).unless(done)];
     }
     let make = format!("CREATE {kind}INDEX CONCURRENTLY {quoted} ON {on} {shape}");
@@ -57,7 +64,7 @@ pub(super) fn index(plan: &Plan, index: &Index) -> Vec<Step> {
 }
 
 pub(super) fn drop_index(plan: &Plan, index: &Index) -> Step {
-    let (table, name, ours) = (index.table, &index.name, is_ours(plan, index, ""));
+    let (table, name, ours) = (index.table, &index.name, exists_as_planned(plan, index, ""));
     if plan.is_partitioned(table) {
         return partition_indexes::drop(plan, table, name, &ours);
     }
@@ -72,7 +79,7 @@ fn drop_concurrently(plan: &Plan, index: &Index) -> String {
 
 /// Returns the statement that gives a twin the name and the constraint of its dropped original. On a
 /// partitioned table, the twin has both already.
-pub(super) fn succeed(plan: &Plan, original: &Index) -> Option<String> {
+pub(super) fn take_over_name(plan: &Plan, original: &Index) -> Option<String> {
     if plan.is_partitioned(original.table) {
         return None;
     }
@@ -89,9 +96,9 @@ pub(super) fn succeed(plan: &Plan, original: &Index) -> Option<String> {
     ))
 }
 
-/// Returns SQL that gives the index `heir` the comment and the `CLUSTER ON` of its original.
-pub(super) fn bequeath(plan: &Plan, original: &Index, heir: &str) -> String {
-    let [from, to] = [&original.name, heir]
+/// Returns SQL that gives the index `twin` the comment and the `CLUSTER ON` of its original.
+pub(super) fn copy_index_settings(plan: &Plan, original: &Index, twin: &str) -> String {
+    let [from, to] = [&original.name, twin]
         .map(|name| Postgres.literal(&partition_indexes::full_name(plan, original.table, name)));
     let query = format!(
         "SELECT sql FROM pg_index, pg_class h, obj_description(indexrelid, 'pg_class') AS said, LATERAL (VALUES \

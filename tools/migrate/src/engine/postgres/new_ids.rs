@@ -2,13 +2,13 @@
 
 use super::{
     checks, contract, counters, dependents, domains, generated, late, logical, mapping, partitions,
-    recreated, references, server, settle, steps, view_schema, wrapping,
+    recreated, references, repairs, server, settle, steps, view_schema, wrapping,
 };
 use crate::engine::adopting::Adopting;
 use crate::engine::method::Method;
 use crate::engine::reader::{Answer, Dependents};
 use crate::engine::{Step, programs};
-use crate::schema::{Breakage, Index, Plan};
+use crate::schema::{Breakage, Index, Plan, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase, plural};
@@ -88,7 +88,7 @@ impl Method for NewIds {
             Phase::Expanded => steps::expand(plan, lanes)?,
             Phase::Constrained => {
                 let steps = steps::constrain(plan, lanes)?.into_iter();
-                steps.chain(recreated::extend_triggers(plan, true)).collect()
+                steps.chain(recreated::extend_triggers(plan)).collect()
             }
             Phase::ReadingNew if plan.keep_key => steps::drop_order_index(plan),
             Phase::Swapped => steps::swap(plan, lanes)?,
@@ -102,7 +102,7 @@ impl Method for NewIds {
         Ok(match from {
             Phase::Expanded => steps::undo_expand(plan),
             Phase::Constrained => {
-                let first = recreated::extend_triggers(plan, false).into_iter();
+                let first = recreated::restore_triggers(plan).into_iter();
                 first.chain(steps::undo_constrain(plan, lanes)?).collect()
             }
             Phase::ReadingNew if plan.keep_key => steps::create_order_index(plan),
@@ -110,6 +110,10 @@ impl Method for NewIds {
             Phase::OldWritesStopped => vec![mapping::discard(plan)],
             _ => Vec::new(),
         })
+    }
+
+    fn repair(&self, plan: &Plan, repair: &Repair) -> Vec<Step> {
+        repairs::steps(plan, repair)
     }
 
     fn adopting(&self) -> Option<&'static dyn Adopting> {

@@ -9,7 +9,7 @@ use super::locks::lock;
 use super::names::{block, for_each};
 use super::partitions::{leaves, tree, tree_of};
 use super::{Dialect, Postgres};
-use crate::engine::{Step, Work};
+use crate::engine::{Side, Step, Work};
 use crate::schema::{Index, Plan, suffixed};
 
 /// Returns the quoted name of an index of `plan.tables[table]`, with its schema.
@@ -36,13 +36,8 @@ pub(super) fn pieces(plan: &Plan, table: usize, name: &str) -> String {
 
 /// Creates the missing pieces of an index, and replaces those that a failed attempt left invalid.
 /// `shape` is the SQL that follows the table's name.
-pub(super) fn create_pieces(
-    plan: &Plan,
-    table: usize,
-    name: &str,
-    shape: &str,
-    unique: bool,
-) -> Step {
+pub(super) fn create_pieces(plan: &Plan, index: &Index, shape: &str) -> Step {
+    let &Index { table, ref name, unique, .. } = index;
     let query = format!(
         "SELECT CASE WHEN piece IS NULL THEN format('CREATE {}INDEX CONCURRENTLY %I ON %s %s', {}, leaf, {}) \
          ELSE format('DROP INDEX CONCURRENTLY %s', piece) END \
@@ -94,10 +89,12 @@ pub(super) fn drop(plan: &Plan, table: usize, name: &str, ours: &str) -> Step {
     Step::moment(format!("drop index {name}"), sql).on([table]).unless(done)
 }
 
-/// Returns the name and the quoted columns of the pieces that will become a primary key: on the new
-/// ids if `new` is true, and on the old ids otherwise.
-fn key(plan: &Plan, primary: &Index, new: bool) -> (String, String) {
-    let index = if new { plan.twin_index(primary) } else { plan.kept_index(primary) };
+/// Returns the name and the quoted columns of the pieces that will become a primary key on this side.
+fn key_pieces(plan: &Plan, primary: &Index, side: Side) -> (String, String) {
+    let index = match side {
+        Side::Old => plan.kept_index(primary),
+        Side::New => plan.twin_index(primary),
+    };
     (suffixed(&index.name, "_pk"), Postgres.quote_all(&index.columns))
 }
 
@@ -108,20 +105,20 @@ pub(super) fn primaries(plan: &Plan) -> impl Iterator<Item = &Index> {
 
 /// Creates the pieces for `replace_key`. The pieces of the twin cannot serve, because an adopted
 /// index cannot be detached.
-pub(super) fn prepare_key(plan: &Plan, primary: &Index, new: bool) -> Step {
-    let (name, columns) = key(plan, primary, new);
-    create_pieces(plan, primary.table, &name, &format!("({columns})"), true)
+pub(super) fn prepare_key(plan: &Plan, primary: &Index, side: Side) -> Step {
+    let (name, columns) = key_pieces(plan, primary, side);
+    create_pieces(plan, &Index { name, ..primary.clone() }, &format!("({columns})"))
 }
 
 /// Undoes `prepare_key` for the new ids.
 pub(super) fn unprepare_key(plan: &Plan, primary: &Index) -> Step {
-    drop(plan, primary.table, &key(plan, primary, true).0, "SELECT WHERE false")
+    drop(plan, primary.table, &key_pieces(plan, primary, Side::New).0, "SELECT WHERE false")
 }
 
 /// Returns SQL that replaces a primary key with the pieces from `prepare_key`. The key of each
 /// partition keeps its name.
-pub(super) fn replace_key(plan: &Plan, primary: &Index, new: bool) -> String {
-    let (name, columns) = key(plan, primary, new);
+pub(super) fn replace_key(plan: &Plan, primary: &Index, side: Side) -> String {
+    let (name, columns) = key_pieces(plan, primary, side);
     let (on, quoted) = (Postgres.table(plan, primary.table), Postgres.quote(&primary.name));
     let keys = format!(
         "pg_constraint WHERE contype = 'p' AND conrelid IN {}",
@@ -147,7 +144,7 @@ END",
 
 /// Returns statements that pass the names of a table's indexes on to their twins, on the table and
 /// on each partition. They must run just before the old columns are dropped.
-pub(super) fn pass_names(plan: &Plan, table: usize) -> Vec<String> {
+pub(super) fn swap_index_names(plan: &Plan, table: usize) -> Vec<String> {
     let originals = plan.indexes.iter().filter(|it| it.table == table && !it.primary);
     let pass = |original: &Index| {
         let [old, new] = [&original.name, &plan.twin_name(&original.name)]

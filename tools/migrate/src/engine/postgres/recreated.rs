@@ -5,7 +5,7 @@
 
 use super::app_object::Recreated;
 use super::meaning::Meaning;
-use super::{Dialect, Postgres, app_triggers, app_views, locks, trial};
+use super::{Dialect, Postgres, app_triggers, app_views, digest, locks, trial};
 use crate::Error;
 use crate::check::DEPENDENTS;
 use crate::engine::reader::Dependents;
@@ -90,6 +90,7 @@ pub(super) fn locked_around(plan: &Plan, mut step: Step) -> Step {
     let (views, triggers): (Vec<_>, Vec<_>) = objects.iter().partition(|it| it.view.is_some());
     // A query locks a view before its tables. The same order avoids deadlocks.
     let mut sql = locks::lock_all_after(plan, views.iter().rev().map(|it| it.drop.clone()));
+    sql.extend(digest::guard(plan));
     sql.extend(triggers.iter().map(|it| it.drop.clone()));
     sql.append(&mut step.sql);
     if objects.is_empty() {
@@ -120,20 +121,32 @@ fn changes(plan: &Plan, objects: &[Recreated]) -> String {
     )
 }
 
-/// Returns the step that extends the triggers, or that undoes this. The backfill must be over,
-/// because it would fire an extended trigger.
-pub(super) fn extend_triggers(plan: &Plan, is_on: bool) -> Option<Step> {
+/// Returns the step that extends the triggers. The backfill must be over, because it would fire an
+/// extended trigger.
+pub(super) fn extend_triggers(plan: &Plan) -> Option<Step> {
+    let title = "add the new columns to UPDATE OF in the app's triggers";
+    replace_triggers(plan, title, |trigger| trigger.extended.clone().unwrap_or_default())
+}
+
+/// Undoes `extend_triggers`.
+pub(super) fn restore_triggers(plan: &Plan) -> Option<Step> {
+    let title = "take the new columns out of UPDATE OF in the app's triggers";
+    replace_triggers(plan, title, |trigger| trigger.create.clone())
+}
+
+/// Returns the step that drops each trigger that can be extended, and runs its `create` statements.
+fn replace_triggers(
+    plan: &Plan,
+    title: &str,
+    create: fn(&Recreated) -> Vec<String>,
+) -> Option<Step> {
     let mut triggers = of(plan);
     triggers.retain(|it| it.extended.is_some());
     let mut sql = locks::lock_all(plan);
     for trigger in &triggers {
         sql.push(trigger.drop.clone());
-        sql.extend(trigger.extended.clone().filter(|_| is_on).unwrap_or(trigger.create.clone()));
+        sql.extend(create(trigger));
     }
-    let title = match is_on {
-        true => "add the new columns to UPDATE OF in the app's triggers",
-        false => "take the new columns out of UPDATE OF in the app's triggers",
-    };
     let step = Step::moment(title, sql).on(0..plan.tables.len());
     (!triggers.is_empty()).then(|| Step { guard: Some(changes(plan, &triggers)), ..step })
 }

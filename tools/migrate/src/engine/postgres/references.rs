@@ -10,7 +10,7 @@ use super::names::{block, for_each};
 use super::partitions::{leaves, tree_of};
 use super::{Dialect, Postgres};
 use crate::Error;
-use crate::engine::{Step, Work};
+use crate::engine::{Side, Step, Work};
 use crate::schema::{Plan, Property, Reference, suffixed};
 use crate::session::Session;
 
@@ -39,13 +39,17 @@ fn needs_validation(plan: &Plan, reference: &Reference) -> bool {
     is_enforced(reference) && !plan.is_not_valid(reference)
 }
 
-fn name_of(plan: &Plan, reference: &Reference, twin: bool) -> String {
-    if twin { plan.twin_name(&reference.name) } else { reference.name.clone() }
+/// The name of a foreign key on the old side, or of its twin on the new side.
+pub(super) fn name_on(plan: &Plan, reference: &Reference, side: Side) -> String {
+    match side {
+        Side::Old => reference.name.clone(),
+        Side::New => plan.twin_name(&reference.name),
+    }
 }
 
 /// Returns the clause of ALTER TABLE that adds a foreign key or its twin.
-fn clause(plan: &Plan, reference: &Reference, twin: bool) -> String {
-    let reference = if twin { &plan.twin_reference(reference) } else { reference };
+fn add_clause(plan: &Plan, reference: &Reference, side: Side) -> String {
+    let reference = if side == Side::New { &plan.twin_reference(reference) } else { reference };
     let (mut clauses, cleared) =
         (reference.clauses.clone(), Postgres.quote_all(&reference.cleared));
     if !cleared.is_empty() {
@@ -58,20 +62,20 @@ fn clause(plan: &Plan, reference: &Reference, twin: bool) -> String {
 }
 
 /// Returns SQL that adds a foreign key to a whole partitioned table, with its comment.
-fn add_to_whole(plan: &Plan, reference: &Reference, twin: bool) -> String {
+fn add_to_whole(plan: &Plan, reference: &Reference, side: Side) -> String {
     let on = Postgres.table(plan, reference.table);
     let comment = plan.text_of(Property::Comment(reference.table, &reference.name));
     format!(
         "ALTER TABLE {on} {}{}; COMMENT ON CONSTRAINT {} ON {on} IS {}",
-        clause(plan, reference, twin),
+        add_clause(plan, reference, side),
         if plan.is_not_valid(reference) { " NOT VALID" } else { "" },
-        Postgres.quote(&name_of(plan, reference, twin)),
+        Postgres.quote(&name_on(plan, reference, side)),
         comment.map_or("NULL".into(), |comment| Postgres.literal(comment))
     )
 }
 
 /// Returns a query that yields the foreign key of the partition `leaf`.
-fn of_leaf(name: &str) -> String {
+fn key_of_partition(name: &str) -> String {
     let name = Postgres.literal(name);
     format!(
         "SELECT FROM pg_constraint WHERE conrelid = leaf AND conname = {name} AND conparentid = 0"
@@ -79,12 +83,12 @@ fn of_leaf(name: &str) -> String {
 }
 
 /// Returns SQL that adds a foreign key. The steps from `validation` must follow.
-pub(super) fn add_reference(plan: &Plan, reference: &Reference, twin: bool) -> String {
-    let clause = format!("{} NOT VALID", clause(plan, reference, twin));
+pub(super) fn add_reference(plan: &Plan, reference: &Reference, side: Side) -> String {
+    let clause = format!("{} NOT VALID", add_clause(plan, reference, side));
     if !plan.is_partitioned(reference.table) {
         return format!("ALTER TABLE {} {clause}", Postgres.table(plan, reference.table));
     }
-    let (whole, leaves) = (add_to_whole(plan, reference, twin), leaves(plan, reference.table));
+    let (whole, leaves) = (add_to_whole(plan, reference, side), leaves(plan, reference.table));
     if !needs_validation(plan, reference) {
         return whole;
     }
@@ -99,20 +103,20 @@ BEGIN
         {whole};
     END IF;
 END",
-        of_leaf(&name_of(plan, reference, twin)),
+        key_of_partition(&name_on(plan, reference, side)),
         Postgres.literal(&clause)
     ))
 }
 
-/// The steps that validate a foreign key. If `beside_old` is true, it is a twin whose original still
-/// exists: see `act_after`.
+/// The steps that validate a foreign key. On a partitioned table they end by adding it to the whole
+/// table, and by running the statement `then`.
 pub(super) fn validation(
     plan: &Plan,
     reference: &Reference,
-    twin: bool,
-    beside_old: bool,
+    side: Side,
+    then: Option<String>,
 ) -> Vec<Step> {
-    let (table, name) = (reference.table, name_of(plan, reference, twin));
+    let (table, name) = (reference.table, name_on(plan, reference, side));
     if !needs_validation(plan, reference) {
         return Vec::new();
     }
@@ -124,11 +128,11 @@ pub(super) fn validation(
          WHERE EXISTS ({} AND NOT convalidated) ORDER BY leaf",
         Postgres.literal(&name),
         leaves(plan, table),
-        of_leaf(&name)
+        key_of_partition(&name)
     );
     let mut sql = lock_both(plan, reference);
-    sql.push(add_to_whole(plan, reference, twin));
-    sql.extend(beside_old.then(|| act_after(plan, reference, true)));
+    sql.push(add_to_whole(plan, reference, side));
+    sql.extend(then);
     let steps = [
         Step::generated(format!("validate {name} on each partition"), &query)
             .on([table])
@@ -138,25 +142,30 @@ pub(super) fn validation(
     steps.map(|step| step.unless(constraint_exists(plan, table, &name, ""))).into()
 }
 
-pub(super) fn drop_reference(plan: &Plan, reference: &Reference, twin: bool) -> String {
-    let (table, name) = (reference.table, name_of(plan, reference, twin));
-    let (on, quoted) = (Postgres.table(plan, table), Postgres.quote(&name));
+pub(super) fn drop_reference(plan: &Plan, reference: &Reference, side: Side) -> String {
+    drop_named(plan, reference.table, &name_on(plan, reference, side))
+}
+
+/// Returns SQL that drops a foreign key, and those that the partitions have in its place.
+pub(super) fn drop_named(plan: &Plan, table: usize, name: &str) -> String {
+    let (on, quoted) = (Postgres.table(plan, table), Postgres.quote(name));
     let whole = format!("ALTER TABLE {on} DROP CONSTRAINT IF EXISTS {quoted}");
     if !plan.is_partitioned(table) {
         return whole;
     }
-    let left =
-        format!("SELECT leaf FROM {} WHERE EXISTS ({})", leaves(plan, table), of_leaf(&name));
-    let drop = format!(
-        "format('ALTER TABLE %s DROP CONSTRAINT %I', it.leaf, {})",
-        Postgres.literal(&name)
+    let left = format!(
+        "SELECT leaf FROM {} WHERE EXISTS ({})",
+        leaves(plan, table),
+        key_of_partition(name)
     );
+    let drop =
+        format!("format('ALTER TABLE %s DROP CONSTRAINT %I', it.leaf, {})", Postgres.literal(name));
     format!("{whole}; {}", for_each(&left, &drop))
 }
 
 /// Returns a WITH clause for the table `family`. It lists a twin, and the constraints that the server
 /// derives from it for each referring and each referenced partition.
-fn family(plan: &Plan, reference: &Reference) -> String {
+pub(super) fn family(plan: &Plan, reference: &Reference) -> String {
     format!(
         "WITH RECURSIVE family (member) AS (SELECT oid FROM pg_constraint WHERE conrelid IN {} AND conname = {} \
          UNION SELECT oid FROM pg_constraint JOIN family ON conparentid = member)",
@@ -196,26 +205,4 @@ pub(super) fn rename_twin(plan: &Plan, reference: &Reference) -> String {
         concat(it.stem, nullif(n, 0)) AS free \
         WHERE NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = it.conrelid AND conname = free) ORDER BY n LIMIT 1)";
     for_each(&members, rename)
-}
-
-/// Makes the actions of a new foreign key run after the actions of the old foreign key. If `after`
-/// is false, restores the usual order.
-///
-/// PostgreSQL runs actions such as ON DELETE SET NULL as internal triggers, in the order of their
-/// names. Each name is `RI_ConstraintTrigger_a_` plus a number. The numbers are sorted as text, so
-/// the new foreign key may act first. If it clears a column that both foreign keys share, the old
-/// foreign key cannot find the row, and leaves the old id in place. To prevent this, we rename the
-/// new triggers from `_a_` to `_b_`. A trigger that has a parent is renamed with it.
-pub(super) fn act_after(plan: &Plan, reference: &Reference, after: bool) -> String {
-    let names = ["RI_ConstraintTrigger_a_", "RI_ConstraintTrigger_b_"];
-    let [from, to] = if after { names } else { [names[1], names[0]] };
-    let triggers = format!(
-        "{} SELECT tgname, tgrelid::regclass FROM pg_trigger JOIN family ON tgconstraint = member \
-         WHERE tgisinternal AND tgparentid = 0 AND starts_with(tgname, '{from}')",
-        family(plan, reference)
-    );
-    let rename = format!(
-        "format('ALTER TRIGGER %I ON %s RENAME TO %I', it.tgname, it.tgrelid, replace(it.tgname, '{from}', '{to}'))"
-    );
-    for_each(&triggers, &rename)
 }

@@ -3,16 +3,17 @@
 use super::constraints::{
     allow_null, constraint_exists, keep_comments, not_null, rename_not_null, restore_comments,
 };
-use super::indexes::{analyze, bequeath, drop_index, index};
+use super::firing_order::{act_as_usual, act_last};
+use super::indexes::{analyze, copy_index_settings, drop_index, index};
 use super::locks::{lock_all, lock_both};
-use super::references::{act_after, add_reference, drop_reference, validation};
+use super::references::{add_reference, drop_reference, validation};
 use super::{
-    Dialect, Postgres, logical, names, partition_indexes, rekey, rights, routines, settle,
-    triggers, wrapping,
+    Dialect, Postgres, digest, firing_order, logical, names, partition_indexes, rekey, rights,
+    routines, settle, triggers, wrapping,
 };
 use crate::Error;
 use crate::engine::Step;
-use crate::engine::conditions::Stage;
+use crate::engine::conditions::{Side, Stage};
 use crate::schema::{Carrier, Index, Plan};
 use crate::target::Lanes;
 
@@ -92,13 +93,13 @@ pub(super) fn add_constraints(plan: &Plan) -> Vec<Step> {
     }
     for reference in &plan.references {
         let mut sql = lock_both(plan, reference);
-        sql.push(add_reference(plan, reference, true));
-        sql.push(act_after(plan, reference, true));
+        sql.push(add_reference(plan, reference, Side::New));
+        sql.push(act_last(plan, reference));
         let name = plan.twin_name(&reference.name);
         let step =
             Step::moment(format!("add {name}, not validated yet"), sql).on(reference.tables());
         steps.push(step.unless(constraint_exists(plan, reference.table, &name, "")));
-        steps.extend(validation(plan, reference, true, true));
+        steps.extend(validation(plan, reference, Side::New, Some(act_last(plan, reference))));
     }
     steps.push(analyze(plan));
     steps
@@ -143,7 +144,7 @@ pub(super) fn undo_constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Er
     let mut steps = Vec::new();
     for reference in &plan.references {
         let mut sql = lock_both(plan, reference);
-        sql.push(drop_reference(plan, reference, true));
+        sql.push(drop_reference(plan, reference, Side::New));
         let title = format!("drop {}", plan.twin_name(&reference.name));
         steps.push(Step::moment(title, sql).on(reference.tables()));
     }
@@ -168,18 +169,21 @@ pub(super) fn swap_part(whole: &Plan, plan: &Plan, lanes: &Lanes) -> Result<Vec<
         partition_indexes::primaries(plan).any(|primary| primary.table == reference.to)
     });
     let mut sql = lock_all(plan);
+    sql.extend(digest::guard(plan));
     sql.extend(keep_comments(plan));
-    sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, false)));
-    sql.extend(plan.references.iter().map(|reference| act_after(plan, reference, false)));
-    sql.extend(recreated.clone().map(|reference| drop_reference(plan, reference, true)));
-    sql.extend(plan.primaries().flat_map(|primary| move_primary(plan, primary, true)));
-    sql.extend(recreated.clone().map(|reference| add_reference(plan, reference, true)));
+    sql.extend(firing_order::save(plan));
+    sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, Side::Old)));
+    sql.extend(plan.references.iter().map(|reference| act_as_usual(plan, reference)));
+    sql.extend(recreated.clone().map(|reference| drop_reference(plan, reference, Side::New)));
+    sql.extend(plan.primaries().flat_map(|primary| move_primary(plan, primary, Side::New)));
+    sql.extend(recreated.clone().map(|reference| add_reference(plan, reference, Side::New)));
     sql.extend(plan.primaries().filter_map(|primary| logical::keep_identity(plan, primary)));
-    sql.extend(restore_comments(plan, true));
+    sql.extend(restore_comments(plan, Side::New));
+    sql.extend(firing_order::restore(plan, Side::New));
     sql.extend(switch_triggers_sql(whole, lanes, Stage::Swapped)?);
     let title = "make the new id the primary key, and point references to it";
-    let mut steps = moving_primaries(plan, true, Step::moment(title, sql));
-    steps.extend(recreated.flat_map(|reference| validation(plan, reference, true, false)));
+    let mut steps = moving_primaries(plan, Side::New, Step::moment(title, sql));
+    steps.extend(recreated.flat_map(|reference| validation(plan, reference, Side::New, None)));
     Ok(steps)
 }
 
@@ -188,25 +192,27 @@ pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
         plan.primaries().flat_map(|it| index(plan, &plan.twin_index(it))).collect();
     let mut sql = lock_all(plan);
     sql.extend(keep_comments(plan));
+    sql.extend(firing_order::save(plan));
     // Drop the foreign keys on both kinds of ids. Normally only the new ids have foreign keys here,
     // but an earlier run of this step may have restored those on the old ids.
-    for twin in [false, true] {
-        sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, twin)));
+    for side in [Side::Old, Side::New] {
+        sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, side)));
     }
-    sql.extend(plan.primaries().flat_map(|primary| move_primary(plan, primary, false)));
-    for twin in [false, true] {
-        sql.extend(plan.references.iter().map(|reference| add_reference(plan, reference, twin)));
+    sql.extend(plan.primaries().flat_map(|primary| move_primary(plan, primary, Side::Old)));
+    for side in [Side::Old, Side::New] {
+        sql.extend(plan.references.iter().map(|reference| add_reference(plan, reference, side)));
     }
-    sql.extend(plan.references.iter().map(|reference| act_after(plan, reference, true)));
+    sql.extend(plan.references.iter().map(|reference| act_last(plan, reference)));
     sql.extend(plan.primaries().filter_map(|primary| logical::restore_identity(plan, primary)));
-    sql.extend(restore_comments(plan, false));
+    sql.extend(restore_comments(plan, Side::Old));
+    sql.extend(firing_order::restore(plan, Side::Old));
     sql.extend(switch_triggers_sql(plan, lanes, Stage::Enforced)?);
     sql.extend(rekey::drop_functions(plan));
     let step = Step::moment("make the old id the primary key again", sql);
-    steps.extend(moving_primaries(plan, false, step));
+    steps.extend(moving_primaries(plan, Side::Old, step));
     for reference in &plan.references {
-        steps.extend(validation(plan, reference, false, false));
-        steps.extend(validation(plan, reference, true, true));
+        steps.extend(validation(plan, reference, Side::Old, None));
+        steps.extend(validation(plan, reference, Side::New, Some(act_last(plan, reference))));
     }
     steps.extend(plan.primaries().flat_map(|primary| index(plan, &plan.kept_index(primary))));
     let prepared = partition_indexes::primaries(plan);
@@ -216,27 +222,31 @@ pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> 
 
 /// Returns `step`, which moves the primary keys, after the steps that prepare the partitions for it.
 /// All of them are skipped once the keys have moved.
-fn moving_primaries(plan: &Plan, new: bool, step: Step) -> Vec<Step> {
+fn moving_primaries(plan: &Plan, side: Side, step: Step) -> Vec<Step> {
     let prepared = partition_indexes::primaries(plan);
-    let prepared = prepared.map(|primary| partition_indexes::prepare_key(plan, primary, new));
-    let done = plan.primaries().next().map(|primary| primary_has(plan, primary, new));
+    let prepared = prepared.map(|primary| partition_indexes::prepare_key(plan, primary, side));
+    let done = plan.primaries().next().map(|primary| primary_has(plan, primary, side));
     let steps = prepared.chain([step.on(0..plan.tables.len())]);
     steps.map(|step| Step { done: done.clone(), ..step }).collect()
 }
 
 /// Returns the statements that move a primary key to the new ids, or back to the old ids.
-fn move_primary(plan: &Plan, primary: &Index, new: bool) -> Vec<String> {
-    let index = if new { plan.twin_name(&primary.name) } else { plan.kept_name(&primary.name) };
+fn move_primary(plan: &Plan, primary: &Index, side: Side) -> Vec<String> {
+    let index = if side == Side::New {
+        plan.twin_name(&primary.name)
+    } else {
+        plan.kept_name(&primary.name)
+    };
     if plan.is_partitioned(primary.table) {
         let index = partition_indexes::full_name(plan, primary.table, &index);
         return vec![
             format!("DROP INDEX {index}"),
-            partition_indexes::replace_key(plan, primary, new),
+            partition_indexes::replace_key(plan, primary, side),
         ];
     }
     let name = Postgres.quote(&primary.name);
     vec![
-        bequeath(plan, primary, &index),
+        copy_index_settings(plan, primary, &index),
         format!(
             "ALTER TABLE {} DROP CONSTRAINT {name}, ADD CONSTRAINT {name} PRIMARY KEY USING INDEX {}",
             Postgres.table(plan, primary.table),
@@ -245,12 +255,11 @@ fn move_primary(plan: &Plan, primary: &Index, new: bool) -> Vec<String> {
     ]
 }
 
-/// A query that yields 1 if the primary key is on the new columns. If `new` is false, it tests for
-/// the old columns instead.
-pub(super) fn primary_has(plan: &Plan, primary: &Index, new: bool) -> String {
+/// A query that yields 1 if the primary key is on the columns of this side.
+pub(super) fn primary_has(plan: &Plan, primary: &Index, side: Side) -> String {
     let mut carriers = plan.carriers_of(primary.table);
     let carrier = carriers.find(|c| primary.columns.contains(&c.column.name));
-    let column = carrier.map_or("", |c| if new { &c.new } else { &c.column.name });
+    let column = carrier.map_or("", |carrier| side.column(carrier));
     format!(
         "SELECT 1 FROM pg_constraint k JOIN pg_attribute a ON a.attrelid = k.conrelid AND a.attnum = ANY(k.conkey) \
          WHERE k.contype = 'p' AND k.conrelid = {}::regclass AND a.attname = {}",
@@ -262,7 +271,7 @@ pub(super) fn primary_has(plan: &Plan, primary: &Index, new: bool) -> String {
 // ---- afterwards --------------------------------------------------------------------
 
 /// A query that yields 1 if a table has no such column.
-pub(super) fn lacks(plan: &Plan, table: usize, column: &str) -> String {
+pub(super) fn lacks_column(plan: &Plan, table: usize, column: &str) -> String {
     format!(
         "SELECT 1 WHERE NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = {}::regclass \
          AND attname = {} AND NOT attisdropped)",
@@ -273,15 +282,15 @@ pub(super) fn lacks(plan: &Plan, table: usize, column: &str) -> String {
 
 /// A query that yields 1 once the old ids are gone. The migrated table loses them last.
 pub(super) fn is_contracted(plan: &Plan) -> String {
-    lacks(plan, 0, &plan.key().column.name)
+    lacks_column(plan, 0, &plan.key().column.name)
 }
 
 /// Only the columns are left to rename: the last phase has renamed the indexes and constraints.
 pub(super) fn rename(plan: &Plan) -> Vec<Step> {
     let mut sql = lock_all(plan);
     sql.extend(plan.carriers.iter().map(|carrier| Postgres.rename_statement(plan, carrier)));
-    sql.extend(plan.carriers.iter().map(|carrier| rename_not_null(plan, carrier)));
+    sql.extend((0..plan.carriers.len()).map(|carrier| rename_not_null(plan, carrier, Side::Old)));
     sql.push(routines::recompile());
     let step = Step::moment("give the new columns the old names", sql).on(0..plan.tables.len());
-    vec![step.unless(lacks(plan, 0, &plan.key().new))]
+    vec![step.unless(lacks_column(plan, 0, &plan.key().new))]
 }

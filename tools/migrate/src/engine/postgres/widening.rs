@@ -6,21 +6,25 @@
 //! **Invariant:** no statement of that transaction reads the rows, except in a partition that
 //! has just arrived.
 
-use super::constraints::{allow_null, keep_comments, not_null, rename_not_null, restore_comments};
-use super::indexes::{analyze, bequeath, drop_index, index, succeed};
+use super::constraints::{
+    allow_null, keep_comments, keep_not_null_name, not_null, rename_not_null, restore_comments,
+};
+use super::indexes::{analyze, copy_index_settings, drop_index, index, take_over_name};
 use super::names::{block, create_function, function, literals, trigger};
 use super::new_ids::prepared_star;
-use super::partition_indexes::{pass_names, prepare_key, primaries, replace_key, unprepare_key};
+use super::partition_indexes::{
+    prepare_key, primaries, replace_key, swap_index_names, unprepare_key,
+};
 use super::references::{self, add_reference, drop_reference, validation};
 use super::{
-    Dialect, Postgres, checks, counters, dependents, generated, logical, partitions, recreated,
-    rights, routines, server, steps, trial, triggers,
+    Dialect, Postgres, checks, counters, dependents, firing_order, generated, logical, partitions,
+    recreated, repairs, rights, routines, server, steps, trial, triggers,
 };
 use crate::check::DEPENDENTS;
 use crate::engine::method::Method;
 use crate::engine::reader::{self, Answer, Dependents};
-use crate::engine::{Step, programs};
-use crate::schema::{Breakage, Carrier, Finding, Index, Plan, Property};
+use crate::engine::{Side, Step, programs};
+use crate::schema::{Breakage, Carrier, Finding, Index, Plan, Property, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -86,11 +90,11 @@ impl Method for WiderKey {
         let tables = 0..plan.tables.len();
         // The last phase repeats these steps for the partitions that have arrived since
         // `constrained`.
-        let keys = primaries(plan).map(|primary| prepare_key(plan, primary, true));
+        let keys = primaries(plan).map(|primary| prepare_key(plan, primary, Side::New));
         Ok(match to {
             Phase::Expanded => tables.map(|table| expand(plan, table)).collect(),
             Phase::Constrained => {
-                let indexes = twinned(plan).flat_map(|twin| index(plan, &twin));
+                let indexes = twin_indexes(plan).flat_map(|twin| index(plan, &twin));
                 let required = plan.carriers.iter().filter(|carrier| !carrier.column.nullable);
                 indexes
                     .chain(keys)
@@ -100,7 +104,7 @@ impl Method for WiderKey {
             }
             Phase::Contracted => {
                 let references =
-                    plan.references.iter().flat_map(|it| validation(plan, it, false, false));
+                    plan.references.iter().flat_map(|it| validation(plan, it, Side::Old, None));
                 let checks = tables.flat_map(|table| checks::validations(plan, table));
                 let keys = keys.map(|step| step.unless(is_replaced(plan)));
                 // An earlier release has not analyzed the copies.
@@ -113,11 +117,15 @@ impl Method for WiderKey {
         })
     }
 
+    fn repair(&self, plan: &Plan, repair: &Repair) -> Vec<Step> {
+        repairs::steps(plan, repair)
+    }
+
     fn leave(&self, plan: &Plan, _: &Lanes, from: Phase) -> Result<Vec<Step>, Error> {
         Ok(match from {
             Phase::Expanded => steps::undo_expand(plan),
             Phase::Constrained => {
-                let indexes = twinned(plan).map(|twin| drop_index(plan, &twin));
+                let indexes = twin_indexes(plan).map(|twin| drop_index(plan, &twin));
                 let indexes =
                     indexes.chain(primaries(plan).map(|primary| unprepare_key(plan, primary)));
                 plan.carriers
@@ -144,14 +152,14 @@ fn findings(plan: &Plan) -> Vec<Finding> {
 }
 
 /// The twins of the indexes. The primary key of a partitioned table only needs its pieces.
-fn twinned(plan: &Plan) -> impl Iterator<Item = Index> {
+fn twin_indexes(plan: &Plan) -> impl Iterator<Item = Index> {
     let twins = plan.indexes.iter().map(|original| plan.twin_index(original));
     twins.filter(|twin| !(twin.primary && plan.is_partitioned(twin.table)))
 }
 
 /// A query that yields 1 once the copies have replaced the columns.
 fn is_replaced(plan: &Plan) -> String {
-    steps::lacks(plan, 0, &plan.key().new)
+    steps::lacks_column(plan, 0, &plan.key().new)
 }
 
 fn has_statistics(plan: &Plan) -> String {
@@ -184,25 +192,30 @@ fn replace(plan: &Plan) -> Step {
     let tables = || 0..plan.tables.len();
     let mut sql = partitions::check_latecomers(plan);
     sql.extend(keep_comments(plan));
-    sql.extend(plan.indexes.iter().map(|it| bequeath(plan, it, &plan.twin_name(&it.name))));
+    sql.extend(firing_order::save(plan));
+    sql.extend(
+        plan.indexes.iter().map(|it| copy_index_settings(plan, it, &plan.twin_name(&it.name))),
+    );
     sql.extend(tables().flat_map(|table| triggers::drop_triggers(plan, table)));
     sql.extend(triggers::drop_functions(plan));
-    sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, false)));
-    sql.extend(primaries(plan).map(|primary| replace_key(plan, primary, true)));
-    sql.extend(tables().flat_map(|table| pass_names(plan, table)));
-    for carrier in &plan.carriers {
+    sql.extend(plan.references.iter().map(|reference| drop_reference(plan, reference, Side::Old)));
+    sql.extend(primaries(plan).map(|primary| replace_key(plan, primary, Side::New)));
+    sql.extend(tables().flat_map(|table| swap_index_names(plan, table)));
+    for (number, carrier) in plan.carriers.iter().enumerate() {
         let (table, old) =
             (Postgres.table(plan, carrier.table), Postgres.quote(&carrier.column.name));
         sql.push(rights::copy_comment_and_statistics(plan, carrier));
         sql.push(move_default(plan, carrier));
+        sql.push(keep_not_null_name(plan, number));
         sql.push(format!("ALTER TABLE {table} DROP COLUMN {old}"));
         sql.push(Postgres.rename_statement(plan, carrier));
-        sql.push(rename_not_null(plan, carrier));
+        sql.push(rename_not_null(plan, number, Side::Old));
     }
-    sql.extend(plan.indexes.iter().filter_map(|original| succeed(plan, original)));
-    sql.extend(plan.references.iter().map(|reference| add_reference(plan, reference, false)));
+    sql.extend(plan.indexes.iter().filter_map(|original| take_over_name(plan, original)));
+    sql.extend(plan.references.iter().map(|reference| add_reference(plan, reference, Side::Old)));
     sql.extend(tables().flat_map(|table| checks::replace(plan, table)));
-    sql.extend(restore_comments(plan, false));
+    sql.extend(restore_comments(plan, Side::Old));
+    sql.extend(firing_order::restore(plan, Side::Old));
     sql.push(routines::recompile());
     let title = "replace the columns with their 64-bit copies";
     recreated::locked_around(plan, Step::moment(title, sql).on(tables()).unless(is_replaced(plan)))

@@ -1,6 +1,7 @@
 //! The SQL and the migration steps for SQLite.
 
 mod catalog;
+mod changes;
 mod contents;
 mod definition;
 mod fired;

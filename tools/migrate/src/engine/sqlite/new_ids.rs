@@ -1,6 +1,6 @@
 //! Reads SQLite's schema, and gives a table new ids, in new columns.
 
-use super::{Sqlite, catalog, contents, fired, losses, steps};
+use super::{Sqlite, catalog, changes, contents, fired, losses, steps};
 use crate::engine::Step;
 use crate::engine::fired::Firing;
 use crate::engine::method::Method;
@@ -77,6 +77,10 @@ impl Method for NewIds {
 
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
         Box::pin(programs::readers(session, plan, &[]))
+    }
+
+    fn changed_definitions(&self, plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
+        changes::find(plan, catalog)
     }
 
     fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {

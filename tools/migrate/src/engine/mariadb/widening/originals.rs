@@ -1,6 +1,8 @@
 //! Reads the definitions from which a widening builds its copies, and finds what a copy cannot take
 //! over.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::super::copies::other_engine;
@@ -123,20 +125,26 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
     Ok(())
 }
 
-/// Describes each change of the tables since the plan was made.
-pub(super) async fn changes(session: &mut Session, plan: &Plan) -> Result<Vec<String>, Error> {
+/// Lists each object that has changed since the plan was made, with its change.
+pub(super) async fn changes(
+    session: &mut Session,
+    plan: &Plan,
+) -> Result<Vec<(String, String)>, Error> {
     let (before, now) = (Originals::of(plan)?, Originals::read(session, plan).await?);
     let tables = plan.tables.iter().zip(before.tables.iter().zip(&now.tables));
     let altered = tables.filter(|(_, (before, now))| before.definition != now.definition);
     let mut found: Vec<_> =
-        altered.map(|(table, _)| format!("table {} was altered", table.name)).collect();
+        altered.map(|(table, _)| (format!("table {}", table.name), "was altered".into())).collect();
     for (these, others, how) in
-        [(&before.keys, &now.keys, "removed"), (&now.keys, &before.keys, "added")]
+        [(&before.keys, &now.keys, "was removed"), (&now.keys, &before.keys, "was added")]
     {
         let keys = these.iter().filter(|key| !others.contains(key));
-        found.extend(keys.map(|key| format!("reference {} of {} was {how}", key.name, key.table)));
+        found.extend(
+            keys.map(|key| (format!("reference {} of {}", key.name, key.table), how.into())),
+        );
     }
-    found.extend(obstacles(session, plan).await?.iter().map(|what| format!("{what} was added")));
+    found
+        .extend(obstacles(session, plan).await?.into_iter().map(|what| (what, "was added".into())));
     Ok(found)
 }
 
@@ -243,7 +251,16 @@ async fn foreign_keys(session: &mut Session, plan: &Plan) -> Result<Vec<ForeignK
             is_kept,
         });
     }
-    Ok(keys)
+    Ok(in_firing_order(keys))
+}
+
+/// Arranges foreign keys so that their twins act in the same order as they do. InnoDB runs foreign
+/// keys in the order of their names, and the name of a twin ends in its position in this list.
+fn in_firing_order(mut keys: Vec<ForeignKey>) -> Vec<ForeignKey> {
+    keys.sort_by(|a, b| a.name.cmp(&b.name));
+    let mut positions = Vec::from_iter(0..keys.len());
+    positions.sort_by_key(usize::to_string);
+    BTreeMap::from_iter(positions.into_iter().zip(keys)).into_values().collect()
 }
 
 #[cfg(test)]

@@ -124,7 +124,11 @@ impl TableCopies for MariaDb {
          AND TIMESTAMPDIFF(SECOND, '1970-01-01', CONVERT_TZ(t.trx_started, 'SYSTEM', '+00:00')) * 1000 <= ?"
     }
 
-    fn changes<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Vec<String>> {
+    fn changes<'a>(
+        &self,
+        session: &'a mut Session,
+        plan: &'a Plan,
+    ) -> Answer<'a, Vec<(String, String)>> {
         Box::pin(originals::changes(session, plan))
     }
 }

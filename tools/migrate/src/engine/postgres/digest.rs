@@ -1,0 +1,39 @@
+//! Detects a change of the schema between its last comparison and the step that drops originals.
+
+use super::names::{block, literals};
+use super::{Dialect, Postgres};
+use crate::schema::{Plan, Property};
+
+/// Returns a query for a digest of the old and the new columns, with their indexes, constraints and
+/// defaults. An object that is created again has another object id.
+///
+/// The digest leaves out what the server derives for a partition, which may arrive at any time.
+pub(super) fn query(plan: &Plan) -> String {
+    let columns = plan.carriers.iter().map(|carrier| {
+        let [table, old, new] = literals(plan, carrier);
+        format!("a.attrelid = to_regclass({table}) AND a.attname IN ({old}, {new})")
+    });
+    format!(
+        "SELECT md5(coalesce(string_agg(fact, ',' ORDER BY fact), '')) FROM (SELECT concat_ws(' ', \
+         a.attrelid, a.attnum, a.attnotnull, d.objid, c.relname, i.indisvalid, k.conname, k.condeferrable, \
+         k.condeferred, to_jsonb(k) ->> 'conenforced') AS fact FROM pg_attribute a \
+         LEFT JOIN pg_depend d ON d.refclassid = 'pg_class'::regclass AND d.refobjid = a.attrelid AND d.refobjsubid = a.attnum \
+         AND d.classid IN ('pg_class'::regclass, 'pg_constraint'::regclass, 'pg_attrdef'::regclass) \
+         LEFT JOIN pg_class c ON d.classid = 'pg_class'::regclass AND c.oid = d.objid \
+         LEFT JOIN pg_index i ON i.indexrelid = c.oid \
+         LEFT JOIN pg_constraint k ON d.classid = 'pg_constraint'::regclass AND k.oid = d.objid \
+         WHERE ({}) AND coalesce(k.conparentid, 0) = 0) AS facts",
+        Vec::from_iter(columns).join(" OR ")
+    )
+}
+
+/// Returns a statement that fails unless the schema still has the digest of the plan. The caller must
+/// hold the locks of all tables.
+pub(super) fn guard(plan: &Plan) -> Option<String> {
+    let digest = Postgres.literal(plan.text_of(Property::Digest)?);
+    Some(block(&format!(
+        "BEGIN IF ({}) <> {digest} THEN RAISE EXCEPTION \
+         'the schema has just changed, so this step has done nothing: advance again'; END IF; END",
+        query(plan)
+    )))
+}

@@ -1,0 +1,86 @@
+//! Compares the SQL of tables and indexes with the SQL from which a step would create them again.
+
+use super::definition::{Definition, Item};
+use super::index::{self, uses_value_of};
+use super::parser::parse;
+use super::table::{self, Form};
+use super::tokens::tokens;
+use super::{Dialect, Sqlite};
+use crate::schema::{Catalog, Made, Plan, Property};
+
+/// Lists each changed object, with its change.
+pub(super) fn find(plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
+    let sql_of = |what: Made, name: &str| {
+        let found = catalog.definitions.iter().find(|it| it.what == what && it.name == name);
+        found.map(|definition| definition.sql.as_str())
+    };
+    let mut changes = Vec::new();
+    for (number, table) in plan.tables.iter().enumerate().filter(|_| plan.is_rebuilt()) {
+        let found = sql_of(Made::Table, &table.name).and_then(|sql| parse(sql).ok());
+        let found = found.map(|it| items(plan, number, &it)).unwrap_or_default();
+        // An interrupted command leaves either form, so the one that fits better counts.
+        let forms = [Form::Original, Form::Both];
+        let each = forms
+            .into_iter()
+            .filter_map(|form| Some(compare(&expected(plan, number, form)?, &found)));
+        let fewest = each.min_by_key(Vec::len).unwrap_or_default();
+        changes.extend(
+            fewest
+                .into_iter()
+                .map(|(item, change)| (format!("`{item}` of {}", table.name), change.into())),
+        );
+    }
+    for planned in plan.indexes.iter().filter(|_| plan.is_rebuilt()) {
+        let table = &plan.tables[planned.table].name;
+        let Some(original) = sql_of(Made::Index, &planned.name) else { continue };
+        let (twin, twin_sql) = index::twin(plan, planned);
+        let subject = format!("index {} of {table}", planned.name);
+        if plan.carriers_of(planned.table).any(|it| uses_value_of(original, &it.column.name)) {
+            changes.push((subject, "began to use the values of old ids".into()));
+        } else if plan.has(Property::WholeDefinitions)
+            && sql_of(Made::Index, &twin).is_some_and(|found| words(found) != words(&twin_sql))
+        {
+            changes.push((subject, format!("began to differ from {twin}")));
+        }
+    }
+    changes
+}
+
+/// The columns, constraints and options that a table has in this form.
+fn expected(plan: &Plan, number: usize, form: Form) -> Option<Vec<String>> {
+    let created = table::create(plan, number, form, "expected").ok()?;
+    let mut all = items(plan, number, &parse(created.first()?).ok()?);
+    let added = plan.carriers_of(number).filter(|_| form == Form::Original);
+    all.extend(added.map(|carrier| Sqlite.quote(&carrier.new)));
+    Some(all)
+}
+
+/// The texts of the columns, constraints and options of `plan.tables[number]`. They leave out the types of
+/// the new columns, which are ours.
+fn items(plan: &Plan, number: usize, definition: &Definition) -> Vec<String> {
+    let texts = definition.items.iter().map(|item| match item {
+        Item::Column(column) if plan.carriers_of(number).any(|it| it.new == column.name) => {
+            column.text.replacen(&column.head, &Sqlite.quote(&column.name), 1)
+        }
+        Item::Column(column) => column.text.clone(),
+        Item::Constraint(clause) => clause.text.clone(),
+    });
+    texts.chain([definition.options.clone()]).filter(|text| !text.is_empty()).collect()
+}
+
+/// Lists the items that only one list has.
+fn compare(expected: &[String], found: &[String]) -> Vec<(String, &'static str)> {
+    let only = |these: &[String], others: &[String], change| {
+        let others: Vec<_> = others.iter().map(|it| words(it)).collect();
+        let alone = these.iter().filter(|it| !others.contains(&words(it)));
+        alone.map(|item| (item.clone(), change)).collect::<Vec<_>>()
+    };
+    [only(expected, found, "was removed"), only(found, expected, "was added")].concat()
+}
+
+/// The tokens of some SQL, without the quotes and the letter case of its names.
+fn words(sql: &str) -> Vec<String> {
+    let all = tokens(sql).into_iter();
+    all.map(|token| token.name().map_or(token.text.into(), |name| name.to_ascii_lowercase()))
+        .collect()
+}

@@ -1,0 +1,89 @@
+//! Keeps the plan in step with the app's schema while the phase changes.
+
+use super::{Migration, refresh};
+use crate::engine::Step;
+use crate::evidence::Evidence;
+use crate::schema::{Edit, Plan, Property};
+use crate::survey::{self, Remedy};
+use crate::{Error, Phase, Work, gate, runner};
+
+impl Migration {
+    /// Compares the schema with the plan, and follows the changes that need no adoption.
+    ///
+    /// # Errors
+    /// If another change closes the gate of the phase that `evidence` leads to.
+    pub(super) async fn follow_schema(&mut self, evidence: &mut Evidence) -> Result<(), Error> {
+        if self.state.phase == Phase::Planned {
+            return Ok(());
+        }
+        let (check, differences) =
+            gate::schema::before(&mut self.session, &self.state, evidence.to).await?;
+        gate::pass(evidence.to.name(), std::slice::from_ref(&check), &self.options)?;
+        evidence.add(check);
+        let plan = &mut self.state.plan;
+        for difference in differences.iter().filter(|it| it.remedy == Remedy::Automatic) {
+            difference.edit.iter().for_each(|edit| plan.apply(edit));
+            let steps = plan.steps_of(&difference.repairs.late);
+            evidence.record(runner::carry_out(&mut self.session, &steps, &self.options).await?);
+        }
+        Ok(())
+    }
+
+    /// Compares the schema once more before a phase that drops originals, because the gate and the
+    /// preparing steps may have taken hours. Returns the plan from which to build the steps.
+    ///
+    /// If the engine has a digest of the schema, a step repeats it under its locks, and fails if it
+    /// differs. So the comparison still holds then, but does not prolong the locks.
+    pub(super) async fn plan_to_drop_originals(
+        &mut self,
+        evidence: &mut Evidence,
+    ) -> Result<Plan, Error> {
+        let digest = match self.session.sql().schema_digest(&self.state.plan) {
+            Some(query) => Some(self.session.texts(&query).await?.concat()),
+            None => None,
+        };
+        refresh(&mut self.session, &mut self.state).await?;
+        self.follow_schema(evidence).await?;
+        let mut plan = self.state.plan.clone();
+        plan.set_text(Property::Digest, digest);
+        Ok(plan)
+    }
+
+    /// Runs steps of the last phase on an engine that drops the originals table by table. Compares the
+    /// schema whenever the steps turn to another table, or have copied one, and records each warning.
+    pub(super) async fn drop_in_turn(
+        &mut self,
+        steps: &[Step],
+        evidence: &mut Evidence,
+    ) -> Result<(), Error> {
+        for steps in steps.chunk_by(|a, b| a.tables == b.tables && a.work == Work::Schema) {
+            if !steps[0].tables.is_empty() {
+                let catalog = self.session.sql().catalog(&mut self.session).await?;
+                let differences =
+                    survey::differences(&mut self.session, &self.state, &catalog).await?;
+                evidence.add(gate::schema::verdict(&self.state, evidence.to, &differences));
+            }
+            evidence.record(runner::carry_out(&mut self.session, steps, &self.options).await?);
+        }
+        Ok(())
+    }
+
+    /// A rollback from `swapped` may create the foreign keys again from the plan. So the plan first
+    /// learns which ones the app has changed or dropped.
+    pub(super) async fn follow_foreign_keys(&mut self) -> Result<(), Error> {
+        let sql = self.session.sql();
+        if self.state.phase != Phase::Swapped || !sql.facts().swap_drops_index {
+            return Ok(());
+        }
+        let catalog = sql.catalog(&mut self.session).await?;
+        let differences = survey::differences(&mut self.session, &self.state, &catalog).await?;
+        for edit in differences.iter().filter_map(|difference| difference.edit.as_ref()) {
+            // The steps find a foreign key by its planned name.
+            if matches!(edit, Edit::ForeignKey { name, now, .. } if now.as_ref().is_none_or(|it| it.name == *name))
+            {
+                self.state.plan.apply(edit);
+            }
+        }
+        Ok(())
+    }
+}

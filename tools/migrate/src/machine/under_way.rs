@@ -1,0 +1,67 @@
+//! Runs the steps of a phase change, and records that they have begun.
+
+use super::Migration;
+use crate::engine::Step;
+use crate::evidence::Evidence;
+use crate::schema::Plan;
+use crate::store::{self, Note, Transition};
+use crate::{Error, Phase, runner};
+
+impl Migration {
+    /// Stores the phase that `evidence` leads to in `under_way`, and then runs the steps.
+    ///
+    /// After a crash, `under_way` tells the next operator which steps may be half done. If it is the
+    /// last phase, which drops the old ids, `under_way` also prevents a rollback.
+    pub(super) async fn carry_out(
+        &mut self,
+        steps: &[Step],
+        evidence: &mut Evidence,
+    ) -> Result<(), Error> {
+        if steps.is_empty() {
+            return Ok(());
+        }
+        let to = evidence.to;
+        let begins = self.state.under_way != Some(to);
+        self.options.pass("before it is under way")?;
+        if begins {
+            let plan = self.state.plan.clone();
+            self.store_under_way(Some(to), &plan, &format!("under way to {to}")).await?;
+        }
+        // Steps that generate their statements only prepare the first real step.
+        let real = steps.iter().position(|step| step.generator().is_none()).unwrap_or(0);
+        let (first, others) = steps.split_at(real + 1);
+        match runner::carry_out(&mut self.session, first, &self.options).await {
+            Ok(done) => evidence.record(done),
+            Err(error) => {
+                // The last phase drops the old ids, so `under_way` forbids a rollback once that
+                // phase has begun. But if its first step fails and is atomic, nothing has been
+                // dropped yet. In that case, clear `under_way` to allow a rollback again. Skip this
+                // if a test is simulating a crash.
+                let nothing_dropped = first[real].is_whole() && !error.is_failpoint();
+                if begins && to.is_destructive() && nothing_dropped {
+                    let plan = self.state.plan.clone();
+                    let _ = self.store_under_way(None, &plan, "nothing was dropped").await;
+                }
+                return Err(error);
+            }
+        }
+        if to.is_destructive() && !self.session.sql().facts().ddl_in_transactions {
+            return self.drop_in_turn(others, evidence).await;
+        }
+        evidence.record(runner::carry_out(&mut self.session, others, &self.options).await?);
+        Ok(())
+    }
+
+    pub(super) async fn store_under_way(
+        &mut self,
+        under_way: Option<Phase>,
+        plan: &Plan,
+        event: &str,
+    ) -> Result<(), Error> {
+        let entry = Note::new(&self.options, event, "");
+        let transition =
+            Transition { phase: self.state.phase, under_way, plan, resets_shadow_reads: false };
+        self.state = store::shift(&mut self.session, &self.state, &transition, &entry).await?;
+        Ok(())
+    }
+}

@@ -1,0 +1,194 @@
+//! How a running migration follows a change of the app's schema. An [`Edit`] changes the plan, and a
+//! [`Repair`] changes the side of the schema that the app has left as it was.
+//!
+//! In all types here, a `table` is a position in `plan.tables`, and a `carrier` in `plan.carriers`.
+
+use serde::{Deserialize, Serialize};
+
+use super::fingerprint::index_fact;
+use super::{Index, Plan, Property, Reference, Setting};
+
+/// An index as a plan records it.
+#[derive(Clone, Debug)]
+pub(crate) struct PlannedIndex {
+    pub(crate) index: Index,
+    /// The text of [`Property::Shape`].
+    pub(crate) shape: Option<String>,
+}
+
+/// A change of a plan.
+#[derive(Clone, Debug)]
+pub(crate) enum Edit {
+    /// Replaces the index with this name, or removes it.
+    Index {
+        table: usize,
+        name: String,
+        now: Option<PlannedIndex>,
+    },
+    /// Replaces the foreign key with this name, or removes it.
+    ForeignKey {
+        table: usize,
+        name: String,
+        now: Option<Reference>,
+    },
+    Nullable {
+        carrier: usize,
+        nullable: bool,
+    },
+    /// Records the value that a setting has on both columns of a carrier.
+    Setting {
+        carrier: usize,
+        setting: Setting,
+        value: Option<String>,
+    },
+}
+
+/// A change of the database. Its names are those in the database, of originals or of twins. If it
+/// creates something, the edited plan has the definition.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Repair {
+    RenameIndex {
+        table: usize,
+        from: String,
+        to: String,
+    },
+    DropIndex {
+        table: usize,
+        name: String,
+    },
+    /// Creates the original of a planned index. Missing twins need no repair: each adoption builds them.
+    CreateIndex {
+        table: usize,
+        name: String,
+    },
+    RenameForeignKey {
+        table: usize,
+        from: String,
+        to: String,
+    },
+    DropForeignKey {
+        table: usize,
+        name: String,
+    },
+    /// Creates the original of a planned foreign key.
+    CreateForeignKey {
+        table: usize,
+        name: String,
+    },
+    ValidateForeignKey {
+        table: usize,
+        name: String,
+    },
+    /// Lets the old or the new `column` of a carrier allow or refuse NULL, as the plan says.
+    SetNullable {
+        carrier: usize,
+        column: String,
+    },
+    /// Gives the new column of a carrier a setting, or removes the setting.
+    CopySetting {
+        carrier: usize,
+        setting: Setting,
+        value: Option<String>,
+    },
+}
+
+/// The repairs of an adoption. The plan stores them until they are done. Otherwise the outdated side
+/// would look like the app's latest change after an interruption.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Repairs {
+    /// These run first, and free names.
+    pub(crate) early: Vec<Repair>,
+    /// These run once the triggers follow the edited plan, and the new twins of indexes exist.
+    pub(crate) late: Vec<Repair>,
+    /// Whether the triggers depend on something that has changed.
+    pub(crate) replaces_triggers: bool,
+}
+
+impl Repairs {
+    pub(crate) fn extend(&mut self, other: &Self) {
+        self.early.extend_from_slice(&other.early);
+        self.late.extend_from_slice(&other.late);
+        self.replaces_triggers |= other.replaces_triggers;
+    }
+
+    /// Whether a repair drops or renames the index with this name.
+    pub(crate) fn removes_index(&self, of: usize, index: &str) -> bool {
+        self.early.iter().chain(&self.late).any(|repair| {
+            matches!(repair, Repair::RenameIndex { table, from: name, .. }
+                | Repair::DropIndex { table, name } if *table == of && name == index)
+        })
+    }
+
+    /// Whether a repair drops or renames the foreign key with this name.
+    pub(crate) fn removes_foreign_key(&self, of: usize, foreign_key: &str) -> bool {
+        self.early.iter().any(|repair| {
+            matches!(repair, Repair::RenameForeignKey { table, from: name, .. }
+                | Repair::DropForeignKey { table, name } if *table == of && name == foreign_key)
+        })
+    }
+}
+
+impl Plan {
+    pub(crate) fn apply(&mut self, edit: &Edit) {
+        match edit.clone() {
+            Edit::Index { table, name, now } => self.replace_index(table, &name, now),
+            Edit::ForeignKey { table, name, now } => self.replace_foreign_key(table, &name, now),
+            Edit::Nullable { carrier, nullable } => {
+                self.carriers[carrier].column.nullable = nullable;
+            }
+            Edit::Setting { carrier, setting, value } => {
+                let mut settings = self.settings(carrier);
+                settings.remove(&setting);
+                settings.extend(value.map(|value| (setting, value)));
+                self.record_settings(carrier, &settings);
+            }
+        }
+    }
+
+    /// The repairs that an unfinished adoption still has to make.
+    pub(crate) fn repairs(&self) -> Repairs {
+        self.json_of(Property::Repairs).unwrap_or_default()
+    }
+
+    /// Finds a planned index by the name of its original.
+    pub(crate) fn index_named(&self, table: usize, name: &str) -> Option<&Index> {
+        self.indexes.iter().find(|index| index.table == table && index.name == name)
+    }
+
+    /// Finds a planned foreign key by the name of its original.
+    pub(crate) fn foreign_key_named(&self, table: usize, name: &str) -> Option<&Reference> {
+        self.references.iter().find(|reference| reference.table == table && reference.name == name)
+    }
+
+    fn replace_index(&mut self, table: usize, name: &str, now: Option<PlannedIndex>) {
+        let found = self.indexes.iter().position(|it| it.table == table && it.name == name);
+        let Some(position) = found else { return };
+        self.set(Property::Shape(table, name), false);
+        if now.as_ref().is_none_or(|now| now.index.name != name) {
+            self.set(Property::Mark(table, name), false);
+            self.fingerprint.remove(&index_fact(name, &self.tables[table]));
+        }
+        match now {
+            Some(PlannedIndex { index, shape }) => {
+                self.set_text(Property::Shape(table, &index.name), shape);
+                self.indexes[position] = index;
+            }
+            None => drop(self.indexes.remove(position)),
+        }
+    }
+
+    fn replace_foreign_key(&mut self, table: usize, name: &str, now: Option<Reference>) {
+        let found = self.references.iter().position(|it| it.table == table && it.name == name);
+        let Some(position) = found else { return };
+        let before = self.references.remove(position);
+        let is_not_valid = self.is_not_valid(&before);
+        self.set(Property::NotValid(table, name), false);
+        if let Some(now) = now {
+            self.set(Property::NotValid(table, &now.name), is_not_valid);
+            self.references.insert(position, now);
+        }
+        for column in &before.columns {
+            self.set(Property::HadForeignKey(table, column), true);
+        }
+    }
+}

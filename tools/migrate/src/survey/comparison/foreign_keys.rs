@@ -1,0 +1,254 @@
+//! Compares the foreign keys between columns of ids.
+
+use super::outcome::{Changed, Fate, Found, Outcome, fates, final_name, outcome, renames};
+use super::{Addition, Comparison, Difference, Presence, Remedy};
+use crate::Phase;
+use crate::engine::dialect;
+use crate::schema::{
+    Catalog, Edit, Index, Plan, Reference, Repair, reference_definition, reference_fact,
+};
+
+impl Comparison<'_> {
+    pub(super) fn foreign_keys(&self) -> Vec<Difference> {
+        let mut differences = Vec::new();
+        // The names of the originals that belong to a planned foreign key, with their tables.
+        let mut matched = Vec::new();
+        for table in (0..self.plan.tables.len()).filter(|_| !self.has_table_sql()) {
+            let planned =
+                Vec::from_iter(self.plan.references.iter().filter(|it| it.table == table));
+            let (of_originals, names) = self.fates_of_originals(table, &planned);
+            matched.extend(names.into_iter().map(|name| (table, name)));
+            let expected =
+                planned.iter().map(|it| (self.plan.twin_name(&it.name), definition(self.plan, it)));
+            let mut twins = twins(self.plan, self.catalog, table);
+            let of_twins = fates(&Vec::from_iter(expected), &mut twins, self.twin_foreign_keys());
+            for ((planned, original), twin) in planned.iter().zip(of_originals).zip(of_twins) {
+                differences.extend(self.foreign_key(planned, original, twin));
+            }
+        }
+        for added in self.catalog.references.iter().filter(|it| self.is_added(it, &matched)) {
+            differences.push(Difference::added(Addition::foreign_key(
+                &self.catalog.tables[added.table],
+                &added.name,
+            )));
+        }
+        differences
+    }
+
+    /// Returns the fate of the original of each planned foreign key of a table, and the names that these
+    /// originals have now.
+    fn fates_of_originals(
+        &self,
+        table: usize,
+        planned: &[&Reference],
+    ) -> (Vec<Fate<Reference>>, Vec<String>) {
+        let presence = self.original_foreign_keys();
+        let mut unmatched = originals(self.plan, self.catalog, table);
+        let mut names = Vec::from_iter(unmatched.iter().map(|it| it.name.clone()));
+        let expected = planned.iter().map(|it| (it.name.clone(), definition(self.plan, it)));
+        let mut fates = fates(&Vec::from_iter(expected), &mut unmatched, presence);
+        for (planned, fate) in planned.iter().zip(&mut fates) {
+            if presence == Presence::Uncertain && !names.contains(&planned.name) {
+                *fate = replacement(self.plan, planned, &mut unmatched);
+            }
+        }
+        names.retain(|name| !unmatched.iter().any(|it| it.name == *name));
+        (fates, names)
+    }
+
+    /// On PostgreSQL, the transaction that moves the primary keys also drops the original foreign keys.
+    fn original_foreign_keys(&self) -> Presence {
+        let is_on_old_ids = |primary: &Index| {
+            let found = self.catalog.index(&self.plan.tables[primary.table], &primary.name);
+            found.is_some_and(|it| self.has_old_ids(it.index.table, &it.index.columns))
+        };
+        let has_swapped = self.state.phase >= Phase::Swapped
+            || self.state.under_way == Some(Phase::Swapped)
+                && !self.plan.primaries().any(is_on_old_ids);
+        match has_swapped && dialect(self.plan.engine).facts().swap_drops_index {
+            true => Presence::Uncertain,
+            false => self.originals(),
+        }
+    }
+
+    fn twin_foreign_keys(&self) -> Presence {
+        match self.twins() {
+            _ if self.plan.widens() => Presence::None,
+            // The swap adds the foreign keys of partitioned tables in several steps.
+            Presence::All if self.state.under_way.is_some() => Presence::Uncertain,
+            presence => presence,
+        }
+    }
+
+    /// Whether a foreign key of the catalog refers to old ids, and the plan lacks it.
+    fn is_added(&self, found: &Reference, matched: &[(usize, String)]) -> bool {
+        let whole = self.catalog.whole(found.table);
+        let table = self.plan.place(&self.catalog.tables[whole]);
+        let is_planned = |it: &Reference| Some(it.table) == table && it.columns == found.columns;
+        // The names of these foreign keys tell nothing: they are made up, or belong to a partition.
+        let is_known = match self.has_table_sql() || whole != found.table {
+            true => self.plan.references.iter().any(is_planned),
+            false => matched.iter().any(|(it, name)| Some(*it) == table && *name == found.name),
+        };
+        // The check for foreign keys outside the migration reports those of other partitioned tables.
+        let is_outside = self.catalog.is_partitioned(found.table)
+            && !self.plan.holds_old_ids(&self.catalog.tables[whole], &found.columns);
+        self.has_old_ids(found.to, &found.to_columns) && !is_known && !is_outside
+    }
+
+    fn foreign_key(
+        &self,
+        planned: &Reference,
+        original: Fate<Reference>,
+        twin: Fate<Reference>,
+    ) -> Option<Difference> {
+        let (table, name) = (planned.table, &planned.name);
+        let twin_name = self.plan.twin_name(name);
+        let subjects = [name, &twin_name].map(|it| reference_fact(it, &self.plan.tables[table]));
+        let (changed, fate) = match outcome(self.plan, &subjects, original, twin) {
+            Outcome::Unchanged => return self.validation(planned),
+            Outcome::Conflict(conflict) => return Some(*conflict),
+            Outcome::Follow(changed, fate) => (changed, fate),
+        };
+        let subject = subjects[usize::from(changed == Changed::Twin)].clone();
+        let mut difference = Difference::new(subject, fate.describe(), Remedy::Adopt);
+        let outdated = match changed {
+            Changed::Original => Some(twin_name),
+            Changed::Twin => Some(name.clone()),
+            Changed::Both => None,
+        };
+        let drop = outdated.map(|name| Repair::DropForeignKey { table, name });
+        let now = match fate {
+            Fate::Kept | Fate::Removed => {
+                difference.repairs.early.extend(drop);
+                None
+            }
+            Fate::Renamed(chosen) => {
+                let each = renames(self.plan, changed, name, &chosen).into_iter();
+                let each = each.map(|(from, to)| Repair::RenameForeignKey { table, from, to });
+                difference.repairs.early.extend(each);
+                Some(Reference { name: final_name(self.plan, changed, &chosen), ..planned.clone() })
+            }
+            Fate::Changed { now, .. } => {
+                difference.repairs.early.extend(drop);
+                let mut now = now.planned?;
+                if changed == Changed::Original {
+                    difference.addition =
+                        Some(Addition::foreign_key(&self.plan.tables[table], &now.name));
+                } else {
+                    now.name.clone_from(name);
+                }
+                if changed == Changed::Twin && self.original_foreign_keys() == Presence::All {
+                    let create = Repair::CreateForeignKey { table, name: name.clone() };
+                    difference.repairs.late.push(create);
+                }
+                if !self.has_details()
+                    && *planned == (Reference { cleared: Vec::new(), ..now.clone() })
+                {
+                    difference = difference.into_warning();
+                }
+                Some(now)
+            }
+        };
+        difference.repairs.replaces_triggers = true;
+        difference.edit = Some(Edit::ForeignKey { table, name: name.clone(), now });
+        Some(difference)
+    }
+
+    /// Returns a difference if the app has validated a foreign key whose twin is NOT VALID.
+    fn validation(&self, planned: &Reference) -> Option<Difference> {
+        let (table, twin) = (&self.plan.tables[planned.table], self.plan.twin_name(&planned.name));
+        let is_valid = |name: &str| {
+            let found = self.catalog.foreign_key(table, name)?;
+            Some(!self.catalog.unvalidated.contains(&(found.table, name.to_owned())))
+        };
+        if self.twin_foreign_keys() != Presence::All
+            || !is_valid(&planned.name)?
+            || is_valid(&twin)?
+        {
+            return None;
+        }
+        let subject = reference_fact(&planned.name, table);
+        let mut difference = Difference::new(subject, "was validated", Remedy::Automatic);
+        difference
+            .repairs
+            .late
+            .push(Repair::ValidateForeignKey { table: planned.table, name: twin });
+        Some(difference)
+    }
+}
+
+/// After the last phase, gives the planned foreign keys the definitions that their twins have now. An
+/// engine that cannot rename a foreign key creates it again from the plan.
+pub(crate) fn follow_twins(plan: &mut Plan, catalog: &Catalog) {
+    for Reference { table, name, .. } in plan.references.clone() {
+        let Some(twin) = catalog.foreign_key(&plan.tables[table], &plan.twin_name(&name)) else {
+            continue;
+        };
+        if let Some(twin) = in_plan(plan, catalog, twin) {
+            let now = Reference { name: name.clone(), ..plan.mirrored().twin_reference(&twin) };
+            plan.apply(&Edit::ForeignKey { table, name, now: Some(now) });
+        }
+    }
+}
+
+/// Once the migration has dropped an original, the app can only add its successor, perhaps under
+/// another name. So a foreign key between the same columns replaces the planned one.
+fn replacement(
+    plan: &Plan,
+    planned: &Reference,
+    unmatched: &mut Vec<Found<Reference>>,
+) -> Fate<Reference> {
+    let is_successor = |found: &mut Found<Reference>| {
+        found
+            .planned
+            .as_ref()
+            .is_some_and(|it| it.columns == planned.columns && it.to == planned.to)
+    };
+    match unmatched.extract_if(.., is_successor).next() {
+        Some(now) => Fate::Changed { before: definition(plan, planned), now },
+        None => Fate::Kept,
+    }
+}
+
+fn definition(plan: &Plan, reference: &Reference) -> String {
+    reference_definition(reference, &plan.tables[reference.to])
+}
+
+/// Returns a foreign key of the catalog with the plan's numbers for its tables.
+fn in_plan(plan: &Plan, catalog: &Catalog, found: &Reference) -> Option<Reference> {
+    let table = plan.place(&catalog.tables[found.table])?;
+    Some(Reference { table, to: plan.place(&catalog.tables[found.to])?, ..found.clone() })
+}
+
+/// The foreign keys of `plan.tables[table]` that lead from old ids to old ids, and that need no
+/// further column to be migrated.
+fn originals(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
+    let links_ids = |it: &Reference| {
+        let holds = |table, column: &String| plan.twin(table, column) != column;
+        let mut pairs = it.columns.iter().zip(&it.to_columns);
+        pairs.clone().any(|(_, to)| holds(it.to, to))
+            && pairs.all(|(from, to)| holds(table, from) || !holds(it.to, to))
+    };
+    let all = catalog.references.iter().filter_map(|it| in_plan(plan, catalog, it));
+    all.filter(|it| it.table == table && links_ids(it)).map(|it| found(plan, it)).collect()
+}
+
+/// Like `originals`, for the new ids. The definitions name the old columns.
+fn twins(plan: &Plan, catalog: &Catalog, table: usize) -> Vec<Found<Reference>> {
+    let mirrored = plan.mirrored();
+    let twins = originals(&mirrored, catalog, table).into_iter().filter_map(|it| it.planned);
+    let in_old_names =
+        |it: Reference| Reference { name: it.name.clone(), ..mirrored.twin_reference(&it) };
+    twins.map(|twin| found(plan, in_old_names(twin))).collect()
+}
+
+fn found(plan: &Plan, reference: Reference) -> Found<Reference> {
+    let definition = definition(plan, &reference);
+    Found {
+        name: reference.name.clone(),
+        shared: definition.clone(),
+        definition,
+        planned: Some(reference),
+    }
+}

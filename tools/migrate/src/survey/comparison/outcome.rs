@@ -1,0 +1,127 @@
+//! Decides what has become of an index or a foreign key, and which side the migration follows.
+
+use super::{Difference, Presence, Remedy};
+use crate::schema::Plan;
+
+/// An index or a foreign key that exists in the database.
+#[derive(Clone)]
+pub(super) struct Found<T> {
+    pub(super) name: String,
+    /// The whole definition without the name, in terms of the old columns.
+    pub(super) definition: String,
+    /// The part of the definition that an original and its twin have in common.
+    pub(super) shared: String,
+    /// What the plan would record for it. `None` if it cannot be copied to the other side.
+    pub(super) planned: Option<T>,
+}
+
+/// What has become of an original or of a twin.
+pub(super) enum Fate<T> {
+    Kept,
+    Removed,
+    /// The definition is the same, and this is the new name.
+    Renamed(String),
+    Changed {
+        before: String,
+        now: Found<T>,
+    },
+}
+
+impl<T> Fate<T> {
+    pub(super) fn describe(&self) -> String {
+        match self {
+            Self::Kept => "is unchanged".into(),
+            Self::Removed => "was removed".into(),
+            Self::Renamed(name) => format!("was renamed to {name}"),
+            Self::Changed { before, now } => format!("changed from {before} to {}", now.definition),
+        }
+    }
+}
+
+/// Returns the fate of each expected object, given by its name and definition. Removes from `found`
+/// the objects that it has matched.
+pub(super) fn fates<T>(
+    expected: &[(String, String)],
+    found: &mut Vec<Found<T>>,
+    presence: Presence,
+) -> Vec<Fate<T>> {
+    let mut take = |is_it: &dyn Fn(&Found<T>) -> bool| {
+        let position = found.iter().position(is_it).filter(|_| presence != Presence::None)?;
+        Some(found.remove(position))
+    };
+    // Match all names first, so that an equal neighbour does not pass for a renamed object.
+    let by_name: Vec<_> = expected.iter().map(|(name, _)| take(&|it| it.name == *name)).collect();
+    let each = expected.iter().zip(by_name).map(|((_, definition), by_name)| match by_name {
+        Some(now) if now.definition == *definition => Fate::Kept,
+        Some(now) => Fate::Changed { before: definition.clone(), now },
+        None if presence != Presence::All => Fate::Kept,
+        None => take(&|it| it.definition == *definition)
+            .map_or(Fate::Removed, |it| Fate::Renamed(it.name)),
+    });
+    each.collect()
+}
+
+/// The sides on which the app has made a change.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Changed {
+    Original,
+    Twin,
+    /// The app has made the same change on both sides.
+    Both,
+}
+
+/// The result of comparing the fates of an original and of its twin.
+pub(super) enum Outcome<T> {
+    Unchanged,
+    Follow(Changed, Fate<T>),
+    Conflict(Box<Difference>),
+}
+
+/// Chooses the side to follow. `subjects` name the original and the twin in messages.
+pub(super) fn outcome<T>(
+    plan: &Plan,
+    [subject, twin_subject]: &[String; 2],
+    original: Fate<T>,
+    twin: Fate<T>,
+) -> Outcome<T> {
+    let agree = match (&original, &twin) {
+        (Fate::Kept, Fate::Kept) => return Outcome::Unchanged,
+        (_, Fate::Kept) => return Outcome::Follow(Changed::Original, original),
+        (Fate::Kept, _) => return Outcome::Follow(Changed::Twin, twin),
+        (Fate::Removed, Fate::Removed) => true,
+        (Fate::Renamed(name), Fate::Renamed(twin)) => plan.twin_name(name) == *twin,
+        (Fate::Changed { now, .. }, Fate::Changed { now: twin, .. }) => now.shared == twin.shared,
+        _ => false,
+    };
+    if agree {
+        return Outcome::Follow(Changed::Both, original);
+    }
+    let change = format!("{}, but {twin_subject} {}", original.describe(), twin.describe());
+    Outcome::Conflict(Box::new(Difference::new(subject.clone(), change, Remedy::Reconcile)))
+}
+
+/// Returns the name that an object has in the end, if the app has renamed its `changed` side to
+/// `name`. A twin that keeps the suffix of twins loses it then.
+pub(super) fn final_name(plan: &Plan, changed: Changed, name: &str) -> String {
+    let stem = name.strip_suffix(&plan.suffix).filter(|_| changed == Changed::Twin);
+    stem.filter(|stem| !stem.is_empty()).unwrap_or(name).into()
+}
+
+/// Lists the renames, from and to, after which an original has the name `to`, and its twin has the
+/// matching name. `from` is the planned name, and the app has renamed the `changed` side to `chosen`.
+pub(super) fn renames(
+    plan: &Plan,
+    changed: Changed,
+    from: &str,
+    chosen: &str,
+) -> Vec<(String, String)> {
+    let to = final_name(plan, changed, chosen);
+    let mut renames = match changed {
+        Changed::Original => vec![(plan.twin_name(from), plan.twin_name(&to))],
+        // The twin goes first, because it may have the name that the original needs.
+        Changed::Twin => vec![(chosen.into(), plan.twin_name(&to)), (from.into(), to)],
+        Changed::Both => Vec::new(),
+    };
+    renames.retain(|(from, to)| from != to);
+    renames
+}

@@ -45,6 +45,11 @@ async fn a_user_can_be_deleted_in_every_phase(engine: Engine) {
     for target in [flakes()].into_iter().chain(widening) {
         let schema = schema(["a_trolleys", "b_orders"], engine);
         let mut trial = Trial::of(engine, &schema, "users", target).await;
+        if trial.session.is_mysql() {
+            // MySQL promises no order, so the plan can only name the foreign keys.
+            trial.assert_finding("", "unless a_trolleys of trolleys acts before b_orders").await;
+            continue;
+        }
         let mut migration = trial.begin(&["unlinked"]).await;
         let mut user = 0;
         let mut delete = async |phase: Phase| {

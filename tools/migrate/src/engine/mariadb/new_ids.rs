@@ -27,6 +27,7 @@ impl Method for NewIds {
         Box::pin(async {
             plan.findings.extend(cascades::findings(plan));
             plan.findings.extend(cascades::reordered(plan));
+            cascades::find_order_dependent(session, plan).await?;
             server::inspect(session, plan).await?;
             plan.findings.extend(defaults::findings(plan));
             ids_are_uuids(plan)?;

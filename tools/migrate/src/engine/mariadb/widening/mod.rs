@@ -18,7 +18,7 @@ use rows::Mode;
 use super::alter::ONLINE;
 use super::lookup::{has_index, has_reference, has_table, next_number};
 use super::new_ids::prepared;
-use super::{Dialect, MariaDb, dependents, flavor, server};
+use super::{Dialect, MariaDb, cascades, dependents, flavor, server};
 use crate::engine::method::Method;
 use crate::engine::reader::{self, Answer, Dependents};
 use crate::engine::step::none_of;
@@ -46,6 +46,7 @@ impl Method for WiderKey {
     fn complete<'a>(&self, session: &'a mut Session, plan: &'a mut Plan) -> Answer<'a, ()> {
         Box::pin(async {
             server::inspect(session, plan).await?;
+            cascades::find_order_dependent(session, plan).await?;
             originals::inspect(session, plan).await
         })
     }

@@ -1,7 +1,10 @@
-//! Finds composite foreign keys whose ON UPDATE CASCADE would fail during the migration.
+//! Finds foreign keys whose cascades could fail during the migration.
 
+use super::catalog;
+use crate::Error;
 use crate::check::CASCADES;
-use crate::schema::{Finding, Plan, Reference};
+use crate::schema::{Catalog, Finding, Plan, Reference};
+use crate::session::Session;
 
 /// Findings about foreign keys of several columns with ON UPDATE CASCADE.
 ///
@@ -29,4 +32,78 @@ pub(super) fn findings(plan: &Plan) -> Vec<Finding> {
         Finding::stop(CASCADES, what)
     };
     cascades.filter(shares_a_column).map(finding).collect()
+}
+
+/// Findings about cascades whose twins act in another order.
+///
+/// InnoDB runs the foreign keys to a table in the order of their names. A suffix changes that order
+/// if one name begins with another one. A DELETE may rely on the first cascade to remove the rows that
+/// would block the second foreign key.
+pub(super) fn reordered(plan: &Plan) -> Vec<Finding> {
+    let cascades =
+        plan.references.iter().filter(|it| it.clauses.contains("ON DELETE") && !plan.keep_key);
+    let pairs =
+        cascades.flat_map(|first| plan.references.iter().map(move |second| (first, second)));
+    let is_reordered = |(first, second): &(&Reference, &Reference)| {
+        first.to == second.to
+            && first.table != second.table
+            && first.name < second.name
+            && plan.twin_name(&first.name) > plan.twin_name(&second.name)
+    };
+    let finding = |(first, second): (&Reference, &Reference)| {
+        let [first, second] =
+            [first, second].map(|it| format!("{} of {}", it.name, plan.tables[it.table].name));
+        Finding::care(format!(
+            "{first} acts before {second}, but their twins act in the other order until the rename: if \
+             a DELETE relies on the order, give them names that differ before the end of the shorter one"
+        ))
+    };
+    pairs.filter(is_reordered).map(finding).collect()
+}
+
+/// On MySQL, adds a finding for each pair of cascades on whose order a DELETE can depend. In 9.6,
+/// the names do not decide that order, and altering a table can change it.
+pub(super) async fn find_order_dependent(
+    session: &mut Session,
+    plan: &mut Plan,
+) -> Result<(), Error> {
+    if !session.is_mysql() {
+        return Ok(());
+    }
+    let catalog = catalog::read(session).await?;
+    let is_planned = |it: &&Reference| plan.place(&catalog.tables[it.table]).is_some();
+    let cascades =
+        Vec::from_iter(catalog.references.iter().filter(|it| deletes_rows(it)).filter(is_planned));
+    for first in &cascades {
+        for second in cascades.iter().filter(|it| it.to == first.to && it.table != first.table) {
+            let [from, to] = [first, second].map(|it| emptied_tables(&catalog, it.table));
+            let blocks = |it: &&Reference| {
+                !it.clauses.contains("ON DELETE") && from.contains(&it.table) && to.contains(&it.to)
+            };
+            let Some(blocking) = catalog.references.iter().find(blocks) else { continue };
+            let [first, second, blocking] = [*first, *second, blocking]
+                .map(|it| format!("{} of {}", it.name, catalog.tables[it.table].name));
+            plan.findings.push(Finding::care(format!(
+                "{blocking} can refuse a DELETE unless {first} acts before {second}, and the migration \
+                 may change their order for good: give it an ON DELETE action, or delete its rows first"
+            )));
+        }
+    }
+    Ok(())
+}
+
+fn deletes_rows(reference: &Reference) -> bool {
+    reference.clauses.contains("ON DELETE CASCADE")
+}
+
+/// Lists `table`, and the tables from which a DELETE in it removes rows through cascades.
+fn emptied_tables(catalog: &Catalog, table: usize) -> Vec<usize> {
+    let mut tables = vec![table];
+    let leads_on = |it: &Reference, tables: &[usize]| {
+        deletes_rows(it) && tables.contains(&it.to) && !tables.contains(&it.table)
+    };
+    while let Some(next) = catalog.references.iter().find(|it| leads_on(it, &tables)) {
+        tables.push(next.table);
+    }
+    tables
 }

@@ -43,7 +43,7 @@ impl Process {
 
     fn ask(&mut self, line: &str) -> String {
         self.send(line);
-        self.receive().expect("an answer")
+        self.receive().unwrap()
     }
 }
 
@@ -100,7 +100,7 @@ fn exchange_messages(store: &str, empty: impl Fn()) {
         if step % 40 == 0 {
             let far = ahead::<Lamport>(Duration::from_secs(3_600));
             let answer = clock.ask(&format!("{far} 1"));
-            let reply = answer.strip_prefix("refused ").expect("a refusal").parse().unwrap();
+            let reply = answer.strip_prefix("refused ").unwrap().parse().unwrap();
             assert!(message < reply && reply < far && seen.insert(reply));
         }
         if step == 58 {
@@ -185,7 +185,7 @@ fn eight_replicas_make_ids_for_all_shards() {
         }
         for (index, replica) in replicas.iter_mut().enumerate() {
             let is_killed = index % 4 == round;
-            check(&replica.receive().expect("an id"));
+            check(&replica.receive().unwrap());
             if is_killed {
                 replica.child.kill().unwrap();
             }

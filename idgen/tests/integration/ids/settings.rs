@@ -3,6 +3,7 @@
 use std::time::Duration;
 use std::{fs, thread};
 
+use idgen::clock::{Clock, SystemClock};
 use idgen::prelude::*;
 use idgen::{ErrorKind, OpenError, Place, Recipe};
 use tempfile::tempdir;
@@ -11,7 +12,7 @@ use super::{OwnRandom, block_on};
 
 #[track_caller]
 fn assert_invalid<H>(opened: Result<H, OpenError>, words: &[&str]) {
-    let error = opened.err().expect("an error");
+    let error = opened.err().unwrap();
     assert_eq!(error.kind(), ErrorKind::Invalid, "{error}");
     assert!(words.iter().all(|word| error.to_string().contains(word)), "{error}");
 }
@@ -59,7 +60,7 @@ fn the_wait_the_drift_and_the_spread_reach_the_generator() {
             let builder = Ids::<Sonyflake>::builder().max_drift(Duration::from_millis(500));
             let ids = builder.max_wait(Duration::ZERO).open(store).unwrap();
             idgen_testkit::eventually(|| {
-                thread::sleep(Duration::from_millis(500));
+                SystemClock.wait(Duration::from_millis(500));
                 ids.generate_batch(6_000).is_ok()
             });
             assert!(ids.generate_batch(1_000_000).is_err());
@@ -71,7 +72,7 @@ fn the_wait_the_drift_and_the_spread_reach_the_generator() {
 /// The sequence numbers of four ids that each begin a tick.
 fn first_sequences(sequence: impl Fn() -> u64) -> [u64; 4] {
     [(); 4].map(|()| {
-        thread::sleep(Duration::from_millis(3));
+        SystemClock.wait(Duration::from_millis(3));
         sequence()
     })
 }

@@ -231,7 +231,10 @@ fn applies(meaning: Meaning, command: &Command) -> bool {
             flag => flag.is_none_or(|flag| find_flag(command, flag).is_some()),
         },
         Meaning::Scheme(_) => matches!(command.get_name(), "generate" | "name"),
-        Meaning::Nothing(_) => true,
+        // In a subcommand that handles no single ids, `--size` or `--output` means something else.
+        Meaning::Nothing(_) => {
+            ["--form", "--node"].iter().any(|it| find_flag(command, it).is_some())
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Builds the SQL conditions that the triggers of all engines share.
 
-use super::Dialect;
+use super::{Dialect, Side};
 use crate::schema::{Carrier, Column, Declared, Kind, Plan, Reference};
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -85,23 +85,6 @@ pub(crate) fn type_constant(plan: &Plan, column: &Column, value: &str) -> String
     match value.parse::<i64>() {
         Ok(number) if column.kind == Kind::Integer => number.to_string(),
         _ => super::dialect(plan.engine).literal(value),
-    }
-}
-
-/// One of the two ids of a row or a reference.
-#[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Side {
-    Old,
-    New,
-}
-
-impl Side {
-    /// The name of a carrier's column on this side.
-    pub(super) fn column(self, carrier: &Carrier) -> &str {
-        match self {
-            Self::Old => &carrier.column.name,
-            Self::New => &carrier.new,
-        }
     }
 }
 

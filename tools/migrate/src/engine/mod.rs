@@ -26,6 +26,7 @@ mod programs;
 mod reader;
 mod rehearsing;
 mod shape;
+mod side;
 #[cfg(feature = "sqlite")]
 mod sqlite;
 mod step;
@@ -34,7 +35,7 @@ mod tokens;
 pub(crate) mod viewing;
 
 pub(crate) use bounds::{NUMBERED, between};
-pub(crate) use conditions::{Side, and_refers, passes, type_constant};
+pub(crate) use conditions::{and_refers, passes, type_constant};
 pub(crate) use dialect::{Dialect, Facts, Link};
 pub(crate) use ids::made_by_trigger;
 use method::Method;
@@ -43,6 +44,7 @@ pub(crate) use programs::column_counts;
 pub(crate) use reader::{RECREATED, SAFEGUARD};
 pub(crate) use rehearsing::{Blocking, statements};
 pub(crate) use shape::{Twin, in_old_names, original_shape};
+pub(crate) use side::Side;
 pub use step::{Lock, Step, Work};
 
 use fired::Firing;

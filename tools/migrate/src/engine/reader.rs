@@ -2,7 +2,7 @@
 
 use futures_util::future::BoxFuture;
 
-use super::conditions::Side;
+use super::Side;
 use super::fired::Firing;
 use crate::Error;
 use crate::schema::{Catalog, Plan};

@@ -8,9 +8,9 @@ use super::constraints::{add_reference, check_reference, drop_reference, set_nul
 use super::indexes::{change_primary_key, drop_index, index};
 use super::lookup::has_ids;
 use super::{Dialect, MariaDb, blanks, triggers};
-use crate::engine::Step;
-use crate::engine::conditions::{Side, Stage};
+use crate::engine::conditions::Stage;
 use crate::engine::step::none_of;
+use crate::engine::{Side, Step};
 use crate::schema::{Carrier, Plan, Property, Reference};
 use crate::target::Lanes;
 use crate::{Error, Phase};

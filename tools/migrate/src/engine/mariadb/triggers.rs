@@ -9,8 +9,8 @@ use super::alter::{moment, titled};
 use super::defaults::omitted;
 use super::{Dialect, MariaDb, blanks, flavor, old_ids, positions};
 use crate::Error;
-use crate::engine::Step;
-use crate::engine::conditions::{self, Lookup, Side, Stage};
+use crate::engine::conditions::{self, Lookup, Stage};
+use crate::engine::{Side, Step};
 use crate::schema::{Carrier, Plan, Property, suffixed};
 use crate::target::Lanes;
 

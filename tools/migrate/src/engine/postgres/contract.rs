@@ -13,8 +13,8 @@ use super::{
     partitions, recreated, triggers,
 };
 use crate::Error;
-use crate::engine::conditions::{Side, Stage};
-use crate::engine::{Step, lookup};
+use crate::engine::conditions::Stage;
+use crate::engine::{Side, Step, lookup};
 use crate::schema::{Index, Plan, Property};
 use crate::target::Lanes;
 

@@ -8,7 +8,7 @@
 use super::names::{for_each, table_literal};
 use super::references::{family, name_on};
 use super::{Dialect, Postgres};
-use crate::engine::conditions::Side;
+use crate::engine::Side;
 use crate::schema::{Plan, Reference};
 
 /// Begins the name of a trigger that runs an action.

@@ -12,8 +12,8 @@ use super::{
     routines, settle, triggers, wrapping,
 };
 use crate::Error;
-use crate::engine::Step;
-use crate::engine::conditions::{Side, Stage};
+use crate::engine::conditions::Stage;
+use crate::engine::{Side, Step};
 use crate::schema::{Carrier, Index, Plan};
 use crate::target::Lanes;
 

@@ -6,7 +6,8 @@ use super::names::{
 };
 use super::{Dialect, Postgres, clearing, generated, next, old_ids, rekey, settle};
 use crate::Error;
-use crate::engine::conditions::{self, Lookup, Side, Stage};
+use crate::engine::Side;
+use crate::engine::conditions::{self, Lookup, Stage};
 use crate::schema::{Carrier, Plan, Property};
 use crate::target::Lanes;
 

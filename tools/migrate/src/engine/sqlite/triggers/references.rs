@@ -5,7 +5,8 @@
 use super::super::{Dialect, Sqlite, changed};
 use super::Bodies;
 use super::counters::take_position;
-use crate::engine::conditions::{self, Lookup, Side, Stage};
+use crate::engine::Side;
+use crate::engine::conditions::{self, Lookup, Stage};
 use crate::schema::{Carrier, Plan};
 use crate::target::Lanes;
 

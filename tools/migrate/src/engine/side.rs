@@ -1,0 +1,20 @@
+//! Tells the old id of a row or a reference from its new one.
+
+use crate::schema::Carrier;
+
+/// One of the two ids of a row or a reference.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Side {
+    Old,
+    New,
+}
+
+impl Side {
+    /// The name of a carrier's column on this side.
+    pub(super) fn column(self, carrier: &Carrier) -> &str {
+        match self {
+            Self::Old => &carrier.column.name,
+            Self::New => &carrier.new,
+        }
+    }
+}

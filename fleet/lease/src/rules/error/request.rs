@@ -37,8 +37,9 @@ pub enum StoreError {
     /// Another process holds the node id.
     #[error(
         "{what} of {namespace} is held by another process{} ({place}); choose another node id, or \
-         leave it unset to get a free one",
-        .process.map(holder).unwrap_or_default()
+         leave it unset to get a free one{}",
+        .process.map(|process| format!(", {process}")).unwrap_or_default(),
+        if_own(*.process)
     )]
     Held {
         /// The node id, or the block.
@@ -337,8 +338,13 @@ mod tests {
     }
 }
 
-/// Names the process that holds a node id. In another container, it can have this process's number.
-fn holder(process: u32) -> String {
-    let is_own = process == std::process::id();
-    format!(", {process}{}", if is_own { ", or by another handle of this one" } else { "" })
+/// Advice if this process seems to hold the node id. A process of another container can have the same
+/// number.
+fn if_own(process: Option<u32>) -> &'static str {
+    match process == Some(std::process::id()) {
+        true => {
+            ". This process has that number, so it may have a handle already that you can share"
+        }
+        false => "",
+    }
 }

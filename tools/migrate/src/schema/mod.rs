@@ -12,6 +12,7 @@ mod example;
 mod finding;
 mod fingerprint;
 mod goal;
+mod inherited;
 mod name;
 mod plan;
 mod property;

@@ -5,8 +5,6 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Carrier, Catalog, Plan, Property, Table};
-
 /// A setting of a column, apart from its type, its default and NOT NULL.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Setting {
@@ -33,42 +31,6 @@ impl fmt::Display for Setting {
             Self::Privilege { privilege, grantee } => {
                 write!(f, "the right {privilege} for {grantee}")
             }
-        }
-    }
-}
-
-impl Catalog {
-    pub(crate) fn settings_of(&self, table: &Table, column: &str) -> Settings {
-        let mut all = self.settings.iter();
-        let found =
-            all.find(|((number, name), _)| name == column && self.tables[*number].is_same(table));
-        found.map(|(_, settings)| settings.clone()).unwrap_or_default()
-    }
-}
-
-impl Plan {
-    /// The settings that both columns of `self.carriers[carrier]` had when they last agreed.
-    pub(crate) fn settings(&self, carrier: usize) -> Settings {
-        let Carrier { table, column, .. } = &self.carriers[carrier];
-        let pairs: Option<Vec<_>> = self.json_of(Property::Settings(*table, &column.name));
-        pairs.into_iter().flatten().collect()
-    }
-
-    pub(super) fn record_settings(&mut self, carrier: usize, settings: &Settings) {
-        let Carrier { table, column, .. } = self.carriers[carrier].clone();
-        let text = serde_json::to_string(&Vec::from_iter(settings)).ok();
-        self.set_text(
-            Property::Settings(table, &column.name),
-            text.filter(|_| !settings.is_empty()),
-        );
-    }
-
-    /// Records the settings of the old columns, from `self.carriers[first]` on.
-    pub(crate) fn read_settings(&mut self, catalog: &Catalog, first: usize) {
-        for carrier in first..self.carriers.len() {
-            let Carrier { table, column, .. } = &self.carriers[carrier];
-            let settings = catalog.settings_of(&self.tables[*table], &column.name);
-            self.record_settings(carrier, &settings);
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Revises the plan of a running migration: follows what the app has changed, and appends what it
 //! has added.
 
-use super::comparison::{Addition, Difference};
+use super::addition::Addition;
+use super::comparison::Difference;
 use super::graph::extend;
 use super::links::{self, Links};
 use super::losses::{check_names_unused, find_defaults};

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::Wish;
-use super::comparison::Addition;
+use super::addition::Addition;
 use super::losses::{compares_differently, untwinned, without_twin};
 use super::sharing::without_variants;
 use crate::Error;

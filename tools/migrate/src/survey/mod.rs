@@ -1,5 +1,6 @@
 //! Makes a plan from a database's schema and rows.
 
+mod addition;
 mod adoption;
 mod comparison;
 pub(crate) mod conflict;

@@ -15,12 +15,11 @@ mod outcome;
 
 pub(crate) use foreign_keys::follow_twins;
 
+use super::addition::Addition;
 use super::losses::without_twin;
 use super::sharing;
 use crate::check::LOST;
-use crate::schema::{
-    Catalog, Edit, Finding, Plan, Property, Repairs, Table, index_fact, reference_fact,
-};
+use crate::schema::{Catalog, Edit, Finding, Plan, Property, Repairs};
 use crate::session::Session;
 use crate::store::State;
 use crate::{Error, Phase};
@@ -55,20 +54,6 @@ pub(crate) enum Remedy {
     Undo,
     /// The last phase loses the change, and the operator may accept that.
     Repeat,
-}
-
-/// An index or a foreign key on old ids that the plan lacks.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Addition(String);
-
-impl Addition {
-    pub(super) fn index(table: &Table, name: &str) -> Self {
-        Self(index_fact(name, table))
-    }
-
-    pub(super) fn foreign_key(table: &Table, name: &str) -> Self {
-        Self(reference_fact(name, table))
-    }
 }
 
 impl Difference {

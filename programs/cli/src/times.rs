@@ -7,7 +7,7 @@ use idgen_loops::time::{Format, Refusal, RepeatedHour, Rules, Times, Unit};
 
 use crate::exit::{Failure, note};
 
-/// The answer to a user who asks for times in another zone.
+/// The answer to a flag that asks for times in another zone.
 pub(crate) const ONLY_UTC: &str =
     "idgen prints times only in UTC, which TZ=Europe/Berlin date -d TIME converts";
 

@@ -18,7 +18,7 @@ pub struct Failover {
     pub reach: u8,
     /// How far the old primary's clock is ahead of the new one's.
     pub skew: u8,
-    /// When and whom holder A asks.
+    /// When holder A asks the Sentinels, and which of them.
     pub confirmation: Confirmation,
 }
 

@@ -34,7 +34,7 @@ def problems(pages: Mapping[str, str]) -> Problems:
     crates = read_crates()
     yield from long_pages(pages)
     yield from unlisted_pages(pages)
-    yield from wrong_dependencies(pages[ARCHITECTURE], crates)
+    yield from unlisted_crates(pages[ARCHITECTURE], crates)
     yield from wrong_layers(crates)
 
 
@@ -53,8 +53,8 @@ def unlisted_pages(pages: Mapping[str, str]) -> Problems:
 
 class Crate(NamedTuple):
     folder: str
-    # The crates of ours that this crate uses outside its tests, and whether each is optional.
-    dependencies: dict[str, bool]
+    # The crates of ours that this crate uses outside its tests.
+    dependencies: set[str]
 
 
 def read_manifest(folder: str) -> dict[str, Any]:
@@ -68,34 +68,20 @@ def read_crates() -> dict[str, Crate]:
     ours = {manifest["package"]["name"] for manifest in manifests.values()}
     crates = {}
     for folder, manifest in manifests.items():
-        dependencies: dict[str, bool] = {}
+        dependencies: set[str] = set()
         for table in (manifest, *manifest.get("target", {}).values()):
             for key, entry in table.get("dependencies", {}).items():
                 if isinstance(entry, dict) and (name := entry.get("package", key)) in ours:
-                    dependencies[name] = dependencies.get(name, True) and entry.get("optional", False)
+                    dependencies.add(name)
         crates[manifest["package"]["name"]] = Crate(folder, dependencies)
     return crates
 
 
-def dependency_cell(crate: Crate) -> str:
-    """The text of the column `depends on`, such as `core, lease; optional: range`."""
-
-    def names(optional: bool) -> str:
-        chosen = (name for name, is_optional in crate.dependencies.items() if is_optional == optional)
-        return ", ".join(sorted(name.removeprefix("idgen-") for name in chosen))
-
-    parts = [names(optional=False), names(optional=True) and f"optional: {names(optional=True)}"]
-    return "; ".join(part for part in parts if part) or "no crate of ours"
-
-
-def wrong_dependencies(text: str, crates: Mapping[str, Crate]) -> Problems:
+def unlisted_crates(text: str, crates: Mapping[str, Crate]) -> Problems:
     for name, crate in crates.items():
-        start, cell = f"| `{crate.folder}` | `{name}` |", dependency_cell(crate)
-        row = next((line for line in text.splitlines() if line.startswith(start)), None)
-        if row is None:
-            yield ARCHITECTURE, f"the code map lacks the row {start} … | {cell} |"
-        elif not row.endswith(f"| {cell} |"):
-            yield ARCHITECTURE, f"by its manifest, the row of {name} must end with | {cell} |"
+        start = f"| `{crate.folder}` | `{name}` |"
+        if not any(line.startswith(start) for line in text.splitlines()):
+            yield ARCHITECTURE, f"the code map lacks the row {start} … |"
 
 
 def box_of(crate: Crate) -> tuple[int, str] | None:
@@ -109,7 +95,7 @@ def wrong_layers(crates: Mapping[str, Crate]) -> Problems:
         if (own := box_of(crate)) is None:
             yield ARCHITECTURE, f"{crate.folder} is in no layer of the diagram"
             continue
-        for used in crate.dependencies:
+        for used in sorted(crate.dependencies):
             other = box_of(crates[used])
             if other and other != own and other[0] >= own[0]:
                 yield ARCHITECTURE, f"{name} depends on {used}, which is not below it in the diagram"

@@ -1,6 +1,6 @@
 //go:build unix
 
-// Bench prints the figures of docs/guides/go.md: scripts/test --thorough go.
+// Bench compares the package with other libraries: scripts/test --thorough go.
 //
 // It needs a lender in IDGEN_STORE that also serves bindings/roomy.toml.
 package main

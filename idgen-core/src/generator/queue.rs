@@ -341,4 +341,6 @@ impl Drop for Place<'_> {
 #[cfg(all(test, not(loom)))]
 mod crowd;
 #[cfg(all(test, not(loom)))]
+mod lanes;
+#[cfg(all(test, not(loom)))]
 mod tests;

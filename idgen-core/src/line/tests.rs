@@ -160,3 +160,74 @@ fn an_adjacent_window_extends_the_last_one_and_any_other_moves_the_line() {
     line.grant(Window::new(12, 13).unwrap()).unwrap();
     assert_eq!(line.take(), Ok(line.axis().first_of(12)), "a position of a revoked window");
 }
+
+/// Part of such a window may have been issued, by this `Line` or by a forked process.
+#[test]
+fn a_window_that_overlaps_an_earlier_one_is_refused_and_changes_nothing() {
+    for is_revoked in [false, true] {
+        let line = line();
+        line.grant(Window::new(10, 20).unwrap()).unwrap();
+        if is_revoked {
+            line.revoke();
+        }
+        for (start, end) in [(15, 30), (19, 21), (10, 20), (12, 15), (8, 10), (0, 30)] {
+            let refusal = WindowError::Overlap { start, end, granted: 20 };
+            assert_eq!(line.grant(Window::new(start, end).unwrap()), Err(refusal));
+            assert_eq!(line.window_end(), if is_revoked { 0 } else { 20 });
+        }
+        assert_eq!(line.grant(Window::new(20, 30).unwrap()), Ok(()));
+    }
+}
+
+/// The next holder of the node id begins at the position that `seal` returns.
+#[test]
+fn a_sealed_line_issues_nothing_from_the_position_that_it_reports() {
+    let line = line();
+    let last = line.reserve(3).unwrap().end;
+    let bounds = line.bounds(5);
+    assert_eq!(line.seal(), last);
+    assert_eq!(line.take(), Err(Stall::WindowEnded { now: 5, end: 0 }));
+    // Another thread has read the window before, and claims only now.
+    assert_eq!(line.sequencer.take(bounds.floor, bounds.horizon), None);
+}
+
+#[test]
+#[cfg(feature = "random")]
+fn a_restored_line_has_its_last_window_again_and_no_more() {
+    let line = line();
+    let first = line.take().unwrap();
+    line.revoke();
+    line.restore();
+    assert_eq!(line.reserve(u64::MAX), Ok(Run { start: first + 1, end: line.axis().first_of(8) }));
+}
+
+#[test]
+fn a_resumed_line_takes_no_window_before_its_tick() {
+    let line = Line::new(line().axis(), Frozen, 100);
+    line.resume_at(9).unwrap();
+    assert!(matches!(line.take(), Err(Stall::WindowEnded { .. })));
+    let refusal = WindowError::Overlap { start: 8, end: 12, granted: 9 };
+    assert_eq!(line.grant(Window::new(8, 12).unwrap()), Err(refusal));
+    line.grant(Window::new(9, 12).unwrap()).unwrap();
+    assert_eq!(line.take(), Ok(line.axis().first_of(9)));
+}
+
+#[test]
+fn the_path_for_short_ticks_issues_each_position_of_the_window_once() {
+    let line = line();
+    let issued = Vec::from_iter(core::iter::from_fn(|| line.take_of_new_tick().ok()).take(20_000));
+    assert_eq!(issued, Vec::from_iter(line.axis().first_of(5)..line.axis().first_of(8)));
+}
+
+#[test]
+fn a_run_lasts_until_the_clock_has_passed_it() {
+    let line = starved();
+    let mut run = LaneRun::EMPTY;
+    let first = run.refill(&line, 64).unwrap();
+    assert_eq!(run.take(line.seen()), Some(first + 1));
+    assert_eq!(run.take_all(), 62);
+    run.put_back(10);
+    assert_eq!(run.refill(&line, 64), Ok(first + 54));
+    line.ticks().cached.store(6, Ordering::Relaxed);
+    assert_eq!(run.refill(&line, 64), Ok(line.axis().first_of(6)));
+}

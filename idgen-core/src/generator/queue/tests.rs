@@ -119,6 +119,17 @@ fn small_batches_are_served_together_like_single_ids() {
     assert_eq!(line.given(&mut five), [69, 70, 71, 72, 73]);
 }
 
+#[test]
+fn a_batch_gets_only_the_ids_that_are_left_of_the_tick() {
+    let clock = clock();
+    let (line, queue) = (Full::on(&clock), Queue::new());
+    let [mut first, mut five, _last] = [1, 5, 1].map(|count| queue.join(Wants::of(count)));
+    clock.wait(TICK);
+    line.0.reserve(61).unwrap();
+    assert_eq!(line.attempt(&mut first, 1), Some(125));
+    assert_eq!(line.given(&mut five), [126, 127]);
+}
+
 /// On long ticks, the others wake up before the first caller does.
 #[test]
 fn a_first_caller_that_does_not_run_keeps_its_place_and_holds_up_no_other() {

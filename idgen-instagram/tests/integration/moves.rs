@@ -55,18 +55,20 @@ impl World {
         self.router.apply(plan).unwrap();
     }
 
-    fn generate(&mut self, shard: Shard, count: usize) {
+    /// Returns how many ids it has made. They may be fewer than `most`, for example if the new
+    /// server's clock is behind.
+    fn generate(&mut self, shard: Shard, most: usize) -> usize {
         let (_, host) = &self.hosts[self.router.physical_of_shard(shard)];
-        for _ in 0..count {
-            // The generator may have no id yet, for example if the new server's clock is behind.
-            // That is allowed.
-            let Ok(id) = host.generator(shard).unwrap().try_generate() else { return };
+        let generator = host.generator(shard).unwrap();
+        let ids = Vec::from_iter(std::iter::from_fn(|| generator.try_generate().ok()).take(most));
+        for &id in &ids {
             assert_eq!(Shard::of_id(id), shard);
             self.oracle.see(shard.number().into(), id.word().into());
         }
         // No other server has a generator of the shard.
         let holders = self.hosts.values().filter(|(_, host)| host.generator(shard).is_some());
         assert_eq!(holders.count(), 1, "{shard}");
+        ids.len()
     }
 }
 
@@ -158,6 +160,11 @@ proptest! {
         }
         for shard in world.shards.clone() {
             world.generate(shard, 10);
+        }
+        // Once all clocks have passed every id so far, each shard goes on.
+        world.hosts.values().for_each(|(clock, _)| clock.set(UnixTime::from_millis(NOON + 60_000)));
+        for shard in world.shards.clone() {
+            prop_assert_eq!(world.generate(shard, 10), 10);
         }
     }
 }

@@ -139,7 +139,7 @@ fn errors_say_where_and_why() {
 }
 
 fn round_trip<S: IdScheme>(word: S::Word) {
-    let Ok(id) = Id::<S>::from_word(word) else { return };
+    let id = Id::<S>::from_word(word).unwrap();
     let typed = TypedId::<PrefixEntity, S>::new(id);
     assert_eq!(typed.to_string().parse(), Ok(typed));
     let json = serde_json::to_string(&typed).unwrap();

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use idgen_range::{Options, Sequences};
+use idgen_rig::{Redis, wait_until};
 use idgen_store::RemoteStore;
 use idgen_store::check::Level;
 
-use crate::faults::Redis;
 use crate::server::{Server, new_database, sql};
-use crate::{every_store, realm};
+use crate::{AskRedis, every_store, realm};
 
 every_store!(a_prepared_store_passes);
 
@@ -44,7 +44,7 @@ fn a_prepared_store_passes(server: &Server) {
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn the_settings_of_redis() {
-    let redis = Redis::start(&["--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru"]);
+    let redis = Redis::with(&["--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru"]);
     let durable = format!("{}?durable=true", redis.address());
     assert_eq!(topics(&durable, Level::Fault), ["eviction", "durability"]);
     let settings = "CONFIG SET maxmemory-policy noeviction appendonly yes appendfsync always";
@@ -58,12 +58,11 @@ fn the_settings_of_redis() {
     assert_eq!(topics(&limited, Level::Fault), ["rights"]);
 
     let port = redis.address().rsplit(':').next().unwrap().to_owned();
-    let replica = Redis::start(&["--replicaof", "127.0.0.1", &port]);
+    let replica = Redis::with(&["--replicaof", "127.0.0.1", &port]);
     assert!(topics(&replica.address(), Level::Fault).contains(&"server"));
-    assert!((0..600).any(|_| {
-        crate::pause(50);
+    wait_until("the check sees the replica", || {
         topics(&durable, Level::Warning) == ["identity", "replicas", "durability"]
-    }));
+    });
     // A failover would leave no replica to write to.
     redis.ask(&["CONFIG", "SET", "min-replicas-to-write", "1"]);
     assert!(topics(&durable, Level::Warning).contains(&"replicas"));

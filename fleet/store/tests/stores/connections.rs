@@ -7,16 +7,13 @@ use std::{env, thread};
 
 use idgen_lease::{Hold, Store, Wanted};
 use idgen_range::{Options, Sequences};
+use idgen_rig::{MySql, Postgres, Proxy, Redis, wait_until};
 use idgen_store::RemoteStore;
 use idgen_store::check::Level;
-use idgen_testkit::eventually;
 use sqlx::mysql::MySqlPoolOptions;
 use sqlx::postgres::PgPoolOptions;
 
-use crate::faults::{Postgres, Redis};
-use crate::mysql::MySql;
-use crate::proxy::Proxy;
-use crate::real_postgres::Bouncer;
+use crate::real_postgres::bouncer;
 use crate::server::{Server, new_database, sql};
 use crate::{apart, ask, declared, now, pause, realm, take, works};
 
@@ -44,9 +41,9 @@ fn ten_handles_have_one_connection_that_ends_with_the_last() {
         let holds = thread::scope(|scope| {
             [(); 10].map(|()| scope.spawn(start)).map(|it| it.join().unwrap())
         });
-        eventually(|| proxy.connections() == 1);
+        wait_until("one connection is left", || proxy.connections() == 1);
         drop(holds);
-        eventually(|| proxy.connections() == 0);
+        wait_until("no connection is left", || proxy.connections() == 0);
     }
 }
 
@@ -102,26 +99,28 @@ impl Process {
     }
 
     fn recovers(&mut self) {
-        eventually(|| self.sequences.take_unbuffered("orders", 1).is_ok());
+        wait_until("a number comes", || self.sequences.take_unbuffered("orders", 1).is_ok());
         // After a long outage, the node id may be free, but no other process has taken it.
-        eventually(|| self.hold.grant(ask()).is_ok());
+        wait_until("a window is granted", || self.hold.grant(ask()).is_ok());
     }
 }
 
 /// Runs a process through an outage of the synchronous standby. `prepare` restricts the role `app`.
 fn outlasts_its_standby(prepare: &str, connect: impl FnOnce(&str) -> RemoteStore) {
-    let postgres = Postgres::start(None);
-    postgres.run("CREATE ROLE app LOGIN");
+    let postgres = Postgres::start();
+    postgres.execute("CREATE ROLE app LOGIN");
     let address = postgres.address();
     drop(works(&address));
     sql(&address, &format!("GRANT ALL ON ALL TABLES IN SCHEMA public TO app; {prepare}"));
     let mut process = Process::on(connect(&address.replace("idgen@", "app@")));
     let wait_for = |standby: &str| {
-        postgres.run(&format!("ALTER SYSTEM SET synchronous_standby_names = '{standby}'"));
-        postgres.run("SELECT pg_reload_conf()");
-        eventually(|| sql(&address, "SHOW synchronous_standby_names") == [standby]);
+        postgres.execute(&format!("ALTER SYSTEM SET synchronous_standby_names = '{standby}'"));
+        postgres.execute("SELECT pg_reload_conf()");
+        wait_until("the setting applies", || {
+            sql(&address, "SHOW synchronous_standby_names") == [standby]
+        });
         // The checkpointer is the process that applies this setting.
-        postgres.run("CHECKPOINT");
+        postgres.execute("CHECKPOINT");
     };
     wait_for("away");
     // The idle connections of a pool are the program's.
@@ -176,12 +175,12 @@ fn outage_of_a_semi_synchronous_replica() {
     let server = MySql::mariadb(&[]);
     let address = server.empty_database("shop");
     let mut process = Process::on(works(&address));
-    server.run(
+    server.execute(
         "SET GLOBAL rpl_semi_sync_master_timeout = 4294967295, \
          GLOBAL rpl_semi_sync_master_enabled = ON",
     );
     assert_eq!(process.outage(|| sql(&address, MYSQL_BACKENDS).len()), 0, "unconfirmed grants");
-    server.run("SET GLOBAL rpl_semi_sync_master_enabled = OFF");
+    server.execute("SET GLOBAL rpl_semi_sync_master_enabled = OFF");
     process.recovers();
 }
 
@@ -190,10 +189,10 @@ fn outlasts_its_network(address: &str, backends: &str) -> Process {
     drop(works(address));
     let proxy = Proxy::in_front_of(address);
     let mut process = Process::on(apart(proxy.address()));
-    proxy.vanish_after(Some("UPDATE "));
+    proxy.vanish_after("UPDATE ");
     process.outage(|| sql(address, backends).len());
     assert!(proxy.vanished() >= 3, "{} connections broke", proxy.vanished());
-    proxy.vanish_after(None);
+    proxy.pass_all();
     proxy.redirect_to(address);
     process
 }
@@ -220,15 +219,18 @@ fn without_a_pooler_an_idle_backend_is_ended_and_its_successor_has_the_same_name
     let backends = || sql(&database, &format!("{POSTGRES_BACKENDS} AND application_name = 'shop'"));
     let before = backends();
     proxy.silence();
-    eventually(|| store.nodes(&realm()).is_ok());
-    eventually(|| matches!(&backends()[..], [successor] if !before.contains(successor)));
+    wait_until("the store answers", || store.nodes(&realm()).is_ok());
+    wait_until(
+        "one new session has replaced the old",
+        || matches!(&backends()[..], [successor] if !before.contains(successor)),
+    );
 }
 
 #[test]
 #[ignore = "needs PostgreSQL and PgBouncer: scripts/test stores"]
 fn a_backend_that_a_pooler_shares_is_not_ended_and_keeps_its_settings() {
     let database = new_database("shared_backend");
-    let bouncer = Bouncer::in_front_of(&database, "transaction");
+    let bouncer = bouncer(&database, "transaction");
     let session = "SELECT current_setting('lock_timeout'), current_setting('role'), \
         current_setting('idle_in_transaction_session_timeout')";
     let show = || Command::new("psql").args([&bouncer.address, "-Atc", session]).output().unwrap();
@@ -239,7 +241,7 @@ fn a_backend_that_a_pooler_shares_is_not_ended_and_keeps_its_settings() {
     // With two backends, the one that the process leaves behind is not the one that it looks from.
     let sleep =
         || Command::new("psql").args([&bouncer.address, "-c", "SELECT pg_sleep(0.2)"]).spawn();
-    eventually(|| {
+    wait_until("the pool has two backends", || {
         [sleep(), sleep()].into_iter().for_each(|psql| _ = psql.unwrap().wait());
         sql(&database, POSTGRES_BACKENDS).len() == 2
     });
@@ -249,8 +251,8 @@ fn a_backend_that_a_pooler_shares_is_not_ended_and_keeps_its_settings() {
     let backends = || sql(&database, &format!("{POSTGRES_BACKENDS} ORDER BY pid"));
     let before = backends();
     proxy.silence();
-    eventually(|| store.nodes(&realm()).is_ok());
-    eventually(|| backends() == before);
+    wait_until("the store answers", || store.nodes(&realm()).is_ok());
+    wait_until("the sessions are as before", || backends() == before);
     assert_eq!([show(), show()], [settings.clone(), settings]);
 }
 
@@ -259,9 +261,9 @@ fn starts_beside_a_vanished_client(server: &Server, connect: impl FnOnce(&str) -
     let store = declared(apart(server.address()));
     let proxy = Proxy::in_front_of(server.address());
     let vanishing = connect(proxy.address());
-    proxy.vanish_after(Some("FOR UPDATE"));
+    proxy.vanish_after("FOR UPDATE");
     thread::spawn(move || vanishing.acquire(&realm(), ANY, &|_| ()).is_ok());
-    eventually(|| proxy.vanished() > 0);
+    wait_until("the client has vanished", || proxy.vanished() > 0);
     // The server gets time to grant the lock.
     pause(300);
     store.acquire(&realm(), ANY, &|_| ()).unwrap();
@@ -304,8 +306,8 @@ fn a_check_says_how_many_processes_the_server_allows() {
             apart(address).check().into_iter().find(|it| it.topic == "connections").unwrap();
         assert!(found.level == Level::Ok && found.fact.contains(text), "{found:?}");
     };
-    let postgres = Postgres::start(None);
-    postgres.run("CREATE ROLE app LOGIN CONNECTION LIMIT 7");
+    let postgres = Postgres::start();
+    postgres.execute("CREATE ROLE app LOGIN CONNECTION LIMIT 7");
     says(&postgres.address(), "max_connections allows 97 processes");
     says(
         &postgres.address().replace("idgen@", "app@"),
@@ -314,5 +316,5 @@ fn a_check_says_how_many_processes_the_server_allows() {
     let mariadb = Server::mariadb("limit");
     let most = sql(mariadb.address(), "SELECT CONCAT(@@max_connections)").remove(0);
     says(mariadb.address(), &format!("max_connections allows {most} processes"));
-    says(&Redis::start(&["--maxclients", "50"]).address(), "maxclients allows 50 processes");
+    says(&Redis::with(&["--maxclients", "50"]).address(), "maxclients allows 50 processes");
 }

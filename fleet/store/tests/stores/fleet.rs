@@ -20,11 +20,10 @@ use idgen_core::text::Form;
 use idgen_core::{Id, IdScheme, Scheme, Timebase, UnixTime};
 use idgen_lease::remote::Margins;
 use idgen_lease::{Idle, Lease, Realm};
+use idgen_rig::{Signal, signal, wait_until};
 use idgen_store::RemoteStore;
-use rustix::process::Signal;
 use tempfile::TempDir;
 
-use crate::daemon::signal;
 use crate::pause;
 use crate::server::Server;
 
@@ -87,7 +86,7 @@ pub(crate) fn survives_within(enter: &[String], address: &str, fault: impl FnOnc
     let mut fleet = Fleet { enter, address, running: Vec::new(), started: 0, folder };
     fleet.start(PROCESSES);
     fleet.wait_for_progress();
-    fleet.wait_until("have different node ids", || {
+    wait_until("all processes have different node ids", || {
         let newest = fleet.running.iter().filter_map(|member| ids(&read(&member.log)).last());
         newest.map(|id| id.node()).collect::<HashSet<_>>().len() == PROCESSES
     });
@@ -115,7 +114,9 @@ pub(crate) fn outlasts(address: &str, fault: impl FnOnce()) {
     let mut fleet = Fleet { enter: Vec::new(), address, running: Vec::new(), started: 0, folder };
     fleet.start(20);
     let logs = |fleet: &Fleet| Vec::from_iter(fleet.running.iter().map(|it| read(&it.log)));
-    fleet.wait_until("have a reserve", || logs(&fleet).iter().all(|it| it.contains(HAS_RESERVE)));
+    wait_until("all processes have a reserve", || {
+        logs(&fleet).iter().all(|it| it.contains(HAS_RESERVE))
+    });
     fault();
     // These may take the node ids that the store has forgotten.
     fleet.start(FEW);
@@ -124,7 +125,7 @@ pub(crate) fn outlasts(address: &str, fault: impl FnOnce()) {
         let mut after_reserve = ids(log).skip_while(|&id| !is_reserved(id));
         after_reserve.any(|id| !is_reserved(id))
     };
-    fleet.wait_until("return from the reserve", || logs(&fleet)[..20].iter().all(is_back));
+    wait_until("all processes return from the reserve", || logs(&fleet)[..20].iter().all(is_back));
     fleet.wait_for_progress();
     for log in &logs(&fleet)[..20] {
         let mut running = log.split_once(HAS_RESERVE).unwrap().1.lines().skip(1);
@@ -188,8 +189,18 @@ impl Fleet {
     fn wait_for_progress(&self) {
         let counts = || self.running.iter().map(|member| ids(&read(&member.log)).count());
         let before: Vec<_> = counts().collect();
-        self.wait_until("make progress", || {
+        wait_until("all processes make progress", || {
             counts().zip(&before).all(|(now, before)| now > before + 3)
+        });
+    }
+
+    /// Waits until each process has used up the window that it has now.
+    pub(crate) fn wait_for_new_windows(&self) {
+        let newest = || self.running.iter().map(|it| ids(&read(&it.log)).last().unwrap().tick());
+        let longest = u64::try_from(MARGINS.longest_window.as_millis()).unwrap() / TICK_MILLIS;
+        let before: Vec<_> = newest().collect();
+        wait_until("all processes have new windows", || {
+            newest().zip(&before).all(|(now, before)| now > before + longest)
         });
     }
 
@@ -197,21 +208,11 @@ impl Fleet {
     pub(crate) fn wait_until_stalled(&self) {
         let names_store_and_remedy =
             |line: String| line.contains(&self.address) && line.contains("check the server");
-        self.wait_until("stall", || self.last_lines().all(names_store_and_remedy));
+        wait_until("all processes stall", || self.last_lines().all(names_store_and_remedy));
     }
 
     fn last_lines(&self) -> impl Iterator<Item = String> {
         self.running.iter().map(|member| read(&member.log).lines().last().unwrap_or("").to_owned())
-    }
-
-    fn wait_until(&self, what: &str, condition: impl Fn() -> bool) {
-        for _ in 0..600 {
-            if condition() {
-                return;
-            }
-            pause(200);
-        }
-        panic!("not all processes {what}: {:#?}", self.last_lines().collect::<HashSet<_>>());
     }
 
     fn compare_ids(mut self) {
@@ -223,6 +224,17 @@ impl Fleet {
                     panic!("{other} and {maker} both made {id}, of node {}", id.node());
                 }
             }
+        }
+    }
+}
+
+impl Drop for Fleet {
+    fn drop(&mut self) {
+        if thread::panicking() {
+            eprintln!(
+                "the processes' last lines: {:#?}",
+                HashSet::<_>::from_iter(self.last_lines())
+            );
         }
     }
 }

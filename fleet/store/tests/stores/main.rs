@@ -11,19 +11,14 @@ mod check;
 #[cfg(unix)]
 mod connections;
 #[cfg(unix)]
-mod daemon;
-#[cfg(unix)]
 mod faults;
 #[cfg(unix)]
 mod fleet;
 mod losses;
-#[cfg(unix)]
-mod mysql;
 #[cfg(target_os = "linux")]
 mod network;
 #[cfg(unix)]
 mod outages;
-mod proxy;
 #[cfg(unix)]
 mod real_kubernetes;
 #[cfg(unix)]
@@ -54,12 +49,28 @@ use idgen_core::environment::Environment;
 use idgen_core::generator::{Builder, Generator};
 use idgen_core::{Scheme, Window};
 use idgen_lease::{Ask, Block, Event, Hold, Lease, Realm, Store, StoreError, Wanted, conformance};
+use idgen_rig::Proxy;
 use idgen_snowflake::Snowflake;
 use idgen_store::RemoteStore;
 
-use proxy::Proxy;
 use rest::a_resting_lease_sends_only_heartbeats;
 use server::Server;
+
+/// Sends commands to a Redis, with answers of any type.
+#[cfg(unix)]
+trait AskRedis {
+    fn ask(&self, command: &[&str]) -> ::redis::Value;
+}
+
+#[cfg(unix)]
+impl AskRedis for idgen_rig::Redis {
+    fn ask(&self, command: &[&str]) -> ::redis::Value {
+        let mut connection =
+            ::redis::Client::open(self.address()).unwrap().get_connection().unwrap();
+        let (name, arguments) = command.split_first().unwrap();
+        ::redis::cmd(name).arg(arguments).query(&mut connection).unwrap()
+    }
+}
 
 /// Checks that a new store grants a node id and keeps a sequence.
 #[track_caller]
@@ -360,10 +371,10 @@ fn an_answer_is_lost(server: &Server) {
     let store = declared(RemoteStore::connect(proxy.address()).unwrap());
     let mut hold = take(&store, Wanted::This(node(7)));
     let first = hold.grant(ask()).unwrap();
-    proxy.lose_answers(true);
+    proxy.lose_answers();
     let error = hold.grant(Ask { from: first.end(), length: 1_000 }).unwrap_err();
     assert!(matches!(error, StoreError::Server { .. }), "{error}");
-    proxy.lose_answers(false);
+    proxy.pass_all();
     let mark = |store: &RemoteStore| store.nodes(&realm()).unwrap()[0].mark;
     let written = mark(&unused(server));
     let next = retry_until_granted(&mut *hold, Ask { from: first.end(), length: 1_000 });

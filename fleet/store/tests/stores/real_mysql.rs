@@ -4,13 +4,12 @@ use std::sync::Arc;
 
 use idgen_lease::{Store, Wanted};
 use idgen_range::{Error, Options, Sequences};
+use idgen_rig::{MySql, free_port, wait_until};
 use idgen_store::RemoteStore;
 use idgen_store::check::Level;
 
-use crate::daemon::free_port;
-use crate::mysql::MySql;
 use crate::real_servers::certificates;
-use crate::{ask, failure, node, now, pause, realm, take, works};
+use crate::{ask, failure, node, now, realm, take, works};
 
 const GTIDS: [&str; 2] = ["--gtid-mode=ON", "--enforce-gtid-consistency=ON"];
 
@@ -24,11 +23,24 @@ fn facts(address: &str, level: Level) -> String {
     findings.into_iter().filter(|it| it.level == level).map(|it| it.fact + "\n").collect()
 }
 
+/// Creates a database with the tables, for a user that may only read, insert and update.
+/// `engine` is that of the token's table; released programs chose `MEMORY`.
+pub(crate) fn database(server: &MySql, name: &str, engine: &str) -> String {
+    let tables = RemoteStore::connect(&server.address(name)).unwrap().schema().unwrap().unwrap();
+    let (tables, _) = tables.split_once("CREATE TABLE IF NOT EXISTS idgen_server").unwrap();
+    server.execute(&format!(
+        "CREATE DATABASE {name}; USE {name}; {tables} CREATE TABLE idgen_server \
+         (one bigint PRIMARY KEY, token bigint NOT NULL) ENGINE = {engine}; \
+         GRANT SELECT, INSERT, UPDATE ON {name}.* TO app@localhost"
+    ));
+    server.address(name)
+}
+
 fn works_without_autocommit_and_with_a_log_of_statements(server: &MySql) {
     for (name, setting) in [("by_hand", "autocommit = 0"), ("logged", "binlog_format = STATEMENT")]
     {
         let address = server.empty_database(name);
-        server.run(&format!("SET GLOBAL {setting}"));
+        server.execute(&format!("SET GLOBAL {setting}"));
         let _connected = works(&address);
         // Another connection sees only what was committed.
         assert_eq!(RemoteStore::connect(&address).unwrap().nodes(&realm()).unwrap().len(), 1);
@@ -37,7 +49,7 @@ fn works_without_autocommit_and_with_a_log_of_statements(server: &MySql) {
         if name == "by_hand" {
             refuses_a_pool_without_autocommit(&address);
         }
-        server.run("SET GLOBAL autocommit = 1, GLOBAL binlog_format = ROW");
+        server.execute("SET GLOBAL autocommit = 1, GLOBAL binlog_format = ROW");
     }
 }
 
@@ -55,7 +67,7 @@ fn refuses_a_pool_without_autocommit(address: &str) {
 /// The first use of a `MEMORY` table after a restart logs a statement that empties it. On a replica
 /// that is a transaction which the primary lacks. `position` names the logged transactions.
 fn reading_a_restarted_replica_logs_nothing(mut server: MySql, position: &str) {
-    let addresses = [server.database("old", "MEMORY"), server.empty_database("new")];
+    let addresses = [database(&server, "old", "MEMORY"), server.empty_database("new")];
     addresses.iter().for_each(|address| drop(works(address)));
     assert!(facts(&addresses[0], Level::Warning).contains("MEMORY"));
     server.restart(&["--read-only", "--server-id=2"]);
@@ -83,11 +95,11 @@ fn mariadb_with_unusual_settings_and_as_a_replica() {
     let error = failure(&address.replace("127.0.0.1", "[::1]"));
     assert!(error.contains("use one of the certificate's names"), "{error}");
     let durable = format!("{address}&durable=true");
-    server.run("SET GLOBAL sync_binlog = 1, GLOBAL rpl_semi_sync_master_enabled = ON");
+    server.execute("SET GLOBAL sync_binlog = 1, GLOBAL rpl_semi_sync_master_enabled = ON");
     assert!(facts(&durable, Level::Warning).contains("a replica can lag"));
-    server.run("SET GLOBAL rpl_semi_sync_master_timeout = 4294967295");
+    server.execute("SET GLOBAL rpl_semi_sync_master_timeout = 4294967295");
     assert!(facts(&durable, Level::Ok).contains("durable=true fits"));
-    server.run("SET GLOBAL sync_binlog = 0, GLOBAL rpl_semi_sync_master_enabled = OFF");
+    server.execute("SET GLOBAL sync_binlog = 0, GLOBAL rpl_semi_sync_master_enabled = OFF");
     works_without_autocommit_and_with_a_log_of_statements(&server);
     reading_a_restarted_replica_logs_nothing(server, "@@gtid_binlog_state");
 }
@@ -123,17 +135,17 @@ fn oracles_mysql_in_a_group_and_without_the_memory_engine() {
         (member(1, seed, seed), second.join().unwrap())
     });
     let join = "START GROUP_REPLICATION USER = 'root'";
-    first.run(&format!("SET GLOBAL group_replication_bootstrap_group = ON; {join}"));
-    second.run(join);
+    first.execute(&format!("SET GLOBAL group_replication_bootstrap_group = ON; {join}"));
+    second.execute(join);
     let address = first.empty_database("shop");
     let mut hold = take(&works(&address), Wanted::This(node(7)));
     let window = hold.grant(ask()).unwrap();
     assert_eq!(facts(&address, Level::Fault), "");
 
     let state = "SELECT member_state FROM performance_schema.replication_group_members";
-    assert!((0..600).any(|_| (pause(100), second.query(state)).1 == "ONLINE\nONLINE"));
+    wait_until("both are online", || second.query(state) == "ONLINE\nONLINE");
     let uuid = second.query("SELECT @@server_uuid");
-    first.run(&format!("SELECT group_replication_set_as_primary('{uuid}')"));
+    first.execute(&format!("SELECT group_replication_set_as_primary('{uuid}')"));
     assert!(failure(&address).contains("the primary"), "{}", failure(&address));
 
     // A group confirms each write, so an operator may declare it durable.
@@ -145,6 +157,6 @@ fn oracles_mysql_in_a_group_and_without_the_memory_engine() {
     let begins = take(&store, Wanted::This(node(7))).begins();
     assert!(begins >= window.end() && begins > before + 5_000, "{begins} at {before}");
 
-    second.run("SELECT group_replication_switch_to_multi_primary_mode()");
+    second.execute("SELECT group_replication_switch_to_multi_primary_mode()");
     assert!(facts(&address, Level::Fault).contains("several primaries"));
 }

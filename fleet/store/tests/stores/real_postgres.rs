@@ -6,43 +6,22 @@ use std::{env, fs, thread};
 
 use idgen_lease::Store;
 use idgen_range::{Options, Sequences};
+use idgen_rig::{PgBouncer, Postgres, free_port, shell, wait_until};
 use idgen_store::RemoteStore;
-use idgen_testkit::eventually;
 
-use crate::daemon::{Daemon, folder_of_server, free_port, shell};
-use crate::faults::Postgres;
 use crate::real_servers::certificates;
 use crate::server::{new_database, sql};
-use crate::{failure, pause, realm, works};
+use crate::{failure, realm, works};
 
-/// A PgBouncer for one database.
-pub(crate) struct Bouncer {
-    pub(crate) address: String,
-    _pooler: Daemon,
-    _folder: tempfile::TempDir,
-}
-
-impl Bouncer {
-    pub(crate) fn in_front_of(database: &str, mode: &str) -> Self {
-        let (server, name) = database.split_once('@').unwrap().1.split_once('/').unwrap();
-        let (host, port) = server.split_once(':').unwrap();
-        let (folder, own) = (tempfile::tempdir().unwrap(), free_port());
-        folder_of_server(folder.path());
-        let file = folder.path().join("pgbouncer.ini");
-        // In transaction mode, eight clients share two connections.
-        let size = if mode == "session" { 20 } else { 2 };
-        // The pooler logs in with the same settings as idgen does, so those cannot give it away.
-        let settings = format!(
-            "[databases]\nshop = host={host} port={port} dbname={name} user=idgen \
-             timezone=UTC datestyle='ISO, MDY' client_encoding=UTF8\n[pgbouncer]\n\
-             listen_addr = 127.0.0.1\nlisten_port = {own}\nunix_socket_dir =\nauth_type = any\n\
-             pool_mode = {mode}\ndefault_pool_size = {size}\nserver_round_robin = 1\n"
-        );
-        fs::write(&file, settings).unwrap();
-        let pooler = Daemon::start(own, &["/usr/sbin/pgbouncer", file.to_str().unwrap()]);
-        let address = format!("postgres://idgen@127.0.0.1:{own}/shop");
-        Self { address, _pooler: pooler, _folder: folder }
-    }
+/// Starts a PgBouncer in this mode, whose pool `shop` leads to the database.
+pub(crate) fn bouncer(database: &str, mode: &str) -> PgBouncer {
+    // In transaction mode, eight clients share two connections.
+    let size = if mode == "session" { 20 } else { 2 };
+    // The pooler logs in with the same settings as idgen does, so those cannot give it away.
+    let pool = ("shop", "timezone=UTC datestyle='ISO, MDY' client_encoding=UTF8");
+    let settings =
+        format!("pool_mode = {mode}\ndefault_pool_size = {size}\nserver_round_robin = 1");
+    PgBouncer::start(database, &[pool], &settings)
 }
 
 #[test]
@@ -50,7 +29,7 @@ impl Bouncer {
 fn pgbouncer_works_in_session_and_in_transaction_mode() {
     for mode in ["session", "transaction"] {
         let database = new_database(&format!("bouncer_{mode}"));
-        let bouncer = Bouncer::in_front_of(&database, mode);
+        let bouncer = bouncer(&database, mode);
         let address = bouncer.address.clone();
         works(&address);
         let take = || {
@@ -68,26 +47,24 @@ fn pgbouncer_works_in_session_and_in_transaction_mode() {
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn of_several_hosts_of_postgres_the_primary_is_used() {
-    let mut primary = Postgres::start(None);
-    primary.run("SELECT 1");
-    let standby = Postgres::start(Some(&primary.address()));
-    standby.run("SELECT 1");
+    let primary = Postgres::start();
+    let standby = Postgres::standby_of(&primary.address());
     let hosts = [free_port(), standby.port, primary.port].map(|port| format!("127.0.0.1:{port}"));
     let address =
         format!("postgres://idgen@{}/postgres?target_session_attrs=read-write", hosts.join(","));
     let store = works(&address);
     assert!(failure(&standby.address()).contains("the primary"), "{}", failure(&standby.address()));
     works(&format!("postgres://idgen@[::1]:{}/postgres?idgen=six", primary.port));
-    let socket = primary.folder.path().join("data");
+    let socket = primary.folder.path();
     works(&format!(
         "postgres://idgen@/postgres?host={}&port={}&idgen=socket",
         socket.display(),
         primary.port
     ));
 
-    primary.server.kill();
-    standby.run("SELECT pg_promote()");
-    assert!((0..50).any(|_| store.nodes(&realm()).inspect_err(|_| pause(100)).is_ok()));
+    primary.kill();
+    standby.execute("SELECT pg_promote()");
+    wait_until("the store follows the promotion", || store.nodes(&realm()).is_ok());
 }
 
 #[test]
@@ -122,18 +99,15 @@ fn postgres_with_a_private_authority_and_client_certificates() {
         works(&address);
         return;
     }
-    let (mut postgres, certificates) = (Postgres::start(None), certificates());
+    let (postgres, certificates) = (Postgres::start(), certificates());
     let folder = certificates.path().display();
     for (name, file) in [("ca", "ca.pem"), ("cert", "own.pem"), ("key", "own.key")] {
-        postgres.run(&format!("ALTER SYSTEM SET ssl_{name}_file = '{folder}/{file}'"));
+        postgres.execute(&format!("ALTER SYSTEM SET ssl_{name}_file = '{folder}/{file}'"));
     }
-    postgres.run("ALTER SYSTEM SET ssl = on");
+    postgres.execute("ALTER SYSTEM SET ssl = on");
     let rule = "hostssl all all samehost trust clientcert=verify-ca\n";
     fs::write(postgres.folder.path().join("data/pg_hba.conf"), rule).unwrap();
-    postgres.server.stop();
-    postgres.server.restart();
-    let is_ready = format!("pg_isready -q -h 127.0.0.1 -p {}", postgres.port);
-    shell(&format!("timeout 60 sh -c 'until {is_ready}; do sleep 0.1; done'"));
+    postgres.run("stop; start");
 
     let own = format!("{}?sslcert={folder}/own.pem&sslkey={folder}/own.key", postgres.address());
     let trusting = format!("{own}&sslrootcert={folder}/ca.pem");
@@ -179,44 +153,46 @@ fn postgres_with_a_private_authority_and_client_certificates() {
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn a_certificate_from_the_manual_of_postgres_encrypts() {
-    let (postgres, certificates) = (Postgres::start(None), certificates());
+    let (postgres, certificates) = (Postgres::start(), certificates());
     let folder = certificates.path().display();
     shell(&format!(
         "cd {folder}; openssl req -new -key own.key -subj /CN=db | \
          openssl x509 -req -CA ca.pem -CAkey ca.key -CAcreateserial -out old.pem"
     ));
-    postgres.run(&format!("ALTER SYSTEM SET ssl_cert_file = '{folder}/old.pem'"));
-    postgres.run(&format!("ALTER SYSTEM SET ssl_key_file = '{folder}/own.key'"));
-    postgres.run("ALTER SYSTEM SET ssl = on");
+    postgres.execute(&format!("ALTER SYSTEM SET ssl_cert_file = '{folder}/old.pem'"));
+    postgres.execute(&format!("ALTER SYSTEM SET ssl_key_file = '{folder}/own.key'"));
+    postgres.execute("ALTER SYSTEM SET ssl = on");
     fs::write(postgres.folder.path().join("data/pg_hba.conf"), "hostssl all all samehost trust")
         .unwrap();
-    postgres.run("SELECT pg_reload_conf()");
+    postgres.execute("SELECT pg_reload_conf()");
     let required = format!("{}?sslmode=require", postgres.address());
-    eventually(|| RemoteStore::connect(&required).unwrap().nodes(&realm()).is_ok());
+    wait_until("TLS works", || RemoteStore::connect(&required).unwrap().nodes(&realm()).is_ok());
     works(&postgres.address());
 }
 
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn a_cancelled_wait_for_the_standby_grants_nothing() {
-    let postgres = Postgres::start(None);
-    postgres.run("ALTER ROLE idgen SET client_min_messages = error");
+    let postgres = Postgres::start();
+    postgres.execute("ALTER ROLE idgen SET client_min_messages = error");
     let store = works(&postgres.address());
     let mut hold = crate::take(&store, idgen_lease::Wanted::This(crate::node(7)));
     let sequences = Sequences::new(Arc::new(store), Options::new());
     let wait_for = |standby: &str| {
-        postgres.run(&format!("ALTER SYSTEM SET synchronous_standby_names = '{standby}'"));
-        postgres.run("SELECT pg_reload_conf()");
-        eventually(|| sql(&postgres.address(), "SHOW synchronous_standby_names") == [standby]);
+        postgres.execute(&format!("ALTER SYSTEM SET synchronous_standby_names = '{standby}'"));
+        postgres.execute("SELECT pg_reload_conf()");
+        wait_until("the setting applies", || {
+            sql(&postgres.address(), "SHOW synchronous_standby_names") == [standby]
+        });
         // The checkpointer is the process that applies this setting.
-        postgres.run("CHECKPOINT");
+        postgres.execute("CHECKPOINT");
     };
     wait_for("away");
     let (number, window) = thread::scope(|scope| {
         let taken =
             scope.spawn(|| (sequences.take_unbuffered("orders", 1), hold.grant(crate::ask())));
         while !taken.is_finished() {
-            postgres.run(
+            postgres.execute(
                 "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'",
             );
         }
@@ -224,7 +200,7 @@ fn a_cancelled_wait_for_the_standby_grants_nothing() {
     });
     assert!(number.is_err() && window.is_err(), "{number:?} {window:?}");
     wait_for("");
-    eventually(|| {
+    wait_until("numbers and windows come again", || {
         sequences.take_unbuffered("orders", 1).is_ok() && hold.grant(crate::ask()).is_ok()
     });
 }
@@ -232,12 +208,12 @@ fn a_cancelled_wait_for_the_standby_grants_nothing() {
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn a_new_connection_reads_a_rotated_password() {
-    let postgres = Postgres::start(None);
-    postgres.run("CREATE ROLE app SUPERUSER LOGIN PASSWORD 'first'");
+    let postgres = Postgres::start();
+    postgres.execute("CREATE ROLE app SUPERUSER LOGIN PASSWORD 'first'");
     let (rules, file) =
         (postgres.folder.path().join("data/pg_hba.conf"), postgres.folder.path().join("secret"));
     fs::write(rules, "host all app samehost password\nhost all all samehost trust").unwrap();
-    postgres.run("SELECT pg_reload_conf()");
+    postgres.execute("SELECT pg_reload_conf()");
     fs::write(&file, "first").unwrap();
     let store = works(&format!(
         "{}?password-file={}",
@@ -246,8 +222,9 @@ fn a_new_connection_reads_a_rotated_password() {
     ));
     fs::write(&file, "second").unwrap();
     store.nodes(&realm()).expect("the open connection stays");
-    postgres.run("ALTER ROLE app PASSWORD 'second'");
-    postgres
-        .run("SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'app'");
+    postgres.execute("ALTER ROLE app PASSWORD 'second'");
+    postgres.execute(
+        "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = 'app'",
+    );
     store.nodes(&realm()).unwrap();
 }

@@ -7,19 +7,16 @@ use std::sync::Arc;
 
 use idgen_lease::Store;
 use idgen_range::{Options, Sequences};
+use idgen_rig::{Etcd, Redis, free_port, server_folder, shell_as_server, wait_until};
 use idgen_store::RemoteStore;
 use idgen_store::check::Level;
-use idgen_testkit::eventually;
 use tempfile::TempDir;
 
-use crate::daemon::{Daemon, as_server, folder_of_server, free_port};
-use crate::faults::Redis;
-use crate::{failure, realm, works};
+use crate::{AskRedis, failure, realm, works};
 
 /// A folder with a private authority `ca.pem`, and `own.pem` with `own.key` for 127.0.0.1.
 pub(crate) fn certificates() -> TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    folder_of_server(folder.path());
+    let folder = server_folder();
     let key = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2";
     let own = "-CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1";
     for line in [
@@ -27,8 +24,7 @@ pub(crate) fn certificates() -> TempDir {
         format!("{key} -subj / -keyout own.key -out own.pem {own}"),
         "pkey -in own.key -pubout -out own.pub".into(),
     ] {
-        let made = as_server("openssl").current_dir(&folder).args(line.split(' ')).status();
-        assert!(made.unwrap().success(), "{line}");
+        shell_as_server(folder.path(), &format!("openssl {line}"));
     }
     folder
 }
@@ -66,20 +62,8 @@ fn redis_with_a_private_authority_and_client_certificates() {
         "--tls-port {port} --tls-ca-cert-file {0}/ca.pem --tls-cert-file {0}/own.pem --tls-key-file {0}/own.key",
         folder.path().display()
     );
-    let _redis = Redis::start(&Vec::from_iter(settings.split(' ')));
+    let _redis = Redis::with(&Vec::from_iter(settings.split(' ')));
     needs_certificates(&format!("rediss://127.0.0.1:{port}"), folder.path());
-}
-
-/// Starts an etcd in `folder`, and returns it with its port.
-fn etcd(folder: &Path, scheme: &str, settings: &str) -> (Daemon, u16) {
-    let (port, peer) = (free_port(), format!("http://127.0.0.1:{}", free_port()));
-    let line = format!(
-        "etcd --data-dir {}/data --unsafe-no-fsync --listen-client-urls {scheme}://127.0.0.1:{port} \
-         --advertise-client-urls {scheme}://127.0.0.1:{port} --listen-peer-urls {peer} \
-         --initial-advertise-peer-urls {peer} --initial-cluster default={peer} {settings}",
-        folder.display()
-    );
-    (Daemon::start(port, &Vec::from_iter(line.split(' '))), port)
 }
 
 #[test]
@@ -90,7 +74,8 @@ fn etcd_with_a_private_authority_and_client_certificates() {
         "--client-cert-auth --trusted-ca-file {0}/ca.pem --cert-file {0}/own.pem --key-file {0}/own.key",
         folder.path().display()
     );
-    let (_etcd, port) = etcd(folder.path(), "https", &settings);
+    let etcd = Etcd::start("https", &format!("--unsafe-no-fsync {settings}"));
+    let port = etcd.port;
     needs_certificates(&format!("etcds://127.0.0.1:{port}"), folder.path());
 }
 
@@ -103,7 +88,8 @@ fn etcd_with_logins_needs_a_certificate_without_a_common_name() {
         "--bcrypt-cost 4 --client-cert-auth --trusted-ca-file {at}/ca.pem --cert-file {at}/own.pem \
          --key-file {at}/own.key"
     );
-    let (_etcd, port) = etcd(folder.path(), "https", &settings);
+    let etcd = Etcd::start("https", &format!("--unsafe-no-fsync {settings}"));
+    let port = etcd.port;
     let script = format!(
         r#"openssl req -x509 -key own.key -subj /CN=root -CA ca.pem -CAkey ca.key -out named.pem
         post() {{ curl -f --retry 5 --cacert ca.pem --cert own.pem --key own.key -d "$2" https://127.0.0.1:{port}/v3/auth/$1; }}
@@ -111,9 +97,7 @@ fn etcd_with_logins_needs_a_certificate_without_a_common_name() {
         post user/grant '{{"user":"root","role":"root"}}'
         post enable {{}}"#
     );
-    assert!(
-        as_server("sh").current_dir(&folder).args(["-ec", &script]).status().unwrap().success()
-    );
+    shell_as_server(folder.path(), &script);
     let address = |name| {
         format!(
             "etcds://root:secret@127.0.0.1:{port}?ssl-ca={at}/ca.pem&ssl-cert={at}/{name}.pem\
@@ -133,7 +117,8 @@ fn a_change_of_users_outdates_a_jwt_of_etcd() {
         "--bcrypt-cost 4 --auth-token jwt,pub-key={0}/own.pub,priv-key={0}/own.key,sign-method=ES256",
         folder.path().display()
     );
-    let (_etcd, port) = etcd(folder.path(), "http", &settings);
+    let etcd = Etcd::start("http", &format!("--unsafe-no-fsync {settings}"));
+    let port = etcd.port;
     let post = |path: &str, body: &str, token: &str| {
         let mut curl = Command::new("curl");
         curl.args([
@@ -174,12 +159,12 @@ fn a_cluster_of_redis_is_reached_through_any_of_its_servers() {
     let buses = [free_port(), free_port()].map(|port| port.to_string());
     let servers = buses
         .each_ref()
-        .map(|bus| Redis::start(&["--cluster-enabled", "yes", "--cluster-port", bus]));
+        .map(|bus| Redis::with(&["--cluster-enabled", "yes", "--cluster-port", bus]));
     servers[0].ask(&["CLUSTER", "ADDSLOTSRANGE", "0", "8191"]);
     servers[1].ask(&["CLUSTER", "ADDSLOTSRANGE", "8192", "16383"]);
     servers[0].ask(&["CLUSTER", "MEET", "127.0.0.1", &servers[1].port.to_string(), &buses[1]]);
     let is_up = |it: &Redis| format!("{:?}", it.ask(&["CLUSTER", "INFO"])).contains("state:ok");
-    eventually(|| servers.iter().all(is_up));
+    wait_until("the cluster is up", || servers.iter().all(is_up));
     let [one, other] =
         servers.each_ref().map(|it| it.address().replace("redis:", "redis+cluster:"));
     works(&one);
@@ -227,14 +212,14 @@ fn the_scripts_need_no_id_of_the_replication() {
     // Azure answers with an empty section, as Redis does for an unknown one.
     let script = include_str!("../../src/redis/present.lua").replace("'replication'", "'hidden'");
     let answer =
-        Redis::start(&[]).ask(&["EVAL", &format!("{script} return #identity_since('a')"), "0"]);
+        Redis::start().ask(&["EVAL", &format!("{script} return #identity_since('a')"), "0"]);
     assert_eq!(answer, redis::Value::Int(41));
 }
 
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn one_server_of_redis_never_gets_two_sets_of_records() {
-    let redis = Redis::start(&["--enable-debug-command", "yes"]);
+    let redis = Redis::with(&["--enable-debug-command", "yes"]);
     // More keys than a quick search sees.
     redis.ask(&["DEBUG", "POPULATE", "300000"]);
     let (plain, tagged) = (redis.address(), redis.address().replace("redis:", "redis+cluster:"));
@@ -251,8 +236,8 @@ fn one_server_of_redis_never_gets_two_sets_of_records() {
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn redis_with_a_socket_logins_and_eviction() {
-    let redis = Redis::start(&["--unixsocket", "socket", "--maxmemory", "1gb"]);
-    let store = works(&format!("redis+unix://{}/data/socket?db=1", redis.folder.path().display()));
+    let redis = Redis::with(&["--unixsocket", "socket", "--maxmemory", "1gb"]);
+    let store = works(&format!("redis+unix://{}/socket?db=1", redis.folder.path().display()));
     assert_eq!(store.warnings(), [""; 0]);
     redis.ask(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]);
     assert!(store.warnings()[0].contains("can evict idgen's records"));

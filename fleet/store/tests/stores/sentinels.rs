@@ -4,11 +4,10 @@
 use std::fs;
 
 use idgen_lease::{Ask, Hold, Store, Wanted};
+use idgen_rig::{Redis, wait_until};
 use idgen_store::RemoteStore;
-use idgen_testkit::eventually;
 
-use crate::faults::Redis;
-use crate::{failure, now, realm, take};
+use crate::{AskRedis, failure, now, realm, take};
 
 /// A holder on the first of two servers, which both its Sentinels name at epoch 5.
 struct Fleet {
@@ -20,7 +19,7 @@ struct Fleet {
 
 impl Fleet {
     fn start() -> Self {
-        let servers = [(); 2].map(|()| Redis::start(&[]));
+        let servers = [(); 2].map(|()| Redis::start());
         let sentinels = [(); 2].map(|()| Redis::sentinel(&watching("127.0.0.1", &servers[0], 5)));
         let [first, second] = sentinels.each_ref().map(|it| it.port);
         let address =
@@ -34,11 +33,10 @@ impl Fleet {
     /// Restarts the second Sentinel with another opinion.
     fn name(&mut self, host: &str, server: usize, epoch: u64) {
         let sentinel = &mut self.sentinels[1];
-        sentinel.server.kill();
+        sentinel.kill();
         let watch = watching(host, &self.servers[server], epoch);
-        let settings = format!("bind 127.0.0.1\nport {}\n{watch}", sentinel.port);
-        fs::write(sentinel.folder.path().join("conf"), settings).unwrap();
-        sentinel.server.restart();
+        fs::write(sentinel.folder.path().join("conf"), watch).unwrap();
+        sentinel.restart();
     }
 
     fn has_used_second_server(&self) -> bool {
@@ -73,7 +71,9 @@ fn one_sentinel_with_a_higher_epoch_ends_the_windows_of_the_old_primary() {
     assert!(is_granted(&mut *fleet.hold));
     fleet.name("127.0.0.1", 1, 6);
     assert!(is_refused_soon(&mut *fleet.hold));
-    eventually(|| !is_granted(&mut *fleet.hold) && fleet.has_used_second_server());
+    wait_until("the second server is in use", || {
+        !is_granted(&mut *fleet.hold) && fleet.has_used_second_server()
+    });
 }
 
 #[test]
@@ -106,18 +106,18 @@ fn stale_frozen_and_killed_sentinels_stop_no_holder() {
     let mut fleet = Fleet::start();
     fleet.name("127.0.0.1", 1, 4);
     assert!(is_granted(&mut *fleet.hold));
-    fleet.sentinels[0].server.frozen(|| assert!(is_granted(&mut *fleet.hold)));
-    fleet.sentinels.iter_mut().for_each(|sentinel| sentinel.server.kill());
+    fleet.sentinels[0].daemon.frozen(|| assert!(is_granted(&mut *fleet.hold)));
+    fleet.sentinels.iter_mut().for_each(|sentinel| sentinel.kill());
     assert!(is_granted(&mut *fleet.hold));
     fleet.servers[0].ask(&["CLIENT", "KILL", "TYPE", "normal"]);
-    eventually(|| is_granted(&mut *fleet.hold));
+    wait_until("a window is granted", || is_granted(&mut *fleet.hold));
     assert!(!fleet.has_used_second_server());
 }
 
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn a_sentinel_may_need_the_login_and_hide_its_epoch() {
-    let server = Redis::start(&["--requirepass", "secret"]);
+    let server = Redis::with(&["--requirepass", "secret"]);
     let rights = "user default on >secret +sentinel|get-master-addr-by-name";
     let sentinel = Redis::sentinel(&format!("{rights}\n{}", watching("127.0.0.1", &server, 5)));
     let address = format!("redis+sentinel://:secret@127.0.0.1:{}", sentinel.port);

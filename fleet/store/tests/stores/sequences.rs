@@ -9,9 +9,10 @@ use idgen_lease::{Store, Wanted};
 use idgen_range::{
     Error, Kind, Loss, MAX_NAME_BYTES, MAX_NUMBER, Options, SequenceStore, Sequences,
 };
+use idgen_rig::{Postgres, Redis, wait_until};
 use idgen_store::RemoteStore;
 
-use crate::faults::{Postgres, Redis};
+use crate::AskRedis;
 use crate::server::Server;
 
 crate::every_store!(
@@ -130,26 +131,23 @@ fn a_crash_stops_sequences_unless_durable(address: &str, crash: impl FnOnce()) {
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn postgres_is_killed() {
-    let mut postgres = Postgres::start(None);
-    postgres.run("SELECT 1");
+    let postgres = Postgres::start();
     a_crash_stops_sequences_unless_durable(&postgres.address(), || {
-        postgres.server.kill();
-        postgres.server.restart();
-        postgres.run("SELECT 1");
+        postgres.restart();
     });
 }
 
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn redis_is_killed() {
-    let mut redis = Redis::start(&["--appendonly", "yes", "--appendfsync", "always"]);
+    let mut redis = Redis::durable();
     a_crash_stops_sequences_unless_durable(&redis.address(), || kill_and_restart(&mut redis));
 }
 
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn a_new_client_notices_that_redis_loaded_an_old_snapshot() {
-    let mut redis = Redis::start(&[]);
+    let mut redis = Redis::start();
     // A new Redis cannot be told apart from one that lost all its data, so sequences do not start
     // until the store is confirmed.
     assert_eq!(take(&client(&redis.address()), "saved", 1), Err(Loss::PossiblyForgotten));
@@ -166,7 +164,7 @@ fn a_new_client_notices_that_redis_loaded_an_old_snapshot() {
 #[ignore = "needs a Redis: scripts/test stores"]
 fn a_holder_of_a_node_id_proves_that_a_snapshot_is_old() {
     for is_old in [false, true] {
-        let mut redis = Redis::start(&[]);
+        let mut redis = Redis::start();
         let store = crate::declared(RemoteStore::connect(&redis.address()).unwrap());
         client(&redis.address()).create("orders", 1).unwrap();
         let mut hold = crate::take(&store, Wanted::Any { bits: 0 });
@@ -184,9 +182,6 @@ fn a_holder_of_a_node_id_proves_that_a_snapshot_is_old() {
 }
 
 fn kill_and_restart(redis: &mut Redis) {
-    redis.server.kill();
-    redis.server.restart();
-    // Redis listens before it has loaded its data.
-    let mut tries = (0..600).inspect(|_| crate::pause(20));
-    assert!(tries.any(|_| client(&redis.address()).list().is_ok()));
+    redis.restart();
+    wait_until("Redis has loaded its data", || client(&redis.address()).list().is_ok());
 }

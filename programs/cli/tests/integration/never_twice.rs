@@ -14,8 +14,7 @@ use std::time::Duration;
 
 use assert_cmd::cargo::cargo_bin;
 use idgen::clock::{Clock, SystemClock};
-use rand::rngs::SmallRng;
-use rand::{RngExt, SeedableRng};
+use idgen_testkit::SplitMix64;
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -137,16 +136,16 @@ fn eight_concurrent_processes_share_no_ids() {
 /// About three in four processes get a clock that is an hour behind. Only those processes count
 /// towards `kills`, the number of kills after which the function returns.
 fn run_and_kill(folder: &Path, slot: u64, kills: u64, skew: &Skew) -> Vec<PathBuf> {
-    let mut random = SmallRng::seed_from_u64(slot);
+    let mut random = SplitMix64::new(slot);
     let (mut files, mut killed) = (Vec::new(), 0);
     while killed < kills {
-        let wrong = (!random.random_ratio(1, 4)).then_some((skew, "-3600"));
+        let wrong = (random.below(4) != 0).then_some((skew, "-3600"));
         let name = format!("{slot}-{}", files.len());
         let mut process = Generator::start(folder, &name, u64::MAX, wrong);
-        if random.random() {
-            process.read(random.random_range(0..MAX_BYTES));
+        if random.below(2) == 0 {
+            process.read(random.below(MAX_BYTES));
         } else {
-            SystemClock.wait(MAX_LIFE.mul_f64(random.random()));
+            SystemClock.wait(MAX_LIFE * u32::try_from(random.below(1_000)).unwrap() / 1_000);
         }
         let file = process.end(true);
         // Drops the last line if it is incomplete.

@@ -21,7 +21,7 @@ struct Answer {
 fn measure(system: &System, singles: u32, sets: u32) -> [Vec<Answer>; 2] {
     let (label, since, make) = system;
     let name = label.split(' ').next().unwrap();
-    let (guesser, mut random) = (Guesser::at(NOW), Random(1));
+    let (guesser, mut random) = (Guesser::at(NOW), Random::new(1));
     let judge = |id: &str, millis: u128, ranked: &[Reading<'_>]| {
         let time = match find(name) {
             Some(format) => {
@@ -108,7 +108,7 @@ fn private_and_unknown_systems_rarely_get_a_confident_wrong_day() {
 
 #[test]
 fn the_quick_ranking_gives_each_id_the_same_time() {
-    let (guesser, mut random) = (Guesser::at(NOW), Random(2));
+    let (guesser, mut random) = (Guesser::at(NOW), Random::new(2));
     let likely_time = |ranked: &Vec<Reading<'_>>| {
         (ranked.is_empty(), Certainty::of(ranked).is_likely().then(|| ranked[0].time))
     };
@@ -126,8 +126,8 @@ fn the_quick_ranking_gives_each_id_the_same_time() {
 }
 
 fn is_decimal((_, since, make): &System) -> bool {
-    let time = Random(1).time(*since);
-    make(&mut Random(1), time).parse::<u64>().is_ok()
+    let time = Random::new(1).time(*since);
+    make(&mut Random::new(1), time).parse::<u64>().is_ok()
 }
 
 #[test]

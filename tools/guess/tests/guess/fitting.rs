@@ -27,7 +27,7 @@ fn error(fit: &Fit, (id, millis): &(String, u128)) -> u128 {
 
 #[test]
 fn one_id_reveals_a_round_epoch() {
-    let mut random = Random(3);
+    let mut random = Random::new(3);
     for (label, since, make) in UNKNOWN {
         for _ in 0..10 {
             let [known, other] = [(); 2].map(|()| {
@@ -42,7 +42,7 @@ fn one_id_reveals_a_round_epoch() {
 
 #[test]
 fn a_column_reveals_any_epoch_tick_and_shift_despite_wrong_times() {
-    let mut random = Random(5);
+    let mut random = Random::new(5);
     for (tick, shift, node) in
         [(1, 22, 0), (10, 17, 0), (1_000, 31, 0), (100, 9, 0), (1, 12, 5 << 56)]
     {
@@ -77,7 +77,7 @@ fn a_known_format_is_named_even_if_the_times_are_local() {
 
 #[test]
 fn random_ids_fit_nothing() {
-    let mut random = Random(9);
+    let mut random = Random::new(9);
     let ids: Vec<_> = (0..30).map(|_| (random.bits(62).to_string(), random.time(2020))).collect();
     assert!(fitted(&ids, false).is_empty());
 }

@@ -138,7 +138,7 @@ fn near_misses_are_refused() {
 proptest! {
     #[test]
     fn prop_an_id_decodes_to_its_time(seed: u64) {
-        let mut random = Random(seed);
+        let mut random = Random::new(seed);
         // Skip the samples that would not decode to `millis`. A sample such as "uuid-v1 from MySQL"
         // has swapped bytes, which `read` does not put back in order. The sample "twitter 2011 to
         // 2014" moves `millis` back by twelve years before it makes the id.

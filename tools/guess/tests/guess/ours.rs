@@ -21,7 +21,7 @@ fn scheme(name: &str) -> Scheme {
 
 /// Each node id, or 1,024 scattered ones of a wider field.
 fn nodes(scheme: &Scheme) -> Vec<u64> {
-    let mut random = Random(3);
+    let mut random = Random::new(3);
     match scheme.layout.node_bits() {
         bits @ ..=10 => (0..1 << bits).collect(),
         bits => (0..1_024).map(|_| random.bits(bits).try_into().unwrap()).collect(),
@@ -74,7 +74,7 @@ fn a_recent_set_is_named_unless_one_of_its_ids_rules_that_out() {
 #[test]
 #[ignore = "long: scripts/test --thorough test"]
 fn thorough_figures_of_our_schemes() {
-    let (guesser, mut random) = (Guesser::at(NOW), Random(1));
+    let (guesser, mut random) = (Guesser::at(NOW), Random::new(1));
     let periods = [[0, DAY], [DAY, 90 * DAY], [90 * DAY, 330 * DAY]];
     for name in OURS {
         let scheme = scheme(name);

@@ -9,7 +9,7 @@ use crate::samples::{PUBLIC, Random};
 use crate::{NOW, best, texts, verdict};
 
 fn set(label: &str, count: usize) -> Vec<String> {
-    Random(7).set(PUBLIC.iter().find(|system| system.0 == label).unwrap(), count)
+    Random::new(7).set(PUBLIC.iter().find(|system| system.0 == label).unwrap(), count)
 }
 
 fn names(ids: &[String]) -> Vec<&'static str> {
@@ -164,7 +164,7 @@ proptest! {
 
     #[test]
     fn prop_order_and_duplicates_do_not_change_a_guess(seed: u64, system in 0..PUBLIC.len()) {
-        let ids = Random(seed).set(&PUBLIC[system], 40);
+        let ids = Random::new(seed).set(&PUBLIC[system], 40);
         let again: Vec<_> = ids.iter().rev().chain(&ids).cloned().collect();
         prop_assert_eq!(&names(&again)[40..], names(&ids));
     }

@@ -1,5 +1,7 @@
 //! Simulates the ids of real systems, without using the crate's layouts, alphabets or estimates.
 
+use idgen_testkit::SplitMix64;
+
 use crate::NOW_MILLIS;
 
 const BASE36: &str = "0123456789abcdefghijklmnopqrstuvwxyz";
@@ -144,10 +146,14 @@ pub(crate) const UNKNOWN: &[System] = &[
     }),
 ];
 
-/// SplitMix64, from a seed.
-pub(crate) struct Random(pub(crate) u64);
+/// Makes samples from a seed.
+pub(crate) struct Random(SplitMix64);
 
 impl Random {
+    pub(crate) const fn new(seed: u64) -> Self {
+        Self(SplitMix64::new(seed))
+    }
+
     /// Returns a random time between the start of the year `since` and now, in Unix milliseconds.
     pub(crate) fn time(&mut self, since: u128) -> u128 {
         year(since) + self.below(u128::from(NOW_MILLIS) - year(since))
@@ -169,10 +175,7 @@ impl Random {
     }
 
     fn next(&mut self) -> u128 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (mixed ^ mixed >> 31).into()
+        self.0.next_u64().into()
     }
 
     pub(crate) fn bits(&mut self, count: u32) -> u128 {

@@ -88,7 +88,6 @@ mod unlinked;
 mod upserts;
 mod views;
 mod widening;
-mod wire;
 
 /// After this time a test counts as hanging, even on a loaded machine.
 const HANGING: std::time::Duration = std::time::Duration::from_secs(600);

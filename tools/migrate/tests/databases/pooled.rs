@@ -1,11 +1,8 @@
 //! Tests of sessions through PgBouncer.
 
-use std::net::TcpListener;
-use std::process::{Child, Command, Stdio};
-use std::time::Duration;
-
 use idgen_migrate::Headroom;
 use idgen_migrate::session::{Engine, Session};
+use idgen_rig::PgBouncer;
 use sqlx::{Connection as _, Executor as _, PgConnection, Row as _};
 
 use crate::trial::{PAIR, Trial};
@@ -14,55 +11,23 @@ use crate::trial::{PAIR, Trial};
 const IMITATION: &str =
     "timezone=UTC datestyle='ISO, MDY' client_encoding=UTF8 application_name=idgen";
 
-struct Pooler(Child);
-
-impl Drop for Pooler {
-    fn drop(&mut self) {
-        let _ = self.0.kill().and_then(|()| self.0.wait());
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test migrate"]
 async fn postgres_a_pool_of_transactions_keeps_its_settings() {
-    use std::os::unix::fs::MetadataExt as _;
-
     let mut trial = Trial::new(Engine::Postgres, PAIR).await;
     let server: sqlx::postgres::PgConnectOptions = trial.database.address.parse().unwrap();
-    let (name, user) = (server.get_database().unwrap(), server.get_username());
+    let name = server.get_database().unwrap();
     trial.run(&format!("ALTER DATABASE {name} SET statement_timeout = '30s'")).await;
-    let to =
-        format!("host={} port={} dbname={name} user={user}", server.get_host(), server.get_port());
-    let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-    let file = tempfile::NamedTempFile::new().unwrap();
-    let settings = format!(
-        "[databases]\nshared = {to} {IMITATION} pool_mode=transaction pool_size=1\n\
-         plain = {to} pool_mode=transaction\nown = {to} {IMITATION} pool_size=1\nwide = {to}\n\
-         [pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n\
-         auth_type = any\nignore_startup_parameters = extra_float_digits\n"
-    );
-    std::fs::write(&file, settings).unwrap();
-    // PgBouncer refuses to run as root.
-    let as_other = (file.as_file().metadata().unwrap().uid() == 0).then_some("--user=nobody");
-    let _pooler = Pooler(
-        Command::new("/usr/sbin/pgbouncer")
-            .args(as_other)
-            .arg(file.path())
-            .stderr(Stdio::null())
-            .spawn()
-            .unwrap(),
-    );
-    let [shared, plain, own, wide] = ["shared", "plain", "own", "wide"]
-        .map(|it| format!("postgres://{user}@127.0.0.1:{port}/{it}"));
-    let connect = async {
-        loop {
-            match PgConnection::connect(&shared).await {
-                Ok(other) => break other,
-                Err(_) => tokio::time::sleep(Duration::from_millis(50)).await,
-            }
-        }
-    };
-    let mut other = tokio::time::timeout(Duration::from_secs(60), connect).await.unwrap();
+    let pools = [
+        ("shared", &*format!("{IMITATION} pool_mode=transaction pool_size=1")),
+        ("plain", "pool_mode=transaction"),
+        ("own", &*format!("{IMITATION} pool_size=1")),
+        ("wide", ""),
+    ];
+    let settings = "ignore_startup_parameters = extra_float_digits";
+    let pooler = PgBouncer::start(&trial.database.address, &pools, settings);
+    let [shared, plain, own, wide] = pools.map(|(pool, _)| pooler.address_of(pool));
+    let mut other = PgConnection::connect(&shared).await.unwrap();
 
     for address in [&shared, &format!("{shared}?application_name=idgen"), &plain] {
         let error = Session::connect(address).await.unwrap_err().to_string();

@@ -1,32 +1,71 @@
 //! Tests with a server whose answers get lost, or that stops answering. No session may wait
 //! forever, and no result may be lost.
 
+use std::collections::HashSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use std::time::Duration;
 
 use idgen_migrate::app::Live;
 use idgen_migrate::session::{Engine, Session};
 use idgen_migrate::{Error, Migration, Options, Phase, Watch};
+use idgen_rig::{Fate, Proxy};
 
 use crate::course::{advance_to, begin, options};
 use crate::heard::Heard;
 use crate::races::{PATH, shop};
-use crate::wire::{Loss, Wire};
+use crate::server::Database;
+
+/// Returns a proxy for the database, and the address that leads through it.
+fn proxy_for(database: &Database) -> (Proxy, String) {
+    let proxy = Proxy::in_front_of(&database.address);
+    // A rule reads the statements, so they must not be encrypted.
+    let plain = if database.address.starts_with("mysql:") { "?ssl-mode=disabled" } else { "" };
+    let address = format!("{}{plain}", proxy.address());
+    (proxy, address)
+}
+
+/// Makes each connection that is used from now on hang for good.
+fn fall_silent(proxy: &Proxy) {
+    proxy.set_rule(|chunk| if chunk.is_answer { Fate::Pass } else { Fate::Vanish });
+}
+
+/// Gives this fate to the answers to three commits that end a chunk of the backfill. Returns the
+/// count of the lost answers.
+fn lose_three_commits(proxy: &Proxy, fate: Fate) -> Arc<AtomicUsize> {
+    let (mut finishing, mut committing) = (HashSet::new(), HashSet::new());
+    let lost = Arc::new(AtomicUsize::new(0));
+    let count = Arc::clone(&lost);
+    proxy.set_rule(move |chunk| {
+        if chunk.asks("SET done =") {
+            finishing.insert(chunk.connection);
+        }
+        if chunk.asks("COMMIT") && finishing.remove(&chunk.connection) {
+            committing.insert(chunk.connection);
+        }
+        if chunk.is_answer && committing.remove(&chunk.connection) && count.load(SeqCst) < 3 {
+            count.fetch_add(1, SeqCst);
+            return fate;
+        }
+        Fate::Pass
+    });
+    lost
+}
 
 /// The server commits three chunks of a backfill, but its answers are lost. The worker repeats
 /// these chunks, and must not overwrite their recorded results.
-async fn a_chunk_keeps_its_results_if_the_answer_is_lost(engine: Engine, loss: Loss) {
+async fn a_chunk_keeps_its_results_if_the_answer_is_lost(engine: Engine, loss: Fate) {
     let database = shop(engine, 200).await;
     let small = || Options { chunk_rows: 20, workers: 1, ..options() };
     let mut migration = begin(&database, PATH, small()).await;
     advance_to(&mut migration, Phase::Backfilling).await;
     drop(migration);
-    let wire = Wire::to(&database, loss).await;
-    wire.lose(3);
+    let (proxy, address) = proxy_for(&database);
+    let lost = lose_three_commits(&proxy, loss);
     let options = Options { answer_within: Duration::from_secs(2), ..small() };
-    let mut migration = Migration::open(&wire.address, "customers", options).await.unwrap();
+    let mut migration = Migration::open(&address, "customers", options).await.unwrap();
     migration.advance().await.unwrap();
-    assert_eq!(wire.lost(), 3);
+    assert_eq!(lost.load(SeqCst), 3);
     let report = migration.verify().await.unwrap();
     assert_eq!((report.faults(), report.chunks.len()), (Vec::new(), 10));
     assert_eq!(report.unchanged_chunks, 10);
@@ -38,18 +77,18 @@ async fn an_app_gets_an_error_from_a_silent_server(engine: Engine) {
     let database = shop(engine, 10).await;
     let mut migration = begin(&database, PATH, options()).await;
     advance_to(&mut migration, Phase::DualWrite).await;
-    let wire = Wire::to(&database, Loss::Ended).await;
-    let live = Live::join(&wire.address, "customers", "web-1").await.unwrap();
-    wire.fall_silent(true);
+    let (proxy, address) = proxy_for(&database);
+    let live = Live::join(&address, "customers", "web-1").await.unwrap();
+    fall_silent(&proxy);
     // Refresh twice: first on the existing connection, then on a new connection.
     for _ in 0..2 {
         let ended = tokio::time::timeout(crate::HANGING, live.refresh()).await;
         assert!(ended.unwrap().unwrap_err().is_connection_lost());
     }
-    wire.fall_silent(false);
+    proxy.pass_all();
     assert_eq!(live.refresh().await.unwrap(), Phase::DualWrite);
-    wire.fall_silent(true);
-    let ended = tokio::time::timeout(crate::HANGING, Session::connect(&wire.address));
+    fall_silent(&proxy);
+    let ended = tokio::time::timeout(crate::HANGING, Session::connect(&address));
     assert!(ended.await.unwrap().unwrap_err().is_connection_lost());
 }
 
@@ -58,9 +97,9 @@ async fn an_app_gets_an_error_from_a_silent_server(engine: Engine) {
 async fn an_operator_gets_an_error_from_a_silent_server(engine: Engine) {
     let database = shop(engine, 10).await;
     drop(begin(&database, PATH, options()).await);
-    let wire = Wire::to(&database, Loss::Ended).await;
-    let mut migration = Migration::open(&wire.address, "customers", options()).await.unwrap();
-    wire.fall_silent(true);
+    let (proxy, address) = proxy_for(&database);
+    let mut migration = Migration::open(&address, "customers", options()).await.unwrap();
+    fall_silent(&proxy);
     let ended = tokio::time::timeout(crate::HANGING, migration.advance()).await;
     let error = ended.unwrap().unwrap_err();
     assert!(error.is_connection_lost(), "{error:?}");
@@ -69,7 +108,7 @@ async fn an_operator_gets_an_error_from_a_silent_server(engine: Engine) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test migrate"]
 async fn postgres_lost_answers() {
-    for loss in [Loss::Ended, Loss::Silent] {
+    for loss in [Fate::Close, Fate::Vanish] {
         a_chunk_keeps_its_results_if_the_answer_is_lost(Engine::Postgres, loss).await;
     }
 }
@@ -77,7 +116,7 @@ async fn postgres_lost_answers() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a MariaDB: scripts/test migrate"]
 async fn mariadb_lost_answers() {
-    for loss in [Loss::Ended, Loss::Silent] {
+    for loss in [Fate::Close, Fate::Vanish] {
         a_chunk_keeps_its_results_if_the_answer_is_lost(Engine::MariaDb, loss).await;
     }
 }

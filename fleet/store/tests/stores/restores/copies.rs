@@ -4,18 +4,16 @@ use std::sync::Arc;
 
 use idgen_lease::Wanted;
 use idgen_range::{Options, Sequences};
+use idgen_rig::{MySql, Postgres, Proxy, Redis};
 use idgen_store::RemoteStore;
 use idgen_store::Source;
 use idgen_store::check::Level;
 use idgen_store::recovery::{Answers, Recovery, Role};
 
 use super::shell;
-use crate::faults::{Postgres, Redis};
-use crate::mysql::MySql;
-use crate::proxy::Proxy;
-use crate::real_postgres::Bouncer;
+use crate::real_postgres::bouncer;
 use crate::server::{new_database, sql};
-use crate::{failure, realm, take};
+use crate::{AskRedis, failure, realm, take};
 
 fn store(address: &str) -> RemoteStore {
     RemoteStore::connect(address).unwrap()
@@ -74,30 +72,26 @@ fn with_port(address: &str, old: u16, new: u16) -> String {
 }
 
 fn base_backup(original: &Postgres) -> Postgres {
-    let copy = Postgres::start(Some(&original.address()));
-    copy.run("SELECT pg_promote()");
+    let copy = Postgres::standby_of(&original.address());
+    copy.execute("SELECT pg_promote()");
     copy
 }
 
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn a_base_backup_of_postgres_gets_a_warning() {
-    let mut original = Postgres::start(None);
-    original.run("SELECT 1");
+    let original = Postgres::start();
     let printed = set_up(&original.address());
     let copy = base_backup(&original);
     only_the_copy_is_in_doubt(&printed, &with_port(&printed, original.port, copy.port), || {
-        original.server.kill();
-        original.server.restart();
-        original.run("SELECT 1");
+        original.restart();
     });
 }
 
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn a_copy_of_a_store_of_an_earlier_release_gets_a_warning() {
-    let original = Postgres::start(None);
-    original.run("SELECT 1");
+    let original = Postgres::start();
     let printed = set_up(&original.address());
     sql(&original.address(), "DELETE FROM idgen_namespaces WHERE namespace = 'fleet.d/visit'");
     let copy = base_backup(&original);
@@ -108,18 +102,16 @@ fn a_copy_of_a_store_of_an_earlier_release_gets_a_warning() {
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn a_snapshot_of_redis_gets_a_warning() {
-    let mut original = Redis::start(&["--repl-diskless-sync-delay", "0"]);
+    let mut original = Redis::with(&["--repl-diskless-sync-delay", "0"]);
     let printed = set_up(&original.address());
-    let mut copy = Redis::start(&[]);
+    let mut copy = Redis::start();
     // This also changes the replication id of the original.
-    let file = copy.folder.path().join("data/dump.rdb");
+    let file = copy.folder.path().join("dump.rdb");
     shell(&format!("redis-cli -p {} --rdb {}", original.port, file.display()));
-    copy.server.kill();
-    copy.server.restart();
+    copy.restart();
     only_the_copy_is_in_doubt(&printed, &with_port(&printed, original.port, copy.port), || {
         original.ask(&["SAVE"]);
-        original.server.kill();
-        original.server.restart();
+        original.restart();
     });
 }
 
@@ -145,7 +137,7 @@ fn a_recovered_store_is_no_copy_but_its_dump_is() {
     assert!(failure(&restored).contains("is a copy of the store"));
 
     let moved = recover(&restored, Role::MovedHere);
-    let bouncer = Bouncer::in_front_of(&second, "transaction");
+    let bouncer = bouncer(&second, "transaction");
     assert!(!is_in_doubt(&moved.replace(&second, &bouncer.address)));
     assert!(!is_in_doubt(&moved.replace("postgres://", "postgresql://")));
 
@@ -156,7 +148,7 @@ fn a_recovered_store_is_no_copy_but_its_dump_is() {
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn an_emptied_store_is_recovered_under_another_spelling() {
-    let redis = Redis::start(&[]);
+    let redis = Redis::start();
     let printed = set_up(&redis.address());
     redis.ask(&["FLUSHALL"]);
     let examine = |address: &str| Recovery::examine(&Source::Server(store(address)), Role::Same);

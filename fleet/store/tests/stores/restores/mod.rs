@@ -11,9 +11,9 @@ use std::sync::Arc;
 
 use idgen_lease::Wanted;
 use idgen_range::{Error, Loss, Options, SequenceStore, Sequences};
+use idgen_rig::shell;
 use idgen_store::RemoteStore;
 
-use crate::daemon::shell;
 use crate::server::sql;
 use crate::{apart, ask, declared, node, now, take};
 

@@ -1,13 +1,14 @@
 //! Dumps, restarts and replayed binary logs of MariaDB and of MySQL.
 
 use idgen_range::Loss;
+use idgen_rig::MySql;
 
 use super::{Shop, shell};
-use crate::mysql::MySql;
+use crate::real_mysql::database;
 
 fn maintenance_raises_no_alarm_but_a_dump_does(server: &MySql, engine: &str) {
     let name = engine.to_lowercase();
-    let shop = Shop::open(&server.database(&name, engine));
+    let shop = Shop::open(&database(server, &name, engine));
     let tables = "idgen_namespaces, idgen_nodes, idgen_sequences, idgen_server";
     for statement in [
         &format!("OPTIMIZE TABLE {tables}"),
@@ -15,7 +16,7 @@ fn maintenance_raises_no_alarm_but_a_dump_does(server: &MySql, engine: &str) {
         "FLUSH TABLES",
         "FLUSH STATUS",
     ] {
-        shop.continues_after(statement, || server.run(&format!("USE {name}; {statement}")));
+        shop.continues_after(statement, || server.execute(&format!("USE {name}; {statement}")));
     }
     let elsewhere = Shop { address: format!("{}?timezone=%2B05:30", shop.address) };
     elsewhere.continues_after("another time zone", || ());
@@ -29,7 +30,7 @@ fn every_loss_is_noticed(mut server: MySql) {
             let server = &server;
             scope.spawn(move || maintenance_raises_no_alarm_but_a_dump_does(server, engine));
         }
-        let shop = Shop::open(&server.database("writes", "InnoDB"));
+        let shop = Shop::open(&database(&server, "writes", "InnoDB"));
         shop.refuses_writes_across(|| server.restore("writes"));
     });
     for engine in ["MEMORY", "InnoDB"] {
@@ -39,19 +40,19 @@ fn every_loss_is_noticed(mut server: MySql) {
 }
 
 fn the_canary_tells_a_dump_from_maintenance(server: &mut MySql) {
-    let old = Shop::open(&server.database("old", "InnoDB"));
+    let old = Shop::open(&database(server, "old", "InnoDB"));
     let advice = old.store().check().into_iter().find(|it| it.fact.contains("lacks the column"));
     let advice = advice.unwrap().remedy.unwrap();
     old.continues_after(&advice, || {
-        server.run(&format!("USE old; {}", advice.split('`').nth(1).unwrap()))
+        server.execute(&format!("USE old; {}", advice.split('`').nth(1).unwrap()))
     });
 
     let shop = Shop::open(&format!("{}?durable=true", server.empty_database("canary")));
     let optimize = "OPTIMIZE TABLE canary.idgen_server";
-    shop.continues_after(optimize, || server.run(optimize));
+    shop.continues_after(optimize, || server.execute(optimize));
     for what in ["a dump whose time of writing is forgotten", "a second one"] {
         server.restore("canary");
-        server.run(optimize);
+        server.execute(optimize);
         shop.has_noticed(what, Loss::Restored);
     }
     shell(&format!("cd {}/data; chown -R --reference=. canary", server.folder.path().display()));
@@ -64,19 +65,19 @@ fn a_restart_is_told_from_a_restore(server: &mut MySql, engine: &str) {
     let name = format!("replayed_{}", engine.to_lowercase());
     let remove = format!("DROP DATABASE {name}");
     server.close_log();
-    let shop = Shop::open(&server.database(&name, engine));
+    let shop = Shop::open(&database(server, &name, engine));
     let replay = server.close_log();
     shop.next().unwrap();
-    server.run(&remove);
+    server.execute(&remove);
     shell(&replay);
     shop.has_noticed("a log that was replayed into the running server", Loss::Restored);
 
     let alter = format!("ALTER TABLE {name}.idgen_server ENGINE=InnoDB");
-    shop.continues_after("ALTER", || server.run(&alter));
+    shop.continues_after("ALTER", || server.execute(&alter));
     server.restart(&[]);
     shop.has_noticed("a crash with the token in InnoDB", Loss::NewIncarnation);
 
-    server.run(&remove);
+    server.execute(&remove);
     shell(&replay);
     shop.has_noticed("a log that was replayed after a restart", Loss::Restored);
 

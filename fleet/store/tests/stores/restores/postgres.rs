@@ -2,10 +2,9 @@
 
 use idgen_lease::Wanted;
 use idgen_range::Loss;
+use idgen_rig::{Postgres, Proxy};
 
 use super::{Shop, shell};
-use crate::faults::Postgres;
-use crate::proxy::Proxy;
 use crate::server::{new_database, sql};
 use crate::take;
 
@@ -81,11 +80,11 @@ fn a_token_without_evidence_is_adopted() {
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn maintenance_raises_no_alarm_but_a_crash_with_a_logged_token_does() {
-    let mut postgres = Postgres::start(None);
-    postgres.run("CREATE ROLE app LOGIN");
+    let postgres = Postgres::start();
+    postgres.execute("CREATE ROLE app LOGIN");
     let admin = postgres.address();
     Shop::open(&admin);
-    postgres.run("GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO app");
+    postgres.execute("GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO app");
     let shop = Shop { address: admin.replace("idgen@", "app@") };
     for persistence in ["UNLOGGED", "LOGGED"] {
         for statement in [
@@ -97,44 +96,40 @@ fn maintenance_raises_no_alarm_but_a_crash_with_a_logged_token_does() {
             "SELECT pg_stat_reset(), pg_stat_reset_shared('archiver')",
             "ALTER ROLE app SET timezone = 'Asia/Kolkata'",
         ] {
-            shop.continues_after(statement, || postgres.run(statement));
+            shop.continues_after(statement, || postgres.execute(statement));
         }
         shop.continues_after("a clean restart", || {
-            postgres.server.stop();
-            postgres.server.restart();
-            postgres.run("SELECT 1");
+            postgres.run("stop; start");
         });
     }
-    postgres.server.kill();
-    postgres.server.restart();
-    postgres.run("SELECT 1");
+    postgres.restart();
     shop.has_noticed("a crash", Loss::NewIncarnation);
 }
 
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn a_lagging_standby_with_a_logged_token_is_noticed() {
-    let mut primary = Postgres::start(None);
+    let primary = Postgres::start();
     // Without the statistics, the timeline alone must show the failover.
-    primary.run("CREATE ROLE app LOGIN");
-    primary.run("GRANT CREATE ON SCHEMA public TO app");
-    primary.run("REVOKE SELECT ON pg_stat_archiver FROM PUBLIC");
+    primary.execute("CREATE ROLE app LOGIN");
+    primary.execute("GRANT CREATE ON SCHEMA public TO app");
+    primary.execute("REVOKE SELECT ON pg_stat_archiver FROM PUBLIC");
     let proxy = Proxy::in_front_of(&primary.address());
     let shop = Shop::open(&proxy.address().replace("idgen@", "app@"));
     assert_eq!(shop.store().warnings(), [""; 0]);
-    primary.run("ALTER TABLE idgen_server SET LOGGED");
+    primary.execute("ALTER TABLE idgen_server SET LOGGED");
     let warnings = shop.store().warnings().concat();
     assert!(warnings.contains("a crash or a restored base backup goes unnoticed"), "{warnings}");
     let replication = Proxy::in_front_of(&primary.address());
     let mut standby = None;
     shop.continues_after("a new standby", || {
-        standby = Some(Postgres::start(Some(replication.address())));
+        standby = Some(Postgres::standby_of(replication.address()));
     });
     let standby = standby.unwrap();
     replication.silence();
     shop.next().unwrap();
-    primary.server.kill();
-    standby.run("SELECT pg_promote()");
+    primary.kill();
+    standby.execute("SELECT pg_promote()");
     proxy.redirect_to(&standby.address());
     shop.has_noticed("a promotion", Loss::NewIncarnation);
 }

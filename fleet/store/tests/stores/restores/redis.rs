@@ -2,10 +2,10 @@
 
 use idgen_lease::Wanted;
 use idgen_range::Loss;
+use idgen_rig::{Redis, wait_until};
 
 use super::{Shop, shell};
-use crate::faults::Redis;
-use crate::{ask, node, now, pause, take, works};
+use crate::{AskRedis, ask, node, now, take, works};
 
 /// The server frees its backlog a second after the last replica has left, instead of an hour.
 const SETTINGS: [&str; 4] = ["--repl-diskless-sync-delay", "0", "--repl-backlog-ttl", "1"];
@@ -16,7 +16,7 @@ fn replication(redis: &Redis, field: &str) -> String {
 }
 
 fn wait_for(redis: &Redis, field: &str, value: &str) {
-    assert!((0..600).any(|_| (pause(50), replication(redis, field)).1 == value), "{field}");
+    wait_until(&format!("{field} is {value}"), || replication(redis, field) == value);
 }
 
 fn shop(redis: &Redis) -> Shop {
@@ -27,7 +27,7 @@ fn shop(redis: &Redis) -> Shop {
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn a_backup_of_redis_is_no_loss() {
-    let redis = Redis::start(&SETTINGS);
+    let redis = Redis::with(&SETTINGS);
     let shop = shop(&redis);
     let mut hold = take(&shop.store(), Wanted::This(node(7)));
     let backup = || {
@@ -52,9 +52,9 @@ fn a_backup_of_redis_is_no_loss() {
 fn a_primary_of_redis_that_was_a_replica_meanwhile_has_lost_writes() {
     // Each of the two traces must be enough, because the server can forget either.
     for forgets_statistics in [false, true] {
-        let redis = Redis::start(&SETTINGS);
+        let redis = Redis::with(&SETTINGS);
         let shop = shop(&redis);
-        let other = Redis::start(&SETTINGS);
+        let other = Redis::with(&SETTINGS);
         let copy = |to: &Redis, from: &Redis| {
             to.ask(&["REPLICAOF", "127.0.0.1", &from.port.to_string()]);
             wait_for(to, "master_link_status", "up");

@@ -3,13 +3,11 @@
 use std::sync::Arc;
 
 use idgen_range::{Loss, Options, Sequences};
+use idgen_rig::{MySql, Postgres, Proxy, Redis, Signal, wait_until};
 use idgen_store::RemoteStore;
-use idgen_testkit::eventually;
 
 use super::{Shop, shell};
-use crate::faults::{Postgres, Redis};
-use crate::mysql::MySql;
-use crate::proxy::Proxy;
+use crate::AskRedis;
 use crate::realm;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,40 +77,37 @@ fn follows_the_table(
     }
 }
 
-fn crash(postgres: &mut Postgres, settings: &[&str]) {
-    postgres.server.kill();
-    postgres.server.add_arguments(settings);
-    postgres.server.restart();
-    postgres.run("CHECKPOINT");
+fn crash(postgres: &mut Postgres, settings: &[&'static str]) {
+    postgres.settings.extend(settings);
+    postgres.restart();
+    postgres.execute("CHECKPOINT");
 }
 
 /// A standby that has all writes so far.
 fn standby_of(primary: &Postgres) -> Postgres {
-    primary.run("ALTER SYSTEM RESET ALL");
-    let standby = Postgres::start(Some(&primary.address()));
-    standby.run("SELECT 1 / count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'");
+    primary.execute("ALTER SYSTEM RESET ALL");
+    let standby = Postgres::standby_of(&primary.address());
+    standby.execute("SELECT 1 / count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'");
     standby
 }
 
 /// Stops a standby, and lets `change` turn its folder into that of a restored server.
-fn restored(mut backup: Postgres, change: impl FnOnce() -> String) -> Postgres {
-    backup.server.stop();
-    shell(&format!("cd {}/data; rm standby.signal; {}", backup.folder.path().display(), change()));
-    backup.server.restart();
-    backup.run("SELECT pg_current_wal_lsn()");
+fn restored(backup: Postgres, change: impl FnOnce() -> String) -> Postgres {
+    backup.run("stop");
+    backup.run(&format!("(cd data; rm standby.signal; {}); start", change()));
+    backup.execute("SELECT pg_current_wal_lsn()");
     backup
 }
 
 #[test]
 #[ignore = "needs PostgreSQL: scripts/test stores"]
 fn postgres() {
-    let mut server = Postgres::start(None);
-    server.run("SELECT 1");
+    let mut server = Postgres::start();
     follows_the_table(0, &server.address(), |event, write| {
         match event {
             Event::PointInTime => {
                 server = restored(standby_of(&server), || {
-                    server.run("SELECT pg_create_restore_point('before')");
+                    server.execute("SELECT pg_create_restore_point('before')");
                     write();
                     format!(
                         "touch recovery.signal; rm pg_wal/0*; printf '%s\\n' \
@@ -124,24 +119,24 @@ fn postgres() {
             }
             Event::Crash => crash(&mut server, &[]),
             Event::Restart => {
-                server.server.stop();
+                server.run("stop");
                 crash(&mut server, &[]);
             }
             Event::Switchover => {
                 let standby = standby_of(&server);
                 write();
                 // A shutdown waits until the standby has the whole log.
-                server.server.stop();
-                standby.run("SELECT pg_promote()");
+                server.run("stop");
+                standby.execute("SELECT pg_promote()");
                 server = standby;
             }
             Event::LaggingFailover => {
                 let standby = standby_of(&server);
-                standby.run("ALTER SYSTEM SET primary_conninfo = ''");
-                standby.run("SELECT pg_reload_conf()");
-                standby.run("SELECT 1 / (1 - count(*)) FROM pg_stat_wal_receiver");
+                standby.execute("ALTER SYSTEM SET primary_conninfo = ''");
+                standby.execute("SELECT pg_reload_conf()");
+                standby.execute("SELECT 1 / (1 - count(*)) FROM pg_stat_wal_receiver");
                 write();
-                standby.run("SELECT pg_promote()");
+                standby.execute("SELECT pg_promote()");
                 server = standby;
             }
             Event::RestoredFiles => {
@@ -157,9 +152,9 @@ fn postgres() {
                 shell(&format!("psql -f {} {db}", file.display()));
             }
             Event::UnsafeCrash => {
-                crash(&mut server, &["-c", "fsync=on"]);
+                crash(&mut server, &["fsync=on"]);
                 write();
-                crash(&mut server, &["-c", "fsync=off"]);
+                crash(&mut server, &["fsync=off"]);
             }
         }
         server.address()
@@ -178,20 +173,21 @@ fn mariadb() {
             Event::PointInTime => {
                 let replay = server.close_log();
                 write();
-                server.run("DROP DATABASE shop");
+                server.execute("DROP DATABASE shop");
                 shell(&replay);
             }
             Event::Crash => server.restart(&[]),
             Event::Restart => {
-                server.run("SHUTDOWN");
-                server.daemon.stop();
+                server.execute("SHUTDOWN");
+                server.daemon.stop(Signal::INT);
                 server.restart(&[]);
             }
             Event::Switchover | Event::LaggingFailover => {
                 let replica = server.copy(&[SAFE, &format!("--server-id={}", server.port)]);
                 let position = || server.query("SELECT @@gtid_binlog_pos");
-                let catch_up = || replica.run(&format!("DO MASTER_GTID_WAIT('{}')", position()));
-                replica.run(&format!(
+                let catch_up =
+                    || replica.execute(&format!("DO MASTER_GTID_WAIT('{}')", position()));
+                replica.execute(&format!(
                     "RESET MASTER; SET GLOBAL gtid_slave_pos = '{}'; CHANGE MASTER TO \
                      master_host = '127.0.0.1', master_port = {}, master_user = 'root', \
                      master_use_gtid = slave_pos; START SLAVE",
@@ -200,7 +196,7 @@ fn mariadb() {
                 ));
                 write();
                 catch_up();
-                replica.run("STOP SLAVE; RESET SLAVE ALL");
+                replica.execute("STOP SLAVE; RESET SLAVE ALL");
                 if event == Event::LaggingFailover {
                     write();
                 }
@@ -228,15 +224,14 @@ fn mariadb() {
 fn redis() {
     const SAFE: [&str; 6] =
         ["--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0"];
-    let mut server = Redis::start(&SAFE);
+    let mut server = Redis::with(&SAFE);
     follows_the_table(2, &server.address(), |event, write| {
-        let data = server.folder.path().join("data").display().to_string();
+        let data = server.folder.path().display().to_string();
         let restart = |server: &mut Redis, script: &str| {
-            server.server.kill();
+            server.kill();
             shell(&format!("cd {data}; {script}"));
-            server.server.restart();
-            let ping = format!("redis-cli -p {} PING", server.port);
-            eventually(|| shell(&ping) == "PONG");
+            server.restart();
+            wait_until("Redis has loaded its log", || server.send("PING") == "PONG");
         };
         match event {
             Event::PointInTime => {
@@ -246,11 +241,11 @@ fn redis() {
             }
             Event::Crash => restart(&mut server, ""),
             Event::Restart => {
-                server.server.stop();
+                server.daemon.stop(Signal::INT);
                 restart(&mut server, "");
             }
             Event::Switchover | Event::LaggingFailover => {
-                let replica = Redis::start(&SAFE);
+                let replica = Redis::with(&SAFE);
                 replica.ask(&["REPLICAOF", "127.0.0.1", &server.port.to_string()]);
                 write();
                 let record = |redis: &Redis| {
@@ -262,7 +257,9 @@ fn redis() {
                         .iter()
                         .all(|it| info.contains(&format!("aof_rewrite_{it}")))
                 };
-                eventually(|| record(&replica) == record(&server) && is_logged());
+                wait_until("the replica has logged the record", || {
+                    record(&replica) == record(&server) && is_logged()
+                });
                 replica.ask(&["REPLICAOF", "NO", "ONE"]);
                 if event == Event::LaggingFailover {
                     write();
@@ -286,7 +283,7 @@ fn redis() {
                 restore.exec(&mut connection).unwrap();
             }
             Event::UnsafeCrash => {
-                server.server.add_arguments(&["--appendfsync", "everysec"]);
+                server.daemon.command.args(["--appendfsync", "everysec"]);
                 restart(&mut server, "");
             }
         }

@@ -7,17 +7,12 @@ mod mariadb;
 mod postgres;
 mod redis;
 
-use std::fs;
-use std::net::{TcpStream, UdpSocket};
-use std::os::unix::fs::PermissionsExt;
-use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Command, Stdio};
 
-use tempfile::{TempDir, tempdir};
+use idgen_rig::{MySql, PgBouncer, Postgres, Redis, free_port, server_folder, shell_as_server};
+use tempfile::TempDir;
 
-use super::machine::{Machine, Process, wait_until};
-use super::servers::{Postgres, Redis, claim_port};
+use super::machine::Machine;
 
 /// A table for a migration, and a counter for each kind of takeover.
 const SHOP: &str = "CREATE TABLE customers (id bigint PRIMARY KEY); CREATE SEQUENCE counter; \
@@ -50,29 +45,17 @@ fn check_all(table: &[(String, Option<&str>)]) {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// A command that runs in `folder`, and not as root.
-fn unprivileged(folder: &Path, line: &str) -> Command {
-    let mut shell = Command::new("bash");
-    shell.current_dir(folder).args(["-ec", line]).stdout(Stdio::null());
-    if rustix::process::geteuid().is_root() {
-        shell.uid(65_534).gid(65_534);
-    }
-    shell
-}
-
 /// A folder with the authorities `ca.pem` and `other.pem`, with `own.pem` and `own.key` for
 /// 127.0.0.1 from the first, and with the file `password`. Those named `wide` are copies in UTF-16.
 fn secrets() -> TempDir {
-    let folder = tempdir().unwrap();
-    fs::set_permissions(&folder, PermissionsExt::from_mode(0o777)).unwrap();
+    let folder = server_folder();
     let script = "new() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
             -subj /CN=$1 -keyout $1.key -out $1.pem ${@:2}; }
         new ca; new other; echo 's3cret@/' >password
         new own -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE \
             -addext subjectAltName=IP:127.0.0.1
         iconv -t UTF-16 ca.pem >wide.pem; iconv -t UTF-16 password >wide-password";
-    let output = unprivileged(folder.path(), script).output().unwrap();
-    assert!(output.status.success(), "{output:?}");
+    shell_as_server(folder.path(), script);
     folder
 }
 
@@ -87,26 +70,17 @@ fn certificates_for_localhost() -> TempDir {
         ca() { openssl ca -config conf -cert ca.pem -keyfile ca.key $@; }
         list() { ca -gencrl -crldays 2 -out $1.crl; mkdir $1; cp $1.crl $1; openssl rehash $1; }
         list empty; ca -revoke own.pem; list revoked";
-    let output = unprivileged(folder.path(), script).output().unwrap();
-    assert!(output.status.success(), "{output:?}");
+    shell_as_server(folder.path(), script);
     folder
 }
 
-/// A server that a shell command starts in a folder, on the port `$PORT`.
-struct Listening {
-    port: u16,
-    _process: Process,
-    _claim: UdpSocket,
-}
-
-impl Listening {
-    fn start(folder: &Path, script: &str) -> Self {
-        let (port, claim) = claim_port();
-        let mut command = unprivileged(folder, script);
-        let child = command.env("PORT", port.to_string()).stderr(Stdio::null()).spawn().unwrap();
-        wait_until(script, || TcpStream::connect(("127.0.0.1", port)).is_ok());
-        Self { port, _process: Process(child), _claim: claim }
-    }
+/// Starts a Redis that also has a port for TLS, with `own.pem` of this folder.
+fn redis_with_tls(folder: &Path, port: u16) -> Redis {
+    let at = folder.display();
+    let flags = format!(
+        "--tls-port {port} --tls-auth-clients no --tls-cert-file {at}/own.pem --tls-key-file {at}/own.key"
+    );
+    Redis::with(&Vec::from_iter(flags.split(' ')))
 }
 
 #[test]
@@ -121,21 +95,14 @@ fn every_command_reads_the_addresses_of_postgres() {
          sed -i '1i host all app samehost scram-sha-256' data/pg_hba.conf
          stop; pg_ctl start -l log -o '-h 127.0.0.1 -k {at}'"
     ));
-    let pooler = Listening::start(
-        secrets.path(),
-        &format!(
-            "printf '%s\\n' [databases] 'shop = host=127.0.0.1 port={port} dbname=postgres user=postgres' \
-             [pgbouncer] listen_addr=127.0.0.1 listen_port=$PORT unix_socket_dir= auth_type=any >ini
-             exec /usr/sbin/pgbouncer ini"
-        ),
-    );
-    let (closed, _claim) = claim_port();
     let plain = postgres.address();
-    let pooled = format!("postgres://app@127.0.0.1:{}/shop", pooler.port);
+    let pooler = PgBouncer::start(&plain, &[("shop", "")], "");
+    let pooled = pooler.address.replace("idgen@", "app@");
+    let closed = free_port();
     check_all(&[
         (format!("postgres://app@{host}/postgres?password-file={at}/password"), WORKS),
         (format!("postgres://app:s3cret@{host}/postgres"), Some("authentication failed")),
-        (format!("postgres://postgres@127.0.0.1:{closed},{host}/postgres"), WORKS),
+        (format!("postgres://idgen@127.0.0.1:{closed},{host}/postgres"), WORKS),
         (format!("postgres://app@/postgres?host={at}&port={port}"), WORKS),
         (format!("{pooled}?schema=public&pgbouncer=true"), WORKS),
         (format!("postgresql+psycopg://app:s3cret%40%2F@{host}/postgres"), WORKS),
@@ -172,23 +139,24 @@ fn every_command_reads_the_addresses_of_postgres() {
 }
 
 /// Starts a MariaDB with the users `app` and `iam`. A login as `iam` sends its password in the clear.
-fn mariadb(folder: &Path, settings: &str) -> Listening {
-    let users = "CREATE USER IF NOT EXISTS app IDENTIFIED BY 's3cret@/', iam IDENTIFIED VIA pam;\n\
-        GRANT ALL ON *.* TO app, iam;";
-    let shop = SHOP.replace("; ", ";\n");
-    let sql = format!("{users}\nCREATE OR REPLACE DATABASE shop;\nUSE shop;\n{shop}\n");
-    fs::write(folder.join("init.sql"), sql).unwrap();
-    // With pam_wrapper, PAM reads its rules from this folder.
-    let script = format!(
-        "[[ -e data ]] || mariadb-install-db --no-defaults --datadir=$PWD/data --tmpdir=$PWD --skip-test-db
-         mkdir -p pam; echo 'iam:s3cret@/:mysql' >users; module=$(echo /usr/lib/*/pam_wrapper/pam_matrix.so)
-         printf \"%s required $module passdb=$PWD/users\\n\" auth account >pam/mysql
-         LD_PRELOAD=libpam_wrapper.so PAM_WRAPPER=1 PAM_WRAPPER_SERVICE_DIR=$PWD/pam TMPDIR=$PWD \
-         exec /usr/sbin/mariadbd --no-defaults --datadir=$PWD/data --tmpdir=$PWD --socket=$PWD/socket \
-             --bind-address=127.0.0.1 --port=$PORT --init-file=$PWD/init.sql --skip-name-resolve \
-             --plugin-load=auth_pam_v1 --pam-use-cleartext-plugin {settings}"
+fn mariadb_with_pam() -> MySql {
+    let mut server = MySql::mariadb(&["--skip-name-resolve"]);
+    let folder = server.folder.path();
+    shell_as_server(
+        folder,
+        r#"mkdir pam; echo 'iam:s3cret@/:mysql' >users; module=$(echo /usr/lib/*/pam_wrapper/pam_matrix.so)
+        printf "%s required $module passdb=$PWD/users\n" auth account >pam/mysql"#,
     );
-    Listening::start(folder, &script)
+    // With pam_wrapper, PAM reads its rules from that folder.
+    let command = &mut server.daemon.command;
+    command.env("LD_PRELOAD", "libpam_wrapper.so").env("PAM_WRAPPER", "1");
+    command.env("PAM_WRAPPER_SERVICE_DIR", folder.join("pam")).env("TMPDIR", folder);
+    server.restart(&["--plugin-load=auth_pam_v1", "--pam-use-cleartext-plugin"]);
+    server.execute(&format!(
+        "DROP USER app@localhost; CREATE USER app IDENTIFIED BY 's3cret@/', iam IDENTIFIED VIA pam;
+         GRANT ALL ON *.* TO app, iam; CREATE DATABASE shop; USE shop; {SHOP}"
+    ));
+    server
 }
 
 #[test]
@@ -197,17 +165,15 @@ fn every_command_reads_the_addresses_of_mariadb() {
     let secrets = secrets();
     let at = secrets.path().display();
     let password = format!("password-file={at}/password");
-    let server = mariadb(secrets.path(), "");
+    let mut server = mariadb_with_pam();
+    let socket = server.folder.path().join("socket").display().to_string();
     let shop = format!("127.0.0.1:{}/shop", server.port);
     let plain = format!("mysql://app@{shop}?{password}");
-    wait_until("the shop exists", || {
-        Machine::new().run(&format!("sequence from-leaf {plain} --dry-run")).is_ok()
-    });
     check_all(&[
         (plain.clone(), WORKS),
         (format!("mysql2://app:s3cret%40%2F@{shop}?pool=5"), WORKS),
         (format!("jdbc:mariadb://{shop}?user=app&password=s3cret@/&useSSL=false"), WORKS),
-        (format!("mysql+pymysql://app@/shop?unix_socket={at}/socket&{password}"), WORKS),
+        (format!("mysql+pymysql://app@/shop?unix_socket={socket}&{password}"), WORKS),
         (format!("{plain}&sslMode=VERIFY_IDENTITY"), Some("does not support TLS")),
         (format!("{plain}&ssl_mode=VERIFY_IDENTITY"), Some("does not support TLS")),
         (format!("{plain}&sslaccept=strict"), Some("does not support TLS")),
@@ -219,13 +185,9 @@ fn every_command_reads_the_addresses_of_mariadb() {
     let sequential = format!("jdbc:mariadb:sequential://{shop}?user=app&password=s3cret@/");
     Machine::new().ok(&format!("migrate plan customers --to uuid-v7 --database {sequential}"));
 
-    drop(server);
-    let server = mariadb(secrets.path(), "--ssl-cert=$PWD/own.pem --ssl-key=$PWD/own.key");
+    server.restart(&[&format!("--ssl-cert={at}/own.pem"), &format!("--ssl-key={at}/own.key")]);
     let [app, iam] = ["app", "iam"].map(|user| {
         format!("mysql://{user}@127.0.0.1:{}/shop?{password}&ssl-mode=REQUIRED", server.port)
-    });
-    wait_until("the shop exists", || {
-        Machine::new().run(&format!("sequence from-leaf {app} --dry-run")).is_ok()
     });
     check_all(&[
         (format!("{app}&ssl-ca={at}/ca.pem"), WORKS),
@@ -261,11 +223,9 @@ fn a_takeover_stops_the_counter_that_the_app_s_option_selects() {
 #[test]
 #[ignore = "needs Redis: scripts/test stores"]
 fn redis_accepts_an_unknown_certificate_only_if_the_address_says_so() {
-    let (secrets, (port, _claim), machine) = (secrets(), claim_port(), Machine::new());
+    let (secrets, port, machine) = (secrets(), free_port(), Machine::new());
     let at = secrets.path().display();
-    let redis = Redis::with(&format!(
-        "tls-port {port}\ntls-auth-clients no\ntls-cert-file {at}/own.pem\ntls-key-file {at}/own.key"
-    ));
+    let redis = redis_with_tls(secrets.path(), port);
     redis.send("SET hits 100");
     for line in ["sequence list --store ADDRESS", "sequence from-redis ADDRESS hits --dry-run"] {
         let with = |end: &str| line.replace("ADDRESS", &format!("rediss://127.0.0.1:{port}{end}"));

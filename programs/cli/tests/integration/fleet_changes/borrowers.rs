@@ -11,11 +11,10 @@ use idgen::lease::{ErrorKind, Event, Realm};
 use idgen::snowflake::Snowflake;
 use idgen::sonyflake::Sonyflake;
 use idgen::{AnyIds, Ids, Lender, Name, Place, Recipe};
+use idgen_rig::wait_until;
 use idgen_testkit::{alone, in_child};
 
-use super::machine::{
-    Machine, Replica, assert_unique, millis_of, node_of, now, parsed, wait_until,
-};
+use super::machine::{Machine, Replica, assert_unique, millis_of, node_of, now, parsed};
 
 const TOKEN: &str = "the-token-of-the-borrowers";
 

@@ -2,8 +2,9 @@
 
 use std::fs;
 
-use super::machine::{Machine, Replica, millis_of, now, wait_until};
-use super::servers::Redis;
+use idgen_rig::{Redis, wait_until};
+
+use super::machine::{Machine, Replica, millis_of, now};
 
 #[test]
 #[ignore = "needs a Redis and faketime: scripts/test stores"]

@@ -6,10 +6,10 @@ use std::{env, fs};
 use idgen::gossip::{self, Gossip, Settings};
 use idgen::lease::{ErrorKind, LeaseError, Remedy, StoreError};
 use idgen::{AnyIds, OpenError, Place, Recipe};
+use idgen_rig::{Redis, wait_until};
 use serde_json::Value;
 
-use super::machine::{Machine, Replica, millis_of, node_of, now, parsed, wait_until};
-use super::servers::Redis;
+use super::machine::{Machine, Replica, millis_of, node_of, now, parsed};
 
 /// The address that a command tells the operator to deploy.
 pub(super) fn deployed(output: &str) -> String {

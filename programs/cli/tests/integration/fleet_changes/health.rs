@@ -4,10 +4,10 @@ use std::fs;
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
+use idgen_rig::{Redis, wait_until};
 use serde_json::Value;
 
-use super::machine::{Machine, Replica, request, wait_until};
-use super::servers::Redis;
+use super::machine::{Machine, Replica, request};
 
 /// Starts a replica with a buffer for `orders` that lasts for the whole test.
 fn replica_with_buffer(machine: &Machine, redis: &Redis) -> (Replica, String) {

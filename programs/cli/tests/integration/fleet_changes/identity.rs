@@ -1,7 +1,9 @@
 //! A fleet's identity, and commands that must not undo a guard.
 
-use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed, wait_until};
-use super::servers::{Redis, every_shared};
+use idgen_rig::{Redis, wait_until};
+
+use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed};
+use super::servers::every_shared;
 
 #[test]
 fn a_pinned_address_refuses_another_fleet_and_an_empty_store() {

@@ -3,10 +3,10 @@
 use std::fs;
 use std::process::Command;
 
+use idgen_rig::{Redis, wait_until};
 use serde_json::Value;
 
-use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed, wait_until};
-use super::servers::Redis;
+use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed};
 
 /// Writes the record of node id 1 as if its counter were this far ahead of the microseconds.
 fn set_counter_ahead(redis: &Redis, seconds: i128) {

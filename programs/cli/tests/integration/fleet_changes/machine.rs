@@ -7,10 +7,10 @@ use std::io::{BufRead, BufReader, Lines, Read, Write};
 use std::net::TcpStream;
 use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
-use std::time::Duration;
 
 use assert_cmd::cargo::cargo_bin;
 use idgen::clock::{Clock, SystemClock};
+use idgen_rig::wait_until;
 use rustix::fs::{Mode, OFlags};
 use rustix::process::{Pid, Signal, kill_process};
 use rustix::pty::{self, OpenptFlags};
@@ -264,14 +264,4 @@ pub(crate) fn parsed(output: &str) -> Vec<u64> {
 pub(crate) fn assert_unique(all: &[u64]) {
     let twice = all.len() - all.iter().collect::<HashSet<_>>().len();
     assert!(!all.is_empty() && twice == 0, "{twice} of {} came twice", all.len());
-}
-
-/// Waits for a condition. The limit is so long that only a real hang reaches it.
-#[track_caller]
-pub(crate) fn wait_until(what: &str, mut is_so: impl FnMut() -> bool) {
-    let limit = SystemClock.monotonic() + Duration::from_secs(120);
-    while !is_so() {
-        assert!(SystemClock.monotonic() < limit, "timed out before {what}");
-        SystemClock.wait(Duration::from_millis(50));
-    }
 }

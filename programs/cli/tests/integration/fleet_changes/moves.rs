@@ -1,7 +1,5 @@
 //! Fleets that move to another store.
 
-use std::io::{self, Read, Write};
-use std::net::{TcpListener, TcpStream};
 use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
@@ -9,14 +7,13 @@ use std::thread;
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
+use idgen_rig::{Fate, Proxy, Redis, wait_until};
 use idgen_testkit::Deadline;
 use serde_json::Value;
 
 use super::load::{EndsLoad, Member, load};
-use super::machine::{
-    Machine, Process, Replica, assert_unique, millis_of, node_of, now, parsed, wait_until,
-};
-use super::servers::{Redis, every_shared, shared};
+use super::machine::{Machine, Process, Replica, assert_unique, millis_of, node_of, now, parsed};
+use super::servers::{every_shared, shared};
 
 #[test]
 fn a_moved_folder_names_its_successor_and_a_follower_keeps_its_node_id() {
@@ -79,27 +76,10 @@ fn a_fleet_moves_through_every_kind_of_server_and_back() {
 }
 
 /// Passes on to a server each request for which `is_open` holds. Returns its own address.
-fn gate(server: &str, is_open: impl Fn() -> bool + Clone + Send + 'static) -> String {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = format!("redis://{}", listener.local_addr().unwrap());
-    let server = server.replace("redis://", "");
-    thread::spawn(move || {
-        for mut client in listener.incoming().flatten() {
-            let (mut server, is_open) = (TcpStream::connect(&server).unwrap(), is_open.clone());
-            let mut answers = (server.try_clone().unwrap(), client.try_clone().unwrap());
-            thread::spawn(move || io::copy(&mut answers.0, &mut answers.1));
-            thread::spawn(move || {
-                let mut request = [0; 16_384];
-                while let Ok(length @ 1..) = client.read(&mut request) {
-                    if is_open() {
-                        server.write_all(&request[..length]).unwrap();
-                    }
-                }
-                server.shutdown(std::net::Shutdown::Both)
-            });
-        }
-    });
-    address
+fn gate(server: &str, is_open: impl Fn() -> bool + Send + 'static) -> String {
+    let proxy = Proxy::in_front_of(server);
+    proxy.set_rule(move |chunk| if chunk.is_answer || is_open() { Fate::Pass } else { Fate::Lose });
+    proxy.address().into()
 }
 
 /// The short form stops the move after every fifth request; `IDGEN_TEST_EVERY_REQUEST` after each.

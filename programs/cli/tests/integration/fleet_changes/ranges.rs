@@ -3,7 +3,9 @@
 use std::collections::HashSet;
 use std::thread;
 
-use super::machine::{Machine, node_of, parsed, wait_until};
+use idgen_rig::wait_until;
+
+use super::machine::{Machine, node_of, parsed};
 use super::servers::every_shared;
 
 #[test]

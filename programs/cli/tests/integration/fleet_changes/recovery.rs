@@ -2,10 +2,10 @@
 
 use std::fs;
 
+use idgen_rig::{Postgres, Redis, wait_until};
 use rustix::process::Signal;
 
-use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed, wait_until};
-use super::servers::{Postgres, Redis};
+use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed};
 
 const DATED: &str = "--format·B-{date}-{n}·--zone·UTC";
 

@@ -2,7 +2,9 @@
 
 use std::{env, thread};
 
-use super::machine::{Machine, Replica, assert_unique, millis_of, now, wait_until};
+use idgen_rig::wait_until;
+
+use super::machine::{Machine, Replica, assert_unique, millis_of, now};
 use super::servers::every_shared;
 
 pub(super) fn released() -> Machine {

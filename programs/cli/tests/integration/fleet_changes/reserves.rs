@@ -4,9 +4,10 @@ use std::time::Duration;
 use std::{env, thread};
 
 use idgen::clock::{Clock, SystemClock};
+use idgen_rig::{Redis, wait_until};
 
-use super::machine::{Machine, Replica, assert_unique, node_of, parsed, wait_until};
-use super::servers::{Redis, every_shared};
+use super::machine::{Machine, Replica, assert_unique, node_of, parsed};
+use super::servers::every_shared;
 
 #[test]
 fn an_address_must_name_the_reserve_of_its_store() {

@@ -3,10 +3,10 @@
 mod poolers;
 mod released;
 
+use idgen_rig::{PgBouncer, Redis};
 use serde_json::Value;
 
 use super::machine::Machine;
-use super::servers::{Pooler, Redis};
 use crate::migrate::database::{Database, on_server};
 
 /// A database with a table of the app's.
@@ -58,7 +58,7 @@ fn findings(store: &str, topic: &str) -> String {
 #[ignore = "needs PostgreSQL and PgBouncer: scripts/test stores"]
 fn a_setup_creates_the_schema_and_a_pooler_needs_no_setting() {
     let (machine, database) = (Machine::new(), shop());
-    let pooler = Pooler::start(&database.address, "");
+    let pooler = pooler(&database.address, "", "");
     let store = machine.setup(&format!("{} --schema ids", pooler.address));
     assert!(store.contains("?options[search_path]=ids&fleet="), "{store}");
     assert_eq!(machine.setup(&format!("{store} --schema ids")), store);
@@ -234,4 +234,11 @@ fn a_numbered_database_of_redis_needs_select() {
     redis.send("ACL SETUSER app +select");
     machine.setup(&format!("{address}/3"));
     machine.refuses(&format!("generate --store {address}/99"), "correct the number");
+}
+
+/// Starts a PgBouncer in transaction mode, whose pool has the database's name. `line` is the end of the
+/// pool's line in the configuration file, and `settings` are further lines.
+fn pooler(database: &str, line: &str, settings: &str) -> PgBouncer {
+    let name = database.rsplit('/').next().unwrap();
+    PgBouncer::start(database, &[(name, line)], &format!("pool_mode = transaction\n{settings}"))
 }

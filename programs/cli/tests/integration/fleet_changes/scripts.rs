@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 use std::thread;
 
 use idgen_migrate::Phase;
+use idgen_rig::Redis;
 use serde_json::{Deserializer, Value};
 
 use super::machine::Machine;
 use super::released::released;
-use super::servers::Redis;
 use crate::migrate::database::{Database, on_server};
 
 /// A script that is running, and what it has seen.

@@ -6,10 +6,11 @@ use std::{env, thread};
 
 use idgen::Recipe;
 use idgen::clock::{Clock, SystemClock};
+use idgen_rig::{Postgres, Redis, wait_until};
 
 use super::load::EndsLoad;
-use super::machine::{Machine, Replica, assert_unique, wait_until};
-use super::servers::{Postgres, Redis, every_shared, shared};
+use super::machine::{Machine, Replica, assert_unique};
+use super::servers::{every_shared, shared};
 
 /// A process that had to wait would say so, and so would one with a doubt about equal ids.
 fn every_scheme_begins_at_once(address: &str) {
@@ -46,7 +47,7 @@ fn a_setup_prepares_a_new_file_of_sqlite() {
 fn a_setup_prepares_each_kind_of_server() {
     every_shared().iter().for_each(|address| every_scheme_begins_at_once(address));
     let primary = Redis::start();
-    let sentinel = Redis::with(&format!("sentinel monitor ids 127.0.0.1 {} 1", primary.port));
+    let sentinel = Redis::sentinel(&format!("sentinel monitor ids 127.0.0.1 {} 1", primary.port));
     every_scheme_begins_at_once(&format!("redis+sentinel://127.0.0.1:{}/ids", sentinel.port));
 }
 
@@ -177,7 +178,7 @@ fn a_fleet_outlasts_the_faults_of_postgres() {
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn a_fleet_outlasts_the_faults_of_redis() {
-    let mut redis = Redis::with("appendonly yes\nappendfsync always");
+    let mut redis = Redis::durable();
     outlasts(&redis.address(), |event| match event {
         Event::Stop => drop(redis.send("SHUTDOWN")),
         Event::Crash => redis.kill(),

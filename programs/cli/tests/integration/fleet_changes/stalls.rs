@@ -7,9 +7,9 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use idgen::clock::{Clock, SystemClock};
+use idgen_rig::{Redis, wait_until};
 
-use super::machine::{Machine, Process, Replica, millis_of, node_of, now, parsed, wait_until};
-use super::servers::Redis;
+use super::machine::{Machine, Process, Replica, millis_of, node_of, now, parsed};
 
 #[test]
 fn a_terminated_command_gives_back_its_node_id() {

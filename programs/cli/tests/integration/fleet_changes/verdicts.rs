@@ -1,16 +1,13 @@
 //! Evidence that overrules `durable=true` or an operator's answer, and what a recovery costs.
 
-mod mariadb;
 mod restarts;
 mod timelines;
 
 use std::collections::BTreeMap;
 
-use rustix::process::Signal;
+use idgen_rig::{MySql, Postgres, Redis, wait_until};
 
-use self::mariadb::MariaDb;
-use super::machine::{Machine, Replica, assert_unique, parsed, wait_until};
-use super::servers::{Postgres, Redis};
+use super::machine::{Machine, Replica, assert_unique, parsed};
 
 /// Sets a store up with the sequence `orders`. Returns the flag that selects it.
 fn set_up(machine: &Machine, arguments: &str) -> String {
@@ -96,7 +93,7 @@ fn a_process_that_only_makes_ids_records_unsafe_settings() {
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn unsafe_settings_stop_nothing_before_a_crash_or_if_they_never_were_safe() {
-    let (machine, mut redis) = (Machine::new(), Redis::with("appendonly yes\nappendfsync always"));
+    let (machine, mut redis) = (Machine::new(), Redis::durable());
     let store = set_up(&machine, &format!("{} --durable", redis.address()));
     machine.ok(&format!("sequence create idle {store}"));
     redis.restart();
@@ -114,7 +111,7 @@ fn unsafe_settings_stop_nothing_before_a_crash_or_if_they_never_were_safe() {
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]
 fn numbers_under_unsafe_settings_get_the_advice_to_recover_after_the_next_restart() {
-    let (machine, mut redis) = (Machine::new(), Redis::with("appendonly yes\nappendfsync always"));
+    let (machine, mut redis) = (Machine::new(), Redis::durable());
     let store = set_up(&machine, &format!("{} --durable", redis.address()));
     let next = format!("sequence next orders {store}");
     machine.ok(&next);
@@ -131,16 +128,16 @@ fn numbers_under_unsafe_settings_get_the_advice_to_recover_after_the_next_restar
 #[test]
 #[ignore = "needs MariaDB: scripts/test stores"]
 fn mariadb_is_safe_if_it_flushes_twice_and_warns_if_it_stops_flushing() {
-    let (machine, mut mariadb) = (Machine::new(), MariaDb::start());
-    let store = set_up(&machine, &format!("{} --durable", mariadb.address()));
+    let (machine, mut mariadb) = (Machine::new(), MySql::mariadb(&["--skip-log-bin"]));
+    let store = set_up(&machine, &format!("{} --durable", mariadb.empty_database("shop")));
     let next = format!("sequence next orders {store}");
     machine.ok(&next);
-    mariadb.restart(Signal::KILL, "");
-    mariadb.run("SET GLOBAL innodb_flush_log_at_trx_commit = 3");
+    mariadb.restart(&[]);
+    mariadb.execute("SET GLOBAL innodb_flush_log_at_trx_commit = 3");
     assert_eq!(machine.ok(&next), "2\n");
     machine.ok(&format!("store check {store}"));
     machine.ok(&format!("store setup {}", store.trim_start_matches("--store ")));
-    mariadb.run("SET GLOBAL innodb_flush_log_at_trx_commit = 2");
+    mariadb.execute("SET GLOBAL innodb_flush_log_at_trx_commit = 2");
     machine.warns(&next, "run `idgen store recover` after its next restart");
 }
 

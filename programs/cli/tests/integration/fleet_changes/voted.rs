@@ -2,9 +2,10 @@
 
 use std::thread;
 
+use idgen_rig::{Redis, wait_until};
+
 use super::combined::{deployed, status, vote};
-use super::machine::{Machine, Replica, millis_of, node_of, now, parsed, wait_until};
-use super::servers::Redis;
+use super::machine::{Machine, Replica, millis_of, node_of, now, parsed};
 
 #[test]
 #[ignore = "needs a Redis: scripts/test stores"]

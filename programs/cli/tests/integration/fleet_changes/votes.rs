@@ -9,12 +9,13 @@ use std::{fs, thread};
 use idgen::snowflake::Snowflake;
 use idgen::succession::Succession;
 use idgen::{AnyIds, Ids};
+use idgen_rig::{Redis, wait_until};
 use rustix::process::Signal;
 use serde_json::Value;
 
 use super::load::{EndsLoad, Member, load};
-use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed, wait_until};
-use super::servers::{Redis, every_shared, shared};
+use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed};
+use super::servers::{every_shared, shared};
 
 fn status(machine: &Machine, store: &str) -> Value {
     machine.ok(&format!("fleet status --json {store}")).parse().unwrap()

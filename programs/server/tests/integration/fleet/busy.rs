@@ -1,58 +1,27 @@
 //! Many clients ask one ordered sequence, whose store is 5 ms away.
 
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{Shutdown, TcpListener, TcpStream};
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, mpsc};
 use std::time::Duration;
 use std::{env, thread};
 
 use idgen::clock::{Clock, SystemClock};
 use idgen::store::RemoteStore;
 use idgen_range::{Kind, Options, Sequences};
+use idgen_rig::{Proxy, Redis};
 
 use super::process::Server;
 
 const CONNECTIONS: usize = 800;
 const ROUND_TRIP: Duration = Duration::from_millis(5);
 
-/// Starts a proxy that delays the answers of the server at this port, and returns its own port.
-fn distant(port: u16) -> u16 {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let own = listener.local_addr().unwrap().port();
-    thread::spawn(move || {
-        for client in listener.incoming().flatten() {
-            let Ok(server) = TcpStream::connect(("127.0.0.1", port)) else { return };
-            relay(client.try_clone().unwrap(), server.try_clone().unwrap(), Duration::ZERO);
-            relay(server, client, ROUND_TRIP);
-        }
-    });
-    own
-}
-
-fn relay(mut from: TcpStream, mut to: TcpStream, delay: Duration) {
-    let (sender, on_the_way) = mpsc::channel();
-    to.set_nodelay(true).unwrap();
-    thread::spawn(move || {
-        let mut bytes = [0; 16_384];
-        while let Ok(len @ 1..) = from.read(&mut bytes) {
-            _ = sender.send((SystemClock.monotonic() + delay, bytes[..len].to_vec()));
-        }
-    });
-    thread::spawn(move || {
-        for (due, bytes) in on_the_way {
-            SystemClock.wait(Duration::saturating_sub(due, SystemClock.monotonic()));
-            _ = to.write_all(&bytes);
-        }
-        _ = to.shutdown(Shutdown::Both);
-    });
-}
-
 struct Client(BufReader<TcpStream>);
 
 impl Client {
     fn of(replica: &Server) -> Self {
-        Self(BufReader::new(TcpStream::connect(("127.0.0.1", replica.redis.number)).unwrap()))
+        Self(BufReader::new(TcpStream::connect(("127.0.0.1", replica.redis_port)).unwrap()))
     }
 
     fn ask(&mut self, name: &str) {
@@ -85,16 +54,17 @@ impl Client {
 #[ignore = "needs Redis: scripts/test serve"]
 fn a_busy_sequence_has_no_gap_and_fails_no_other() {
     let seconds = env::var("IDGEN_TEST_BUSY_SECONDS").map_or(2, |it| it.parse().unwrap());
-    let folder = tempfile::tempdir().unwrap();
-    let store = Server::store(folder.path());
-    let address = format!("redis://127.0.0.1:{}", distant(store.redis.number));
+    let store = Redis::durable();
+    let proxy = Proxy::in_front_of(&store.address());
+    proxy.delay(ROUND_TRIP);
+    let address = proxy.address();
     let sequences =
-        Sequences::new(Arc::new(RemoteStore::connect(&address).unwrap()), Options::new());
+        Sequences::new(Arc::new(RemoteStore::connect(address).unwrap()), Options::new());
     sequences.confirm().unwrap();
     for name in ["busy", "other"] {
         sequences.create_with(name, &Kind::Ordered, None).unwrap();
     }
-    let replica = Server::replica(&["--store", &address, "--generator", "ulid"]);
+    let replica = Server::replica(&["--store", address, "--generator", "ulid"]);
     let mut other = Client::of(&replica);
     let idle = other.latency(Duration::from_secs(seconds) / 2);
 

@@ -9,9 +9,10 @@ use idgen::clock::{Clock, SystemClock};
 use idgen::prelude::*;
 use idgen::snowflake::Twitter;
 use idgen_client::{Client, Error};
+use idgen_rig::{PATIENCE, wait_until};
 use tempfile::tempdir;
 
-use super::process::{PATIENCE, Server, patient_client, wait_until};
+use super::process::{Server, patient_client};
 
 const TOKEN: &str = "[tokens.shop]\nsecret = 'open-sesame'\nnamespaces = ['uuid-*']";
 
@@ -108,7 +109,7 @@ fn old_ids_leave_the_buffer_and_the_lane() {
     let client = patient_client([&server]).max_age(age).batch_sizes(5_000..=5_000);
     let ids = client.build().unwrap().ids::<UuidV7>();
     (0..600).for_each(|_| _ = ids.generate().unwrap());
-    server.freeze();
+    server.daemon.freeze();
     // The test makes no calls while it waits, so it must be the client's timer thread that drops
     // the expired ids.
     wait_until("a batch has expired", || ids.status().expired > 0);
@@ -119,7 +120,7 @@ fn old_ids_leave_the_buffer_and_the_lane() {
         ids.try_generate().is_none()
     });
     assert!(calls < 50, "the ids were used up instead of dropped");
-    server.thaw();
+    server.daemon.thaw();
     ids.generate().unwrap();
 }
 

@@ -7,10 +7,10 @@ use std::time::Duration;
 use idgen::lease::FileStore;
 use idgen::prelude::*;
 use idgen_client::Error;
-use rustix::process::Signal;
+use idgen_rig::{Signal, wait_until};
 use tempfile::tempdir;
 
-use super::process::{Server, patient_client, wait_until};
+use super::process::{Server, patient_client};
 
 const BRIEF: Duration = Duration::from_millis(50);
 
@@ -44,7 +44,7 @@ fn a_request_to_a_frozen_server_is_retried_on_another() {
     let servers = [(); 2].map(|()| Server::in_folder(folder.path(), ""));
     let client = patient_client(&servers).request_timeout(Duration::from_secs(1));
     let client = client.batch_sizes(1..=1).build().unwrap();
-    servers[0].freeze();
+    servers[0].daemon.freeze();
     client.ids::<UuidV4>().generate_batch(4).unwrap();
     assert_ne!(client.servers()[0].failures, 0);
 }
@@ -54,7 +54,7 @@ async fn calls_end_at_the_wait_limit_and_succeed_once_the_server_is_back() {
     let folder = tempdir().unwrap();
     let mut server = Server::in_folder(folder.path(), "");
     let tickets = patient_client([&server]).max_wait(BRIEF).build().unwrap().sequence("t");
-    server.freeze();
+    server.daemon.freeze();
     let late = Err(Error::Unavailable("the wait limit of 50ms has passed".into()));
     assert_eq!(tickets.take(), late);
     assert_eq!(tickets.take_async().await, late);
@@ -78,7 +78,7 @@ async fn the_fallback_issues_ids_only_while_the_server_fails() {
     let mut taken = ids.generate_batch(50).unwrap();
     assert_eq!(ids.status().from_fallback, 0);
 
-    server.freeze();
+    server.daemon.freeze();
     let hasty = builder.fallback_after(BRIEF).build().unwrap();
     let hasty = hasty.ids_with_fallback_async::<Snowflake>("orders", store()).await.unwrap();
     assert_ne!(hasty.generate_async().await.unwrap().node(), 0);

@@ -15,10 +15,10 @@ use idgen::lease::Realm;
 use idgen::prelude::*;
 use idgen::store::RemoteStore;
 use idgen_client::{Client, Ids};
-use rustix::process::Signal;
+use idgen_rig::{PATIENCE, Redis, Signal, wait_until};
 
 use super::load::{Load, Taken};
-use super::process::{PATIENCE, Server, wait_until};
+use super::process::Server;
 use super::wire::{Miss, SEQUENCE, Wire};
 
 /// Longer than any window that a lease reserves. While the test waits this long, every generator
@@ -34,7 +34,7 @@ struct Fleet {
     /// For each replica, a counter that is odd while the replica is being restarted.
     restarts: [Arc<AtomicU64>; 3],
     with_fallback: Ids<Snowflake>,
-    store: Server,
+    store: Redis,
 }
 
 #[test]
@@ -42,8 +42,7 @@ struct Fleet {
 fn nothing_comes_twice_while_replicas_and_the_store_fail() {
     let seconds = std::env::var("IDGEN_TEST_FLEET_SECONDS").map_or(0, |text| text.parse().unwrap());
     let (began, end) = (SystemClock.wall(), SystemClock.monotonic() + Duration::from_secs(seconds));
-    let folder = tempfile::tempdir().unwrap();
-    let mut fleet = Fleet::start(Server::store(folder.path()), seconds > 0);
+    let mut fleet = Fleet::start(Redis::durable(), seconds > 0);
     let mut cycles: usize = 0;
     while cycles == 0 || SystemClock.monotonic() < end {
         let replica = |offset: usize| (cycles + offset) % 3;
@@ -64,25 +63,24 @@ fn nothing_comes_twice_while_replicas_and_the_store_fail() {
 #[test]
 #[ignore = "needs Redis and a quarter of a minute: scripts/test serve"]
 fn a_replica_becomes_ready_again_without_a_request_for_ids() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut store = Server::store(folder.path());
+    let mut store = Redis::durable();
     let replica = Server::replica(&["--store", &set_up(&store)]);
     let wire = Wire::to(&replica);
     let is_ready = || wire.is_ready();
     wait_until("the replica is ready", is_ready);
-    store.stop(Signal::KILL);
+    store.kill();
     // Keep asking for ids until the replica is not ready. Then stop asking, as a load balancer
     // would: the replica has to recover without any request for ids.
     wait_until("the replica is not ready", || wire.ids(1).is_err() && !is_ready());
-    store.start();
+    store.restart();
     wait_until("the replica is ready again", is_ready);
     wait_until("an id comes", || wire.ids(1).is_ok());
 }
 
 /// Prepares the store and returns its address. The namespace is declared unused, because otherwise
 /// the replicas would wait 12 s for their first ids, in case the store had lost its records.
-fn set_up(store: &Server) -> String {
-    let address = format!("redis://127.0.0.1:{}?durable=true", store.redis.number);
+fn set_up(store: &Redis) -> String {
+    let address = format!("{}?durable=true", store.address());
     let remote = RemoteStore::connect(&address).unwrap();
     let realm = Realm::of(Scheme::of::<Snowflake>());
     wait_until("the store is set up", || remote.declare_unused(&realm).is_ok());
@@ -90,7 +88,7 @@ fn set_up(store: &Server) -> String {
 }
 
 impl Fleet {
-    fn start(store: Server, is_thorough: bool) -> Self {
+    fn start(store: Redis, is_thorough: bool) -> Self {
         let address = set_up(&store);
         let replicas = [(); 3].map(|()| Server::replica(&["--store", &address]));
         let client = Client::builder(replicas.iter().map(Server::url));
@@ -171,9 +169,9 @@ impl Fleet {
     }
 
     fn freeze_replica(&self, replica: usize) {
-        self.replicas[replica].freeze();
+        self.replicas[replica].daemon.freeze();
         self.load.wait_for_rounds("client", PAST_A_BUFFER);
-        self.replicas[replica].thaw();
+        self.replicas[replica].daemon.thaw();
         self.recover();
     }
 
@@ -188,19 +186,19 @@ impl Fleet {
 
     /// Kills the store, and restarts one replica while the store is down.
     fn kill_store(&mut self, replica: usize, downtime: Duration) {
-        self.store.stop(Signal::KILL);
+        self.store.kill();
         self.stop_replica(replica, Signal::KILL);
         self.start_replica(replica);
         SystemClock.wait(downtime);
-        self.store.start();
+        self.store.restart();
         SystemClock.wait(PAST_A_WINDOW);
         self.recover();
     }
 
     fn freeze_store(&self) {
-        self.store.freeze();
+        self.store.daemon.freeze();
         SystemClock.wait(PAST_A_WINDOW);
-        self.store.thaw();
+        self.store.daemon.thaw();
         self.recover();
     }
 

@@ -11,10 +11,10 @@ use idgen_range::recovery::Recovery;
 use idgen_range::{
     Error, FileSequences, Kind, Loss, Options, Period, Sequence, Sequences, State, Stride,
 };
-use rustix::process::Signal;
+use idgen_rig::{PATIENCE, Signal, wait_until};
 use tempfile::{TempDir, tempdir};
 
-use super::process::{PATIENCE, Server, wait_until};
+use super::process::Server;
 
 const SHOP: &str = "the-secret-of-the-shop";
 const OPERATOR: &str = "the-secret-of-the-operator";
@@ -122,11 +122,11 @@ fn numbers_increase_when_the_next_replica_has_lower_ones() {
     // The second replica reserves first. It is frozen until the process has chosen the other.
     let second = Lender::with_token(&fleet.replicas[1].url(), SHOP).unwrap();
     Sequences::new(Arc::new(second), patient()).open_or_create("shop").unwrap();
-    fleet.replicas[1].freeze();
+    fleet.replicas[1].daemon.freeze();
     let shop = fleet.process(SHOP).open("shop").unwrap();
     let mut numbers = singly(&shop, 10);
     assert_eq!(numbers[0], 100_001);
-    fleet.replicas[1].thaw();
+    fleet.replicas[1].daemon.thaw();
     fleet.replicas[0].stop(Signal::KILL);
     numbers.extend(singly(&shop, 5_000));
     assert!(numbers.is_sorted_by(|one, next| one < next) && numbers[5_000] > 200_000);

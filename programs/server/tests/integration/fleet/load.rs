@@ -11,8 +11,7 @@ use std::time::Duration;
 use idgen::UnixTime;
 use idgen::clock::{Clock, SystemClock};
 use idgen::prelude::*;
-
-use super::process::wait_until;
+use idgen_rig::wait_until;
 
 /// The pause of each worker between two rounds.
 const PAUSE: Duration = Duration::from_millis(20);

@@ -5,10 +5,11 @@ use std::net::TcpStream;
 use std::ops::RangeInclusive;
 
 use idgen::prelude::*;
+use idgen_rig::PATIENCE;
 use serde_json::Value;
 use ureq::Agent;
 
-use super::process::{PATIENCE, Server};
+use super::process::Server;
 
 pub(crate) const SEQUENCE: &str = "order:id";
 
@@ -39,7 +40,7 @@ impl Wire {
     pub(crate) fn to(replica: &Server) -> Self {
         let config = Agent::config_builder().proxy(None).http_status_as_error(false);
         let http = config.timeout_recv_response(Some(PATIENCE)).build().new_agent();
-        Self { url: replica.url(), http, redis_port: replica.redis.number, redis: None }
+        Self { url: replica.url(), http, redis_port: replica.redis_port, redis: None }
     }
 
     pub(crate) fn reconnect(&mut self) {

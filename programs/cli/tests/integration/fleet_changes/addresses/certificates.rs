@@ -2,13 +2,12 @@
 
 use std::fs;
 
+use idgen_rig::{Postgres, shell_as_server};
 use tempfile::TempDir;
 
 use super::super::machine::Machine;
-use super::super::servers::Postgres;
 use super::comparison::{Case, Dice, Difference, Log, Login, Servers};
-use super::postgres::port_of;
-use super::{secrets, unprivileged};
+use super::secrets;
 
 /// Makes `NAME.pem` and `NAME.key` for each of [`SERVERS`] and [`CLIENTS`], and the files of authorities.
 const SCRIPT: &str = r#"
@@ -86,11 +85,10 @@ pub(super) struct Certified {
 }
 
 impl Certified {
-    /// The user `certified` logs in by a certificate, and `postgres` without anything.
+    /// The user `certified` logs in by a certificate, and `idgen` without anything.
     pub(super) fn start() -> Self {
         let (folder, server) = (secrets(), Postgres::start());
-        let output = unprivileged(folder.path(), SCRIPT).output().unwrap();
-        assert!(output.status.success(), "{output:?}");
+        shell_as_server(folder.path(), SCRIPT);
         let at = folder.path().display();
         server.run(&format!(
             "psql -c 'CREATE ROLE certified SUPERUSER LOGIN'
@@ -115,9 +113,9 @@ impl Certified {
         }
         self.server.run("pg_ctl reload");
         let filled = |text: &str| text.replace('@', &self.folder.path().display().to_string());
-        let port = port_of(&self.server);
+        let port = self.server.port;
         let address = filled(&format!(
-            "host=localhost port={port} user=postgres dbname=postgres application_name={shown} {options}"
+            "host=localhost port={port} user=idgen dbname=postgres application_name={shown} {options}"
         ));
         let usual = [("HOME", "@".into()), ("SSL_CERT_FILE", "@/other.pem".into())];
         let variables = usual.iter().chain(variables).map(|(name, value)| (*name, filled(value)));

@@ -14,8 +14,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
-use rand::rngs::SmallRng;
-use rand::{RngExt, SeedableRng};
+use idgen_testkit::SplitMix64;
 
 use super::super::machine::Machine;
 
@@ -117,19 +116,23 @@ pub(super) trait Servers {
     }
 }
 
-pub(super) struct Dice(SmallRng);
+pub(super) struct Dice(SplitMix64);
 
 impl Dice {
-    pub(super) fn one_in(&mut self, count: u32) -> bool {
-        self.0.random_range(0..count) == 0
+    pub(super) fn one_in(&mut self, count: usize) -> bool {
+        self.below(count) == 0
     }
 
     pub(super) fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
-        choices[self.0.random_range(0..choices.len())].clone()
+        choices[self.below(choices.len())].clone()
     }
 
     pub(super) fn shuffle<T>(&mut self, items: &mut [T]) {
-        rand::seq::SliceRandom::shuffle(items, &mut self.0);
+        items.sort_by_cached_key(|_| self.0.next_u64());
+    }
+
+    fn below(&mut self, bound: usize) -> usize {
+        self.0.below(bound as u64).try_into().unwrap()
     }
 }
 
@@ -172,7 +175,7 @@ pub(super) fn compare<S: Servers>(servers: &S, released: Option<&Machine>) {
     let mut connected = 0;
     let mut refused = 0;
     for seed in first..first + count {
-        let case = servers.case(&mut Dice(SmallRng::seed_from_u64(seed)));
+        let case = servers.case(&mut Dice(SplitMix64::new(seed)));
         let theirs = servers.client(&case);
         connected += u64::from(theirs.login.is_some());
         refused += u64::from(theirs.lacks_protection());

@@ -54,7 +54,7 @@ fn filled(pair: &Pair, text: &str) -> String {
         .replace("SECURE", "postgres://localhost:TLS_PORT/shop")
         .replace("PLAIN", &format!("postgres://localhost:{}/shop", pair.ports[0]))
         .replace("TLS_PORT", &pair.ports[1].to_string())
-        .replace("CLOSED", &pair.closed.0.to_string())
+        .replace("CLOSED", &pair.closed.to_string())
         .replace("FOLDER", &pair.folder())
 }
 

@@ -1,12 +1,10 @@
 //! Two MariaDB servers. Their client takes no URL, so each address comes with the same as flags.
 
-use std::fs;
-
+use idgen_rig::MySql;
 use tempfile::TempDir;
 
-use super::super::machine::wait_until;
+use super::certificates_for_localhost;
 use super::comparison::{Case, Dice, Difference, Log, Login, PASSWORD, Servers, escaped};
-use super::{Listening, certificates_for_localhost};
 
 const VERIFY: &str = "--ssl-verify-server-cert";
 
@@ -33,7 +31,7 @@ const EXTRAS: [&str; 6] =
 
 pub(super) struct Pair {
     /// The first has no TLS. The second has TLS 1.2, and a certificate for `localhost`.
-    servers: [Listening; 2],
+    servers: [MySql; 2],
     logs: [Log; 2],
     folder: TempDir,
 }
@@ -41,33 +39,24 @@ pub(super) struct Pair {
 impl Pair {
     pub(super) fn start() -> Self {
         let folder = certificates_for_localhost();
-        let sql = format!(
-            "CREATE USER app IDENTIFIED BY '{PASSWORD}', other IDENTIFIED BY '{PASSWORD}';\n\
-             GRANT ALL ON *.* TO app, other;\nCREATE DATABASE shop;\nCREATE DATABASE `a+b`;\n"
-        );
-        fs::write(folder.path().join("init.sql"), sql).unwrap();
-        let tls = "--ssl-cert=$PWD/own.pem --ssl-key=$PWD/own.key --tls-version=TLSv1.2";
-        let servers = [("plain", "--skip-ssl"), ("tls", tls)].map(|(name, settings)| {
-            let script = format!(
-                "[[ -e fresh ]] || mariadb-install-db --no-defaults --datadir=$PWD/fresh --tmpdir=$PWD \
-                     --skip-test-db --innodb-log-file-size=4M
-                 cp -r fresh {name}
-                 exec /usr/sbin/mariadbd --no-defaults --datadir=$PWD/{name} --tmpdir=$PWD/{name} \
-                     --socket=$PWD/{name}.socket --bind-address=localhost --port=$PORT --skip-name-resolve \
-                     --init-file=$PWD/init.sql --general-log --general-log-file=$PWD/{name}.log \
-                     --innodb-log-file-size=4M {settings}"
+        let at = folder.path().display();
+        let tls = format!("--ssl-cert={at}/own.pem --ssl-key={at}/own.key --tls-version=TLSv1.2");
+        let servers = [("plain", "--skip-ssl"), ("tls", &*tls)].map(|(name, settings)| {
+            let flags = format!(
+                "--bind-address=localhost --skip-name-resolve --general-log \
+                 --general-log-file={at}/{name}.log {settings}"
             );
-            Listening::start(folder.path(), &script)
+            let server = MySql::mariadb(&Vec::from_iter(flags.split(' ')));
+            server.execute(&format!(
+                "CREATE USER app IDENTIFIED BY '{PASSWORD}', other IDENTIFIED BY '{PASSWORD}';
+                 GRANT ALL ON *.* TO app, other; CREATE DATABASE shop; CREATE DATABASE `a+b`"
+            ));
+            server
         });
         let logs = ["plain.log", "tls.log"].map(|name| Log::of(&folder.path().join(name)));
         let pair = Self { servers, logs, folder };
-        for server in &pair.servers {
-            let case = Case {
-                arguments: flags("localhost", server.port, "app", "a+b"),
-                ..Case::default()
-            };
-            wait_until("MariaDB has its databases", || pair.client(&case).login.is_some());
-        }
+        // Skip the logins so far.
+        pair.login("");
         pair
     }
 

@@ -1,14 +1,13 @@
 //! Two PostgreSQL servers, and addresses that `psql` and idgen both get as they are.
 
 use std::fs;
-use std::net::UdpSocket;
 
+use idgen_rig::{Postgres, free_port, shell_as_server};
 use tempfile::TempDir;
 
 use super::super::machine::Machine;
-use super::super::servers::{Postgres, claim_port};
+use super::certificates_for_localhost;
 use super::comparison::{Case, Dice, Difference, Log, Login, PASSWORD, Servers, escaped};
-use super::{certificates_for_localhost, unprivileged};
 
 const USERS: [&str; 2] = ["app", "other"];
 const DATABASES: [&str; 6] = ["shop", "shop", "shop", "shop#1", "a+b", "a b"];
@@ -41,7 +40,7 @@ type Group = Vec<(&'static str, String)>;
 pub(super) struct Pair {
     /// The first has no TLS. The second has TLS 1.2, and a certificate for `localhost`.
     pub(super) ports: [u16; 2],
-    pub(super) closed: (u16, UdpSocket),
+    pub(super) closed: u16,
     logs: [Log; 2],
     _servers: [Postgres; 2],
     /// It also has the sockets of both servers.
@@ -66,12 +65,12 @@ impl Pair {
                 stop; sed -i s/trust/scram-sha-256/ data/pg_hba.conf
                 pg_ctl start -l {at}/{name}.log -o '-h localhost -k {at} -c log_connections=on {settings}'"#
             ));
-            let store = format!("postgres://app:{}@127.0.0.1:{}/shop", escaped(PASSWORD), port_of(&server));
+            let store = format!("postgres://app:{}@127.0.0.1:{}/shop", escaped(PASSWORD), server.port);
             machine.ok(&format!("sequence create in_public --store {store}"));
             machine.ok(&format!("sequence create in_ids --store {store}?options[search_path]=ids"));
             server
         });
-        let ports = servers.each_ref().map(port_of);
+        let ports = servers.each_ref().map(|server| server.port);
         let services = format!(
             "[verified]\nsslmode=verify-full\nsslrootcert={at}/ca.pem\n\
              [elsewhere]\nhost=localhost\nport={}\ndbname=a b\nuser=other\n",
@@ -85,9 +84,9 @@ impl Pair {
             umask 077; echo '*:*:*:*:{}' >passfile",
             PASSWORD.replace(':', r"\:")
         );
-        assert!(unprivileged(folder.path(), &script).status().unwrap().success());
+        shell_as_server(folder.path(), &script);
         let logs = ["plain.log", "tls.log"].map(|name| Log::of(&folder.path().join(name)));
-        Self { ports, closed: claim_port(), logs, _servers: servers, folder }
+        Self { ports, closed: free_port(), logs, _servers: servers, folder }
     }
 
     pub(super) fn folder(&self) -> String {
@@ -130,7 +129,7 @@ impl Pair {
             "one" => groups.push(vec![("host", host), ("port", port.to_string())]),
             "two" => groups.push(vec![
                 ("host", format!("127.0.0.1,{host}")),
-                ("port", format!("{},{port}", self.closed.0)),
+                ("port", format!("{},{port}", self.closed)),
             ]),
             _ => {}
         }
@@ -208,10 +207,6 @@ impl Servers for Pair {
             is_encrypted: line.contains(" SSL enabled"),
         })
     }
-}
-
-pub(super) fn port_of(server: &Postgres) -> u16 {
-    server.address().rsplit([':', '/']).nth(1).unwrap().parse().unwrap()
 }
 
 /// Joins options. Now and then, a wrong separator follows a value that is not a host or a port.

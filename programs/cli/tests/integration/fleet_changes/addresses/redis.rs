@@ -1,32 +1,26 @@
 //! A Redis with a plain port and one for TLS. `redis-cli` gets the URL, and its options as flags.
 
-use std::net::UdpSocket;
-
+use idgen_rig::{Redis, free_port};
 use tempfile::TempDir;
 
 use super::super::machine::Machine;
-use super::super::servers::{Redis, claim_port};
-use super::certificates_for_localhost;
 use super::comparison::{Case, Dice, Difference, Login, PASSWORD, Servers, escaped};
+use super::{certificates_for_localhost, redis_with_tls};
 
 /// Options that mean nothing to `redis-cli`.
 const EXTRAS: [&str; 5] = ["protocol=2", "db=2", "client_name=a#1", "socket_timeout=9", "x=a;b"];
 
 pub(super) struct Ports {
     redis: Redis,
-    tls: (u16, UdpSocket),
+    tls: u16,
     folder: TempDir,
 }
 
 impl Ports {
     /// `machine` creates the stores, so that a released command can read them.
     pub(super) fn start(machine: &Machine) -> Self {
-        let (folder, tls) = (certificates_for_localhost(), claim_port());
-        let at = folder.path().display();
-        let redis = Redis::with(&format!(
-            "tls-port {}\ntls-auth-clients no\ntls-cert-file {at}/own.pem\ntls-key-file {at}/own.key",
-            tls.0
-        ));
+        let (folder, tls) = (certificates_for_localhost(), free_port());
+        let redis = redis_with_tls(folder.path(), tls);
         for database in 0..3 {
             let name = format!("in_database_{database}");
             let store = machine.init(&format!("{}/{database}", redis.address()));
@@ -60,7 +54,7 @@ impl Servers for Ports {
         let mut flags = Vec::new();
         let (scheme, port) = match dice.one_in(4) {
             true => ("redis", self.redis.port),
-            false => ("rediss", self.tls.0),
+            false => ("rediss", self.tls),
         };
         if scheme == "rediss" && !dice.one_in(4) {
             let file = format!("{at}/{}.pem", dice.pick(&["ca", "ca", "other"]));

@@ -1,7 +1,7 @@
 //! No line of a pooler's configuration may split a store into two sets of tables.
 
 use super::super::machine::Machine;
-use super::super::servers::Pooler;
+use super::pooler;
 use super::{assert_schemas, findings, shop};
 
 pub(super) const DROPS_OPTIONS: &str = "ignore_startup_parameters = options";
@@ -15,7 +15,7 @@ fn if_a_pooler_drops_the_option_the_only_tables_are_used() {
     // The last pool has no second session for the login that has the option.
     for line in ["", IMITATION, "pool_mode=session pool_size=1"] {
         let (machine, database) = (Machine::new(), shop());
-        let pooler = Pooler::with_line(&database.address, line, DROPS_OPTIONS);
+        let pooler = pooler(&database.address, line, DROPS_OPTIONS);
         let store = machine.setup(&pooler.address);
         machine.ok(&format!("sequence create orders --store {store}"));
         let named = format!("{}?options[search_path]=ids", pooler.address);
@@ -33,8 +33,8 @@ fn if_a_pooler_drops_the_option_the_only_tables_are_used() {
 #[ignore = "needs PostgreSQL and PgBouncer: scripts/test stores"]
 fn only_a_direct_connection_begins_a_second_set_and_that_set_wins() {
     let (machine, database) = (Machine::new(), shop());
-    let dropping = Pooler::with_line(&database.address, IMITATION, DROPS_OPTIONS);
-    let refusing = Pooler::with_line(&database.address, IMITATION, "");
+    let dropping = pooler(&database.address, IMITATION, DROPS_OPTIONS);
+    let refusing = pooler(&database.address, IMITATION, "");
     let store = machine.setup(&dropping.address);
     machine.ok(&format!("sequence create orders --store {store}"));
     database.run("CREATE SCHEMA ids");
@@ -59,7 +59,7 @@ fn a_search_path_that_a_pooler_sets_begins_no_second_set() {
     let (machine, database) = (Machine::new(), shop());
     machine.setup(&database.address);
     database.run("CREATE SCHEMA app");
-    let pooler = Pooler::with_line(&database.address, "connect_query='SET search_path = app'", "");
+    let pooler = pooler(&database.address, "connect_query='SET search_path = app'", "");
     let create = format!("sequence create orders --store {}", pooler.address);
     machine.refuses(&create, "add options[search_path]=public");
     machine.ok(&format!("{create}?options[search_path]=public"));

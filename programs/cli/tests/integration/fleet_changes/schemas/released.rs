@@ -2,7 +2,7 @@
 
 use super::super::machine::{Machine, assert_unique, node_of};
 use super::super::released::released;
-use super::super::servers::Pooler;
+use super::pooler;
 use super::poolers::{DROPS_OPTIONS, IMITATION};
 use super::{assert_schemas, shop};
 
@@ -32,7 +32,7 @@ fn in_a_schema() {
         } else {
             new.setup(&format!("{} --schema ids", database.address))
         };
-        let pooler = Pooler::start(&database.address, "");
+        let pooler = pooler(&database.address, "", "");
         let pooled = store.replace(&database.address, &pooler.address);
         share_a_fleet(&[(&old, &store), (&new, &store), (&new, &pooled)]);
         old.refuses(&format!("generate --store {}", database.address), "a second set");
@@ -46,7 +46,7 @@ fn without_a_schema_also_through_a_pooler() {
     let (old, new) = (released(), Machine::new());
     for founder in [&old, &new] {
         let database = shop();
-        let pooler = Pooler::start(&database.address, "");
+        let pooler = pooler(&database.address, "", "");
         let pooled = founder.setup(&pooler.address);
         let direct = pooled.replace(&pooler.address, &database.address);
         share_a_fleet(&[(&old, &pooled), (&new, &pooled), (&old, &direct), (&new, &direct)]);
@@ -61,7 +61,7 @@ fn through_a_pooler_that_drops_the_schema() {
     for line in ["", IMITATION] {
         let database = shop();
         database.run("CREATE SCHEMA ids");
-        let pooler = Pooler::with_line(&database.address, line, DROPS_OPTIONS);
+        let pooler = pooler(&database.address, line, DROPS_OPTIONS);
         let store = old.setup(&format!("{}?options[search_path]=ids", pooler.address));
         share_a_fleet(&[(&old, &store), (&new, &store)]);
         assert_schemas(&database, "public");

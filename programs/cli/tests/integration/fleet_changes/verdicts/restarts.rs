@@ -1,12 +1,9 @@
 //! What restarts, crashes and restored files do to running replicas, also beside the last release.
 
-use rustix::process::Signal;
-use tempfile::tempdir;
+use idgen_rig::{MySql, Postgres, Redis, Signal, shell_as_server, wait_until};
 
-use super::mariadb::{MariaDb, run_in};
 use super::set_up;
-use crate::fleet_changes::machine::{Machine, Replica, assert_unique, parsed, wait_until};
-use crate::fleet_changes::servers::{Postgres, Redis};
+use crate::fleet_changes::machine::{Machine, Replica, assert_unique, parsed};
 
 #[derive(Clone, Copy)]
 enum Event {
@@ -106,20 +103,27 @@ fn on_postgres(machines: &[Machine]) {
 }
 
 fn on_mariadb(machines: &[Machine]) {
-    let mut mariadb = MariaDb::start();
-    repeats_no_number(machines, &mariadb.address(), |event| match event {
-        Event::Restart => mariadb.restart(Signal::TERM, ""),
-        Event::Crash => mariadb.restart(Signal::KILL, ""),
-        Event::BackUp => mariadb.frozen("cp -a data backup"),
-        Event::Restore => mariadb.restart(Signal::KILL, "rm -r data; mv backup data"),
+    let mut mariadb = MySql::mariadb(&["--skip-log-bin"]);
+    let folder = mariadb.folder.path().to_owned();
+    let shell = |script| drop(shell_as_server(&folder, script));
+    repeats_no_number(machines, &mariadb.empty_database("shop"), |event| {
+        match event {
+            Event::Restart => assert!(mariadb.daemon.stop(Signal::TERM).success()),
+            Event::Crash => {}
+            Event::BackUp => return mariadb.daemon.frozen(|| shell("cp -a data backup")),
+            Event::Restore => {
+                mariadb.daemon.kill();
+                shell("rm -r data; mv backup data");
+            }
+        }
+        mariadb.restart(&[]);
     });
 }
 
 fn on_redis(machines: &[Machine]) {
-    let folder = tempdir().unwrap();
-    let settings = format!("appendonly yes\nappendfsync always\ndir {}", folder.path().display());
-    let mut redis = Redis::with(&settings);
-    let shell = |script| run_in(folder.path(), script);
+    let mut redis = Redis::durable();
+    let folder = redis.folder.path().to_owned();
+    let shell = |script| drop(shell_as_server(&folder, script));
     repeats_no_number(machines, &redis.address(), |event| {
         match event {
             Event::Restart => drop(redis.send("SHUTDOWN")),

@@ -3,13 +3,13 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
+use idgen_rig::Postgres;
 use tempfile::{TempDir, tempdir};
 
 use self::Outcome::{GoesOn, Stops, Warns};
 use self::Step::{First, Second, Take};
 use super::set_up;
 use crate::fleet_changes::machine::Machine;
-use crate::fleet_changes::servers::Postgres;
 
 #[derive(Clone, Copy)]
 enum Step {
@@ -110,8 +110,8 @@ impl Pair {
         let (machine, archive) = (Machine::new(), tempdir().unwrap());
         fs::set_permissions(&archive, PermissionsExt::from_mode(0o777)).unwrap();
         let servers = [Postgres::start(), Postgres::without_data()];
-        let hosts = servers.each_ref().map(|it| format!("127.0.0.1:{}", it.port())).join(",");
-        let store = set_up(&machine, &format!("postgres://postgres@{hosts}/postgres --durable"));
+        let hosts = servers.each_ref().map(|it| format!("127.0.0.1:{}", it.port)).join(",");
+        let store = set_up(&machine, &format!("postgres://idgen@{hosts}/postgres --durable"));
         servers[0].run(&format!(
             "stop; pg_resetwal --wal-segsize=1 data; mv data template
              echo \"archive_mode = on
@@ -153,7 +153,7 @@ impl Pair {
             promote() {{ pg_ctl promote; await 'NOT pg_is_in_recovery()'; }}
             "#,
             self.archive.path().display(),
-            self.servers[0].port()
+            self.servers[0].port
         )
     }
 

@@ -1,0 +1,30 @@
+//! What the tests with real servers share. This crate is not published.
+//!
+//! | a test needs | it uses |
+//! |---|---|
+//! | a server that it can kill, freeze or restore | `Redis`, `Postgres`, `MySql`, `PgBouncer`, `Etcd`, `ZooKeeper` |
+//! | the same for another program | `Daemon` |
+//! | a fault of the network | [`Proxy`] |
+//! | to wait | [`wait_until`] |
+//! | numbers from a seed | `SplitMix64` of `idgen-testkit` |
+//!
+//! A server listens on the loopback interface, and ends when its value is dropped. `scripts/test`
+//! installs the programs. It also starts servers for the tests that leave a server unharmed.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::missing_panics_doc,
+    reason = "a test that cannot be set up should panic"
+)]
+
+mod port;
+mod proxy;
+#[cfg(unix)]
+mod servers;
+mod wait;
+
+pub use port::free_port;
+pub use proxy::{Chunk, Fate, Proxy};
+#[cfg(unix)]
+pub use servers::*;
+pub use wait::{PATIENCE, wait_until};

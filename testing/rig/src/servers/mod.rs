@@ -1,0 +1,18 @@
+//! The servers. They need Unix.
+
+mod consensus;
+mod daemon;
+mod mysql;
+mod pgbouncer;
+mod postgres;
+mod process;
+mod redis;
+
+pub use consensus::{Etcd, ZooKeeper};
+pub use daemon::Daemon;
+pub use mysql::MySql;
+pub use pgbouncer::PgBouncer;
+pub use postgres::Postgres;
+pub use process::{as_server, server_folder, shell, shell_as_server, signal};
+pub use redis::Redis;
+pub use rustix::process::Signal;

@@ -16,7 +16,7 @@ step_million() {
             heading+=' | UUID → snowflake, with `--keep-key`' rule+='---|'
         fi
         for path in "${paths[@]}"; do
-            IDGEN_TEST_MIGRATE_ROWS=${IDGEN_TEST_MIGRATE_ROWS:-1000000} run cargo test --locked --profile full \
+            IDGEN_TEST_MIGRATE_ROWS=${IDGEN_TEST_MIGRATE_ROWS:-1000000} run cargo test --locked --release \
                 -p idgen-migrate --test databases -- \
                 --include-ignored --exact "course::$engine::$path" --nocapture | tee -a "$log" >&2
         done

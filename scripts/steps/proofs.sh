@@ -21,8 +21,8 @@ step_models() {
 }
 
 step_simulate() {
-    local sim=$target_dir/$(form debug full)/idgen-sim mutation
-    if ((thorough)); then run cargo build --locked --profile full -p idgen-sim; else build_with_tests; fi
+    local sim=$target_dir/$(form debug release)/idgen-sim mutation
+    if ((thorough)); then run cargo build --locked --release -p idgen-sim; else build_with_tests; fi
     run "$sim" --node-hours "${IDGEN_SIM_NODE_HOURS:-$(form 5000 1000000)}"
     run "$sim" --server --node-hours "${IDGEN_SIM_NODE_HOURS:-$(form 5000 1000000)}"
     run "$sim" --from 18 --drills "$(form 30 2000)"
@@ -60,8 +60,8 @@ on_benches() {
 
 # The short form only checks the ids, so it needs no optimised build.
 step_bench() {
-    local programs=$target_dir/$(form libraries/debug full)
-    if ((thorough)); then on_benches build --profile full --bins; else once build_libraries; fi
+    local programs=$target_dir/$(form libraries/debug release)
+    if ((thorough)); then on_benches build --release --bins; else once build_libraries; fi
     run "$programs/compare" "$(form --check --quick)"
     # Exposes generators to faults such as clock steps and forks. Only idgen's own generators must
     # pass.

@@ -16,7 +16,7 @@ step_serve() {
         tests programs/server --ignored --nocapture --test-threads 3 --skip fork
 }
 
-# start_idgen_server NAME PROFILE [FLAG...]: starts a server of the debug or full build, waits
+# start_idgen_server NAME PROFILE [FLAG...]: starts a server of the debug or release build, waits
 # until it is ready, and sets http_address and resp_address. The server requires `token`, if that is set.
 start_idgen_server() {
     local name=$1 profile=$2

@@ -1,7 +1,7 @@
 //! Runs the benchmarks, and prints each of our times next to another library's time and our goal.
 //! The tables are for docs/reference/benchmarks.md.
 //!
-//!     cargo run --profile full --manifest-path benches/Cargo.toml --bin compare -- [FILTER] [--quick | --check]
+//!     cargo run --release --manifest-path benches/Cargo.toml --bin compare -- [FILTER] [--quick | --check]
 //!
 //! The whole measurement runs three times, and each figure is the median of the three runs. A run
 //! consists of rounds, and each round measures every implementation of a group once.

@@ -1,7 +1,7 @@
 //! Measures how old the time in an id is at the moment when the id is made. The program runs with 1
 //! to 8 busy threads, to include the case of more threads than cores.
 //!
-//!     cargo run --profile full --manifest-path benches/Cargo.toml --bin freshness -- [--quick]
+//!     cargo run --release --manifest-path benches/Cargo.toml --bin freshness -- [--quick]
 //!
 //! Every thread makes ids as fast as it can. Every few microseconds it takes a sample: it makes an
 //! id, then reads the wall clock, and compares the two times. With batches, it reads the clock

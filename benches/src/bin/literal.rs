@@ -2,7 +2,7 @@
 //! uses the usual Snowflake layout (41 bits of time, 10 of worker id, 12 of sequence). It runs both
 //! with one worker id and with a block of 32.
 //!
-//!     cargo run --profile full --manifest-path benches/Cargo.toml --bin literal -- [--quick]
+//!     cargo run --release --manifest-path benches/Cargo.toml --bin literal -- [--quick]
 //!
 //! The layout has room for 4.096 million ids a second per worker id. A generator can exceed that
 //! rate briefly, because its ids may run a limited time ahead of the clock (the drift). The program

@@ -1,6 +1,6 @@
 //! Measures what an id costs a whole process, at the rates that services have.
 //!
-//!     cargo run --profile full --manifest-path benches/Cargo.toml --bin rates -- [--quick]
+//!     cargo run --release --manifest-path benches/Cargo.toml --bin rates -- [--quick]
 //!
 //! A tight loop hides two costs: background threads, and caches that grow cold between ids. So each
 //! measurement here is a process of its own, which sleeps between its ids. Above 1,000 ids a second,

@@ -1,6 +1,6 @@
 //! Compares ways to give ids to many threads, by throughput and latency.
 //!
-//!     cargo run --profile full --manifest-path benches/Cargo.toml --bin strategies -- [--quick]
+//!     cargo run --release --manifest-path benches/Cargo.toml --bin strategies -- [--quick]
 //!
 //! These strategies are compared:
 //!

@@ -1,6 +1,6 @@
 //! Measures how long a call waits if many threads ask for more ids than the layout has.
 //!
-//!     cargo run --profile full --manifest-path benches/Cargo.toml --bin waits -- [--quick]
+//!     cargo run --release --manifest-path benches/Cargo.toml --bin waits -- [--quick]
 //!
 //! Each thread asks for single ids of the usual layout, 41/10/12, in a loop, and times each call.
 //! The peer is rs-snowflake behind a mutex. The program fails if an id repeats, or if the ids of a

@@ -1,4 +1,4 @@
-//! Prints what measuring costs: `cargo run --profile full -p idgen-metrics --example cost`.
+//! Prints what measuring costs: `cargo run --release -p idgen-metrics --example cost`.
 
 use std::hint::black_box;
 use std::time::Duration;

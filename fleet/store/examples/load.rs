@@ -2,7 +2,7 @@
 //! puts on the store.
 //!
 //! ```sh
-//! cargo run --profile full -p idgen-store --features redis --example load redis://127.0.0.1 20
+//! cargo run --release -p idgen-store --features redis --example load redis://127.0.0.1 20
 //! ```
 
 use std::error::Error;

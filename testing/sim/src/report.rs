@@ -80,11 +80,7 @@ impl fmt::Display for Failure {
             writeln!(f, "{line}")?;
         }
         writeln!(f, "violated: {}", self.violation)?;
-        write!(
-            f,
-            "to reproduce it: cargo run --profile full -p idgen-sim -- --seed {}",
-            self.seed
-        )?;
+        write!(f, "to reproduce it: cargo run --release -p idgen-sim -- --seed {}", self.seed)?;
         match self.mutation {
             Some(mutation) => write!(f, " --mutation {mutation}"),
             None if self.place == Place::Server => write!(f, " --server"),

@@ -3,7 +3,7 @@
 //! parameter of a PostgreSQL query, using sqlx.
 //!
 //! ```text
-//! cargo run --profile full -p idgen-bench --example service
+//! cargo run --release -p idgen-bench --example service
 //! ```
 
 #![expect(clippy::expect_used, reason = "a measurement stops at the first fault")]

@@ -1,9 +1,9 @@
 //! Measures how fast one worker fills rows, compared with one plain UPDATE of the same rows.
 //!
 //! ```text
-//! cargo run --profile full -p idgen-migrate --example throughput -- postgres://localhost/empty 1000000
+//! cargo run --release -p idgen-migrate --example throughput -- postgres://localhost/empty 1000000
 //! touch empty.db
-//! cargo run --profile full -p idgen-migrate --example throughput -- sqlite:empty.db 1000000
+//! cargo run --release -p idgen-migrate --example throughput -- sqlite:empty.db 1000000
 //! ```
 
 use std::error::Error;

@@ -1,7 +1,7 @@
 //! Tests our generators and those of other libraries under the same faults, such as clock steps,
 //! restarts and forks.
 //!
-//!     cargo run --profile full --manifest-path benches/Cargo.toml --bin gauntlet
+//!     cargo run --release --manifest-path benches/Cargo.toml --bin gauntlet
 //!
 //! `--json` prints JSON, and `--only NAME` runs only the generators with this text in their names.
 //!

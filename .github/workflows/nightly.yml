@@ -1,4 +1,5 @@
-# Runs the second tier of scripts/test each night, and the thorough form of the searches each week.
+# Runs the second tier of scripts/test and the check of advisories each night, and the thorough form of
+# the searches each week.
 # This file was checked with actionlint, but never run.
 name: nightly
 
@@ -26,7 +27,7 @@ jobs:
       ARGUMENTS: >-
         ${{ inputs.arguments
         || (github.event.schedule == '47 6 * * 0' && '--thorough lease stores lending migrate schemas simulate fuzz')
-        || 'second' }}
+        || 'second advisories' }}
     steps:
       - uses: actions/checkout@v7
         with: { fetch-depth: 0 } # the steps api and released build earlier commits
@@ -36,4 +37,4 @@ jobs:
         run: |
           git config --global --add safe.directory "$PWD"
           read -ra arguments <<<"$ARGUMENTS"
-          scripts/test "${arguments[@]}"
+          scripts/test --keep-going "${arguments[@]}"

@@ -60,6 +60,7 @@ unless_done() {
 # run_steps NAME...
 run_steps() {
     local queue name picked filled=() rest=()
+    printf '%s\n' "$@" >"$common/chosen"
     for queue in "${queues[@]}"; do
         picked=''
         for name in $queue; do
@@ -72,9 +73,10 @@ run_steps() {
     done
     run_queues "${filled[@]}"
     run_queues "${rest[*]}"
+    [[ ! -e $common/failed ]]
 }
 
-# run_queues "NAME..."...: runs queues side by side, until all are done or one fails.
+# run_queues "NAME..."...: runs queues side by side, until all are done or one ends with a failure.
 run_queues() {
     local queue pid running=() is_alone=$(($# == 1))
     for queue; do
@@ -114,7 +116,7 @@ run_queue() {
         status=$?
         set -e
         locked output report "$name" "$status" $((SECONDS - began))
-        ((status == 0)) || exit "$status"
+        ((status == 0 || keep_going)) || exit "$status"
     done
 }
 
@@ -123,6 +125,7 @@ report() {
     local verdict=ok
     ((is_alone)) || { heading "the output of $1" && cat "$log"; }
     (($2 == 0)) || verdict="FAILED with status $2. Run it alone: scripts/test $(form '' '--thorough ')$1"
+    (($2 == 0)) || touch "$common/failed"
     echo "==== $1: $verdict ($3 s)"
     printf '%5d s  %-10s %s\n' "$3" "$1" "$verdict" >>"$common/summary"
 }
@@ -170,10 +173,17 @@ finish() {
     for group in "${groups[@]}"; do
         stop "-$group"
     done
-    if [[ -e $common/summary ]]; then
-        heading "$SECONDS s in all, the slowest step first"
-        sort -rn "$common/summary"
-    fi
+    [[ ! -e $common/chosen ]] || print_results
     clean_up
     exit "$status"
+}
+
+print_results() {
+    local name
+    heading "$SECONDS s in all, the slowest step first"
+    touch "$common/summary"
+    sort -rn "$common/summary"
+    while read -r name; do
+        grep -qE "^ *[0-9]+ s  $name " "$common/summary" || printf '%7s  %-10s %s\n' - "$name" 'not finished'
+    done <"$common/chosen"
 }

@@ -2,15 +2,12 @@
 
 # The releases whose commands run beside this one, the oldest first. The API is compared with the
 # last, which has everything that the earlier ones had. All but the first have packages.
-releases=(c8a9c35 ec6ade7 5182362f 1cded443)
+releases=(c8a9c35 ec6ade7 5182362f 1cded443 4708cc9d)
 
 # Changes that the check reports, but that break no program. A reported line is ignored if it begins
 # with one of these entries. Give the reason for each entry in a comment.
 harmless=(
     "idgen_sim " # a tool of this workspace, which no other program uses
-    "idgen_lease enum_missing: enum idgen_lease::ErrorKind," # a re-export now, which names.py finds
-    # Its variants have fields, so no program can cast one to a number.
-    "idgen_lease enum_no_repr_variant_discriminant_changed: variant StoreError::"
 )
 
 # unpack_release COMMIT FOLDER: replaces the folder with the files of a release.
@@ -72,7 +69,7 @@ describe() {
     # The libraries that other programs use: not those of the bindings, the benchmarks or our own tests.
     cargo metadata --locked --no-deps --format-version 1 --manifest-path "$1/Cargo.toml" |
         jq -r '.workspace_root as $root | .packages[] | select(.manifest_path | ltrimstr($root) |
-            test("^/(benches|bindings|examples|testing/(databases|features|fuzz|models|wasm))/") | not) |
+            test("^/(benches|bindings|examples|testing/(databases|features|fuzz|models|rig|wasm))/") | not) |
             .name as $package | .targets[] | select(.kind == ["lib"]) | "\($package) \(.name)"' >"$scratch/libraries"
     libraries=$(cut -d ' ' -f 2 "$scratch/libraries" | paste -sd,)
     mapfile -t packages < <(sed 's/^/--package=/; s/ .*//' "$scratch/libraries")

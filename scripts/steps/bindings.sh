@@ -74,6 +74,8 @@ released_python() {
     local release skipped
     need_debian redis-tools redis-check-rdb
     enter_python
+    build_with_tests
+    export IDGEN_TEST_COMMAND=$target_dir/debug/idgen
     for release in "${releases[@]:1}"; do
         unpack_release "$release" "$scratch/python-$release"
         skipped=()

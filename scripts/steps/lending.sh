@@ -55,9 +55,9 @@ step_failovers() {
 # The tests with many borrowers need an optimised server.
 lending_under_load() {
     local many=${IDGEN_TEST_BORROWERS:-5000}
-    run cargo build --locked --profile full -p idgen-server
+    run cargo build --locked --release -p idgen-server
     run go build -C bindings/go -o "$scratch/programs/go-crowd" ./internal/crowd
-    local -x IDGEN_TEST_SERVER=$target_dir/full/idgen-server
+    local -x IDGEN_TEST_SERVER=$target_dir/release/idgen-server
     lending_test load.py changes $((many / 10))
     lending_test load.py renewals $((many / 10))
     lending_test load.py storm "$many"
@@ -71,7 +71,7 @@ released_lending() {
     enter_lending
     unpack_release "$1" "$scratch/lending-release"
     run go build -C "$scratch/lending-release/bindings/go" -o "$scratch/programs/released-go-borrower" ./internal/borrower
-    ln -s "$(realpath "$2")" "$scratch/programs/released-idgen"
+    ln -sf "$(realpath "$2")" "$scratch/programs/released-idgen"
     lending_test lending.py released redis
 }
 

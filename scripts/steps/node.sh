@@ -6,17 +6,15 @@ step_node() {
     start_postgres
     build_with_tests
     node_project test
-    node_platform_project
+    node_platform_project "$scratch/test"
     local tools=$scratch/test/node_modules/.bin
     (cd bindings/node && run "$tools/biome" ci --error-on-warnings --colors off . ../fleet/member.mjs ../../scripts/orm/drizzle)
     run "$tools/tsc" --noEmit --strict --checkJs --module node16 --types node bindings/node/build.mjs
     node_page "$scratch/test"
-    node_block schema.ts >"$scratch/test/schema.ts"
-    node_block web.mjs >"$scratch/test/web.mjs"
+    node_block . web.mjs >"$scratch/test/web.mjs"
     run node --experimental-global-webcrypto "$scratch/test/web.mjs" | grep 2026-01-01 ||
         fail "the manual's program for browsers printed no time"
-    export IDGEN_TEST_VECTORS=$PWD/bindings/vectors.json IDGEN_TEST_COMMAND=$target_dir/debug/idgen
-    (cd "$scratch/test" && node_tests)
+    node_tests "$PWD" "$scratch/test"
     ((thorough)) || return 0
     node_from_git
     node_benchmark
@@ -33,38 +31,36 @@ step_browser() {
 
 # released_node: runs the releases' tests against today's package.
 released_node() {
-    local release project package
+    local release checkout
     start_redis
     start_postgres
-    need_debian nodejs node
-    need_debian npm npm
-    package=$(run bindings/node/package "$scratch")
+    build_with_tests
     for release in "${releases[@]:1}"; do
-        unpack_release "$release" "$scratch/node-$release"
-        project=$scratch/node-$release/bindings/node/test
-        (
-            export IDGEN_TEST_VECTORS=$scratch/node-$release/bindings/vectors.json
-            cd "$project"
-            npm_install "idgen@file:$package"
-            node_tests
-        )
+        checkout=$scratch/node-$release
+        unpack_release "$release" "$checkout"
+        install_for_node "$checkout/bindings/node/test"
+        [[ -n ${IDGEN_TEST_PLATFORM_PROJECT:-} ]] || node_platform_project "$checkout/bindings/node/test"
+        node_tests "$checkout" "$checkout/bindings/node/test"
     done
 }
 
-# node_tests: compiles and runs the tests in the current folder.
-node_tests() {
+# node_tests CHECKOUT PROJECT: compiles and runs the project's tests, with the checkout's vectors and guide.
+node_tests() (
+    export IDGEN_TEST_VECTORS=$1/bindings/vectors.json IDGEN_TEST_COMMAND=$target_dir/debug/idgen
+    ! grep -qs schema.js "$2/drizzle.test.ts" || node_block "$1" schema.ts >"$2/schema.ts"
+    cd "$2"
     run node_modules/.bin/tsc
     # The tests mostly wait, so all files run at once.
     printf '%s\n' ./*.test.js ./*.test.cjs | run timeout --foreground 600 xargs -P 0 -n 1 node --test
-}
+)
 
-# node_platform_project: installs the layout of scripts/package --all, with only this machine's library.
+# node_platform_project PROJECT: installs the layout of scripts/package --all, with only that project's library.
 node_platform_project() {
     local built=$scratch/platforms machine
     machine=$(node -p '`${process.platform}-${process.arch}`')
     export IDGEN_TEST_PLATFORM_PROJECT=$scratch/platform-project
     mkdir -p "$built/$machine" "$IDGEN_TEST_PLATFORM_PROJECT"
-    run strip -o "$built/$machine/libidgen_node.so" "$scratch/test/node_modules/idgen/bindings/node/dist/"*.node
+    run strip -o "$built/$machine/libidgen_node.so" "$1/node_modules/idgen/bindings/node/dist/"*.node
     cp bindings/node/LICENSE-LIBRARIES "$scratch/node-licences"
     IDGEN_PLATFORMS=$built IDGEN_LICENCES=$scratch/node-licences run bindings/node/package "$scratch/node-packages"
     (
@@ -75,9 +71,9 @@ node_platform_project() {
     )
 }
 
-# node_block FILE: prints the block of the manual that begins with this name in a comment.
+# node_block CHECKOUT FILE: prints the block of the manual that begins with this name in a comment.
 node_block() {
-    sed -n "\#^// $1\$#,/^\`\`\`\$/{/^\`\`\`/!p}" docs/guides/node.md
+    sed -n "\#^// $2\$#,/^\`\`\`\$/{/^\`\`\`/!p}" "$1/docs/guides/node.md"
 }
 
 # install_for_node FOLDER: builds the package, and installs it into the folder's project.

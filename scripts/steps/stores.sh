@@ -51,7 +51,7 @@ step_released() {
     done
     # The earlier releases have no `store setup`.
     need_debian openssl openssl
-    for release in 5182362f 1cded443; do
+    for release in "${releases[@]:2}"; do
         IDGEN_TEST_RELEASED=$programs/$release/idgen tests programs/cli --ignored fleet_changes::addresses::released::
     done
     IDGEN_TEST_RELEASED=$programs/5182362f/idgen
@@ -60,7 +60,10 @@ step_released() {
     IDGEN_TEST_RELEASED=$programs/${releases[0]}/idgen
     tests programs/cli --ignored last_release::
     tests programs/cli --ignored --test-threads 1 fleet_changes::released:: --skip an_upgrade
-    released_lending 1cded443 "$programs/1cded443/idgen"
+    # The earlier releases have no lender.
+    for release in "${releases[@]:3}"; do
+        released_lending "$release" "$programs/$release/idgen"
+    done
     released_python
     released_node
     released_java

@@ -78,3 +78,15 @@ step_bench() {
     start_postgres
     run "$programs/databases" 5000
 }
+
+step_mutants() {
+    local status=0
+    need_cargo cargo-mutants mutants
+    # cargo-mutants builds in a copy of the checkout. RUSTC_BOOTSTRAP allows the tests' --fail-fast.
+    run env -u CARGO_TARGET_DIR CARGO_INCREMENTAL=1 RUSTC_BOOTSTRAP=1 \
+        cargo mutants -p idgen-core --gitignore true --output "$target_dir" --timeout 60 \
+        ${IDGEN_TEST_MUTANTS:+--re "$IDGEN_TEST_MUTANTS"} || status=$?
+    # Status 3 means that the tests hang for some mutants, and so have found them.
+    ((status == 0 || status == 3)) && [[ ! -s $target_dir/mutants.out/missed.txt ]] ||
+        fail "a mutant has survived, or cargo-mutants has failed; see $target_dir/mutants.out"
+}

@@ -1,8 +1,12 @@
-//! Tests a thread that uses several `Laned` generators in turn.
+//! Tests what becomes of the range that a lane has reserved.
+
+use core::time::Duration;
 
 use idgen_core::clock::ScriptedClock;
 use idgen_core::generator::{Builder, Generator};
-use idgen_core::{UnixTime, Window};
+use idgen_core::layout::{Field, Kind, Layout};
+use idgen_core::text::Form;
+use idgen_core::{IdScheme, Timebase, UnixTime, Window};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -37,4 +41,43 @@ proptest! {
             prop_assert!(ids.is_sorted_by(|id, next| id < next));
         }
     }
+}
+
+/// Its neighbouring ids differ by more than 1, as Sonyflake's do.
+enum NodeLast {}
+
+impl IdScheme for NodeLast {
+    type Word = u64;
+    const NAME: &'static str = "node-last";
+    const LAYOUT: Layout = Layout::new(
+        64,
+        &[Field::new(Kind::Tick, 50), Field::new(Kind::Sequence, 12), Field::new(Kind::Node, 2)],
+    );
+    const TIMEBASE: Option<Timebase> =
+        Some(Timebase::new(UnixTime::EPOCH, Duration::from_millis(1)));
+    const TEXT: Form = Form::Decimal;
+}
+
+#[test]
+fn a_lane_goes_on_in_its_range_after_a_small_step_back() {
+    let clock = ScriptedClock::at(UnixTime::from_millis(5));
+    let builder = Builder::<NodeLast>::on(&clock).node(3).window(Window::from_start(0));
+    let ids = builder.max_drift(Duration::from_millis(10)).shared().unwrap();
+    let mut lane = ids.lane();
+    let sequences = [5, 5, 5, 4, 4, 5].map(|millis| {
+        clock.set(UnixTime::from_millis(millis));
+        (lane.try_generate().unwrap().word() >> 2) - 5 * 4_096
+    });
+    assert_eq!(sequences, [0, 1, 2, 3, 4, 5]);
+}
+
+#[test]
+fn a_batch_ends_the_lane_of_its_thread() {
+    let clock = ScriptedClock::at(UnixTime::from_millis(5));
+    let ids = Builder::<Flake>::on(&clock).node(1).window(Window::from_start(0)).laned().unwrap();
+    let first = ids.generate().unwrap();
+    let mut batch = [first; 2];
+    assert_eq!(ids.try_fill(&mut batch), Ok(2));
+    let all = [first, batch[0], batch[1], ids.generate().unwrap()];
+    assert!(all.is_sorted_by(|id, next| id < next), "{all:?}");
 }

@@ -50,6 +50,16 @@ impl<'a> Full<'a> {
     }
 }
 
+/// A waker that records whether it was called.
+#[derive(Default)]
+struct Woken(AtomicBool);
+
+impl Wake for Woken {
+    fn wake(self: Arc<Self>) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
 fn clock() -> ScriptedClock {
     ScriptedClock::at(UnixTime::EPOCH)
 }
@@ -107,6 +117,38 @@ fn a_large_batch_serves_the_others_first_and_then_gets_the_rest_of_the_tick() {
 }
 
 #[test]
+fn a_large_batch_lets_the_others_pass_only_once() {
+    let clock = clock();
+    let (line, queue) = (Full::on(&clock), Queue::new());
+    let [mut batch, mut single] = [1_000, 1].map(|count| queue.join(Wants::of(count)));
+    assert_eq!(line.attempt(&mut batch, 1_000), None);
+    clock.wait(TICK);
+    line.0.reserve(63).unwrap();
+    assert_eq!(line.attempt(&mut batch, 1_000), None);
+    assert_eq!(line.given(&mut single), [127]);
+    let _later = queue.join(Wants::One);
+    clock.wait(TICK);
+    assert_eq!(line.attempt(&mut batch, 1_000), Some(128));
+}
+
+#[test]
+fn a_caller_is_woken_when_another_one_makes_it_the_first() {
+    let clock = clock();
+    let (line, queue) = (Full::on(&clock), Queue::new());
+    let [first, second, mut third] = [Wants::One; 3].map(|wants| queue.join(wants));
+    let woken = [&first, &second].map(|place| {
+        let woken = Arc::new(Woken::default());
+        assert!(!place.has_news(&Arc::clone(&woken).into()));
+        woken
+    });
+    let woken = || woken.each_ref().map(|it| it.0.load(Ordering::Relaxed));
+    assert_eq!((line.attempt(&mut third, 1), woken()), (None, [false, false]));
+    clock.wait(TICK);
+    line.0.reserve(63).unwrap();
+    assert_eq!((line.attempt(&mut third, 1), woken()), (None, [true, true]));
+}
+
+#[test]
 fn small_batches_are_served_together_like_single_ids() {
     let clock = clock();
     let (line, queue) = (Full::on(&clock), Queue::new());
@@ -130,6 +172,17 @@ fn a_batch_gets_only_the_ids_that_are_left_of_the_tick() {
     assert_eq!(line.given(&mut five), [126, 127]);
 }
 
+#[test]
+fn a_caller_holds_back_while_the_queue_moves_unless_its_time_is_over() {
+    let clock = clock();
+    let (line, queue) = (Full::on(&clock), Queue::new());
+    let [first, _second, mut third, mut fourth] = [Wants::One; 4].map(|wants| queue.join(wants));
+    drop(first);
+    clock.wait(TICK);
+    assert_eq!(third.attempt(false, |out| line.words(out), || Ok(())), None);
+    assert_eq!(fourth.attempt(true, |out| line.words(out), || Ok(())), Some(Ok(Served::Own(()))));
+}
+
 /// On long ticks, the others wake up before the first caller does.
 #[test]
 fn a_first_caller_that_does_not_run_keeps_its_place_and_holds_up_no_other() {
@@ -149,18 +202,10 @@ fn a_first_caller_that_does_not_run_keeps_its_place_and_holds_up_no_other() {
 
 #[test]
 fn no_caller_is_woken_while_others_are_still_being_served() {
-    struct Greedy(AtomicBool);
-
-    impl Wake for Greedy {
-        fn wake(self: Arc<Self>) {
-            self.0.store(true, Ordering::Relaxed);
-        }
-    }
-
     let clock = clock();
     let (line, queue) = (Full::on(&clock), Queue::new());
     let [first, mut second, mut third, _last] = [Wants::One; 4].map(|wants| queue.join(wants));
-    let greedy = Arc::new(Greedy(AtomicBool::new(false)));
+    let greedy = Arc::new(Woken::default());
     assert!(!first.has_news(&Arc::clone(&greedy).into()));
     clock.wait(TICK);
     let words = |out: &mut [u128]| {

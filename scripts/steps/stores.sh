@@ -128,9 +128,14 @@ start_zookeeper() {
     start zookeeper "${as_server[@]}" java -Xmx256m -XX:TieredStopAtLevel=1 -XX:-UsePerfData \
         -cp '/usr/share/java/zookeeper.jar:/usr/share/java/*' \
         org.apache.zookeeper.server.quorum.QuorumPeerMain "$scratch/zoo.cfg"
-    wait_for zookeeper listens "$port"
+    wait_for zookeeper zookeeper_serves "$port"
     export IDGEN_TEST_ZOOKEEPER=zookeeper://127.0.0.1:$port
 }
+
+# zookeeper_serves PORT: ZooKeeper listens before it accepts sessions.
+zookeeper_serves() (
+    exec 2>/dev/null 3<>"/dev/tcp/127.0.0.1/$1" && printf srvr >&3 && timeout 5 grep -q '^Mode:' <&3
+)
 
 # three_replicas: runs three replicas of the example service from fleet/store/README.md, and
 # checks that their ids and node ids are distinct.

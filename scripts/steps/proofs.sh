@@ -86,7 +86,9 @@ step_mutants() {
     run env -u CARGO_TARGET_DIR CARGO_INCREMENTAL=1 RUSTC_BOOTSTRAP=1 \
         cargo mutants -p idgen-core --gitignore true --output "$target_dir" --timeout 60 \
         ${IDGEN_TEST_MUTANTS:+--re "$IDGEN_TEST_MUTANTS"} || status=$?
-    # Status 3 means that the tests hang for some mutants, and so have found them.
-    ((status == 0 || status == 3)) && [[ ! -s $target_dir/mutants.out/missed.txt ]] ||
-        fail "a mutant has survived, or cargo-mutants has failed; see $target_dir/mutants.out"
+    # Status 2 means that mutants have survived, and 3 that the tests hang for some, which counts as a find.
+    ((status == 0 || status == 2 || status == 3)) || fail "cargo-mutants has failed"
+    # This mutant changes nothing, but the settings cannot exclude its kind.
+    ! grep -v 'delete field word from struct Cursor' "$target_dir/mutants.out/missed.txt" ||
+        fail "these mutants have survived; docs/concepts/testing.md says what to do"
 }

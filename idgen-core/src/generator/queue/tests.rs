@@ -149,6 +149,16 @@ fn a_caller_is_woken_when_another_one_makes_it_the_first() {
 }
 
 #[test]
+fn the_next_caller_is_woken_when_the_first_leaves() {
+    let queue = Queue::new();
+    let [first, second] = [Wants::One; 2].map(|wants| queue.join(wants));
+    let woken = Arc::new(Woken::default());
+    assert!(!second.has_news(&Arc::clone(&woken).into()));
+    drop(first);
+    assert!(woken.0.load(Ordering::Relaxed));
+}
+
+#[test]
 fn small_batches_are_served_together_like_single_ids() {
     let clock = clock();
     let (line, queue) = (Full::on(&clock), Queue::new());

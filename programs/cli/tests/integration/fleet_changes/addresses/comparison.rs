@@ -26,6 +26,9 @@ const SECRET: &str = "Zq7";
 
 const ELSEWHERE: &str = "other clients read another";
 
+/// Begins the last part of a place on PostgreSQL.
+const DATABASE: &str = " database=";
+
 /// Words with which a client refuses a server for lack of protection, in lower case.
 const UNPROTECTED: [&str; 9] = [
     "ssl",
@@ -234,9 +237,15 @@ fn fault_beside_release(
     };
     // Releases differ in the schema, and then the store warns of its second set of tables.
     let is_other_schema = login.place == old.place && ours.output.contains("the two sets");
-    // A migration follows the app's own client, unless that cannot read the address.
+    // A migration follows the app's own client, unless that cannot read the address. If the name of
+    // the database has a `#` or a `+`, it keeps the release's database, and says so.
+    let keeps_database = ours.output.contains(&format!("{ELSEWHERE} database"));
+    let expected = |client: &Login| match [client, old].map(|it| it.place.split_once(DATABASE)) {
+        [Some((rest, _)), Some((_, name))] if keeps_database => format!("{rest}{DATABASE}{name}"),
+        _ => client.place.clone(),
+    };
     let follows_client =
-        !is_store && theirs.login.as_ref().is_none_or(|it| it.place == login.place);
+        !is_store && theirs.login.as_ref().is_none_or(|it| expected(it) == login.place);
     let is_right = login.is_beside(old) || is_other_schema || follows_client;
     (!is_right).then_some("leads elsewhere than the release")
 }

@@ -60,10 +60,7 @@ step_released() {
     IDGEN_TEST_RELEASED=$programs/${releases[0]}/idgen
     tests programs/cli --ignored last_release::
     tests programs/cli --ignored --test-threads 1 fleet_changes::released:: --skip an_upgrade
-    # The earlier releases have no lender.
-    for release in "${releases[@]:3}"; do
-        released_lending "$release" "$programs/$release/idgen"
-    done
+    released_lending "$programs"
     released_python
     released_node
     released_java

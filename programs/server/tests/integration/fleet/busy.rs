@@ -49,7 +49,7 @@ impl Client {
     }
 }
 
-/// It prints the figures of benches/programs.md.
+/// It also prints the latency for which benches/programs.md has a goal.
 #[test]
 #[ignore = "needs Redis: scripts/test serve"]
 fn a_busy_sequence_has_no_gap_and_fails_no_other() {

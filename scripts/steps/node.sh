@@ -39,6 +39,7 @@ released_node() {
         checkout=$scratch/node-$release
         unpack_release "$release" "$checkout"
         install_for_node "$checkout/bindings/node/test"
+        # One such project serves all releases.
         [[ -n ${IDGEN_TEST_PLATFORM_PROJECT:-} ]] || node_platform_project "$checkout/bindings/node/test"
         node_tests "$checkout" "$checkout/bindings/node/test"
     done
@@ -47,6 +48,7 @@ released_node() {
 # node_tests CHECKOUT PROJECT: compiles and runs the project's tests, with the checkout's vectors and guide.
 node_tests() (
     export IDGEN_TEST_VECTORS=$1/bindings/vectors.json IDGEN_TEST_COMMAND=$target_dir/debug/idgen
+    # If the test of Drizzle imports a schema, that comes from the guide.
     ! grep -qs schema.js "$2/drizzle.test.ts" || node_block "$1" schema.ts >"$2/schema.ts"
     cd "$2"
     run node_modules/.bin/tsc

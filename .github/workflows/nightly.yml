@@ -1,5 +1,5 @@
 # Runs the second tier of scripts/test and the check of advisories each night, and the thorough form of
-# the searches each week.
+# the searches each week. Property tests get the number of the run as their seed.
 # This file was checked with actionlint, but never run.
 name: nightly
 
@@ -24,6 +24,7 @@ jobs:
       image: rust:bookworm
       options: --privileged --init
     env:
+      PROPTEST_RNG_SEED: ${{ github.run_number }}
       ARGUMENTS: >-
         ${{ inputs.arguments
         || (github.event.schedule == '47 6 * * 0' && '--thorough lease stores lending migrate schemas simulate fuzz')
@@ -38,3 +39,5 @@ jobs:
           git config --global --add safe.directory "$PWD"
           read -ra arguments <<<"$ARGUMENTS"
           scripts/test --keep-going "${arguments[@]}"
+      - if: ${{ !cancelled() }}
+        run: cargo test --locked --no-fail-fast

@@ -25,9 +25,11 @@ prepare() {
     chmod 711 "$scratch"
     export TMPDIR=$scratch/tmp
     mkdir -m 1777 "$TMPDIR"
-    # Tests must not use the state folder of the user.
+    # Tests must not use the user's state folder, store or database.
     export IDGEN_STATE=$scratch/state
-    unset IDGEN_STORE
+    unset IDGEN_STORE IDGEN_NEXT_STORE IDGEN_NODE IDGEN_DATABASE
+    # Steps run test programs without Cargo, which would set this.
+    export PROPTEST_RNG_SEED=${PROPTEST_RNG_SEED:-$(sed -n 's/^PROPTEST_RNG_SEED = "\(.*\)"/\1/p' .cargo/config.toml)}
     at_exit finish
 }
 

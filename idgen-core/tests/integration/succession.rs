@@ -10,7 +10,7 @@ use idgen_core::succession::{AfterEnd, Predecessor, Succession, SuccessionError}
 use idgen_core::text::Form;
 use idgen_core::{Name, Scheme, Stall, Timebase, UnixTime, Window};
 use proptest::prelude::*;
-use proptest::test_runner::{Config, RngSeed};
+use proptest::test_runner::Config;
 
 fn scheme(layout: &str, epoch_millis: i64, tick_millis: u64) -> Scheme {
     let tick = Duration::from_millis(tick_millis);
@@ -99,7 +99,7 @@ fn new_ids(both: &Succession, random: u64) -> Vec<(UnixTime, u128)> {
 }
 
 proptest! {
-    #![proptest_config(Config { rng_seed: RngSeed::Fixed(31), ..Config::with_cases(400) })]
+    #![proptest_config(Config::with_cases(400))]
 
     #[test]
     fn prop_no_old_id_lies_among_the_new_ones(case in cases(), random: u64) {

@@ -1,10 +1,11 @@
-//! What the tests with real servers share. This crate is not published.
+//! What the tests with real programs and servers share. This crate is not published.
 //!
 //! | a test needs | it uses |
 //! |---|---|
 //! | a server that it can kill, freeze or restore | `Redis`, `Postgres`, `MySql`, `PgBouncer`, `Etcd`, `ZooKeeper` |
 //! | the same for another program | `Daemon` |
 //! | a fault of the network | [`Proxy`] |
+//! | to start one of our programs | [`isolated`] |
 //! | to wait | [`wait_until`] |
 //! | numbers from a seed | `SplitMix64` of `idgen-testkit` |
 //!
@@ -17,12 +18,14 @@
     reason = "a test that cannot be set up should panic"
 )]
 
+mod environment;
 mod port;
 mod proxy;
 #[cfg(unix)]
 mod servers;
 mod wait;
 
+pub use environment::{isolated, zone_at_noon};
 pub use port::free_port;
 pub use proxy::{Chunk, Fate, Proxy};
 #[cfg(unix)]

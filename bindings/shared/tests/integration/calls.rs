@@ -77,6 +77,7 @@ fn a_call_that_must_not_wait_for_the_store_waits_for_the_clock() {
 
 fn with_four_ids_a_tick(name: &str) -> Ids {
     let folder = format!("{}/{name}", env!("CARGO_TARGET_TMPDIR"));
+    _ = std::fs::remove_dir_all(&folder); // the records of an earlier run
     let scheme = format!("{folder}.toml");
     let text = "[scheme]\nname = 'small'\nlayout = '51:10:2'\nepoch = '2025-01-01'\ntick = '1ms'";
     std::fs::write(&scheme, text).unwrap();

@@ -9,7 +9,6 @@ use core::task::{Context, Poll, Waker};
 use core::time::Duration;
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 
 use super::blocking::block_alone;
 use super::machine::Wait;
@@ -95,11 +94,7 @@ fn limits() -> impl Strategy<Value = Duration> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig {
-        cases: 96,
-        rng_seed: RngSeed::Fixed(1),
-        ..ProptestConfig::default()
-    })]
+    #![proptest_config(ProptestConfig::with_cases(96))]
 
     #[test]
     fn prop_every_driver_gives_up_at_max_wait_and_no_earlier(

@@ -3,11 +3,12 @@
 use std::fs;
 
 use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
 use serde_json::Value;
 
+use crate::program;
+
 fn idgen(arguments: &[&str]) -> Command {
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::command();
     command.args(arguments);
     command
 }

@@ -5,13 +5,14 @@ use std::io::{BufRead, BufReader};
 use std::process::{Output, Stdio};
 
 use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
 use serde_json::Value;
+
+use crate::program;
 
 /// The command with a state folder for tests.
 fn idgen(arguments: &str) -> Command {
-    let mut command = Command::new(cargo_bin!("idgen"));
-    command.env("IDGEN_STATE", env!("CARGO_TARGET_TMPDIR")).args(arguments.split_whitespace());
+    let mut command = program::command();
+    command.args(arguments.split_whitespace());
     command
 }
 
@@ -94,7 +95,7 @@ fn custom_layouts_generate_ids() {
 
 #[test]
 fn a_closed_pipe_ends_the_command_without_an_error() {
-    let mut child = std::process::Command::new(cargo_bin!("idgen"))
+    let mut child = program::process()
         .args(["generate", "-n", "100000000", "--node", "9", "--stateless"])
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
@@ -112,8 +113,7 @@ fn a_closed_pipe_ends_the_command_without_an_error() {
 #[test]
 fn concurrent_processes_have_different_node_ids() {
     let holding = |arguments: &[&str]| {
-        let mut child = std::process::Command::new(cargo_bin!("idgen"))
-            .env("IDGEN_STATE", env!("CARGO_TARGET_TMPDIR"))
+        let mut child = program::process()
             .args(["generate", "leaf", "-n", "100000000"])
             .args(arguments)
             .stdout(Stdio::piped())
@@ -400,8 +400,9 @@ fn node_ids_of_a_custom_layout_are_listed_and_released() {
     assert!(listed.contains("      7  free "), "{listed}");
     // Use the library to reserve the next hour of ticks for node id 7. The command will then refuse
     // to release that node id without --forget.
-    let namespace = std::fs::read_dir(folder.path()).unwrap().next().unwrap().unwrap().file_name();
-    let namespace = namespace.into_string().unwrap();
+    let entries = std::fs::read_dir(folder.path()).unwrap();
+    let mut names = entries.map(|it| it.unwrap().file_name().into_string().unwrap());
+    let namespace = names.find(|name| name.starts_with("custom")).unwrap();
     let choice = idgen::Scheme {
         name: idgen::Name::new("custom"),
         layout: "41:5:5:12".parse().unwrap(),

@@ -205,8 +205,7 @@ fn a_window_above_the_memory_limit_is_refused() {
         \x06\x72\x9E\x7A\x01\x00\x00\x00\x00\x00\x59\x5A";
     for file in [&zstd[..], xz] {
         expect("verify", file, 0, "distinct    1");
-        let mut shell = assert_cmd::Command::new("sh");
-        shell.args(["-c", "ulimit -d 100000; exec \"$0\" verify", env!("CARGO_BIN_EXE_idgen")]);
+        let mut shell = crate::program::shell("ulimit -d 100000; exec \"$0\" verify");
         let refusal = shell.write_stdin(file).assert().code(1);
         assert!(String::from_utf8_lossy(&refusal.get_output().stderr).contains("memory limit"));
     }

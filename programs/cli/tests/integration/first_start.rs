@@ -3,11 +3,11 @@
 use std::collections::HashSet;
 use std::process::{Command, Stdio};
 
-use assert_cmd::cargo::cargo_bin;
+use crate::program;
 
 fn idgen(arguments: &str) -> Command {
-    let mut command = Command::new(cargo_bin!("idgen"));
-    command.args(arguments.split_whitespace()).env_remove("XDG_STATE_HOME");
+    let mut command = program::process();
+    command.args(arguments.split_whitespace());
     command
 }
 

@@ -2,8 +2,7 @@
 
 use std::fs;
 
-use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
+use crate::program;
 
 const ID: &str = "1763493252823306247";
 const V4: &str = "550e8400-e29b-41d4-a716-446655440000";
@@ -18,7 +17,7 @@ const VERIFY: &str = "verify --scheme twitter";
 pub(crate) fn expect(arguments: &str, input: impl AsRef<[u8]>, code: i32, part: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("in"), &input).unwrap();
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::command();
     command.current_dir(&folder).env("IDGEN_STATE", folder.path()).env("COLUMNS", "1000");
     let output = command.args(arguments.split(' ')).write_stdin(input.as_ref()).output().unwrap();
     let page = fs::read(folder.path().join("out.html")).unwrap_or_default();

@@ -4,9 +4,10 @@ use std::fs;
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 
-use assert_cmd::cargo::cargo_bin;
 use serde_json::Value;
 use tempfile::{TempDir, tempdir};
+
+use crate::program;
 
 const SHOP: &str = "the-secret-of-the-shop";
 const OPERATOR: &str = "the-secret-of-the-operator";
@@ -51,10 +52,9 @@ impl Drop for Server {
 }
 
 fn idgen(folder: &TempDir, line: &str) -> Command {
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::process();
     command.args(line.split(' ')).current_dir(folder);
     command.env("IDGEN_STATE", folder.path().join("client"));
-    command.env_remove("IDGEN_STORE").env_remove("IDGEN_TOKEN");
     command
 }
 

@@ -22,6 +22,7 @@ mod never_twice;
 mod newcomer;
 mod other_layouts;
 mod plan;
+mod program;
 mod public;
 mod range;
 mod refusals;

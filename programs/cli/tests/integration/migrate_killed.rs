@@ -4,10 +4,11 @@
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use assert_cmd::cargo::cargo_bin;
 use idgen::clock::{Clock as _, SystemClock};
 use idgen_migrate::session::{Session, Value};
 use idgen_testkit::SplitMix64;
+
+use crate::program;
 
 /// Number of rows in the table `people`. Each person has one row in `posts`.
 const PEOPLE: u64 = 3_000;
@@ -58,7 +59,7 @@ async fn fill(address: &str) {
 }
 
 fn migrate(database: &str, arguments: &[&str]) -> Command {
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::process();
     command.arg("migrate").args(arguments).env("IDGEN_DATABASE", database);
     command
 }

@@ -4,16 +4,16 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
 use idgen::lease::{Ask, FileStore, Hold, Realm, Store, Wanted};
 use idgen::snowflake::{Snowflake, Twitter};
 use idgen::{Name, Scheme};
 
+use crate::program;
+
 /// Runs the command on this state folder. Returns whether it succeeded, and its standard error.
 fn run(folder: &Path, arguments: &str) -> (bool, String) {
-    let mut command = Command::new(cargo_bin!("idgen"));
-    command.env("IDGEN_STATE", folder).env_remove("IDGEN_STORE").env_remove("COLUMNS");
+    let mut command = program::command();
+    command.env("IDGEN_STATE", folder);
     let output = command.args(arguments.split(' ')).output().unwrap();
     (output.status.success(), String::from_utf8(output.stderr).unwrap())
 }

@@ -8,16 +8,16 @@ use std::fs::File;
 use std::io::{Read, Write};
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdout, Command, Stdio};
+use std::process::{Child, ChildStdout, Stdio};
 use std::thread;
 use std::time::Duration;
 
-use assert_cmd::cargo::cargo_bin;
 use idgen::clock::{Clock, SystemClock};
 use idgen_testkit::SplitMix64;
 use serde_json::Value;
 use tempfile::TempDir;
 
+use crate::program;
 use crate::skew::{self, Skew};
 
 /// How many processes run at the same time while they are killed and restarted.
@@ -46,7 +46,7 @@ struct Generator {
 
 impl Generator {
     fn start(folder: &Path, name: &str, count: u64, wrong: Option<(&Skew, &str)>) -> Self {
-        let mut command = Command::new(cargo_bin!("idgen"));
+        let mut command = program::process();
         // Allow a long wait, so that a slow disk does not make the process give up.
         command.args(["generate", "--max-wait", "5m", "-n", &count.to_string()]);
         command.env("IDGEN_STATE", folder.join("state"));
@@ -83,7 +83,7 @@ impl Generator {
 
 /// Checks the ids of all files with `idgen verify`, and returns its report.
 fn verified(files: &[PathBuf], folder: &Path) -> Value {
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::process();
     command.args(["verify", "--scheme", "snowflake", "--ordered", "--list", "100", "--json"]);
     let output = command.arg("--temp").arg(folder).args(files).output().unwrap();
     let report: Value = serde_json::from_slice(&output.stdout)

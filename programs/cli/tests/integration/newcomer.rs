@@ -1,22 +1,19 @@
 //! What a newcomer guesses works, or gets advice that works.
 
 use std::fs;
-use std::process::Command;
 
-use assert_cmd::cargo::cargo_bin;
 use tempfile::{TempDir, tempdir};
+
+use crate::program;
 
 const ID: &str = "1541815603606036480";
 
 /// Runs a command line in a folder of its own, and returns its output and its messages.
 #[track_caller]
 fn run(folder: &TempDir, line: &str, code: i32) -> (String, String) {
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::process();
     command.current_dir(folder).env("IDGEN_STATE", folder.path().join("state"));
-    command
-        .env_remove("IDGEN_STORE")
-        .env_remove("COLUMNS")
-        .env("IDGEN_PUBLIC_KEYS", "07".repeat(32));
+    command.env("IDGEN_PUBLIC_KEYS", "07".repeat(32));
     let output =
         command.args(line.split_whitespace().map(|it| it.trim_matches('\''))).output().unwrap();
     let [shown, errors] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
@@ -260,17 +257,20 @@ fn an_own_scheme_reaches_the_workers_of_a_torture() {
         ("--config own.toml", "orders"),
         ("--layout 40:9:14 --epoch 2023-01-01 --tick 2ms", "custom"),
     ] {
-        let line = format!("torture {flags} --seconds 1 --processes 1 --keep {name} --json");
+        let line =
+            format!("torture {flags} --seconds 1 --processes 1 --seed 1 --keep {name} --json");
         assert!(run(&folder, &line, 0).0.contains(&format!("\"{name}\"")));
-        // The ids have the present time only if the workers had the same scheme.
+        // The ids have about the present time only if the workers had the same scheme. The torture
+        // sets a worker's clock wrong by up to an hour.
+        let now = run(&folder, &format!("range {flags} --at now --json"), 0).0;
+        let now: serde_json::Value = now.parse().unwrap();
+        let now: u64 = now["first"]["id"].as_str().unwrap().parse().unwrap();
+        let two_hours = 7_200_000 << 22; // in both layouts
         let files = fs::read_dir(folder.path().join(name).join("ids")).unwrap();
-        let word =
+        let words =
             files.filter_map(|it| fs::read(it.unwrap().path()).unwrap().first_chunk().copied());
-        let id = word.map(u64::from_le_bytes).next().unwrap();
-        let ends = run(&folder, &format!("range {flags} --from yesterday --to now --json"), 0).0;
-        let ends: serde_json::Value = ends.parse().unwrap();
-        let end = |key: &str| ends[key]["id"].as_str().unwrap().parse::<u64>().unwrap();
-        assert!((end("first")..end("last") + (1 << 40)).contains(&id), "{id} {ends}");
+        let furthest = words.map(|word| u64::from_le_bytes(word).abs_diff(now)).max().unwrap();
+        assert!(furthest < two_hours, "{name}: {} ms from now", furthest >> 22);
     }
 }
 

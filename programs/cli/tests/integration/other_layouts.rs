@@ -1,9 +1,9 @@
 //! Tests variations of the built-in layouts: nano128's, Sonyflake's, and google/uuid's UUIDv6.
 
-use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
 use idgen::clock::{Clock, SystemClock};
 use serde_json::Value;
+
+use crate::program;
 
 /// Consecutive results of `NewV6` in Go's google/uuid 1.6.0, with a pause of 20 µs.
 const GOOGLE: &str = include_str!("google-uuid-v6.txt");
@@ -11,9 +11,9 @@ const GOOGLE: &str = include_str!("google-uuid-v6.txt");
 /// Runs the command in this folder. Returns its standard output and standard error.
 #[track_caller]
 fn idgen(folder: &tempfile::TempDir, line: &str, input: &str, code: i32) -> (String, String) {
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::command();
     command.current_dir(folder).env("IDGEN_STATE", folder.path().join("state"));
-    command.env_remove("IDGEN_STORE").env("COLUMNS", "400");
+    command.env("COLUMNS", "400");
     let output = command.args(line.split_whitespace()).write_stdin(input).output().unwrap();
     let [out, err] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
     assert_eq!(output.status.code(), Some(code), "{line}: {out}{err}");

@@ -1,10 +1,11 @@
 //! `idgen public`.
 
-use assert_cmd::Command;
 use assert_cmd::assert::Assert;
 
+use crate::program;
+
 fn public(keys: &str, arguments: &str, input: &str) -> Assert {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_idgen"));
+    let mut command = program::command();
     command.env("IDGEN_PUBLIC_KEYS", keys).arg("public").args(arguments.split(' '));
     command.write_stdin(input).assert()
 }

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
 use idgen::UnixTime;
 use idgen::config::parse_instant;
 use proptest::prelude::*;
 use serde_json::Value;
 
+use crate::program;
+
 /// Exit code, standard output and standard error.
 fn run(arguments: &str) -> (Option<i32>, String, String) {
-    let output = Command::new(cargo_bin!("idgen"))
+    let output = program::command()
         .args(arguments.split_whitespace())
         .output()
         .unwrap_or_else(|error| panic!("{error}"));
@@ -188,7 +188,7 @@ fn each_row_of_a_table_gets_an_id_with_its_time() {
         "n,created\n1,2024-01-01 01:00:00\n2,\n3,2024-01-01T00:00:00Z\n4,2024-01-01 02:00+02\n";
     let generate = |flags: &str| {
         let line = format!("generate ulid --times --column created {flags}");
-        let mut command = Command::new(cargo_bin!("idgen"));
+        let mut command = program::command();
         let output = command.args(line.split_whitespace()).write_stdin(table).output().unwrap();
         [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap())
     };

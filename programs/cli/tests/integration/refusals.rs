@@ -3,18 +3,17 @@
 use std::path::Path;
 use std::process::Output;
 
-use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
+use crate::program;
 
 /// Runs the command with this state folder.
 fn in_folder(folder: &Path, arguments: &str) -> Output {
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::command();
     command.env("IDGEN_STATE", folder).args(arguments.split_whitespace()).output().unwrap()
 }
 
 /// Exit code and standard error.
 fn failure(arguments: &str) -> (Option<i32>, String) {
-    let output = in_folder(Path::new(env!("CARGO_TARGET_TMPDIR")), arguments);
+    let output = program::command().args(arguments.split_whitespace()).output().unwrap();
     (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
 }
 
@@ -153,7 +152,7 @@ fn no_error_shows_a_password() {
     ] {
         for address in addresses {
             let folder = tempfile::tempdir().unwrap();
-            let mut command = Command::new(cargo_bin!("idgen"));
+            let mut command = program::command();
             command.args(line.split(' ').map(|word| word.replace('*', address)));
             command.env("IDGEN_STATE", folder.path()).timeout(std::time::Duration::from_secs(20));
             let output = command.output().unwrap();

@@ -8,13 +8,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::Arc;
 
-use assert_cmd::cargo::cargo_bin;
 use idgen::clock::{Clock as _, ScriptedClock};
 use idgen::config::{parse_duration, parse_epoch};
 use idgen::lease::{Ask, FileStore, Realm, Store as _, SystemDisk, Wanted};
 use idgen::text::Form;
 use idgen::{Name, Scheme, Timebase, UnixTime};
 use serde_json::Value;
+
+use crate::program;
 
 /// The fixture folder of each release.
 fn releases() -> Vec<PathBuf> {
@@ -26,7 +27,7 @@ fn releases() -> Vec<PathBuf> {
 }
 
 fn idgen(arguments: &[&str]) -> Output {
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::process();
     // A very wide terminal keeps the usage text on one line.
     command.env("COLUMNS", "9999").args(arguments).output().unwrap()
 }

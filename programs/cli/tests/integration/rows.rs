@@ -1,14 +1,12 @@
 //! Every row of the input is accounted for, and no guess hides a duplicate.
 
-use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
-use proptest::test_runner::RngSeed;
 use serde_json::Value;
 
 use crate::input::expect;
+use crate::program;
 
 const U: &str = "018f94d4-3fb2-7123-8123-4567890abcde";
 const HEX: &str = "018f94d43fb2712381234567890abcde";
@@ -16,7 +14,7 @@ const CONVERT: &str = "convert uuid hex";
 
 /// The exit code, standard output and standard error.
 pub(crate) fn run(arguments: &str, input: &str) -> (i32, String, String) {
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::command();
     command.env("IDGEN_PUBLIC_KEYS", "07".repeat(32)).env("COLUMNS", "1000");
     let output = command.args(arguments.split(' ')).write_stdin(input).output().unwrap();
     let [shown, errors] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
@@ -217,7 +215,6 @@ fn id(style: usize, row: usize) -> String {
 proptest! {
     #![proptest_config(ProptestConfig {
         cases: 100,
-        rng_seed: RngSeed::Fixed(73),
         failure_persistence: None,
         max_shrink_iters: 200,
         ..Default::default()

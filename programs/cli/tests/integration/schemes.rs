@@ -2,15 +2,14 @@
 
 use std::collections::HashSet;
 
-use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
 use proptest::prelude::*;
 use serde_json::Value;
 
+use crate::program;
+
 #[track_caller]
 fn idgen(arguments: &[&str], input: Vec<u8>) -> String {
-    let mut command = Command::new(cargo_bin!("idgen"));
-    command.env("IDGEN_STATE", env!("CARGO_TARGET_TMPDIR"));
+    let mut command = program::command();
     let output = command.args(arguments).write_stdin(input).output().unwrap();
     assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
@@ -80,7 +79,7 @@ fn ids_convert_to_uuid_v8_and_back() {
     let back =
         idgen(&["convert", "uuid-v8", "discord", "--namespace", "users"], carried.clone().into());
     assert_eq!(back, ids);
-    let mut other = Command::new(cargo_bin!("idgen"));
+    let mut other = program::command();
     let output =
         other.args(["convert", "uuid-v8", "discord"]).write_stdin(carried).output().unwrap();
     assert_eq!(output.status.code(), Some(1));
@@ -182,7 +181,7 @@ fn suspicious_input_gets_an_explanation() {
         ("convert twitter uuid-v8", r#"{"scheme":"discord","id":"7"}"#, 1, "is discord"),
         ("convert snowflake uuid-v8", "0612345678901000", 1, "may be hex"),
     ] {
-        let mut command = Command::new(cargo_bin!("idgen"));
+        let mut command = program::command();
         let output = command.args(arguments.split(' ')).write_stdin(input).output().unwrap();
         let error = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.code() == Some(code) && error.contains(part), "{input}: {error}");
@@ -192,7 +191,7 @@ fn suspicious_input_gets_an_explanation() {
 #[test]
 fn control_characters_are_never_printed() {
     for arguments in ["inspect", "inspect --scheme nanoid", "convert uuid hex --json"] {
-        let mut command = Command::new(cargo_bin!("idgen"));
+        let mut command = program::command();
         command.args(arguments.split(' ')).args(["--color", "always"]);
         let output = command.write_stdin("a_\x1b]0;b\x07\u{9b}c\n").output().unwrap();
         let shown = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
@@ -202,10 +201,7 @@ fn control_characters_are_never_printed() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig {
-        rng_seed: proptest::test_runner::RngSeed::Fixed(1),
-        ..ProptestConfig::with_cases(12)
-    })]
+    #![proptest_config(ProptestConfig::with_cases(12))]
 
     #[test]
     fn prop_uuids_convert_to_any_form_and_back(

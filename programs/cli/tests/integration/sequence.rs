@@ -3,14 +3,15 @@
 use std::process::Command;
 use std::{env, fs, thread};
 
-use assert_cmd::cargo::cargo_bin;
 use serde_json::{Value, json};
 use tempfile::{TempDir, tempdir};
+
+use crate::program;
 
 /// Runs the command and checks its exit code. Returns its output, or its error if it failed.
 #[track_caller]
 fn sequence(state: &TempDir, line: &str, code: i32) -> String {
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::process();
     command.arg("sequence").args(line.split(' ')).arg("--state").arg(state.path());
     let output = command.output().unwrap();
     assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
@@ -21,7 +22,7 @@ fn sequence(state: &TempDir, line: &str, code: i32) -> String {
 /// code, and returns standard output and standard error.
 #[track_caller]
 fn on_server(state: &TempDir, store: &str, line: &str, code: i32) -> (String, String) {
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::process();
     command.env("IDGEN_STATE", state.path()).env("IDGEN_STORE", store);
     let output = command.arg("sequence").args(line.split(' ')).output().unwrap();
     assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
@@ -63,7 +64,7 @@ fn an_empty_address_is_refused_for_sequences_and_noted_for_node_ids() {
         ("", &["node", "list"], 0, "IDGEN_STORE is empty"),
         (" ", &["generate", "lamport"], 0, "IDGEN_STORE is empty"),
     ] {
-        let mut command = Command::new(cargo_bin!("idgen"));
+        let mut command = program::process();
         command.current_dir(&state).env("IDGEN_STATE", state.path()).env("IDGEN_STORE", variable);
         let output = command.args(line).output().unwrap();
         assert_eq!(String::from_utf8_lossy(&output.stderr).matches(words).count(), 1, "{output:?}");
@@ -205,7 +206,7 @@ fn all_sequences_resume_after_a_restart() {
         (env::var("IDGEN_TEST_POSTGRES").unwrap(), format!("resume_{}", std::process::id()));
     let state = tempdir().unwrap();
     let run = |line: &str| {
-        let mut command = assert_cmd::Command::new(cargo_bin!("idgen"));
+        let mut command = program::command();
         command
             .env("IDGEN_STORE", format!("{url}?idgen={prefix}"))
             .env("IDGEN_STATE", state.path());

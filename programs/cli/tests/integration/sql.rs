@@ -5,14 +5,15 @@ use std::fs;
 use std::process::Output;
 
 use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
 use idgen::clock::{Clock, SystemClock};
 use idgen::config::parse_epoch;
 use serde_json::Value;
 
+use crate::program;
+
 /// Exit code, standard output and standard error.
 fn idgen(arguments: &[&str]) -> (Option<i32>, String, String) {
-    ended(&Command::new(cargo_bin!("idgen")).args(arguments).output().unwrap())
+    ended(&program::command().args(arguments).output().unwrap())
 }
 
 fn ended(output: &Output) -> (Option<i32>, String, String) {
@@ -118,7 +119,7 @@ impl Drop for Schema {
 
 /// What `idgen inspect` reports for ids, one per line.
 fn inspected(ids: &str, scheme: [&str; 2]) -> Vec<Value> {
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::command();
     let output =
         command.args(["inspect", "--json"]).args(scheme).write_stdin(ids).output().unwrap();
     let (code, out, err) = ended(&output);

@@ -3,10 +3,11 @@
 use std::env;
 
 use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
 use idgen::clock::{Clock, SystemClock};
 use idgen::text::Form;
 use idgen::{Scheme, UnixTime};
+
+use crate::program;
 
 const DAY_MILLIS: i64 = 86_400_000;
 
@@ -23,7 +24,7 @@ fn output(command: &mut Command) -> String {
 
 #[track_caller]
 fn idgen(line: &str) -> String {
-    output(Command::new(cargo_bin!("idgen")).args(line.split(' ')))
+    output(program::command().args(line.split(' ')))
 }
 
 /// Runs a script in a database of its own, which is gone afterwards. Returns the rows.

@@ -2,16 +2,14 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 
-use assert_cmd::cargo::cargo_bin;
+use crate::program;
 
 /// Runs a shell command line in which `idgen` is the program under test. Returns the exit code,
 /// standard output and standard error.
 fn shell(folder: &Path, line: &str) -> (Option<i32>, String, String) {
-    let script = format!("idgen() {{ '{}' \"$@\"; }}\n{line}", cargo_bin!("idgen").display());
-    let output = Command::new("sh").arg("-c").arg(script).env("IDGEN_STATE", folder).output();
-    let output = output.unwrap();
+    let script = format!("idgen() {{ \"$0\" \"$@\"; }}\n{line}");
+    let output = program::shell(&script).env("IDGEN_STATE", folder).output().unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
     (output.status.code(), text(output.stdout), text(output.stderr))
 }

@@ -1,20 +1,20 @@
 //! `idgen store check`: its text, its JSON and its exit codes.
 
 use std::fs;
-use std::process::Command;
 
-use assert_cmd::cargo::cargo_bin;
 use idgen::Scheme;
 use idgen::lease::Realm;
 use idgen::prelude::Snowflake;
 use idgen::store::RemoteStore;
 use serde_json::Value;
 
+use crate::program;
+
 /// Runs the command, checks its exit code, and returns its output.
 #[track_caller]
 fn idgen(line: &str, code: i32) -> String {
-    let mut command = Command::new(cargo_bin!("idgen"));
-    let output = command.args(line.split(' ')).env_remove("COLUMNS").output().unwrap();
+    let mut command = program::process();
+    let output = command.args(line.split(' ')).output().unwrap();
     assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
     String::from_utf8(output.stdout).unwrap()
 }

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use idgen::UnixTime;
 
+use crate::program;
 use crate::rows::run;
 
 const FIRST: &str = "2024-01-02T09:30:00Z";
@@ -239,7 +240,7 @@ fn a_date_that_may_begin_with_its_year_gets_its_pattern() {
         let error = generate("--times --zone UTC", text).2;
         assert_eq!(error.contains("month-first"), text.starts_with("09"), "{error}");
         let pattern = error.split("has the pattern '").nth(1).unwrap().split('\'').next().unwrap();
-        let mut command = assert_cmd::cargo::cargo_bin_cmd!("idgen");
+        let mut command = program::command();
         command.args(["range", "ulid", "--json", "--zone", "UTC", "--at", text]);
         let shown = command.args(["--time-format", pattern]).output().unwrap().stdout;
         assert!(String::from_utf8(shown).unwrap().contains(time), "{text} as {pattern}");

@@ -1,12 +1,12 @@
 //! `idgen torture` for a few seconds, with real processes.
 
-use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
 use serde_json::Value;
+
+use crate::program;
 
 fn torture(seconds: u64) -> Value {
     let arguments = format!("torture --seconds {seconds} --processes 4 --seed 1 --json");
-    let mut command = Command::new(cargo_bin!("idgen"));
+    let mut command = program::command();
     let output = command.args(arguments.split_whitespace()).output().unwrap();
     let report: Value = serde_json::from_slice(&output.stdout)
         .unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&output.stderr)));
@@ -31,8 +31,8 @@ fn a_short_torture_finds_no_duplicates() {
 
 #[test]
 fn schemes_without_node_ids_or_time_left_are_rejected() {
-    let output = Command::new(cargo_bin!("idgen")).args(["torture", "uuid-v4"]).output().unwrap();
+    let output = program::command().args(["torture", "uuid-v4"]).output().unwrap();
     assert_eq!(output.status.code(), Some(2));
     assert!(String::from_utf8_lossy(&output.stderr).contains("uuid-v4 generators use no node ids"));
-    Command::new(cargo_bin!("idgen")).args(["torture", "baidu"]).assert().code(2);
+    program::command().args(["torture", "baidu"]).assert().code(2);
 }

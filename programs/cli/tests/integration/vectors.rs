@@ -1,10 +1,10 @@
 //! Checks the command against every published test vector, by reading or generating the vector's
 //! id.
 
-use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
 use idgen_testkit::VECTORS;
 use serde_json::Value;
+
+use crate::program;
 
 fn vectors(section: &str) -> Vec<Value> {
     let all: Value = serde_json::from_str(VECTORS).unwrap();
@@ -13,7 +13,7 @@ fn vectors(section: &str) -> Vec<Value> {
 
 #[track_caller]
 fn stdout(arguments: &[&str]) -> String {
-    let output = Command::new(cargo_bin!("idgen")).args(arguments).output().unwrap();
+    let output = program::command().args(arguments).output().unwrap();
     assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8_lossy(&output.stdout).trim_end().to_owned()
 }
@@ -22,7 +22,7 @@ fn stdout(arguments: &[&str]) -> String {
 #[track_caller]
 fn inspect_error(arguments: &[&str]) -> String {
     let arguments = [&["inspect"], arguments].concat();
-    let output = Command::new(cargo_bin!("idgen")).args(&arguments).output().unwrap();
+    let output = program::command().args(&arguments).output().unwrap();
     assert_eq!(output.status.code(), Some(1), "{arguments:?}");
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
@@ -99,7 +99,7 @@ fn reference_texts_that_are_read_and_refused() {
                 texts.push(text);
                 printed.push(prints);
             } else {
-                Command::new(cargo_bin!("idgen")).args(convert).arg(text).assert().code(1);
+                program::command().args(convert).arg(text).assert().code(1);
             }
             checked += 1;
         }

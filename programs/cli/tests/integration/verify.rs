@@ -4,16 +4,17 @@ use std::fs;
 use std::path::PathBuf;
 
 use assert_cmd::Command;
-use assert_cmd::cargo::cargo_bin;
 use serde_json::Value;
 use tempfile::TempDir;
+
+use crate::program;
 
 /// Three ids of the scheme twitter, in order.
 const IDS: &str = "1541815603606036480\n1541815603606036481\n1541815603610230784\n";
 
 fn command(arguments: &[&str]) -> Command {
-    let mut command = Command::new(cargo_bin!("idgen"));
-    command.env("IDGEN_STATE", env!("CARGO_TARGET_TMPDIR")).args(arguments);
+    let mut command = program::command();
+    command.args(arguments);
     command
 }
 
@@ -184,8 +185,8 @@ fn a_limit_of_memory_leads_to_sorting_on_disk() {
     let words: Vec<_> = (0..3_000_000_u128).flat_map(u128::to_le_bytes).collect();
     let script =
         "ulimit -d 30000 && exec \"$0\" verify --scheme ulid --binary u128le --json \"$1\"";
-    let mut shell = Command::new("sh");
-    shell.args(["-c", script]).arg(cargo_bin!("idgen")).arg(file(&folder, "words", words));
+    let mut shell = program::shell(script);
+    shell.arg(file(&folder, "words", words));
     let report: Value =
         serde_json::from_slice(&shell.assert().success().get_output().stdout).unwrap();
     assert!(report["distinct"] == 3_000_000 && report["spilled"].as_u64() > Some(0), "{report}");
@@ -197,8 +198,8 @@ fn a_limit_of_memory_shortens_the_lists() {
     let folder = TempDir::new().unwrap();
     let words: Vec<_> = (0..200_000_u64).flat_map(|k| ((k / 2) << 22).to_le_bytes()).collect();
     let script = "ulimit -d 30000 && exec \"$0\" verify --scheme twitter --binary u64le --list 100000 \"$1\"";
-    let mut shell = Command::new("sh");
-    shell.args(["-c", script]).arg(cargo_bin!("idgen")).arg(file(&folder, "words", words));
+    let mut shell = program::shell(script);
+    shell.arg(file(&folder, "words", words));
     let output = shell.assert().code(1).get_output().clone();
     assert!(String::from_utf8(output.stdout).unwrap().contains("duplicates  100,000 ids"));
     assert!(String::from_utf8(output.stderr).unwrap().contains("the lists are shortened"));

@@ -1,13 +1,11 @@
 //! Output for people fits the width of their terminal.
 
-use std::process::Command;
-
-use assert_cmd::cargo::cargo_bin;
+use crate::program;
 
 /// The output with this value of `$COLUMNS`, or without the variable.
 fn stdout(arguments: &str, columns: Option<usize>) -> String {
-    let mut command = Command::new(cargo_bin!("idgen"));
-    command.env_remove("COLUMNS").envs(columns.map(|columns| ("COLUMNS", columns.to_string())));
+    let mut command = program::process();
+    command.envs(columns.map(|columns| ("COLUMNS", columns.to_string())));
     let output = command.args(arguments.split_whitespace()).output().unwrap();
     assert!(output.status.success(), "{arguments}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()

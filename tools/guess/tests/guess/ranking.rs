@@ -157,10 +157,7 @@ fn uuids_of_several_versions_are_uuids() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig {
-        rng_seed: proptest::test_runner::RngSeed::Fixed(1),
-        ..ProptestConfig::with_cases(32)
-    })]
+    #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
     fn prop_order_and_duplicates_do_not_change_a_guess(seed: u64, system in 0..PUBLIC.len()) {

@@ -9,7 +9,6 @@ use idgen_input::{
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
-use proptest::test_runner::RngSeed;
 use serde_json::json;
 
 const ONE: &str = "1763493252823306247";
@@ -190,8 +189,6 @@ impl Sink for Numbers {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..Default::default() })]
-
     #[test]
     fn prop_names_survive_encodings_and_line_ends(
         names in vec("[a-z]{2}\\PC{0,8}", 1..6),

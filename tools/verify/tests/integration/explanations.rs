@@ -7,7 +7,6 @@ use idgen_uuid::AnyUuid;
 use idgen_verify::{Checker, EventKind, Format, Options, Report, Rounding};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 
 fn check<T: ToString>(scheme: Scheme, lines: impl IntoIterator<Item = T>) -> Report {
     let text: String = lines.into_iter().map(|line| line.to_string() + "\n").collect();
@@ -111,10 +110,7 @@ fn the_shape_of_a_line_does_not_carry_over_to_the_next() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig {
-        rng_seed: RngSeed::Fixed(1),
-        ..ProptestConfig::with_cases(32)
-    })]
+    #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
     fn prop_only_rounded_ids_are_reported_as_rounded(

@@ -291,7 +291,8 @@ fn resume_takes_back_the_wait_of_a_cycle_that_was_set() {
 
 #[test]
 fn a_second_set_gives_a_lost_sequence_its_kind_until_it_has_issued() {
-    let (machine, kind) = (Machine::new(), "--format INV-{date}-{n} --zone UTC");
+    let machine = Machine::new();
+    let kind = format!("--format INV-{{date}}-{{n}} --zone {}", idgen_rig::zone_at_noon());
     machine.ok("sequence set invoices 7");
     machine.ok(&format!("sequence set invoices 7 {kind}"));
     assert!(machine.ok("sequence next invoices").ends_with("-7\n"));

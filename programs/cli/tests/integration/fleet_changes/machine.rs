@@ -8,7 +8,6 @@ use std::net::TcpStream;
 use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
 
-use assert_cmd::cargo::cargo_bin;
 use idgen::clock::{Clock, SystemClock};
 use idgen_rig::wait_until;
 use rustix::fs::{Mode, OFlags};
@@ -16,6 +15,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use rustix::pty::{self, OpenptFlags};
 use serde_json::Value;
 use tempfile::{TempDir, tempdir};
+
+use crate::program;
 
 /// A machine with a state folder of its own.
 pub(crate) struct Machine {
@@ -25,7 +26,7 @@ pub(crate) struct Machine {
 
 impl Machine {
     pub(crate) fn new() -> Self {
-        Self::with_program(cargo_bin!("idgen").into())
+        Self::with_program(program::PATH.into())
     }
 
     pub(crate) fn with_program(program: OsString) -> Self {
@@ -47,13 +48,10 @@ impl Machine {
 
     /// A `·` stands for a space within an argument.
     pub(crate) fn command(&self, line: &str) -> Command {
-        let mut command = Command::new(&self.program);
+        let mut command = idgen_rig::isolated(&self.program);
         command
             .env("IDGEN_STATE", self.folder())
             .args(line.split(' ').map(|it| it.replace('·', " ")));
-        for variable in ["IDGEN_STORE", "IDGEN_NEXT_STORE", "IDGEN_TOKEN", "COLUMNS"] {
-            command.env_remove(variable);
-        }
         command
     }
 

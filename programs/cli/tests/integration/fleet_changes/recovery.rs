@@ -7,15 +7,14 @@ use rustix::process::Signal;
 
 use super::machine::{Machine, Replica, assert_unique, millis_of, now, parsed};
 
-const DATED: &str = "--format·B-{date}-{n}·--zone·UTC";
-
 /// `back_up` returns the function that takes the store back to that moment.
 fn recovers<F: FnOnce()>(arguments: &str, back_up: impl FnOnce() -> F) {
     let machine = Machine::new();
     let store = format!("--store {}", machine.setup(arguments));
     machine.ok(&format!("sequence create orders --stride odd {store}"));
     let lose = back_up();
-    machine.ok(&format!("sequence create bills {} {store}", DATED.replace('·', " ")));
+    let dated = format!("--format·B-{{date}}-{{n}}·--zone·{}", idgen_rig::zone_at_noon());
+    machine.ok(&format!("sequence create bills {} {store}", dated.replace('·', " ")));
     let bills = machine.ok(&format!("sequence next bills -n 3 {store}"));
     let replica = Replica::start(&mut machine.serve(&store));
     let (mut numbers, mut ids) = (Vec::new(), Vec::new());
@@ -29,7 +28,7 @@ fn recovers<F: FnOnce()>(arguments: &str, back_up: impl FnOnce() -> F) {
         "store recover {store} --none-missing --issued orders={greatest}·--plain·--stride·odd"
     );
     machine.refuses(&format!("{recover} --issued bills=3 --yes"), "flags of its kind");
-    let recover = format!("{recover} --issued bills=3·{DATED}");
+    let recover = format!("{recover} --issued bills=3·{dated}");
     machine.refuses(&recover, "add --yes");
     machine.ok(&format!("{recover} --yes"));
     numbers.extend(parsed(&machine.ok(&format!("sequence next orders -n 50 {store}"))));

@@ -1,6 +1,5 @@
 //! Migrations that pass between the last release's command and this one.
 
-use std::process::Command;
 use std::{env, thread};
 
 use idgen_migrate::Phase;
@@ -32,7 +31,7 @@ fn on_every_engine(check: impl Fn(&Database) + Sync) {
 /// Like `Database::output`, with the released command.
 fn released(database: &Database, command: &str, code: i32) -> String {
     let program = env::var_os("IDGEN_TEST_RELEASED");
-    let mut idgen = Command::new(
+    let mut idgen = idgen_rig::isolated(
         program.unwrap_or_else(|| panic!("IDGEN_TEST_RELEASED: scripts/test released")),
     );
     idgen.arg("migrate").args(command.split(' ')).env("IDGEN_DATABASE", &database.address);

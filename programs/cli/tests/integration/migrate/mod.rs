@@ -13,11 +13,11 @@ mod views;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use assert_cmd::cargo::cargo_bin;
+use crate::program;
 
 fn idgen(database: Option<&str>, arguments: &[&str]) -> Output {
-    let mut command = Command::new(cargo_bin!("idgen"));
-    command.arg("migrate").args(arguments).env_remove("IDGEN_DATABASE").env_remove("IDGEN_STORE");
+    let mut command = program::process();
+    command.arg("migrate").args(arguments);
     if let Some(database) = database {
         command.env("IDGEN_DATABASE", database);
     }

@@ -5,12 +5,12 @@ use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
-use assert_cmd::cargo::cargo_bin;
 use idgen::clock::{Clock, SystemClock};
 use serde_json::{Value, json};
 
 use super::database::{Database, on_server};
 use super::{output_of, words};
+use crate::program;
 
 const TABLE: &str = "CREATE TABLE users (id INTEGER PRIMARY KEY); INSERT INTO users VALUES (1)";
 const SERIAL: &str =
@@ -20,8 +20,8 @@ const END: &str = "advance users --to contracted --accept shadow --quiet 0s --ye
 
 /// A command of `idgen`, without a default store. No argument may contain a space.
 fn command(arguments: &str) -> Command {
-    let mut command = Command::new(cargo_bin!("idgen"));
-    command.args(arguments.split(' ').map(|it| it.trim_matches('\''))).env_remove("IDGEN_STORE");
+    let mut command = program::process();
+    command.args(arguments.split(' ').map(|it| it.trim_matches('\'')));
     command
 }
 

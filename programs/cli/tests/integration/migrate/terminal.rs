@@ -2,14 +2,13 @@
 
 use std::fs::File;
 use std::io::Read as _;
-use std::process::Command;
 
-use assert_cmd::cargo::cargo_bin;
 use rustix::fs::{Mode, OFlags};
 use rustix::pty::{self, OpenptFlags};
 use rustix::termios::{self, Winsize};
 
 use super::database::Database;
+use crate::program;
 
 const COLUMNS: u16 = 80;
 
@@ -52,12 +51,11 @@ fn on_terminal(database: &Database, arguments: &str) -> String {
     let size = Winsize { ws_row: 50, ws_col: COLUMNS, ws_xpixel: 0, ws_ypixel: 0 };
     termios::tcsetwinsize(&terminal, size).unwrap();
 
-    let mut child = Command::new(cargo_bin!("idgen"))
+    let mut child = program::process()
         .arg("migrate")
         .args(arguments.split(' '))
         .env("IDGEN_DATABASE", &database.address)
         .env("TERM", "xterm")
-        .env_remove("NO_COLOR")
         .stdout(terminal.try_clone().unwrap())
         .stderr(terminal)
         .spawn()

@@ -1,19 +1,20 @@
 //! Runs the command, and generators on a scripted clock.
 
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 use std::sync::Arc;
 
-use assert_cmd::cargo::cargo_bin;
 use idgen::catalog::Settings;
 use idgen::clock::ScriptedClock;
 use idgen::generator::{Builder, ErasedGenerator};
 use idgen::{Scheme, Window};
 use serde_json::Value;
 
+use crate::program;
+
 pub(crate) fn idgen(folder: &Path, arguments: &str) -> Output {
-    let mut command = Command::new(cargo_bin!("idgen"));
-    command.current_dir(folder).env_remove("COLUMNS").env_remove("IDGEN_STORE");
+    let mut command = program::process();
+    command.current_dir(folder);
     command.env("IDGEN_STATE", folder.join("state")).args(arguments.split(' ')).output().unwrap()
 }
 

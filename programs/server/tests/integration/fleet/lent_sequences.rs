@@ -203,7 +203,7 @@ fn a_cycle_issues_each_number_once_and_then_waits() {
 fn a_dated_sequence_issues_the_texts_of_its_store() {
     let fleet = Fleet::new(1, "");
     for (name, is_ordered) in [("shop", false), ("shop-ordered", true)] {
-        let (format, zone) = ("A \"{n:03}{date}".into(), "UTC".into());
+        let (format, zone) = ("A \"{n:03}{date}".into(), idgen_rig::zone_at_noon());
         let kind = Kind::Dated { format, period: Period::Year, zone, is_ordered };
         let operator = fleet.process(OPERATOR);
         assert_eq!(operator.create_with(name, &kind, None).unwrap().kind(), kind);

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
 use idgen_client::{Builder, Client};
@@ -19,10 +18,9 @@ impl Server {
     /// An idgen server with these flags.
     pub(crate) fn replica(flags: &[&str]) -> Self {
         let (http_port, redis_port) = (free_port(), free_port());
-        let mut command = Command::new(env!("CARGO_BIN_EXE_idgen-server"));
+        let mut command = idgen_rig::isolated(env!("CARGO_BIN_EXE_idgen-server"));
         command.args(["--listen", &http_port.to_string(), "--redis", &redis_port.to_string()]);
         command.args(["--threads", "2"]).args(flags);
-        command.env_remove("IDGEN_STORE").env_remove("IDGEN_TOKEN");
         // A replica opens its port for Redis last.
         Self { daemon: Daemon::start(command, redis_port), http_port, redis_port }
     }

@@ -20,9 +20,8 @@ pub(crate) struct Server {
 /// Returns a command that runs the server in this folder, unaffected by idgen's variables in the
 /// test's environment.
 pub(crate) fn command(folder: &Path) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_idgen-server"));
+    let mut command = idgen_rig::isolated(env!("CARGO_BIN_EXE_idgen-server"));
     command.current_dir(folder).env("IDGEN_STATE", folder.join("state"));
-    command.env_remove("IDGEN_STORE").env_remove("IDGEN_TOKEN");
     command
 }
 

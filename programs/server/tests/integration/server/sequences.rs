@@ -104,8 +104,9 @@ fn a_cycle_is_served_only_where_clients_use_numbers_at_once() {
 fn a_dated_sequence_gives_texts_and_never_a_bare_count() {
     let server = Server::start("");
     server.get("/v1/sequences/bills/next").assert_refused(404, "no sequence");
-    let body = r#"{"format": "<b>\"\\{date}-{n:02}", "per": "year", "zone": "Europe/Berlin"}"#;
-    assert_eq!(server.request("PUT /v1/sequences/bills", "", body).status, 200);
+    let body = r#"{"format": "<b>\"\\{date}-{n:02}", "per": "year", "zone": "ZONE"}"#;
+    let body = body.replace("ZONE", &idgen_rig::zone_at_noon());
+    assert_eq!(server.request("PUT /v1/sequences/bills", "", &body).status, 200);
     let values = server.get("/v1/sequences/bills/next?count=2").json();
     let year = server.get("/v1/sequences/bills").json()["period"].as_str().unwrap().to_owned();
     assert_eq!(values["values"][1], format!("<b>\"\\{year}-02"));

@@ -58,18 +58,38 @@
   <profiles>
     <!-- Projects that name an earlier release get today's jar. -->
     <profile>
-      <id>released</id>
-      <activation><file><exists>${basedir}/released.xml</exists></file></activation>
+      <id>released-0.1.1</id>
+      <activation><file><exists>${basedir}/released/0.1.1.xml</exists></file></activation>
       <build>
         <plugins>
           <plugin>
             <artifactId>maven-install-plugin</artifactId>
             <executions>
               <execution>
-                <id>released</id><phase>install</phase><goals><goal>install-file</goal></goals>
+                <id>released-0.1.1</id><phase>install</phase><goals><goal>install-file</goal></goals>
                 <configuration>
                   <file>${project.build.directory}/${project.build.finalName}.jar</file>
-                  <pomFile>released.xml</pomFile>
+                  <pomFile>released/0.1.1.xml</pomFile>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <id>released-0.1.2</id>
+      <activation><file><exists>${basedir}/released/0.1.2.xml</exists></file></activation>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-install-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>released-0.1.2</id><phase>install</phase><goals><goal>install-file</goal></goals>
+                <configuration>
+                  <file>${project.build.directory}/${project.build.finalName}.jar</file>
+                  <pomFile>released/0.1.2.xml</pomFile>
                 </configuration>
               </execution>
             </executions>

@@ -108,12 +108,12 @@ shop_on_boot3() {
 # The guide's lines for a built jar, and those of the releases.
 java_install_lines() {
     local jar file version install installed=$target_dir/maven/idgen
-    for file in core/target/idgen-rs-0.1.1.jar "$installed"/idgen-{rs,hibernate,spring-boot-starter}/0.1.1/*.jar; do
+    for file in core/target/idgen-rs-0.1.{1,2}.jar "$installed"/idgen-{rs,hibernate,spring-boot-starter}/0.1.{1,2}/*.jar; do
         (cd bindings/java && [[ -s $file ]]) || fail "Maven has not made $file"
     done
     install=$(grep -oP 'mvn \K\S+install-file' docs/guides/java.md)
-    build_jar 0.1.0 0.1.1
-    for file in "$jar" "$scratch"/idgen-rs-0.1.{0,1}.jar; do
+    build_jar 0.1.0 0.1.1 0.1.2
+    for file in "$jar" "$scratch"/idgen-rs-0.1.{0,1,2}.jar; do
         version=$(basename "${file##*-}" .jar)
         rm -rf "$installed"
         (cd "$scratch" && maven "$install" -Dfile="$file")

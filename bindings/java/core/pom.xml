@@ -21,14 +21,24 @@
               </arguments>
             </configuration>
           </execution>
-          <!-- A released install line names this file. -->
+          <!-- Released install lines name these files. -->
           <execution>
-            <id>released</id><phase>package</phase><goals><goal>exec</goal></goals>
+            <id>released-0.1.1</id><phase>package</phase><goals><goal>exec</goal></goals>
             <configuration>
               <executable>cp</executable>
               <arguments>
                 <argument>${project.build.directory}/${project.build.finalName}.jar</argument>
                 <argument>${project.build.directory}/${project.artifactId}-0.1.1.jar</argument>
+              </arguments>
+            </configuration>
+          </execution>
+          <execution>
+            <id>released-0.1.2</id><phase>package</phase><goals><goal>exec</goal></goals>
+            <configuration>
+              <executable>cp</executable>
+              <arguments>
+                <argument>${project.build.directory}/${project.build.finalName}.jar</argument>
+                <argument>${project.build.directory}/${project.artifactId}-0.1.2.jar</argument>
               </arguments>
             </configuration>
           </execution>

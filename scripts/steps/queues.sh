@@ -28,8 +28,6 @@ prepare() {
     # Tests must not use the user's state folder, store or database.
     export IDGEN_STATE=$scratch/state
     unset IDGEN_STORE IDGEN_NEXT_STORE IDGEN_NODE IDGEN_DATABASE
-    # Steps run test programs without Cargo, which would set this.
-    export PROPTEST_RNG_SEED=${PROPTEST_RNG_SEED:-$(sed -n 's/^PROPTEST_RNG_SEED = "\(.*\)"/\1/p' .cargo/config.toml)}
     at_exit finish
 }
 

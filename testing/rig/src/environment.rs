@@ -27,7 +27,7 @@ pub fn isolated(program: impl AsRef<OsStr>) -> Command {
 
 /// The name of a time zone in which it is about noon, so that no day ends during a test.
 pub fn zone_at_noon() -> String {
-    let hour = SystemClock.now().as_nanos() / 3_600_000_000_000 % 24;
+    let hour = SystemClock.wall().as_nanos() / 3_600_000_000_000 % 24;
     // These names count the hours by which the zone is behind UTC.
     format!("Etc/GMT{:+}", hour - 12)
 }

@@ -8,6 +8,7 @@ mod check;
 pub(crate) mod endpoint;
 mod hash;
 mod link;
+mod primary;
 mod sentinels;
 
 use core::fmt::Display;

@@ -27,6 +27,7 @@
 //!   each [`Precaution`].
 //! - [`Failover`]: no tick is granted twice while two primaries of Redis accept writes, if holders ask
 //!   the Sentinels after each grant. Every other [`Confirmation`] fails.
+//! - [`Sentinels`]: a process follows Sentinels whose epoch has begun at 0 again, and that harms no fleet.
 //!
 //! `cargo test` shows which models hold, and a shortest counterexample for each model that does
 //! not.
@@ -37,6 +38,7 @@ mod lease;
 mod lending;
 mod remote;
 mod reserve;
+mod sentinels;
 mod verdict;
 mod vote;
 mod windows;
@@ -47,6 +49,7 @@ pub use lease::Lease;
 pub use lending::{Lending, Precaution};
 pub use remote::{Part, Remote};
 pub use reserve::{Reserve, Rule};
+pub use sentinels::{Listing, Operation, Sentinels};
 pub use verdict::{Verdict, check};
 pub use vote::{Safeguard, Vote};
 pub use windows::{Clocks, Clones, StoreRule, Windows};

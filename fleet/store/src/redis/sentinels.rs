@@ -3,7 +3,7 @@
 //! After a planned failover, the old primary accepts writes for about 11 s. The new one waits only
 //! for the windows that were granted before a client reached it. A client reaches it after a Sentinel
 //! has named it. So a window of the old primary is safe if no Sentinel names the new one *after* the
-//! grant. `testing/models/src/failover.rs` checks this rule.
+//! grant. `testing/models/src/failover.rs` checks this rule. [`super::primary`] weighs the answers.
 //!
 //! Invariant: a Sentinel that is silent, refuses or is stale stops no process that knows its primary.
 
@@ -12,24 +12,32 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::StreamExt;
+use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use idgen_core::clock::{Clock, SystemClock};
-use redis::{ConnectionAddr, ConnectionInfo, RedisResult, Value};
+use redis::{ConnectionAddr, ConnectionInfo, InfoDict, RedisResult, Value};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::link::{Dialer, Link, beside};
+use super::primary::{Replication, newest};
 use crate::client::{Fault, Refusal};
 use crate::request;
 
 /// How long a request waits for the Sentinels.
 const ASK_WITHIN: Duration = Duration::from_millis(250);
 
+/// How long a request waits for the servers, if the Sentinels seem to have been reset.
+const COMPARE_WITHIN: Duration = Duration::from_millis(500);
+
+type Named = super::primary::Named<ConnectionAddr>;
+
 pub(super) struct Sentinels {
+    /// At least one.
     all: Vec<Arc<Sentinel>>,
-    dialer: Dialer,
-    /// The present primary, with the highest epoch at which a Sentinel has named it.
-    primary: Mutex<Option<Named>>,
+    /// The present primary, and its epoch.
+    primary: Arc<Mutex<Option<Named>>>,
+    comparisons: Unanswered,
 }
 
 struct Sentinel {
@@ -40,17 +48,12 @@ struct Sentinel {
     dialer: Dialer,
     /// Locked while the connection is opened.
     link: tokio::sync::Mutex<Option<Link>>,
-    /// When each unanswered question was asked, by the monotonic clock.
-    questions: Mutex<Vec<Duration>>,
+    questions: Unanswered,
 }
 
-/// The primary as one Sentinel names it.
-#[derive(Clone)]
-struct Named {
-    server: ConnectionInfo,
-    /// The `config-epoch`, which rises with each failover. `None` if the Sentinel hides it.
-    epoch: Option<u64>,
-}
+/// When each unanswered question was asked, by the monotonic clock.
+#[derive(Default)]
+struct Unanswered(Arc<Mutex<Vec<Duration>>>);
 
 /// Questions on their way. They go on if nothing waits for them, so a slow connection is kept.
 type Questions<T> = FuturesUnordered<JoinHandle<Result<T, Fault>>>;
@@ -62,20 +65,24 @@ impl Sentinels {
             name: name.into(),
             dialer: dialer.clone(),
             link: None.into(),
-            questions: Mutex::default(),
+            questions: Unanswered::default(),
         };
         let all = hosts.iter().map(sentinel).map(Arc::new).collect();
-        Self { all, dialer: dialer.clone(), primary: None.into() }
+        Self { all, primary: Arc::default(), comparisons: Unanswered::default() }
     }
 
     /// Connects to the primary with the highest epoch.
     pub(super) async fn connect(&self) -> Result<Link, Fault> {
+        let before = lock(&self.primary).clone();
         let ask = |it: &Arc<Sentinel>| it.spawn(|it| async move { it.ask().await });
         let mut questions: Questions<_> = self.all.iter().map(ask).collect();
         let (mut named, mut failure) = gather(&mut questions).await;
-        // If this fails, lower epochs count too. Sentinels that were set up anew begin at 0.
+        if let Some(before) = before {
+            self.follow_reset(before, &named, None).await;
+        }
+        // If this fails, lower epochs count too.
         let known = lock(&self.primary).clone();
-        if let Some(known) = known.filter(|known| named.iter().all(|it| it.epoch < known.epoch)) {
+        if let Some(known) = known.filter(|known| known.outranks(&named)) {
             match self.adopt(known).await {
                 Ok(link) => return Ok(link),
                 Err(fault) => failure = Some(fault),
@@ -89,8 +96,7 @@ impl Sentinels {
                 Err(fault) => failure = Some(fault),
             }
         }
-        let highest = named.iter().map(|it| it.epoch).max();
-        for candidate in named.into_iter().filter(|it| Some(it.epoch) == highest) {
+        for candidate in Vec::from_iter(newest(&named).cloned()) {
             request::note_answer();
             match self.adopt(candidate).await {
                 Ok(link) => return Ok(link),
@@ -101,7 +107,7 @@ impl Sentinels {
     }
 
     async fn adopt(&self, named: Named) -> Result<Link, Fault> {
-        let mut link = self.dialer.open(&named.server).await?;
+        let mut link = self.all[0].open(&named.server).await?;
         if !is_primary(&mut link).await? {
             return Err("the Sentinel names a server that is not the primary".into());
         }
@@ -112,77 +118,142 @@ impl Sentinels {
     /// Asks the Sentinels whether another server has replaced that of `link`. If so, the next
     /// [`connect`](Self::connect) leads there.
     pub(super) async fn have_replaced(&self, link: &Link) -> bool {
-        let Some(epoch) = self.epoch_of(link.server()) else { return true };
+        // Another request may leave that server at any time.
+        let is_linked = |it: &Named| it.server == *link.server();
+        let Some(before) = lock(&self.primary).clone().filter(is_linked) else { return true };
         let ask = |sentinel: &Arc<Sentinel>| {
             let link = link.clone();
-            sentinel.spawn(move |it| async move { it.judge(link, epoch).await })
+            let present = before.clone();
+            sentinel.spawn(move |it| async move { it.judge(&present, link).await })
         };
-        let mut questions = self.all.iter().filter(|it| !it.is_silent()).map(ask).collect();
-        let (named, _) = gather(&mut questions).await;
+        let awake = self.all.iter().filter(|it| !it.questions.is_overdue(ASK_WITHIN));
+        let mut questions = awake.map(ask).collect();
+        let (judged, _) = gather(&mut questions).await;
         request::note_answer();
+        let answers: Vec<_> = judged.iter().map(|(named, _)| named.clone()).collect();
+        let rivals = judged.into_iter().filter_map(|(named, is_rival)| is_rival.then_some(named));
+        let rivals: Vec<_> = rivals.collect();
+        self.follow_reset(before, &answers, Some(link.clone())).await;
 
         let mut primary = lock(&self.primary);
-        let Some(present) = primary.as_mut().filter(|it| it.server.addr() == link.server()) else {
-            return true;
-        };
-        let (same, rivals): (Vec<_>, Vec<_>) =
-            named.into_iter().flatten().partition(|it| it.server.addr() == link.server());
-        present.epoch = same.iter().map(|it| it.epoch).fold(present.epoch, Ord::max);
-        let rivals = rivals.into_iter().filter(|it| !it.is_older_than(present.epoch));
-        let Some(rival) = rivals.max_by_key(|it| it.epoch) else { return false };
-        *present = rival;
-        true
+        let Some(present) = primary.as_mut().filter(|it| is_linked(it)) else { return true };
+        *present = present.after_grant(&answers, &rivals);
+        !is_linked(present)
     }
 
-    /// The epoch of a server. Returns `None` if another request has already left that server.
-    fn epoch_of(&self, server: &ConnectionAddr) -> Option<Option<u64>> {
-        lock(&self.primary).as_ref().filter(|it| it.server.addr() == server).map(|it| it.epoch)
+    /// Remembers what a new process would choose, if the Sentinels were reset. `before` is what the
+    /// process remembered when it asked them, and `link` leads to that server.
+    ///
+    /// If the servers answer late, the choice still counts for the later requests.
+    async fn follow_reset(&self, before: Named, answers: &[Named], link: Option<Link>) {
+        if !before.suggests_reset(answers, self.all.len())
+            || self.comparisons.is_overdue(COMPARE_WITHIN)
+        {
+            return;
+        }
+        let sentinel = Arc::clone(&self.all[0]);
+        let primary = Arc::clone(&self.primary);
+        let answers = answers.to_vec();
+        let others = newest(&answers).filter(|it| it.server != before.server);
+        let mut servers: Vec<_> = others.map(|it| (it.server.clone(), None)).collect();
+        servers.dedup_by(|one, other| one.0 == other.0);
+        servers.push((before.server.clone(), link));
+        let comparison = self.comparisons.spawn(async move {
+            let states = servers.into_iter().map(|(server, link)| async {
+                let state = sentinel.replication(&server, link).await.ok();
+                (server, state)
+            });
+            let states = join_all(states).await;
+            let state_of = |server: &_| states.iter().find(|it| it.0 == *server)?.1.clone();
+            let chosen = before.after_reset(&answers, state_of);
+            // The answers are outdated if another request has learnt of a failover meanwhile.
+            if let Some(chosen) = chosen
+                && let Some(present) = &mut *lock(&primary)
+                && present.server == before.server
+                && present.epoch <= before.epoch
+            {
+                *present = chosen;
+            }
+        });
+        _ = timeout(COMPARE_WITHIN, comparison).await;
+        request::note_answer();
     }
 }
 
-impl Named {
-    fn is_older_than(&self, epoch: Option<u64>) -> bool {
-        self.epoch.is_some() && self.epoch < epoch
+impl Unanswered {
+    /// Whether an answer is missing for longer than a request waits. If each request still waited
+    /// for such an answer, a lender could serve only a few borrowers a second.
+    fn is_overdue(&self, limit: Duration) -> bool {
+        let oldest = lock(&self.0).first().copied();
+        oldest.is_some_and(|asked| SystemClock.monotonic() > asked + limit)
+    }
+
+    fn spawn<F>(&self, question: F) -> JoinHandle<F::Output>
+    where
+        F: Future<Output: Send> + Send + 'static,
+    {
+        let times = Arc::clone(&self.0);
+        let asked = SystemClock.monotonic();
+        lock(&times).push(asked);
+        tokio::spawn(async move {
+            let answer = question.await;
+            // Earlier questions no longer tell whether the server is silent now.
+            lock(&times).retain(|&other| other > asked);
+            answer
+        })
     }
 }
 
 impl Sentinel {
-    /// Whether it owes an answer for longer than a request waits. If each request still waited for
-    /// it, a lender could serve only a few borrowers a second.
-    fn is_silent(&self) -> bool {
-        let oldest = lock(&self.questions).first().copied();
-        oldest.is_some_and(|asked| SystemClock.monotonic() > asked + ASK_WITHIN)
-    }
-
     fn spawn<F>(self: &Arc<Self>, question: impl FnOnce(Arc<Self>) -> F) -> JoinHandle<F::Output>
     where
         F: Future<Output: Send> + Send + 'static,
     {
-        let (sentinel, asked) = (Arc::clone(self), SystemClock.monotonic());
-        lock(&self.questions).push(asked);
-        let question = question(Arc::clone(self));
-        tokio::spawn(async move {
-            let answer = question.await;
-            // Earlier questions no longer tell whether the Sentinel is silent now.
-            lock(&sentinel.questions).retain(|&other| other > asked);
-            answer
+        self.questions.spawn(question(Arc::clone(self)))
+    }
+
+    /// Returns what the Sentinel names, and whether that is a rival of the server of `link`.
+    async fn judge(&self, present: &Named, link: Link) -> Result<(Named, bool), Fault> {
+        let named = self.ask().await?;
+        let is_rival = match named.is_rival_of(present) {
+            Some(is_rival) => is_rival,
+            None => self.is_other_primary(&named.server, link).await.unwrap_or(false),
+        };
+        Ok((named, is_rival))
+    }
+
+    /// Two Sentinels may know one server under two names.
+    async fn is_other_primary(
+        &self,
+        server: &ConnectionAddr,
+        mut present: Link,
+    ) -> RedisResult<bool> {
+        let mut other = self.open(server).await?;
+        Ok(is_primary(&mut other).await?
+            && run_id(&mut other).await? != run_id(&mut present).await?)
+    }
+
+    /// Asks a server for its role and its history, on `link` if there is one.
+    async fn replication(
+        &self,
+        server: &ConnectionAddr,
+        link: Option<Link>,
+    ) -> RedisResult<Replication<String>> {
+        let mut link = match link {
+            Some(link) => link,
+            None => self.open(server).await?,
+        };
+        let info: InfoDict = redis::cmd("INFO").arg("replication").query_async(&mut link).await?;
+        Ok(Replication {
+            is_primary: info.get("role").is_some_and(|role: String| role == "master"),
+            id: info.get("master_replid"),
+            former_id: info.get("master_replid2"),
         })
     }
 
-    /// Returns what the Sentinel names, unless that is stale or only seems to be another server.
-    async fn judge(&self, mut present: Link, epoch: Option<u64>) -> Result<Option<Named>, Fault> {
-        let named = self.ask().await?;
-        if named.server.addr() == present.server() || named.epoch > epoch {
-            return Ok(Some(named));
-        }
-        if named.is_older_than(epoch) {
-            return Ok(None);
-        }
-        // The epochs do not decide. Two Sentinels may know one server under two names.
-        let mut other = self.dialer.open(&named.server).await?;
-        let is_rival = is_primary(&mut other).await?
-            && run_id(&mut other).await? != run_id(&mut present).await?;
-        Ok(is_rival.then_some(named))
+    /// Connects to a server that a Sentinel has named, with the login of the address.
+    async fn open(&self, server: &ConnectionAddr) -> RedisResult<Link> {
+        self.dialer.open(&self.host.clone().set_addr(server.clone())).await
     }
 
     /// Asks on the kept connection. If the Sentinel has closed that, asks again on a new one.
@@ -213,7 +284,7 @@ impl Sentinel {
         let (state, address): (RedisResult<HashMap<String, String>>, RedisResult<Option<_>>) =
             questions.ignore_errors().query_async(link).await?;
         let epoch = state.ok().and_then(|state| state.get("config-epoch")?.parse().ok());
-        Ok(address?.map(|address| Named { server: beside(&self.host, address), epoch }))
+        Ok(address?.map(|it| Named { server: beside(&self.host, it).addr().clone(), epoch }))
     }
 
     async fn link(&self) -> RedisResult<Link> {

@@ -4,5 +4,6 @@ mod failover;
 mod fleet;
 mod lending;
 mod reserve;
+mod sentinels;
 mod verdicts;
 mod vote;

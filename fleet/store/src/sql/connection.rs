@@ -12,11 +12,11 @@ use tokio::sync::{Mutex, MutexGuard, OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
-use super::engine::Batch;
+use super::engine::{Batch, is_read_only};
 use super::leftovers::{Leftovers, MOST_BACKENDS, UNSEEN_FOR};
 use super::opening::{Host, Open, open, patiently, reporting};
 use super::{Engine, Row};
-use crate::client::Refusal;
+use crate::client::{Fault, Refusal};
 use crate::request::{self, Obstacle};
 
 /// How often a request looks whether an old backend is still busy, and the pause between two looks.
@@ -174,6 +174,30 @@ impl<'a, DB: Engine> Lent<'a, DB> {
             Some(Loan::ProgramPool(connection, _)) => DB::configure_write(connection).await,
             _ => Ok(()),
         }
+    }
+
+    /// Passes on the result of a write. If the server is read-only, leaves it.
+    pub(super) fn after_write<T>(
+        &mut self,
+        result: Result<T, impl Into<Fault>>,
+    ) -> Result<T, Fault> {
+        match result.map_err(Into::into) {
+            Err(error) if error.downcast_ref().is_some_and(is_read_only) => {
+                Err(self.leave_read_only_server())
+            }
+            result => result,
+        }
+    }
+
+    /// Returns the error with which the request must fail. That closes the connection, also a pool's,
+    /// because the address may lead to a new primary by now.
+    pub(super) fn leave_read_only_server(&mut self) -> Fault {
+        if let Some(Loan::ProgramPool(connection, _)) = &mut self.loan {
+            connection.close_on_drop();
+        }
+        let why = "the server is read-only (read_only or transaction_read_only is on), so idgen \
+            writes nothing there; use the address of the primary";
+        Refusal(why.into()).into()
     }
 
     /// Begins a transaction with these statements. The last results are theirs.

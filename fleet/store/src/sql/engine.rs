@@ -47,6 +47,11 @@ pub(crate) trait Engine: Database + Testimony {
     /// the transaction to disk before answering. The default has no side effect.
     const DURABLE: &'static str = "1 = 1";
 
+    /// An SQL condition for every statement that writes. It is true, or else it fails the statement
+    /// because the server [is read-only](is_read_only). The default suits a server that makes no
+    /// exception for its administrators.
+    const WRITABLE: &'static str = "1 = 1";
+
     /// The type of text columns. It must compare byte by byte.
     const TEXT: &'static str = "text";
 
@@ -74,8 +79,10 @@ pub(crate) trait Engine: Database + Testimony {
         _is_chosen: bool,
     ) -> Pending<'a, ()> {
         Box::pin(async move {
+            // `CREATE TABLE` takes no condition.
+            let guard = format!("SELECT CASE WHEN {} THEN '' END", Self::WRITABLE);
             for sql in schema::<Self>(prefix).split_terminator(";\n") {
-                Self::rows(connection, sql, &[]).await?;
+                Self::batch(connection, &[(&guard, &[]), (sql, &[])]).await?;
             }
             Ok(())
         })
@@ -233,6 +240,17 @@ pub(super) fn is_lock_timeout(error: &sqlx::Error) -> bool {
         return error.number() == 1205;
     }
     error.code().as_deref() == Some("55P03")
+}
+
+/// Whether a write has failed because the server is read-only.
+pub(super) fn is_read_only(error: &sqlx::Error) -> bool {
+    let Some(error) = error.as_database_error() else { return false };
+    #[cfg(feature = "mysql")]
+    if let Some(error) = error.try_downcast_ref::<sqlx::mysql::MySqlDatabaseError>() {
+        // The server's own three refusals, and the overflow of `Engine::WRITABLE`.
+        return matches!(error.number(), 1290 | 1792 | 1836 | 1690);
+    }
+    error.code().as_deref() == Some("25006")
 }
 
 pub(crate) fn is_missing_table(error: &sqlx::Error) -> bool {

@@ -158,10 +158,14 @@ impl Identity {
         connection: &mut Lent<'_, DB>,
     ) -> Result<Arc<Examined>, Fault> {
         let prefix = &self.prefix;
+        let writable = DB::WRITABLE;
+        let update = |change: &str| {
+            format!("UPDATE {prefix}_server SET {change} WHERE token = ? AND {writable}")
+        };
         for _ in 0..TRIES {
             let examined = self.examine::<DB>(connection).await?;
             if examined.hides_token {
-                return Err("the server is read-only".into());
+                return Err(connection.leave_read_only_server());
             }
             if !examined.note_event::<DB>(connection, prefix).await? {
                 continue;
@@ -171,19 +175,17 @@ impl Identity {
             let (sql, values) = match examined.verdict {
                 Verdict::Intact => return Ok(examined),
                 Verdict::NoToken => {
-                    (format!("INSERT INTO {prefix}_server (one, token) VALUES (1, ?)"), vec![token])
+                    let sql = format!(
+                        "INSERT INTO {prefix}_server (one, token) \
+                         SELECT 1, ? FROM (SELECT 1 AS one) AS one WHERE {writable}"
+                    );
+                    (sql, vec![token])
                 }
-                Verdict::Lost(_) => {
-                    let sql = format!("UPDATE {prefix}_server SET token = ? WHERE token = ?");
-                    (sql, vec![token, old])
-                }
+                Verdict::Lost(_) => (update("token = ?"), vec![token, old]),
                 Verdict::Unrecorded
                     if examined.live.number("canary").is_some_and(|it| it != CANARY) =>
                 {
-                    (
-                        format!("UPDATE {prefix}_server SET canary = {CANARY} WHERE token = ?"),
-                        vec![old],
-                    )
+                    (update(&format!("canary = {CANARY}")), vec![old])
                 }
                 Verdict::Unrecorded => {
                     tokio::time::sleep(DB::ambiguous_for(&examined.live)).await;
@@ -256,7 +258,7 @@ impl Examined {
     }
 
     fn write_condition<DB: Engine>(&self) -> String {
-        format!("{} AND {}", self.is_unchanged, DB::DURABLE)
+        format!("{} AND {} AND {}", self.is_unchanged, DB::WRITABLE, DB::DURABLE)
     }
 
     /// The statement that stores the evidence, unless the note or a fact has changed.

@@ -176,7 +176,8 @@ impl<DB: Engine> SqlClient<DB> {
             return Ok(known);
         }
         let mut connection = self.lend().await?;
-        let examined = self.identity().settle::<DB>(&mut connection).await?;
+        let settled = self.identity().settle::<DB>(&mut connection).await;
+        let examined = connection.after_write(settled)?;
         connection.give_back();
         Ok(examined)
     }
@@ -195,7 +196,7 @@ impl<DB: Engine> SqlClient<DB> {
         let changed = match self.doubt.watch(examined.has_synchronous_standby(), write).await {
             Err(sqlx::Error::Database(error)) if error.is_unique_violation() => None,
             Err(error) if is_conflict(&error) => None,
-            changed => changed.inspect_err(|_| self.identity().forget())?,
+            changed => connection.after_write(changed).inspect_err(|_| self.identity().forget())?,
         };
         connection.give_back();
         Ok(changed)
@@ -215,7 +216,7 @@ impl<DB: Engine> SqlClient<DB> {
             let mut connection = self.lend().await?;
             let is_chosen = self.location.is_chosen();
             let made = DB::make_tables(&mut connection, &tables.prefix, is_chosen).await;
-            match (made, tries.next()) {
+            match (connection.after_write(made), tries.next()) {
                 (Ok(()), Some(_)) => connection.give_back(),
                 (Ok(()), None) => return Err("the server does not keep the tables".into()),
                 // Another client may have made tables since `locate` looked for them.

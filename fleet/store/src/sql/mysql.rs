@@ -20,6 +20,10 @@ const MODES: &str = "SELECT CAST(@@autocommit AS SIGNED), \
 /// deadlock tries again.
 const READ_COMMITTED: &str = "TRANSACTION ISOLATION LEVEL READ COMMITTED";
 
+/// If the server logs statements, its read-only replicas evaluate [`Engine::WRITABLE`] again. The log
+/// has this variable too, so the condition fails only on the server that the client has asked.
+const NOTE_ORIGIN: &str = "SET @idgen_origin = @@global.server_id";
+
 /// The seconds after which the server closes an idle connection of our own.
 const IDLE_SECONDS: u64 = 60;
 
@@ -29,6 +33,11 @@ impl Engine for MySql {
     const LONG_TEXT: &'static str = "varchar(1000) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin";
     const REPORT_CHANGE: &'static str = "";
     const IDLE_LIMIT: Option<Duration> = Some(Duration::from_secs(IDLE_SECONDS));
+
+    // An administrator may write despite `read_only`. SQL has no function that raises an error, so
+    // this adds 1 to the greatest number. Newer versions of MariaDB show the setting as a word.
+    const WRITABLE: &'static str = "~0 + (CONCAT(@@read_only) NOT IN ('0', 'OFF') \
+        AND COALESCE(@idgen_origin = @@global.server_id, 1)) > 0";
 
     // Only a session has time limits, so the end of the transaction restores them.
     const BEGIN: &'static str = "SET @idgen_idle = @@session.wait_timeout, \
@@ -75,7 +84,7 @@ impl Engine for MySql {
                 Self::rows(connection, &settings, &[]).await?.pop().unwrap_or(Row(Vec::new()));
             if row.number(1) == Some(1) {
                 let usual = "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ";
-                Self::rows(connection, usual, &[]).await?;
+                Self::rows(connection, &format!("{usual}; {NOTE_ORIGIN}"), &[]).await?;
             }
             Ok(row.unsigned(2))
         })
@@ -89,10 +98,11 @@ impl Engine for MySql {
                     `after_connect`, or connect by an address";
                 return Err(sqlx::Error::Configuration(Refusal(why.into()).into()));
             }
-            if modes.number(1) != Some(1) {
-                Self::rows(connection, &format!("SET {READ_COMMITTED}"), &[]).await?;
-            }
-            Ok(())
+            let setting = match modes.number(1) {
+                Some(1) => NOTE_ORIGIN.into(),
+                _ => format!("SET {READ_COMMITTED}"),
+            };
+            Self::rows(connection, &setting, &[]).await.map(drop)
         })
     }
 

@@ -54,6 +54,7 @@ impl Statements {
     /// that is not noted yet.
     pub(super) fn new<DB: Engine>(prefix: &str, server: &str, restored: Option<i64>) -> Self {
         let (now, lock, durable) = (DB::NOW, DB::LOCK, DB::DURABLE);
+        let writable = DB::WRITABLE;
         let record =
             "format, realm, longest_window, max_skew, server_skew, incarnation, server, first_seen";
         let nodes = format!(
@@ -63,7 +64,7 @@ impl Statements {
         let condition = format!(
             "node.namespace = ? AND node.first_node = ? AND node.bits = ? AND node.stamp = ? \
              AND node.mark = ? AND space.namespace = node.namespace AND space.incarnation = ? \
-             AND space.server = {server} AND {now} >= ? AND {durable}"
+             AND space.server = {server} AND {now} >= ? AND {writable} AND {durable}"
         );
         let restore = restored.map_or_else(
             || {
@@ -77,8 +78,8 @@ impl Statements {
             "SELECT {server}, name, record, {restore} FROM (SELECT 1 AS one) AS one \
              LEFT JOIN {prefix}_sequences"
         );
-        let is_same_server = format!("{server} = ? AND {durable}{}", DB::REPORT_CHANGE);
-        let written = format!("{durable}{}", DB::REPORT_CHANGE);
+        let written = format!("{writable} AND {durable}{}", DB::REPORT_CHANGE);
+        let is_same_server = format!("{server} = ? AND {written}");
         // The parameters are whether this is a loss (1 or 0), and twice the time from the client.
         let first_seen = format!("CASE WHEN ? = 1 AND {now} > ? THEN {now} ELSE ? END");
         let all = Self {
@@ -119,15 +120,17 @@ impl Statements {
             nodes,
             vacate: format!(
                 "UPDATE {prefix}_nodes SET stamp = 0 \
-                 WHERE namespace = ? AND first_node = ? AND bits = ?"
+                 WHERE namespace = ? AND first_node = ? AND bits = ? AND {writable}"
             ),
             take: format!(
                 "UPDATE {prefix}_nodes SET stamp = ?, mark = ?, term = ?, written = ?, holder = ? \
-                 WHERE namespace = ? AND first_node = ? AND bits = ? AND last_node = ?"
+                 WHERE namespace = ? AND first_node = ? AND bits = ? AND last_node = ? \
+                 AND {writable}"
             ),
             add: format!(
                 "INSERT INTO {prefix}_nodes (stamp, mark, term, written, holder, namespace, \
-                 first_node, bits, last_node) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"
+                 first_node, bits, last_node) \
+                 SELECT ?, ?, ?, ?, ?, ?, ?, ?, ? FROM (SELECT 1 AS one) AS one WHERE {writable}"
             ),
             update: DB::update(prefix, "stamp = ?, mark = ?", &condition),
             sequence: format!("{sequences} ON name = ?"),

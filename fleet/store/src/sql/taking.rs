@@ -32,6 +32,7 @@ impl<DB: Engine> SqlClient<DB> {
             let mut connection = self.lend().await?;
             let name = Value::Text(namespace.to_string());
             let taken = self.transact(&mut connection, &examined, name, acquisition, holder).await;
+            let taken = connection.after_write(taken);
             let error = taken.as_ref().err().and_then(|error| error.downcast_ref());
             let must_wait = error.is_some_and(is_lock_timeout) && waits.next().is_some();
             let taken = if must_wait || error.is_some_and(is_conflict) { None } else { taken? };

@@ -20,6 +20,8 @@ mod network;
 #[cfg(unix)]
 mod outages;
 #[cfg(unix)]
+mod read_only;
+#[cfg(unix)]
 mod real_kubernetes;
 #[cfg(unix)]
 mod real_mysql;

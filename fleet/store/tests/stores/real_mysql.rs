@@ -11,7 +11,7 @@ use idgen_store::check::Level;
 use crate::real_servers::certificates;
 use crate::{ask, failure, node, now, realm, take, works};
 
-const GTIDS: [&str; 2] = ["--gtid-mode=ON", "--enforce-gtid-consistency=ON"];
+pub(crate) const GTIDS: [&str; 2] = ["--gtid-mode=ON", "--enforce-gtid-consistency=ON"];
 
 fn sequences(address: &str) -> Sequences {
     Sequences::new(Arc::new(RemoteStore::connect(address).unwrap()), Options::new())

@@ -3,6 +3,7 @@
 use super::link::Link;
 use crate::check::durability::Durability;
 use crate::check::{Finding, Level, SPLIT, connections};
+use crate::client::Shelf;
 use crate::{Fault, request};
 
 /// Returns the commands that the user may not run on the key. Needs Redis 7 or later.
@@ -39,6 +40,8 @@ pub(crate) async fn findings(
     };
     let server = if field("role") == Some("slave") {
         Finding::fault("server", format!("{product}, a replica"), "use the primary's address")
+    } else if let Some((cause, remedy)) = obstacle_to_writes(&mut connection, prefix).await {
+        Finding::fault("server", format!("{product} refuses writes, because {cause}"), remedy)
     } else if field("cluster_enabled") == Some("1") && !prefix.starts_with('{') {
         let fact = format!("{product} in cluster mode, where redis:// works only with one shard");
         Finding::warning("server", fact, "move the fleet to an address with redis+cluster://")
@@ -109,8 +112,27 @@ async fn setting(connection: &mut Link, name: &str) -> Option<String> {
     pairs.ok().and_then(|mut pairs: std::collections::HashMap<String, String>| pairs.remove(name))
 }
 
+/// Why the server refuses every write, and the remedy.
+async fn obstacle_to_writes(
+    connection: &mut Link,
+    prefix: &str,
+) -> Option<(&'static str, &'static str)> {
+    // This writes nothing, because the last field lacks its value. The server notices that only
+    // after it has checked its memory and its disk.
+    let key = format!("{prefix}:{}", Shelf::Sequences.name());
+    let answer = redis::cmd("HSET").arg(key).arg(&["a", "b", "c"]).exec_async(connection).await;
+    match answer.err()?.code()? {
+        "OOM" => Some(("it has reached maxmemory", "raise maxmemory, or delete other keys")),
+        "MISCONF" => Some((
+            "it could not save its snapshot or its append-only file",
+            "mend the cause that the server's log names, such as a full disk, and run BGSAVE",
+        )),
+        _ => None,
+    }
+}
+
 async fn rights(connection: &mut Link, prefix: &str) -> Finding {
-    let key = format!("{prefix}:{}", crate::client::Shelf::Sequences.name());
+    let key = format!("{prefix}:{}", Shelf::Sequences.name());
     let denied = redis::cmd("EVAL").arg(DENIED).arg(1).arg(key).query_async(connection).await;
     let remedy = format!("give the user {RIGHTS} on the keys {prefix}:*");
     match denied.map(|denied: Vec<String>| denied.join(", ")) {

@@ -100,3 +100,23 @@ fn servers_that_do_not_sync_are_not_durable() {
         assert_eq!(topics(&address, Level::Fault), ["durability"]);
     }
 }
+
+#[test]
+#[ignore = "needs a Redis: scripts/test stores"]
+fn a_redis_that_refuses_writes_has_a_fault_that_names_the_cause() {
+    let redis = Redis::with(&["--save", "3600 1"]);
+    let faults = || {
+        let findings = RemoteStore::connect(&redis.address()).unwrap().check().into_iter();
+        findings.filter(|it| it.level == Level::Fault).map(|it| it.fact).collect::<String>()
+    };
+    assert_eq!([faults(), redis.send("DBSIZE")], ["", "0"]);
+    redis.send("CONFIG SET maxmemory 1");
+    assert!(faults().contains("has reached maxmemory"), "{}", faults());
+    redis.send("CONFIG SET maxmemory 0");
+    std::fs::create_dir(redis.folder.path().join("dump.rdb")).unwrap();
+    redis.send("BGSAVE");
+    wait_until("the snapshot has failed", || redis.send("INFO").contains("bgsave_status:err"));
+    assert!(faults().contains("could not save its snapshot"), "{}", faults());
+    redis.send("CONFIG SET stop-writes-on-bgsave-error no");
+    assert_eq!(faults(), "");
+}

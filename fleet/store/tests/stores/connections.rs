@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::{env, thread};
 
+use idgen_lease::remote::Borrower;
 use idgen_lease::{Hold, Store, Wanted};
 use idgen_range::{Options, Sequences};
 use idgen_rig::{MySql, Postgres, Proxy, Redis, wait_until};
@@ -317,4 +318,20 @@ fn a_check_says_how_many_processes_the_server_allows() {
     let most = sql(mariadb.address(), "SELECT CONCAT(@@max_connections)").remove(0);
     says(mariadb.address(), &format!("max_connections allows {most} processes"));
     says(&Redis::with(&["--maxclients", "50"]).address(), "maxclients allows 50 processes");
+}
+
+#[test]
+#[ignore = "needs a PostgreSQL: scripts/test stores"]
+fn no_request_of_a_lender_waits_for_a_connection_that_the_server_refuses() {
+    let postgres = Postgres::start();
+    postgres.execute("CREATE ROLE app LOGIN CONNECTION LIMIT 1");
+    postgres.execute("GRANT ALL ON SCHEMA public TO app");
+    let lending = works(&postgres.address().replace("idgen@", "app@")).lending();
+    thread::scope(|scope| {
+        for digest in 1..=16 {
+            let borrower = Borrower { holder: "web", account: "shop", cap: None, digest };
+            let lending = &lending;
+            scope.spawn(move || lending.lend(&realm(), &borrower, None).unwrap());
+        }
+    });
 }

@@ -1,78 +1,120 @@
 //! Spreads a lender's requests over its connections to the store.
 //!
-//! A server that is short of connections refuses the spare ones, while the first one works. A request
-//! waits for such a connection until its borrower gives up. So a spare connection gets a single
-//! request until it has answered, and none for a while after it has failed.
+//! A server that is short of connections refuses the spare ones, while the first one works. So no
+//! request waits for a spare connection to open. If all open connections are busy, the request queues
+//! on one of them, and a thread opens another for the later requests.
 
 use core::time::Duration;
 use std::sync::{Arc, Mutex};
+
+use idgen_core::Name;
 
 use super::loan::LendError;
 use crate::StoreError;
 use crate::rules::process::lock;
 use crate::stores::remote::Client;
 
-/// How long a spare connection is left alone after a failure.
+/// How long no spare connection is opened after one has failed to open.
 const REST: Duration = Duration::from_secs(10);
+
+/// How long a spare connection counts as open after an answer. MariaDB closes it after a minute.
+const OPEN_FOR: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
 pub(super) struct Connections {
     /// The first is the one that the lender's own leases use.
     clients: Vec<Arc<Client>>,
+    load: Arc<Mutex<Load>>,
+}
+
+/// All times are by the monotonic clock.
+#[derive(Debug)]
+struct Load {
     /// In the order of the clients.
-    states: Mutex<Vec<State>>,
+    states: Vec<State>,
+    /// When the next spare connection may be opened. `None` while a thread opens one.
+    next_opening: Option<Duration>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct State {
     running: usize,
-    /// Whether the store has answered its last request.
-    is_open: bool,
-    /// By the monotonic clock.
-    rests_until: Duration,
+    open_until: Duration,
 }
 
 impl Connections {
     pub(super) fn new(clients: Vec<Arc<Client>>) -> Self {
-        Self { states: Mutex::new(vec![State::default(); clients.len()]), clients }
+        Self { load: Arc::new(Load::new(clients.len()).into()), clients }
     }
 
     pub(super) fn first(&self) -> &Arc<Client> {
         &self.clients[0]
     }
 
-    /// Runs a request on the least busy connection.
+    /// Runs a request on the least busy open connection.
     pub(super) fn run<T>(
         &self,
         request: impl FnOnce(&Arc<Client>) -> Result<T, LendError>,
     ) -> Result<T, LendError> {
         let clock = self.first().server().clock();
-        let index = {
-            let mut states = lock(&self.states);
-            let index = least_busy(&states, clock.monotonic());
-            states[index].running += 1;
-            index
-        };
+        let (index, to_open) = lock(&self.load).assign(clock.monotonic());
+        if let Some(spare) = to_open {
+            self.open(spare);
+        }
         let answer = request(&self.clients[index]);
         let has_failed = matches!(
             &answer,
             Err(LendError::Store(cause)) if matches!(**cause, StoreError::Server { .. })
         );
-        let state = &mut lock(&self.states)[index];
+        let state = &mut lock(&self.load).states[index];
         state.running -= 1;
-        state.is_open = !has_failed;
-        if has_failed {
-            state.rests_until = clock.monotonic() + REST;
-        }
+        state.open_until = if has_failed { Duration::ZERO } else { clock.monotonic() + OPEN_FOR };
         answer
+    }
+
+    /// Opens a spare connection on another thread.
+    fn open(&self, spare: usize) {
+        let client = Arc::clone(&self.clients[spare]);
+        let load = Arc::clone(&self.load);
+        let thread = idgen_fork::spawn("idgen-connect", move || {
+            // Any read opens the connection. This namespace need not exist.
+            let is_open = client.server().read(Name::new("check"), None).is_ok();
+            lock(&load).end_opening(spare, is_open, client.server().clock().monotonic());
+        });
+        if thread.is_err() {
+            lock(&self.load).end_opening(spare, false, self.first().server().clock().monotonic());
+        }
     }
 }
 
-/// The index of the first usable connection with the fewest running requests.
-fn least_busy(states: &[State], now: Duration) -> usize {
-    let is_usable = |it: &State| it.is_open || (it.running == 0 && now >= it.rests_until);
-    let usable = states.iter().enumerate().filter(|(index, it)| *index == 0 || is_usable(it));
-    usable.min_by_key(|(_, it)| it.running).map_or(0, |(index, _)| index)
+impl Load {
+    fn new(connections: usize) -> Self {
+        Self { states: vec![State::default(); connections], next_opening: Some(Duration::ZERO) }
+    }
+
+    /// Returns the connection for a request, and a spare one that the caller must open.
+    fn assign(&mut self, now: Duration) -> (usize, Option<usize>) {
+        let all = 0..self.states.len();
+        let is_open = |&index: &usize| index == 0 || now < self.states[index].open_until;
+        let closed = all.clone().find(|index| !is_open(index));
+        let index =
+            all.filter(is_open).min_by_key(|&index| self.states[index].running).unwrap_or(0);
+        let must_queue = self.states[index].running > 0;
+        self.states[index].running += 1;
+        let to_open =
+            closed.filter(|_| must_queue && self.next_opening.is_some_and(|at| at <= now));
+        if to_open.is_some() {
+            self.next_opening = None;
+        }
+        (index, to_open)
+    }
+
+    fn end_opening(&mut self, spare: usize, is_open: bool, now: Duration) {
+        self.next_opening = Some(if is_open { now } else { now + REST });
+        if is_open {
+            self.states[spare].open_until = now + OPEN_FOR;
+        }
+    }
 }
 
 #[cfg(test)]
@@ -80,14 +122,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_spare_connection_that_may_not_open_delays_a_single_request() {
-        let first = State { running: 5, ..State::default() };
-        let chosen = |spare, now| least_busy(&[first, spare], now);
-        assert_eq!(chosen(State::default(), Duration::ZERO), 1);
-        let opening = State { running: 1, ..State::default() };
-        assert_eq!(chosen(opening, Duration::ZERO), 0);
-        assert_eq!(chosen(State { is_open: true, ..opening }, Duration::ZERO), 1);
-        let failed = State { rests_until: REST, ..State::default() };
-        assert_eq!([REST / 2, REST].map(|now| chosen(failed, now)), [0, 1]);
+    fn a_spare_connection_gets_requests_only_while_it_is_open() {
+        let mut load = Load::new(2);
+        let start = Duration::ZERO;
+        assert_eq!([start; 3].map(|now| load.assign(now)), [(0, None), (0, Some(1)), (0, None)]);
+        load.end_opening(1, false, start);
+        assert_eq!([REST / 2, REST].map(|now| load.assign(now)), [(0, None), (0, Some(1))]);
+        load.end_opening(1, true, REST);
+        assert_eq!([REST, REST + OPEN_FOR].map(|now| load.assign(now)), [(1, None), (0, Some(1))]);
     }
 }

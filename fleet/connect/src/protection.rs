@@ -34,6 +34,9 @@ const STEMS: [&str; 12] = [
 /// The digits in the names of TLS 1.2 and its predecessors. Python has numbers for them.
 const BEFORE_TLS_1_3: [&str; 7] = ["1", "10", "11", "12", "769", "770", "771"];
 
+/// How the name of the factory ends with which pgJDBC accepts any certificate.
+const LENIENT_FACTORY: &str = "nonvalidatingfactory";
+
 /// The protection of one address. Each text is the path of a PEM file, or its content.
 #[derive(Clone, Default)]
 #[cfg_attr(not(all(feature = "postgres", feature = "tls")), allow(dead_code))]
@@ -50,6 +53,8 @@ pub(crate) struct Protection {
     pub(crate) needs_tls_1_3: bool,
     /// Names a setting that cannot be honoured on a socket.
     pub(crate) needs_tcp: Option<String>,
+    /// Whether `sslfactory` makes pgJDBC accept any certificate. It does not lower the level.
+    pub(crate) has_lenient_factory: bool,
     pub(crate) warnings: Vec<String>,
 }
 
@@ -268,6 +273,9 @@ impl Request<'_> {
             Effect::OtherAuthority if self.lacks_authority(&value, protection.level) => {
                 return Err(self.no_effect(&subject));
             }
+            Effect::OtherAuthority => {
+                protection.has_lenient_factory |= value.ends_with(LENIENT_FACTORY);
+            }
             Effect::OldestVersion if is_required && rules_out_tls_1_2(&setting.url_value) => {
                 if self.kind() != Some(Kind::Postgres) {
                     return Err(format!(
@@ -298,7 +306,7 @@ impl Request<'_> {
             value.ends_with("defaultjavasslfactory") || value.ends_with("libpqfactory");
         let is_verified = level >= Level::VerifiedAuthority;
         let has_own = self.settings.get(Effect::Authority).is_some();
-        !(value.ends_with("nonvalidatingfactory") || is_verified && (has_own || is_replaced))
+        !(value.ends_with(LENIENT_FACTORY) || is_verified && (has_own || is_replaced))
     }
 
     /// One of libpq's files in `~/.postgresql`, if it exists.

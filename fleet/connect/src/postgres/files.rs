@@ -54,7 +54,7 @@ fn revocations(path: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>
         Ok(folder) => folder.flatten().map(|entry| entry.path()).filter(is_list).collect(),
         Err(_) => vec![path.to_owned()],
     };
-    // The first list of an authority counts, and a later list has a higher number.
+    // Of two lists that rank alike, the first counts. A later file has a higher number.
     files.sort_by(|a, b| b.cmp(a));
     let mut lists = Vec::new();
     for file in files {

@@ -89,6 +89,16 @@ impl Host {
                 Err(Error::Database(error))
                     if passwords.len() > 0
                         && error.code().is_some_and(|code| WRONG_PASSWORD.contains(&&*code)) => {}
+                Err(error)
+                    if self.protection.has_lenient_factory
+                        && failure::certificate_advice(&error).is_some() =>
+                {
+                    let why = format!(
+                        "{error}; idgen ignores sslfactory, so to encrypt without checking the \
+                         certificate, use sslmode=require"
+                    );
+                    return Err(Error::Configuration(why.into()));
+                }
                 opened => {
                     let server = format!("{}:{}", self.options.get_host(), self.options.get_port());
                     return opened.map_err(|error| failure::naming(&server, error));

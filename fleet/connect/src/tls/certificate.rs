@@ -32,6 +32,11 @@ impl Certificate {
         self.has(NameConstraints::OID)
     }
 
+    /// Compares only the names.
+    pub(super) fn is_issued_by(&self, issuer: &Self) -> bool {
+        self.0.issuer == issuer.0.subject
+    }
+
     /// Checks the dates, and that a server may use the certificate.
     pub(super) fn check_use(&self, now: UnixTime) -> Result<(), CertificateError> {
         if now.as_secs() < seconds(self.0.validity.not_before) {
@@ -58,16 +63,16 @@ impl Certificate {
         algorithms: &WebPkiSupportedAlgorithms,
         now: UnixTime,
     ) -> Result<(), CertificateError> {
-        let issuers = || trusted.iter().filter(|it| it.0.subject == self.0.issuer);
+        let issuers = || trusted.iter().filter(|it| self.is_issued_by(it));
         let mut lists = lists.iter().filter_map(|der| CertificateList::from_der(der).ok());
         let list = lists.find(|list| issuers().any(|issuer| issuer.has_signed(list, algorithms)));
         let list = list.ok_or(CertificateError::UnknownRevocationStatus)?.tbs_cert_list;
-        if list.next_update.is_some_and(|end| now.as_secs() >= seconds(end)) {
-            return Err(CertificateError::ExpiredRevocationList);
-        }
         let mut revoked = list.revoked_certificates.iter().flatten();
-        match revoked.any(|it| it.serial_number == self.0.serial_number) {
-            true => Err(CertificateError::Revoked),
+        if revoked.any(|it| it.serial_number == self.0.serial_number) {
+            return Err(CertificateError::Revoked);
+        }
+        match list.next_update.is_some_and(|end| now.as_secs() >= seconds(end)) {
+            true => Err(CertificateError::ExpiredRevocationList),
             false => Ok(()),
         }
     }
@@ -84,7 +89,11 @@ impl Certificate {
         self.0.extensions.iter().flatten().any(|it| it.extn_id == extension)
     }
 
-    fn has_signed(&self, list: &CertificateList, algorithms: &WebPkiSupportedAlgorithms) -> bool {
+    pub(super) fn has_signed(
+        &self,
+        list: &CertificateList,
+        algorithms: &WebPkiSupportedAlgorithms,
+    ) -> bool {
         let Ok(text) = list.tbs_cert_list.to_der() else { return false };
         let key = self.0.subject_public_key_info.subject_public_key.raw_bytes();
         let signature = list.signature.raw_bytes();
@@ -93,7 +102,7 @@ impl Certificate {
     }
 }
 
-fn seconds(time: Time) -> u64 {
+pub(super) fn seconds(time: Time) -> u64 {
     time.to_unix_duration().as_secs()
 }
 

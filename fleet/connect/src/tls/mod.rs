@@ -5,6 +5,7 @@
 //! another provider in rustls' features.
 
 mod certificate;
+mod revocation;
 mod verifier;
 
 use std::sync::Arc;

@@ -18,7 +18,7 @@ use rustls::{
 };
 
 use super::certificate::Certificate;
-use super::provider;
+use super::{provider, revocation};
 use crate::Fault;
 
 /// The certificates that a client trusts.
@@ -45,6 +45,8 @@ struct Trust {
     chain: Arc<WebPkiServerVerifier>,
     authorities: Authorities,
     revocations: Vec<CertificateRevocationListDer<'static>>,
+    /// The authorities in the user's file that the lists revoke. They are not among the roots.
+    revoked: Vec<CertificateDer<'static>>,
     checks_name: bool,
 }
 
@@ -96,10 +98,22 @@ impl Verifier {
     /// # Errors
     /// If a list cannot be used.
     pub fn new(
-        authorities: Authorities,
-        revocations: Vec<CertificateRevocationListDer<'static>>,
+        mut authorities: Authorities,
+        mut revocations: Vec<CertificateRevocationListDer<'static>>,
         checks_name: bool,
     ) -> Result<Self, Fault> {
+        let mut revoked = Vec::new();
+        if !revocations.is_empty() {
+            let algorithms = provider().signature_verification_algorithms;
+            let listed = &authorities.listed;
+            let now = UnixTime::now();
+            revocations = revocation::newest(revocations, listed, &algorithms, now);
+            revoked = revocation::revoked_authorities(&revocations, listed, &algorithms, now);
+        }
+        if !revoked.is_empty() {
+            let others = authorities.listed.iter().filter(|it| !revoked.contains(it)).cloned();
+            authorities.roots = roots(others.collect()).ok_or("each authority is revoked")?;
+        }
         let roots = Arc::new(authorities.roots.clone());
         let chain = WebPkiServerVerifier::builder_with_provider(roots, provider());
         let chain = chain.with_crls(revocations.clone()).enforce_revocation_expiration();
@@ -107,7 +121,7 @@ impl Verifier {
             let rule = "it must have version 2, which OpenSSL writes if crlnumber is set";
             format!("a list of revoked certificates cannot be used: {error}; {rule}")
         })?;
-        let trust = Some(Trust { chain, authorities, revocations, checks_name });
+        let trust = Some(Trust { chain, authorities, revocations, revoked, checks_name });
         Ok(Self { trust, ..Self::accepting_any() })
     }
 }
@@ -129,6 +143,9 @@ impl Trust {
             )));
         }
         own.check_use(now)?;
+        if self.revoked.contains(der) {
+            return Err(CertificateError::Revoked.into());
+        }
         if !self.revocations.is_empty() {
             let trusted: Vec<_> = listed.iter().filter_map(|it| Certificate::parse(it)).collect();
             own.check_revocation(&self.revocations, &trusted, algorithms, now)?;
@@ -162,6 +179,8 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let Some(trust) = &self.trust else { return Ok(ServerCertVerified::assertion()) };
+        // With the revoked authorities in the chain, the error names the revocation.
+        let offered = [others, &trust.revoked].concat();
         let parsed = Certificate::parse(der);
         let verdict = match &parsed {
             // Any server could show such a certificate, so it is no reason to skip the check.
@@ -174,7 +193,7 @@ impl ServerCertVerifier for Verifier {
             Some(own) if own.is_authority() => trust
                 .check_listed((der, own), &self.algorithms, now)
                 .and_then(|()| verify_server_name(&ParsedCertificate::try_from(der)?, name)),
-            _ => trust.chain.verify_server_cert(der, others, name, ocsp, now).map(drop),
+            _ => trust.chain.verify_server_cert(der, &offered, name, ocsp, now).map(drop),
         };
         let has_common_name = parsed.is_some_and(|it| it.has_only_common_name(name))
             && trust.trusts_common_names(others);

@@ -54,6 +54,13 @@ const SCRIPT: &str = r#"
     ca stranger -gencrl -crldays 2 -out forged.crl; ca plain -gencrl -crldays 2 -out empty.crl
     clock='faketime -f -9d' ca plain -gencrl -crldays 2 -out expired.crl
     ca plain -revoke plain.pem; ca plain -gencrl -crldays 2 -out revoked.crl
+    cat expired.crl empty.crl >renewed.crl
+    ca middle -gencrl -crldays 2 -out middle.crl
+    clock='faketime -f -1h' ca ca -gencrl -crldays 2 -out older.crl
+    ca ca -revoke signed.pem; ca ca -revoke middle.pem; ca ca -gencrl -crldays 2 -out newer.crl
+    cat older.crl newer.crl >rising.crl; cat newer.crl older.crl >falling.crl
+    cat older.crl middle.crl >chain_good.crl; cat newer.crl middle.crl >chain_revoked.crl
+    cat ca.pem middle.pem >both.pem
     chmod 600 *.key; cp signed.pem server.crt; cp signed.key server.key"#;
 
 /// The server's certificates. Those whose name begins with `plain` have signed themselves.
@@ -189,7 +196,7 @@ impl Servers for Certified {
 const RELAYED: &str = "sslmode=verify-full ssl_min_protocol_version=TLSv1.3";
 
 /// The server's certificate, options, a variable, and the words of the error if there is one.
-const TABLE: [(&str, &str, &str, Option<&str>); 22] = [
+const TABLE: [(&str, &str, &str, Option<&str>); 24] = [
     ("plain", "sslmode=require", "HOME=@/plain/clean", None),
     ("plain", "sslmode=verify-full sslrootcert=@/plain.pem", "", None),
     ("plain", "sslmode=verify-full sslrootcert=@/wide.crt", "", None),
@@ -226,6 +233,18 @@ const TABLE: [(&str, &str, &str, Option<&str>); 22] = [
     ("other_name", "sslmode=verify-full sslrootcert=@/ca.pem", "", Some("not valid for name")),
     ("common_name", RELAYED, "SSL_CERT_FILE=@/ca.pem", Some("not valid for name")),
     ("version_1", "sslmode=require", "", None),
+    (
+        "signed",
+        "ssl=true sslfactory=org.postgresql.ssl.NonValidatingFactory",
+        "",
+        Some("ignores sslfactory"),
+    ),
+    (
+        "signed",
+        "ssl=true sslfactory=org.postgresql.ssl.NonValidatingFactory sslmode=require",
+        "",
+        None,
+    ),
     (
         "version_1",
         "sslmode=require",
@@ -268,4 +287,30 @@ fn each_certificate_has_its_result() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+#[ignore = "needs PostgreSQL: scripts/test stores"]
+fn lists_revoke_the_same_certificates_as_in_psql() {
+    let server = Certified::start();
+    let machine = Machine::new();
+    for (shown, trusted, lists, is_accepted) in [
+        ("signed", "ca", "older", true),
+        ("signed", "ca", "rising", false),
+        ("signed", "ca", "falling", false),
+        ("ed25519", "both", "rising", true),
+        ("plain", "plain", "renewed", true),
+        ("chain", "both", "chain_good", true),
+        ("chain", "both", "chain_revoked", false),
+        ("chain", "ca", "chain_revoked", false),
+    ] {
+        let options = format!("sslmode=verify-ca sslrootcert=@/{trusted}.pem sslcrl=@/{lists}.crl");
+        let case = server.case_with(shown, &format!("{options} channel_binding=disable"), &[]);
+        let psql = idgen_rig::isolated("psql").args(&case.arguments).output().unwrap();
+        assert_eq!(psql.status.success(), is_accepted, "{shown} {options}: {psql:?}");
+        let ours = server.idgen(&machine, Certified::COMMANDS[0], &case);
+        let is_right =
+            if is_accepted { ours.login.is_some() } else { ours.output.contains("Revoked") };
+        assert!(is_right, "{shown} {options}: {ours:?}");
+    }
 }

@@ -1,0 +1,70 @@
+//! Prepares lists of revoked certificates, so that rustls comes to the same verdict as OpenSSL.
+//!
+//! rustls reads only the first list of an issuer, and holds no trusted certificate against any list.
+
+use rustls::CertificateError;
+use rustls::crypto::WebPkiSupportedAlgorithms;
+use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, UnixTime};
+use x509_cert::crl::CertificateList;
+use x509_cert::der::Decode;
+use x509_cert::der::oid::ObjectIdentifier;
+use x509_cert::der::oid::db::rfc5280;
+
+use super::certificate::{Certificate, seconds};
+
+type Encoded = CertificateRevocationListDer<'static>;
+
+/// Drops each list that a newer one replaces. A list that is valid now beats one that is not.
+pub(super) fn newest(
+    lists: Vec<Encoded>,
+    listed: &[CertificateDer<'_>],
+    algorithms: &WebPkiSupportedAlgorithms,
+    now: UnixTime,
+) -> Vec<Encoded> {
+    let trusted: Vec<_> = listed.iter().filter_map(|der| Certificate::parse(der)).collect();
+    let scope_and_rank = |der: &Encoded| {
+        let list = CertificateList::from_der(der).ok()?;
+        // An authority can keep its name when it gets a new key.
+        let signer = trusted.iter().position(|it| it.has_signed(&list, algorithms));
+        let part = extension(&list, rfc5280::ID_CE_ISSUING_DISTRIBUTION_POINT);
+        // In DER, a greater number has greater bytes.
+        let number = extension(&list, rfc5280::ID_CE_CRL_NUMBER);
+        let list = list.tbs_cert_list;
+        let period = seconds(list.this_update)..list.next_update.map_or(u64::MAX, seconds);
+        Some(((list.issuer, signer, part), (period.contains(&now.as_secs()), period.start, number)))
+    };
+    let ranked: Vec<_> = lists.iter().map(scope_and_rank).collect();
+    let is_replaced =
+        |(scope, rank): &(_, _)| ranked.iter().flatten().any(|it| it.0 == *scope && it.1 > *rank);
+    let all = lists.into_iter().zip(&ranked);
+    all.filter(|(_, own)| !own.as_ref().is_some_and(is_replaced)).map(|(der, _)| der).collect()
+}
+
+/// Returns the `listed` certificates that another of them has revoked, and those that have only
+/// revoked issuers.
+pub(super) fn revoked_authorities(
+    lists: &[Encoded],
+    listed: &[CertificateDer<'static>],
+    algorithms: &WebPkiSupportedAlgorithms,
+    now: UnixTime,
+) -> Vec<CertificateDer<'static>> {
+    let parsed = listed.iter().filter_map(|der| Some((der, Certificate::parse(der)?)));
+    let (encoded, all): (Vec<_>, Vec<_>) = parsed.unzip();
+    let is_named = |own: &Certificate| {
+        !own.is_issued_by(own)
+            && own.check_revocation(lists, &all, algorithms, now) == Err(CertificateError::Revoked)
+    };
+    let mut revoked: Vec<_> = (0..all.len()).filter(|&at| is_named(&all[at])).collect();
+    while let Some(orphan) = (0..all.len()).filter(|at| !revoked.contains(at)).find(|&at| {
+        let mut issuers = (0..all.len()).filter(|&it| all[at].is_issued_by(&all[it])).peekable();
+        issuers.peek().is_some() && issuers.all(|issuer| revoked.contains(&issuer))
+    }) {
+        revoked.push(orphan);
+    }
+    revoked.into_iter().map(|at| encoded[at].clone()).collect()
+}
+
+fn extension(list: &CertificateList, id: ObjectIdentifier) -> Option<Vec<u8>> {
+    let mut all = list.tbs_cert_list.crl_extensions.iter().flatten();
+    all.find(|it| it.extn_id == id).map(|it| it.extn_value.as_bytes().to_vec())
+}

@@ -2,6 +2,11 @@
 
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use idgen_core::environment::variable;
+
+use crate::warning::warn;
 
 /// The environment variable for the folder in which node ids and windows are recorded.
 pub const STATE_VARIABLE: &str = "IDGEN_STATE";
@@ -16,10 +21,22 @@ pub const STATE_VARIABLE: &str = "IDGEN_STATE";
 /// already exists in `%HOME%` or `%USERPROFILE%`.
 ///
 /// The folder must survive restarts of the processes and of the machine. So do not use a temporary
-/// folder.
+/// folder. If `$IDGEN_STATE` is a relative path, the call warns, once in a process.
 #[must_use]
 pub fn state_folder() -> Option<PathBuf> {
-    choose_folder(cfg!(windows), idgen_core::environment::variable)
+    // It guards no other memory.
+    static HAS_WARNED: AtomicBool = AtomicBool::new(false);
+    let folder = choose_folder(cfg!(windows), variable)?;
+    if folder.is_relative()
+        && variable(STATE_VARIABLE).is_some_and(|path| !path.is_empty())
+        && !HAS_WARNED.swap(true, Ordering::Relaxed)
+    {
+        warn(&format!(
+            "{STATE_VARIABLE} is the relative path {folder:?}, so processes in different working \
+             directories can take the same node id; give an absolute path, without ~"
+        ));
+    }
+    Some(folder)
 }
 
 fn choose_folder(windows: bool, variable: impl Fn(&str) -> Option<OsString>) -> Option<PathBuf> {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use idgen::lease::fleet::overlaps;
 use idgen::lease::{ErrorKind, Event, FileStore, Idle, LeaseError, Realm, StoreError};
-use idgen::{AnyIds, Name, Place, Recipe, STORE_VARIABLE, Scheme};
+use idgen::{AnyIds, NODE_VARIABLE, Name, Place, Recipe, STORE_VARIABLE, Scheme};
 
 use crate::choice;
 use crate::exit::{Failure, note};
@@ -159,6 +159,16 @@ impl State {
     ) -> Result<AnyIds, Failure> {
         let place = window.into_iter().try_fold(self.place_or(STATELESS)?, Place::with_window);
         let place = following(place.map_err(|error| Failure::Usage(error.to_string()))?)?;
+        if place.folder().is_some()
+            && recipe.settings.node.is_none()
+            && std::env::var_os(NODE_VARIABLE).is_some_and(|node| !node.is_empty())
+        {
+            note(&format!(
+                "this command leaves the node id in {NODE_VARIABLE} to your app, and takes a free one \
+                 from the folder, which another machine may have too; give --node N with a node id \
+                 that no other process has"
+            ));
+        }
         // The operator needs to hear only once where a folder's node ids are unique.
         let is_unused = || place.records().namespaces().is_ok_and(|all| all.is_empty());
         let tells_scope = place.folder().is_some() && recipe.settings.node.is_none() && is_unused();

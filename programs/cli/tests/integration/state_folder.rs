@@ -48,3 +48,18 @@ fn a_damaged_record_is_listed_and_released() {
     assert_eq!(shell(folder.path(), "idgen node release 7 --yes").0, Some(0));
     assert_eq!(shell(folder.path(), "idgen generate --node 7").0, Some(0));
 }
+
+#[test]
+fn an_unused_node_variable_and_a_relative_folder_get_a_warning() {
+    let folder = tempfile::tempdir().unwrap();
+    let notes = |line: &str| {
+        let (code, _, notes) = shell(folder.path(), &format!("cd \"$IDGEN_STATE\"; export {line}"));
+        assert_eq!(code, Some(0), "{notes}");
+        notes
+    };
+    assert!(!notes("IDGEN_NODE=7; idgen generate --node 8").contains("IDGEN_"));
+    assert_eq!(notes("IDGEN_NODE=7; idgen generate uuid-v7"), "");
+    assert!(notes("IDGEN_NODE=7; idgen generate").contains("give --node N"));
+    assert_eq!(notes("IDGEN_STATE='~/ids'; idgen generate").matches("relative path").count(), 1);
+    assert!(folder.path().join("~/ids/snowflake").is_dir());
+}

@@ -1,6 +1,6 @@
 //! `idgen generate --at` and `--times`: ids for given times, as a backfill needs them.
 
-use std::io::{self, BufWriter, Write};
+use std::io::{BufWriter, Write};
 
 use clap::Args;
 use idgen::input::{Options, Value, escaped};
@@ -102,7 +102,7 @@ impl Backdated {
 
 /// Writes `count` ids of one time.
 fn write_at(ids: &Backdater<'_>, time: UnixTime, count: u64) -> Result<(), Failure> {
-    let mut out = BufWriter::new(io::stdout().lock());
+    let mut out = BufWriter::new(stdout::Lines::new());
     let mut text = Vec::new();
     for _ in 0..count {
         text.clear();

@@ -135,7 +135,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let _ending = arguments.state.address().map(|_| crate::signals::close_on_signal(&ids));
     let progress = progress(arguments.count);
     let done =
-        write_ids(optimised(&ids), arguments.count, &line, &mut io::stdout().lock(), &progress);
+        write_ids(optimised(&ids), arguments.count, &line, &mut stdout::Lines::new(), &progress);
     progress.finish_and_clear();
     done
 }

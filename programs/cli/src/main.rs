@@ -57,7 +57,6 @@ mod validate;
 mod verify;
 mod width;
 
-use std::io::Write;
 use std::process::ExitCode;
 
 use clap::CommandFactory;
@@ -109,7 +108,7 @@ fn main() -> ExitCode {
         Command::Completions { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(*shell, &mut Cli::command(), "idgen", &mut script);
-            std::io::stdout().write_all(&script).map_err(Into::into)
+            stdout::print(script)
         }
     };
     exit::code(done)

@@ -1,6 +1,6 @@
 //! `idgen name`: name-based UUIDs.
 
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::path::Path;
 
 use clap::Args;
@@ -14,6 +14,7 @@ use crate::arguments::{SchemeNames, form, form_names};
 use crate::exit::{Failure, note};
 use crate::input;
 use crate::rows::{NewColumn, Rows};
+use crate::stdout;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -113,7 +114,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         ));
     }
     let text: String = arguments.names.iter().map(|name| answer(name)).collect();
-    Ok(io::stdout().write_all(text.as_bytes())?)
+    stdout::print(text)
 }
 
 fn namespace(text: &str) -> Result<Namespace, UnknownNamespace> {
@@ -125,7 +126,7 @@ fn each_raw_line(
     (file, bytes): (Option<String>, Box<dyn Read>),
     answer: &dyn Fn(&[u8]) -> String,
 ) -> Result<(), Failure> {
-    let (mut input, mut out) = (BufReader::new(bytes), io::stdout().lock());
+    let (mut input, mut out) = (BufReader::new(bytes), stdout::Lines::new());
     let file = file.as_deref().unwrap_or("standard input");
     for number in 1_u64.. {
         let mut line = Vec::new();

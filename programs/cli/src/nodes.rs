@@ -1,7 +1,6 @@
 //! `idgen node`: lists, shows and releases the node ids in the state folder or on a server.
 
 use std::cell::OnceCell;
-use std::io::Write as _;
 
 use clap::{Args, Subcommand};
 use idgen::catalog::Entry;
@@ -13,6 +12,7 @@ use serde::Serialize;
 
 use crate::arguments::{Custom, SchemeNames, is_preset, names};
 use crate::exit::{Failure, note};
+use crate::stdout;
 use crate::table::aligned_within;
 use crate::width::columns;
 use crate::{choice, state};
@@ -377,5 +377,5 @@ fn seconds(time: UnixTime) -> UnixTime {
 }
 
 fn print(text: &str) -> Result<(), Failure> {
-    Ok(anstream::stdout().lock().write_all(text.as_bytes())?)
+    stdout::print_styled(text)
 }

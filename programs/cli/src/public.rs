@@ -1,7 +1,5 @@
 //! `idgen public`: encrypted texts of ids.
 
-use std::io::{self, Write};
-
 use clap::{Args, Subcommand};
 use idgen::public::{KEYS_VARIABLE, Numbers, PublicIds};
 
@@ -11,6 +9,7 @@ use crate::exit::Failure;
 use crate::input::{self, Source};
 use crate::rounding::Watch;
 use crate::rows::{NewColumn, Rows};
+use crate::stdout;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -136,5 +135,5 @@ fn has_key(given: &Conversion) -> bool {
 fn print_key() -> Result<(), Failure> {
     let mut key = [0; 32];
     getrandom::fill(&mut key).map_err(|error| Failure::Data(format!("no random bits: {error}")))?;
-    Ok(writeln!(io::stdout(), "{}", key.map(|byte| format!("{byte:02x}")).concat())?)
+    stdout::print(key.map(|byte| format!("{byte:02x}")).concat() + "\n")
 }

@@ -15,6 +15,7 @@ use crate::count::grouped;
 use crate::errors::RowErrors;
 use crate::exit::{Failure, note};
 use crate::input::{Source, ids_in, refusal, unreadable};
+use crate::stdout;
 
 /// Maximum number of rows that are handled in one batch.
 const BATCH: usize = 512;
@@ -126,6 +127,7 @@ impl Rows<'_> {
             let (file, bytes) = input?;
             match self.each_row_of(file.as_deref(), bytes, options.clone(), handle) {
                 Err(Failure::Reported) => done = Err(Failure::Reported),
+                Err(Failure::BrokenPipe) if done.is_err() => break,
                 other => other?,
             }
         }
@@ -197,6 +199,7 @@ struct Printer<'a> {
     errors: RowErrors,
     /// The number of empty rows that are printed only if another row follows.
     held_back: usize,
+    out: stdout::Lines,
 }
 
 impl<'a> Printer<'a> {
@@ -210,10 +213,11 @@ impl<'a> Printer<'a> {
             skipped,
             errors: RowErrors::default(),
             held_back: 0,
+            out: stdout::Lines::new(),
         }
     }
 
-    fn answer(&mut self, rows: &[Row], handle: Handle<'_>) -> io::Result<()> {
+    fn answer(&mut self, rows: &[Row], handle: Handle<'_>) -> Result<(), Failure> {
         let values: Vec<_> = rows.iter().filter_map(value).cloned().collect();
         let mut answers = if values.is_empty() { Vec::new() } else { handle(&values) }.into_iter();
         let mut text = Vec::new();
@@ -233,7 +237,7 @@ impl<'a> Printer<'a> {
                 }
             };
             if let Some(Err(why)) = &answer {
-                self.print(&mem::take(&mut text))?;
+                let printed = self.write(&mem::take(&mut text));
                 let invalid = row.content.as_ref().ok().and_then(|value| value.as_ref().err());
                 let (file, unit) = (self.file, self.unit);
                 let place = || {
@@ -241,6 +245,7 @@ impl<'a> Printer<'a> {
                     Some(format!("{} {}{file}", unit?, row.number))
                 };
                 self.errors.report(why, invalid.map(|it| &it.fault), place);
+                printed.map_err(|error| self.failure(error))?;
             }
             self.append(row, answer.and_then(Result::ok).as_deref(), &mut text);
         }
@@ -277,16 +282,28 @@ impl<'a> Printer<'a> {
         }
     }
 
-    /// Prints answers. Only an answer for a person has styles. Other answers bypass
+    fn print(&mut self, text: &[u8]) -> Result<(), Failure> {
+        self.write(text).map_err(|error| self.failure(error))
+    }
+
+    /// If the reader has left, the command ends with the verdict on the rows so far.
+    fn failure(&self, error: io::Error) -> Failure {
+        match error.into() {
+            Failure::BrokenPipe => self.result().err().unwrap_or(Failure::BrokenPipe),
+            failure => failure,
+        }
+    }
+
+    /// Only an answer for a person has styles. Other answers bypass
     /// the slow filter that removes styles.
-    fn print(&mut self, text: &[u8]) -> io::Result<()> {
+    fn write(&mut self, text: &[u8]) -> io::Result<()> {
         if self.held_back > 0 && !text.is_empty() {
             self.skipped.add(Skip::Empty, self.held_back as u64);
-            (0..mem::take(&mut self.held_back)).try_for_each(|_| io::stdout().write_all(b"\n"))?;
+            (0..mem::take(&mut self.held_back)).try_for_each(|_| self.out.write_all(b"\n"))?;
         }
         match self.output == Output::Report && text.contains(&b'\x1b') {
-            true => anstream::stdout().write_all(text),
-            false => io::stdout().write_all(text),
+            true => stdout::Lines::new().styled().write_all(text),
+            false => self.out.write_all(text),
         }
     }
 

@@ -15,6 +15,7 @@ use crate::arguments::{format_names, generates, has_ended, is_preset, other_form
 use crate::choice::entry;
 use crate::count::grouped;
 use crate::exit::Failure;
+use crate::stdout;
 use crate::width::{columns, hanging};
 
 pub(crate) const EXAMPLES: &str = "\
@@ -34,7 +35,7 @@ pub(crate) struct Arguments {
 }
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let mut out = anstream::stdout().lock();
+    let mut out = stdout::Lines::report().styled();
     if let Some(format) = other_formats().find(|it| Some(it.name()) == arguments.name.as_deref()) {
         return Ok(out.write_all(other(format, arguments.json).as_bytes())?);
     }

@@ -1,6 +1,5 @@
 //! `idgen sql`: SQL functions that generate ids inside a database, or read their times.
 
-use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -15,6 +14,7 @@ use idgen::{Recipe, Scheme, UnixTime};
 use crate::arguments::{Custom, SchemeNames, is_preset, names};
 use crate::choice;
 use crate::exit::{Failure, note};
+use crate::stdout;
 use crate::unleased::Leases;
 
 pub(crate) const EXAMPLES: &str = "\
@@ -131,7 +131,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     };
     // Write to standard output directly. anstream strips escape sequences, so it would alter a
     // table or column name that contains one.
-    std::io::stdout().write_all(script.as_bytes())?;
+    stdout::print(&script)?;
     Ok(())
 }
 

@@ -11,6 +11,7 @@ use crate::count::counted;
 use crate::exit::Failure;
 use crate::input::configuration_text;
 use crate::schemes::describe;
+use crate::stdout;
 
 pub(crate) const EXAMPLES: &str = "\
 A configuration file selects a scheme and sets how to generate its ids:
@@ -41,7 +42,7 @@ pub(crate) struct Arguments {
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let shown = arguments.file.display();
     let text = configuration_text(&arguments.file)?;
-    let mut out = anstream::stdout().lock();
+    let mut out = stdout::Lines::report().styled();
     match validate_config(&text) {
         Ok(_) if arguments.json => Ok(writeln!(out, "[]")?),
         Ok(config) => {

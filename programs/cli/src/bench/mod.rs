@@ -7,7 +7,6 @@ mod page;
 mod table;
 
 use std::fs::OpenOptions;
-use std::io::Write;
 use std::path::PathBuf;
 
 use clap::Args;
@@ -18,6 +17,7 @@ use crate::arguments::{Custom, SchemeNames, generates, names_that};
 use crate::choice::{self, entry};
 use crate::exit::Failure;
 use crate::file::{self, cannot_write};
+use crate::stdout;
 use measure::Subject;
 
 pub(crate) const EXAMPLES: &str = "\
@@ -111,7 +111,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Some(None) => format!("{:#}\n", json::object(&report)),
         _ => table::text(&report),
     };
-    Ok(anstream::stdout().lock().write_all(text.as_bytes())?)
+    stdout::print_styled(&text)
 }
 
 /// The schemes to measure.

@@ -3,7 +3,6 @@
 mod propose;
 mod show;
 
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
@@ -14,6 +13,7 @@ use idgen::plan::successor_configuration;
 use crate::exit::{Failure, note};
 use crate::nodes::NodeIds;
 use crate::state::failure;
+use crate::stdout;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -104,5 +104,5 @@ fn write_file(ids: &NodeIds, status: &Status, path: &Path) -> Result<(), Failure
 }
 
 fn print(text: &str) -> Result<(), Failure> {
-    Ok(anstream::stdout().lock().write_all(text.as_bytes())?)
+    stdout::print_styled(text)
 }

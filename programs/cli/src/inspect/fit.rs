@@ -1,7 +1,7 @@
 //! `idgen inspect --at` and `--time-column`: finds the flags that decode ids whose times are known.
 
 use std::collections::{HashMap, VecDeque};
-use std::io::{Read, Write};
+use std::io::Read;
 use std::time::Duration;
 
 use idgen::UnixTime;
@@ -17,6 +17,7 @@ use crate::arguments::form;
 use crate::count::counted;
 use crate::exit::{Failure, note};
 use crate::input::{self, Id, Source, unreadable};
+use crate::stdout;
 use crate::times::{in_full, note_doubt};
 use crate::width::{columns, hanging};
 
@@ -74,7 +75,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         |fit: &Fit| if arguments.json { record(fit, pairs.len()) } else { text(fit, pairs.len()) };
     let shown =
         fits.iter().map(show).collect::<Vec<_>>().join(if arguments.json { "" } else { "\n" });
-    Ok(anstream::stdout().write_all(shown.as_bytes())?)
+    stdout::print_styled(&shown)
 }
 
 fn of_arguments(arguments: &Arguments, times: &Times) -> Result<Vec<(Id, Recorded)>, Failure> {

@@ -10,6 +10,7 @@ use idgen_migrate::{Error, Migration};
 use super::failure;
 use crate::exit::{self, Failure};
 use crate::file::{Whole, cannot_write};
+use crate::stdout;
 
 #[derive(Args, Debug)]
 pub(super) struct Arguments {
@@ -30,7 +31,7 @@ pub(super) async fn run(migration: &mut Migration, arguments: &Arguments) -> Res
         file.keep()?;
         written
     } else {
-        let mut out = BufWriter::new(io::stdout());
+        let mut out = BufWriter::new(stdout::Lines::new());
         write_pairs(migration, &mut out, arguments, Failure::from).await?
     };
     exit::note(&written);

@@ -1,7 +1,6 @@
 //! Prints the state of a migration, and what its steps did.
 
 use std::fmt::Write as _;
-use std::io::Write as _;
 
 use idgen::input::escaped;
 use idgen::lease::shell::quoted;
@@ -12,17 +11,18 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::exit::{self, Failure};
+use crate::stdout;
 use crate::width::fitted;
 
 /// Prints SQL or JSON byte for byte. This bypasses `anstream`, which would strip any part of a name
 /// that looks like an escape sequence.
 pub(super) fn print(text: &str) -> Result<(), Failure> {
-    Ok(std::io::stdout().write_all(text.as_bytes())?)
+    stdout::print(text)
 }
 
 /// Prints text for people, wrapped to the terminal. The caller has escaped the names in it.
 pub(super) fn prose(text: &str) -> Result<(), Failure> {
-    Ok(anstream::stdout().write_all(fitted(text).as_bytes())?)
+    stdout::print_styled(&fitted(text))
 }
 
 pub(super) fn object<T: Serialize>(value: &T) -> Result<(), Failure> {

@@ -11,7 +11,6 @@ mod server;
 mod successor;
 mod timing;
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -24,6 +23,7 @@ use idgen::{Recipe, UnixTime};
 use crate::arguments::Custom;
 use crate::exit::{Failure, note};
 use crate::input::configuration;
+use crate::stdout;
 use crate::{choice, file, width};
 
 pub(crate) const EXAMPLES: &str = "\
@@ -126,7 +126,7 @@ fn show(
         write_page(report, path)?;
     }
     let text = if arguments.json { json() + "\n" } else { report.colored_text(width::columns()) };
-    Ok(anstream::stdout().write_all(text.as_bytes())?)
+    stdout::print_styled(&text)
 }
 
 fn load(arguments: &PlanArguments) -> Result<Load, Failure> {

@@ -3,7 +3,6 @@
 mod clause;
 mod layouts;
 
-use std::io::{self, Write};
 use std::ops::RangeInclusive;
 
 use clap::builder::PossibleValue;
@@ -21,6 +20,7 @@ use crate::arguments::{Custom, SchemeNames, codec_names, form, form_names, names
 use crate::choice::with_succession;
 use crate::exit::{Failure, note};
 use crate::input;
+use crate::stdout;
 use crate::times::{TimeFlags, note_doubt, of_flag};
 
 pub(crate) const EXAMPLES: &str = "\
@@ -150,7 +150,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     };
     // Write to standard output directly. anstream would strip any terminal escape sequence from the
     // column's name, and the clause would then name a different column.
-    Ok(io::stdout().write_all(shown.as_bytes())?)
+    stdout::print(shown)
 }
 
 /// Whether `idgen range` supports the scheme: the ids of a time range must be contiguous.

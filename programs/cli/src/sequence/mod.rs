@@ -13,6 +13,7 @@ use idgen::sequence::recovery::Recovery;
 use idgen::sequence::{Error, Kind, Loss, Options, Sequences, State, Status, moving};
 
 use crate::exit::{Failure, note};
+use crate::stdout;
 use crate::terminal::{agrees, has_terminal};
 use flags::{KindFlags, Location, Shape};
 use show::print;
@@ -287,9 +288,9 @@ fn next(
     count: u64,
     json: bool,
 ) -> Result<(), Failure> {
-    crate::stdout::check()?;
+    stdout::check()?;
     let texts = site.checked(sequences.take_texts_unbuffered(name, count))?;
-    let mut out = BufWriter::new(std::io::stdout().lock());
+    let mut out = BufWriter::new(stdout::Lines::new());
     match texts.as_numbers() {
         _ if json => texts.iter().try_for_each(|text| {
             let record = serde_json::json!({ "sequence": name, "id": text.to_string() });

@@ -1,7 +1,5 @@
 //! Sequences as text and as JSON.
 
-use std::io::Write;
-
 use idgen::input::escaped;
 use idgen::sequence::{Kind, Status};
 use serde_json::{Value, json};
@@ -9,10 +7,11 @@ use serde_json::{Value, json};
 use super::site::Site;
 use crate::count::grouped;
 use crate::exit::Failure;
+use crate::stdout;
 use crate::table;
 
 pub(super) fn print(text: &str) -> Result<(), Failure> {
-    Ok(writeln!(anstream::stdout().lock(), "{}", text.trim_end())?)
+    stdout::print_styled(&format!("{}\n", text.trim_end()))
 }
 
 pub(super) fn continues(name: &str, next: u64) -> String {

@@ -1,7 +1,5 @@
 //! `idgen store check`: one report on a store, as text or as JSON.
 
-use std::io::Write as _;
-
 use anstyle::{AnsiColor, Style};
 use clap::Args;
 use idgen::input::escaped;
@@ -12,6 +10,7 @@ use serde_json::json;
 
 use crate::exit::Failure;
 use crate::state::{State, is_built_in};
+use crate::stdout;
 use crate::width::{columns, hanging};
 
 /// The widths of the columns for the level and the topic.
@@ -56,9 +55,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     } else {
         text(&place, &findings)
     };
-    let printed = anstream::stdout().lock().write_all(report.as_bytes());
-    // A closed pipe must not turn a failed check into a success.
-    if has_passed { Ok(printed?) } else { Err(Failure::Reported) }
+    stdout::print_styled(&report)?;
+    if has_passed { Ok(()) } else { Err(Failure::Reported) }
 }
 
 fn text(place: &str, findings: &[Finding]) -> String {

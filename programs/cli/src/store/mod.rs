@@ -9,7 +9,6 @@ mod recover;
 mod reserve;
 mod setup;
 
-use std::io::Write as _;
 use std::sync::Arc;
 
 use clap::{Args, Subcommand};
@@ -23,6 +22,7 @@ use idgen::store::RemoteStore;
 use crate::exit::{Failure, note};
 use crate::nodes::NodeIds;
 use crate::state;
+use crate::stdout;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -238,5 +238,5 @@ fn sql(Sql { ids, schema }: &Sql) -> Result<(), Failure> {
 }
 
 fn print(text: &str) -> Result<(), Failure> {
-    Ok(anstream::stdout().lock().write_all(text.as_bytes())?)
+    stdout::print_styled(text)
 }

@@ -1,13 +1,13 @@
 //! Prints the result of `idgen torture` as text or as JSON.
 
 use std::fmt::Write as _;
-use std::io::Write as _;
 
 use serde::Serialize;
 
 use super::check::Found;
 use super::faults::Counts;
 use crate::exit::Failure;
+use crate::stdout;
 
 #[derive(Debug, Serialize)]
 pub(super) struct Report {
@@ -25,7 +25,7 @@ impl Report {
         } else {
             self.text()
         };
-        Ok(std::io::stdout().lock().write_all(text.as_bytes())?)
+        stdout::print(text)
     }
 
     fn text(&self) -> String {

@@ -29,6 +29,7 @@ use crate::choice::with_succession;
 use crate::exit::{Failure, note};
 use crate::file::{Whole, cannot_write};
 use crate::input::{PrintableJson, Source, unreadable};
+use crate::stdout;
 
 pub(crate) const EXAMPLES: &str = "\
 Examples:
@@ -373,11 +374,11 @@ fn bar(inputs: &[Input]) -> ProgressBar {
 /// Prints the report piece by piece, because long lists may not fit the memory twice.
 fn print(arguments: &Arguments, outcome: &Outcome) -> Result<(), Failure> {
     if !arguments.json {
-        let mut out = BufWriter::new(anstream::stdout().lock());
+        let mut out = BufWriter::new(stdout::Lines::report().styled());
         findings::write(outcome, arguments.list, &mut out)?;
         return Ok(out.flush()?);
     }
-    let mut out = PrintableJson(BufWriter::new(io::stdout().lock()));
+    let mut out = PrintableJson(BufWriter::new(stdout::Lines::report()));
     serde_json::to_writer_pretty(&mut out, outcome).map_err(io::Error::from)?;
     writeln!(out)?;
     Ok(out.flush()?)

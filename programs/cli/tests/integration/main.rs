@@ -21,6 +21,8 @@ mod namespaces;
 mod never_twice;
 mod newcomer;
 mod other_layouts;
+#[cfg(unix)]
+mod pipes;
 mod plan;
 mod program;
 mod public;

@@ -9,10 +9,8 @@ redis-server and the balancers' programs, and for the fault `starved` those of P
 import signal
 import socket
 import sys
-import threading
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from itertools import pairwise
 from pathlib import Path
 from urllib.parse import urlsplit
@@ -41,42 +39,10 @@ from processes import (
     time_of,
     wait_until,
 )
+from routes import Relay
 
 TEAM = [SLOW_GO, SLOW_RUST] * 4
 WINDOW_SECONDS = 10
-
-
-class Relay:
-    """Carries the connections of a lender to its store. Each packet takes 10 ms, so that requests overlap."""
-
-    def __init__(self, store_port: int) -> None:
-        self.store_port = store_port
-        self.is_silent = False
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self.listener.getsockname()[1]
-        self.sockets = [self.listener]
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self) -> None:
-        with suppress(OSError):
-            while True:
-                ends = [self.listener.accept()[0], socket.create_connection(("127.0.0.1", self.store_port))]
-                self.sockets += ends
-                for way in (ends, ends[::-1]):
-                    threading.Thread(target=self.carry, args=way, daemon=True).start()
-
-    def carry(self, source: socket.socket, target: socket.socket) -> None:
-        with suppress(OSError):
-            while packet := source.recv(1 << 16):
-                time.sleep(0.01)
-                if not self.is_silent:
-                    target.sendall(packet)
-            target.shutdown(socket.SHUT_RDWR)
-
-    def close(self) -> None:
-        for each in self.sockets:
-            with suppress(OSError):
-                each.shutdown(socket.SHUT_RDWR)
 
 
 class Fleet:

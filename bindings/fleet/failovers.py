@@ -30,30 +30,7 @@ from processes import (
     time_of,
     wait_until,
 )
-
-
-class Watched:
-    """A primary, two replicas and three Sentinels. Without `settings`, they have Redis' defaults."""
-
-    def __init__(self, settings: str = "") -> None:
-        self.primary = Redis("primary", f"repl-diskless-sync-delay 0\n{settings}")
-        following = f"replicaof 127.0.0.1 {self.primary.port}\n{settings}"
-        replicas = [Redis(f"replica-{name}", following) for name in "ab"]
-        wait_until("the replicas are in step", lambda: all("status:up" in it.ask("INFO") for it in replicas))
-        watch = f"sentinel monitor ids 127.0.0.1 {self.primary.port} 2"
-        self.sentinels = [Redis(f"sentinel-{name}", watch, "--sentinel") for name in "abc"]
-        known = "slaves=2,sentinels=3"
-        wait_until("the Sentinels know all others", lambda: all(known in it.ask("INFO") for it in self.sentinels))
-        self.address = "redis+sentinel://" + ",".join(f"127.0.0.1:{it.port}" for it in self.sentinels) + "/ids"
-
-    def fail_over(self) -> None:
-        """Asks the last Sentinel of the address, so that the first learns of it late."""
-        wait_until("the failover begins", lambda: "OK" in self.sentinels[-1].ask("SENTINEL FAILOVER ids"))
-
-    def has_new_primary(self) -> bool:
-        """Whether all Sentinels name another server."""
-        old = f"\n{self.primary.port}\n"
-        return all(old not in it.ask("SENTINEL GET-MASTER-ADDR-BY-NAME ids") for it in self.sentinels)
+from routes import Watched
 
 
 def team(name: str, variables: dict[str, str]) -> list[Member]:

@@ -52,6 +52,21 @@ step_failovers() {
     done
 }
 
+step_switchovers() {
+    local scenario runs
+    need_debian postgresql '/usr/lib/postgresql/*/bin/initdb'
+    need_debian mariadb-server-core mariadb-install-db
+    need_debian mariadb-client-core my_print_defaults
+    enter_redis
+    build_with_tests
+    PATH=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1):$target_dir/debug:$PATH
+    for ((runs = $(form 1 5); runs > 0; runs--)); do
+        for scenario in moved recreated sentinels redis postgres mariadb; do
+            lending_test switchovers.py "$scenario"
+        done
+    done
+}
+
 # The tests with many borrowers need an optimised server.
 lending_under_load() {
     local many=${IDGEN_TEST_BORROWERS:-5000}

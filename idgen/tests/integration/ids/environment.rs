@@ -70,6 +70,22 @@ enum Node {
     Refuses,
 }
 
+type Check = fn(&Path, &str, Node);
+
+const SCHEMES: [(Check, Node); 11] = [
+    (check::<Snowflake>, Node::Needs),
+    (check::<Sonyflake>, Node::Needs),
+    (check::<Instagram>, Node::Needs),
+    (check::<Sharded>, Node::Needs),
+    (check::<Nano128>, Node::Needs),
+    (check::<Lamport>, Node::Needs),
+    (check::<Hlc>, Node::Takes),
+    (check::<UuidV6>, Node::Takes),
+    (check::<UuidV4>, Node::Refuses),
+    (check::<UuidV7>, Node::Refuses),
+    (check::<Ulid>, Node::Refuses),
+];
+
 fn address(root: &Path, store: &str) -> String {
     let path = root.join(store).display().to_string();
     match store {
@@ -112,30 +128,15 @@ fn check<S: IdScheme>(root: &Path, store_of_env: &str, node: Node) {
 fn each_way_to_open_a_scheme_takes_the_right_node_id_from_the_right_store() {
     if is_program() {
         let (root, store) = (env::var("ROOT").unwrap(), env::var("EXPECTED_STORE").unwrap());
-        type Check = fn(&Path, &str, Node);
-        let schemes: [(Check, Node); 11] = [
-            (check::<Snowflake>, Node::Needs),
-            (check::<Sonyflake>, Node::Needs),
-            (check::<Instagram>, Node::Needs),
-            (check::<Sharded>, Node::Needs),
-            (check::<Nano128>, Node::Needs),
-            (check::<Lamport>, Node::Needs),
-            (check::<Hlc>, Node::Takes),
-            (check::<UuidV6>, Node::Takes),
-            (check::<UuidV4>, Node::Refuses),
-            (check::<UuidV7>, Node::Refuses),
-            (check::<Ulid>, Node::Refuses),
-        ];
-        let (root, store) = (Path::new(&root), &store);
-        return thread::scope(|scope| {
-            for (check, node) in schemes {
-                scope.spawn(move || check(root, store, node));
-            }
-        });
+        let (check, node) = SCHEMES[env::var("SCHEME").unwrap().parse::<usize>().unwrap()];
+        return check(Path::new(&root), &store, node);
     }
-    // New stores wait for seconds, so all runs wait at once.
-    let runs = RUNS.map(|(variables, store)| {
+    // New stores wait for seconds, so all runs wait at once. Each has stores of its own: on a busy
+    // machine, requests would time out while they wait for the lock of a shared SQLite.
+    let runs = (0..SCHEMES.len()).flat_map(|scheme| RUNS.map(|run| (scheme, run)));
+    let runs = runs.map(|(scheme, (variables, store))| {
         let (root, mut program) = (tempdir().unwrap(), program());
+        program.env("SCHEME", scheme.to_string());
         program.env("ROOT", root.path()).env("EXPECTED_STORE", store);
         program.env("IDGEN_STATE", address(root.path(), "state"));
         for &variable in variables {
@@ -148,7 +149,7 @@ fn each_way_to_open_a_scheme_takes_the_right_node_id_from_the_right_store() {
         }
         thread::spawn(move || (output_of(&mut program), root))
     });
-    for run in runs {
+    for run in Vec::from_iter(runs) {
         let (output, _root) = run.join().unwrap();
         assert!(output.contains("1 passed") && !output.contains("ignores"), "{output}");
     }

@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use crate::stall::{GIVE_A_SHARD, TickCount};
 use crate::wraps::wraps;
-use crate::{ErrorKind, Name, Stall, Timebase};
+use crate::{ErrorKind, FieldError, Name, Stall, Timebase};
 
 /// The reason why a generator could not issue an id within the allowed wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +24,8 @@ pub enum GenerateError {
     LayoutEnded(LayoutEndedError),
     /// The call gave no shard, or a shard that the scheme does not have.
     NoShard(NoShardError),
+    /// The value of another data field is missing or wrong.
+    Field(FieldError),
 }
 
 impl fmt::Display for GenerateError {
@@ -34,6 +36,7 @@ impl fmt::Display for GenerateError {
             Self::WindowEnded(error) => error.fmt(f),
             Self::LayoutEnded(error) => error.fmt(f),
             Self::NoShard(error) => error.fmt(f),
+            Self::Field(error) => error.fmt(f),
         }
     }
 }
@@ -49,7 +52,7 @@ impl Error for GenerateError {
 
 wraps!(GenerateError: ClockSkew(ClockSkewError), SequenceOverflow(SequenceOverflowError));
 wraps!(GenerateError: WindowEnded(WindowEndedError), LayoutEnded(LayoutEndedError));
-wraps!(GenerateError: NoShard(NoShardError));
+wraps!(GenerateError: NoShard(NoShardError), Field(FieldError));
 
 /// The clock regressed or is behind the window by more than the allowed drift, and did not catch up
 /// in the allowed wait.
@@ -274,6 +277,7 @@ impl GenerateError {
             }
             Stall::LayoutEnded { now, last } => LayoutEndedError { scheme, now, last }.into(),
             Stall::NoShard => NoShardError::new(scheme, None, None).into(),
+            Stall::NoData => FieldError::missing(scheme, None).into(),
         }
     }
 
@@ -283,7 +287,7 @@ impl GenerateError {
     /// |---|---|
     /// | the layout's rate is used up, the clock is behind, or the store is away | `Unavailable` |
     /// | the layout has ended, or the store refuses until an operator acts | `Refused` |
-    /// | the handle is closed, or the shard is missing or wrong | `Invalid` |
+    /// | the handle is closed, or the shard or other data is missing or wrong | `Invalid` |
     ///
     /// If a store is the cause, [`source`](Error::source) is its error.
     #[must_use]
@@ -292,7 +296,7 @@ impl GenerateError {
             Self::ClockSkew(_) | Self::SequenceOverflow(_) => ErrorKind::Unavailable,
             Self::WindowEnded(error) => error.kind,
             Self::LayoutEnded(_) => ErrorKind::Refused,
-            Self::NoShard(_) => ErrorKind::Invalid,
+            Self::NoShard(_) | Self::Field(_) => ErrorKind::Invalid,
         }
     }
 
@@ -324,7 +328,7 @@ impl GenerateError {
             Self::SequenceOverflow(error) => Some((error.last, error.now)),
             Self::WindowEnded(error) => Some((error.end, error.now)),
             Self::LayoutEnded(error) => Some((error.last, error.now)),
-            Self::NoShard(_) => None,
+            Self::NoShard(_) | Self::Field(_) => None,
         }
     }
 

@@ -69,6 +69,9 @@ extern crate alloc;
 
 #[cfg(feature = "random")]
 mod backdated;
+#[cfg(feature = "std")]
+#[doc(hidden)]
+pub mod blueprint;
 #[cfg(feature = "alloc")]
 pub mod catalog;
 pub mod clock;
@@ -97,6 +100,7 @@ pub mod duration;
 pub mod environment;
 mod error;
 mod error_kind;
+mod field_error;
 pub mod generator;
 mod held;
 #[doc(hidden)]
@@ -147,6 +151,7 @@ pub use error::{
     SequenceOverflowError, WindowEndedError,
 };
 pub use error_kind::ErrorKind;
+pub use field_error::FieldError;
 pub use id::{Id, Inspection, IntegerError, ReadyScheme};
 pub use line::Line;
 pub use name::{Name, NameError};

@@ -57,7 +57,7 @@ pub trait IdScheme: 'static {
     /// the finer layout, so that the compiler can optimise for it.
     ///
     /// For most generators, this constant affects only the speed. But `Ready`, the generator
-    /// without settings, takes its layout from here.
+    /// without settings, takes its layout from here. So does `Ids`, if the layout has random bits.
     const LINE: Layout = Self::LAYOUT;
     /// Epoch and tick length; `None` if the scheme keeps no time.
     const TIMEBASE: Option<Timebase>;

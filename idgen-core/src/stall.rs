@@ -2,7 +2,7 @@
 
 use core::fmt;
 
-use crate::ErrorKind;
+use crate::{ErrorKind, Name};
 
 /// The reason why a generator has no id at the moment. All numbers are ticks.
 ///
@@ -58,11 +58,26 @@ pub enum Stall {
     /// Each id of the scheme needs [a shard](crate::layout::Layout::shard_field), and the call gave
     /// none.
     NoShard,
+    /// Each id of the scheme needs other data from the caller, and the handle lacks some.
+    NoData,
 }
 
 /// What a call without a shard should do instead.
 pub(crate) const GIVE_A_SHARD: &str =
     "each id needs the shard of its row; in Rust, call generate_for(shard) on Ids or AnyIds";
+
+/// Says what a call without a value for this data field should do instead.
+pub(crate) struct GiveData(pub(crate) Option<Name>);
+
+impl fmt::Display for GiveData {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            Some(field) => write!(f, "each id needs a value for the field '{field}'")?,
+            None => f.write_str("each id needs a value for each data field")?,
+        }
+        f.write_str("; in Rust, call with_field(name, value) on Ids or AnyIds")
+    }
+}
 
 impl fmt::Display for Stall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -87,6 +102,7 @@ impl fmt::Display for Stall {
                  layout from `idgen plan --successor-of`"
             ),
             Self::NoShard => f.write_str(GIVE_A_SHARD),
+            Self::NoData => GiveData(None).fmt(f),
         }
     }
 }
@@ -132,7 +148,7 @@ impl Stall {
     pub const fn kind(&self) -> ErrorKind {
         match self {
             Self::LayoutEnded { .. } => ErrorKind::Refused,
-            Self::NoShard => ErrorKind::Invalid,
+            Self::NoShard | Self::NoData => ErrorKind::Invalid,
             _ => ErrorKind::Unavailable,
         }
     }
@@ -144,7 +160,9 @@ impl Stall {
             Self::SequenceExhausted { retry, .. } | Self::ClockRegressed { retry, .. } => {
                 Some(retry)
             }
-            Self::WindowEnded { .. } | Self::LayoutEnded { .. } | Self::NoShard => None,
+            Self::WindowEnded { .. } | Self::LayoutEnded { .. } | Self::NoShard | Self::NoData => {
+                None
+            }
         }
     }
 }

@@ -365,7 +365,8 @@ impl<C: Clock + Copy, O: ClockObserver + Default> Disciplined<C, O> {
     }
 
     /// See [`DisciplineSettings::follow_forward`].
-    pub(super) fn lets_follow(&self) -> bool {
+    #[doc(hidden)]
+    pub fn lets_follow(&self) -> bool {
         self.follow.load(Ordering::Relaxed) == 2
     }
 

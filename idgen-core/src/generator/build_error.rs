@@ -3,7 +3,7 @@
 use core::fmt;
 
 use crate::layout::{LayoutError, RangeError};
-use crate::stall::GIVE_A_SHARD;
+use crate::stall::{GIVE_A_SHARD, GiveData};
 use crate::wraps::wraps;
 use crate::{Name, TickError, UnixTime, WindowError};
 
@@ -87,6 +87,22 @@ pub enum BuildError {
         /// The scheme.
         scheme: Name,
     },
+    /// Each id needs data from the caller, which this generator cannot take.
+    NoData {
+        /// The scheme.
+        scheme: Name,
+        /// The first data field.
+        field: Name,
+    },
+    /// No generator can make ids of this layout.
+    NoGenerator {
+        /// The scheme.
+        scheme: Name,
+        /// The field that prevents it.
+        field: Name,
+        /// What is wrong with the field, and a change that helps.
+        why: &'static str,
+    },
 }
 
 impl fmt::Display for BuildError {
@@ -111,6 +127,10 @@ impl fmt::Display for BuildError {
                 write!(f, "cannot spread {scheme} ids: {why}; {advice}")
             }
             Self::NoShard { scheme } => write!(f, "{scheme}: {GIVE_A_SHARD}"),
+            Self::NoData { scheme, field } => write!(f, "{scheme}: {}", GiveData(Some(*field))),
+            Self::NoGenerator { scheme, field, why } => {
+                write!(f, "the field '{field}' of the {scheme} layout {why}")
+            }
             Self::NoSetting { scheme, setting } => {
                 write!(f, "{scheme} generators have no {setting}; leave it out")
             }
@@ -135,7 +155,7 @@ impl fmt::Display for BuildError {
             Self::NotPositional { scheme } => write!(
                 f,
                 "the {scheme} layout has random or data fields, which this generator cannot fill; \
-                 use the scheme's own generator"
+                 open the scheme with Ids or AnyIds"
             ),
             Self::Ticker { scheme } => write!(
                 f,

@@ -17,6 +17,8 @@ use super::Laned;
 use super::Tailed;
 #[cfg(feature = "std")]
 use super::any::{AnyGenerator, Inner};
+#[cfg(feature = "random")]
+use super::custom_tailed::{AnyWord, CustomTailed};
 #[cfg(feature = "alloc")]
 use super::ticked::{CustomTicked, ids_in_a_tick};
 #[cfg(feature = "alloc")]
@@ -515,12 +517,35 @@ impl<T: Ticks + 'static, O: Observer + 'static> Builder<AtRunTime, T, O> {
         if scheme.layout.width() == 64 {
             Ok(Box::new(Custom::<u64, T, O> { engine: self.engine()?, scheme }))
         } else if layout.counted() != layout {
-            let (engine, sequence) = self.engine_of_ticks()?;
-            let in_a_tick = ids_in_a_tick(&layout);
-            Ok(Box::new(CustomTicked { engine, sequence, in_a_tick, scheme }))
+            self.erased_ticked()
         } else {
             Ok(Box::new(Custom::<u128, T, O> { engine: self.engine()?, scheme }))
         }
+    }
+
+    /// Like [`ticked`](Self::ticked), for a scheme of 128 bits.
+    pub(crate) fn erased_ticked(self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
+        let scheme = self.scheme;
+        let in_a_tick = ids_in_a_tick(&self.layout()?);
+        let (engine, sequence) = self.engine_of_ticks()?;
+        Ok(Box::new(CustomTicked { engine, sequence, in_a_tick, scheme }))
+    }
+
+    /// Like [`tailed`](Self::tailed).
+    #[cfg(feature = "random")]
+    pub(crate) fn erased_tailed(self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
+        match self.scheme.layout.width() {
+            64 => self.tailed_in::<u64>(),
+            _ => self.tailed_in::<u128>(),
+        }
+    }
+
+    #[cfg(feature = "random")]
+    fn tailed_in<W: Word>(self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
+        let Self { scheme, options, ticks, observer, .. } = self;
+        let marker = PhantomData::<fn() -> AnyWord<W>>;
+        let ids = Builder { scheme, options, ticks, observer, marker }.tailed()?;
+        Ok(Box::new(CustomTailed { ids, scheme }))
     }
 }
 

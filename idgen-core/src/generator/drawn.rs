@@ -71,12 +71,7 @@ impl<S: IdScheme, R> Drawn<S, R> {
 
 impl<S: IdScheme, R: RandomSource> Drawn<S, R> {
     fn draw_words(&self, out: &mut [u128]) {
-        // Work in chunks, so that the random bits are still in the L1 cache when the constant
-        // fields are set.
-        for piece in out.chunks_mut(1_024) {
-            self.random.fill(piece);
-            piece.iter_mut().for_each(|word| *word = Id::<S>::of_random(*word).into());
-        }
+        draw_words(&self.random, out, |bits| Id::<S>::of_random(bits).into());
     }
 }
 
@@ -133,5 +128,53 @@ impl<S: IdScheme, R: RandomSource> ErasedGenerator for Drawn<S, R> {
 impl<S: IdScheme, R> fmt::Debug for Drawn<S, R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Drawn").field("scheme", &S::NAME).finish_non_exhaustive()
+    }
+}
+
+/// Like [`Drawn`], for a scheme that is known only at run time.
+pub(crate) struct CustomDrawn {
+    /// The bits of an id that are random, and the values of all others.
+    mask: u128,
+    constants: u128,
+    scheme: Scheme,
+}
+
+impl CustomDrawn {
+    pub(crate) const fn new(scheme: Scheme) -> Self {
+        Self { mask: scheme.layout.payload_mask(), constants: scheme.layout.stamp(0), scheme }
+    }
+
+    const fn stamp(&self, bits: u128) -> u128 {
+        bits & self.mask | self.constants
+    }
+}
+
+impl ErasedGenerator for CustomDrawn {
+    fn scheme(&self) -> &Scheme {
+        &self.scheme
+    }
+
+    fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
+        draw_words(&SystemRandom, out, |bits| self.stamp(bits));
+        Ok(out.len())
+    }
+
+    fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
+        draw_words(&SystemRandom, out, |bits| self.stamp(bits));
+        Ok(())
+    }
+
+    fn try_generate_word(&self) -> Result<u128, Stall> {
+        Ok(self.stamp(SystemRandom.word()))
+    }
+}
+
+/// Fills `out` with random bits, in which `stamp` sets the constant fields.
+fn draw_words(random: &impl RandomSource, out: &mut [u128], stamp: impl Fn(u128) -> u128) {
+    // Work in chunks, so that the random bits are still in the L1 cache when the constant fields are
+    // set.
+    for piece in out.chunks_mut(1_024) {
+        random.fill(piece);
+        piece.iter_mut().for_each(|word| *word = stamp(*word));
     }
 }

@@ -27,6 +27,8 @@ mod build_error;
 mod builder;
 mod custom;
 #[cfg(feature = "random")]
+mod custom_tailed;
+#[cfg(feature = "random")]
 mod drawn;
 mod engine;
 mod erased;
@@ -56,12 +58,16 @@ mod tailed;
 mod ticked;
 #[doc(hidden)]
 pub mod wait;
+#[cfg(feature = "random")]
+mod with_random_bits;
 
 #[cfg(feature = "std")]
 pub use any::AnyGenerator;
 pub use build_error::BuildError;
 pub use builder::{AtRunTime, Builder};
 pub use custom::Custom;
+#[cfg(feature = "random")]
+pub(crate) use drawn::CustomDrawn;
 #[cfg(feature = "random")]
 pub use drawn::Drawn;
 pub use erased::ErasedGenerator;
@@ -84,6 +90,8 @@ pub use start::Start;
 #[cfg(feature = "random")]
 pub use tailed::Tailed;
 pub use ticked::Ticked;
+#[cfg(feature = "random")]
+pub(crate) use with_random_bits::WithRandomBits;
 
 #[cfg(feature = "alloc")]
 use alloc::{boxed::Box, vec::Vec};

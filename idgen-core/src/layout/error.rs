@@ -121,9 +121,11 @@ impl fmt::Display for LayoutError {
             Self::TooWide { what, bits } => {
                 write!(f, "the {what} has {bits} bits in all its fields; the limit is 64")
             }
-            Self::PositionBits { bits } => {
-                write!(f, "tick, sequence and block have {bits} bits together; the limit is 64")
-            }
+            Self::PositionBits { bits } => write!(
+                f,
+                "tick, sequence and block have {bits} bits together; the limit is 64, so shorten \
+                 one of them"
+            ),
             Self::SequenceBits { bits } => write!(
                 f,
                 "sequence and block have {bits} bits together; even without a tick, the limit is \

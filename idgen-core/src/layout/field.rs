@@ -21,7 +21,8 @@ pub enum Kind {
     Sequence,
     /// Random bits.
     Random,
-    /// Bits whose meaning the scheme defines, such as a hash or an embedded id.
+    /// Bits whose meaning the scheme defines, such as a hash or an embedded id. Beside a time and
+    /// a node id, the caller gives their value.
     Data,
     /// A constant that marks the format, such as a UUID's version and variant.
     Version(u64),

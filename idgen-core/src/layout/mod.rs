@@ -17,6 +17,8 @@ mod dressing;
 mod error;
 mod field;
 mod parse;
+#[cfg(feature = "std")]
+mod payload;
 mod picture;
 mod refine;
 mod undressing;

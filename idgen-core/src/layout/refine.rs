@@ -102,7 +102,7 @@ impl Layout {
         if is_too_wide && self.field("ver").is_none() { self.without_sequence() } else { *self }
     }
 
-    /// The field for a shard that the caller gives with each id, if the layout has one.
+    /// The field for a shard, if that is all that the caller gives with each id.
     ///
     /// That is a [`Kind::Data`] named `shard`, in a layout with a tick, a node id and no other
     /// payload. A [`Kind::Shard`] is a part of the node id instead.
@@ -174,7 +174,7 @@ impl Layout {
 }
 
 /// The same field as unused bits.
-const fn as_unused(mut field: Field) -> Field {
+pub(super) const fn as_unused(mut field: Field) -> Field {
     field.kind = Kind::Unused;
     field.low = 0;
     field

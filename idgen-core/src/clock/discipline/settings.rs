@@ -54,8 +54,8 @@ pub struct DisciplineSettings {
     /// [`OnAlert::Hold`].
     pub on_alert: OnAlert,
     /// Whether generators with random bits, and leases in a folder, follow a jump forwards while the
-    /// clock of the process holds. It is off here, and on in a process that does not configure its
-    /// clock.
+    /// clock of the process holds. An `hlc` handle does so if an observed id confirms the jump. It
+    /// is off here, and on in a process that does not configure its clock.
     pub follow_forward: bool,
     /// The largest acceptable error of the system's clock, as the time service (such as NTP)
     /// measures it. Above this limit, the disciplined clock reports that the system's time is

@@ -1,0 +1,108 @@
+//! Builds the generator of each method. Fields for the caller's data stay 0.
+
+use super::method::is_wide;
+use super::{Blueprint, Method};
+use crate::catalog::Setting::{Block, MaxDrift, MaxWait, Node};
+use crate::catalog::Settings;
+use crate::clock::{SystemClock, Ticks, Timeless};
+use crate::generator::{AnyGenerator, AtRunTime, BuildError, Builder, ErasedGenerator};
+#[cfg(feature = "random")]
+use crate::generator::{CustomDrawn, WithRandomBits};
+use crate::layout::Kind;
+use crate::{IdScheme, Scheme};
+
+type Built = Result<AnyGenerator, BuildError>;
+
+impl Blueprint {
+    /// Builds the generator, on the system's clock.
+    ///
+    /// # Errors
+    /// If a setting does not fit the scheme, or the clock is outside of the scheme's time.
+    pub fn generator(&self, settings: &Settings) -> Built {
+        self.refuse_unused(settings)?;
+        let mut settings = *settings;
+        // Ids that end in random bits are even already.
+        let line = Scheme { layout: self.line, ..self.scheme };
+        settings.spread = settings.spread && line.spread_offsets()? > 1;
+        (self.build)(self, &settings)
+    }
+
+    /// Builds the generator with the ticks and settings of a builder for the same scheme.
+    ///
+    /// # Errors
+    /// As for [`generator`](Self::generator).
+    pub fn generator_from<T: Ticks + 'static>(&self, builder: Builder<AtRunTime, T>) -> Built {
+        self.finish(builder, |builder| builder.erased().map(Into::into))
+    }
+
+    /// Checks that the generator has a use for each setting.
+    ///
+    /// # Errors
+    /// [`BuildError::NoSetting`].
+    pub fn refuse_unused(&self, settings: &Settings) -> Result<(), BuildError> {
+        match self.method {
+            Method::Tailed => settings.refuse(self.scheme.name, &[Node, Block]),
+            Method::Drawn => settings.refuse(self.scheme.name, &[Node, Block, MaxDrift, MaxWait]),
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn build_erased(&self, settings: &Settings) -> Built {
+        let builder = Builder::of(self.scheme).settings(settings);
+        if self.method == Method::Timeless {
+            let builder = builder.ticks(Timeless::new(SystemClock));
+            return self.counter(builder, |builder| builder.erased().map(Into::into));
+        }
+        self.finish(builder, Builder::any)
+    }
+
+    /// Builds the same generator as `build_erased`, with constant shifts where they save time.
+    pub(super) fn build_typed<S: IdScheme>(&self, settings: &Settings) -> Built {
+        let builder = || Builder::<S>::new().settings(settings).refined(self.line);
+        match self.method {
+            Method::Ticked => builder().ticked().map(boxed),
+            #[cfg(feature = "random")]
+            Method::Tailed => builder().tailed().map(boxed),
+            _ => self.build_erased(settings),
+        }
+    }
+
+    /// `shared` builds a generator with one counter, in the fastest type for these ticks.
+    fn finish<T: Ticks + 'static>(
+        &self,
+        builder: Builder<AtRunTime, T>,
+        shared: fn(Builder<AtRunTime, T>) -> Built,
+    ) -> Built {
+        match (self.method, self.line.first_of(&[Kind::Random])) {
+            #[cfg(feature = "random")]
+            (Method::Drawn, _) => Ok(boxed(CustomDrawn::new(self.scheme))),
+            #[cfg(feature = "random")]
+            (Method::Tailed, _) => builder.refined(self.line).erased_tailed().map(Into::into),
+            #[cfg(feature = "random")]
+            (_, Some(_)) => {
+                let ids = self.counter(builder, shared)?;
+                Ok(boxed(WithRandomBits::new(ids, self.line.mask_of(Kind::Random))))
+            }
+            #[cfg(not(feature = "random"))]
+            (_, Some(random)) => {
+                let why = "needs a source of random bits; enable idgen's Cargo feature `lease`";
+                Err(super::method::refusal(&self.scheme, random, why))
+            }
+            (_, None) => self.counter(builder, shared),
+        }
+    }
+
+    /// The generator of the tick, the node id and the sequence. It leaves the other fields 0.
+    fn counter<T: Ticks + 'static>(
+        &self,
+        builder: Builder<AtRunTime, T>,
+        shared: fn(Builder<AtRunTime, T>) -> Built,
+    ) -> Built {
+        let builder = builder.refined(self.line.without_payload());
+        if is_wide(&self.line) { builder.erased_ticked().map(Into::into) } else { shared(builder) }
+    }
+}
+
+fn boxed(generator: impl ErasedGenerator + 'static) -> AnyGenerator {
+    AnyGenerator::from(Box::new(generator) as Box<dyn ErasedGenerator>)
+}

@@ -1,0 +1,126 @@
+//! From a layout to its generator. The handles, the configuration files and the testkit all ask
+//! here. The module serves idgen's own crates, and may change in any release.
+//!
+//! **Invariant:** the layout and the timebase alone choose the [`Method`], so a type and a file with
+//! the same layout need the same lease.
+
+mod building;
+mod method;
+mod risks;
+mod uuid;
+
+pub use method::Method;
+
+use self::method::{is_wide, refusal};
+use crate::catalog::Settings;
+use crate::generator::{AnyGenerator, BuildError};
+use crate::layout::{Cut, Kind, Layout};
+use crate::{IdScheme, Scheme};
+
+/// The widest counter that is taken from random bits. UUIDv7 has the same.
+const MOST_COUNTER_BITS: u32 = 20;
+
+/// Ids with a time should have at least this many random bits, so a counter leaves that many.
+const RANDOM_BITS_WITH_TIME: u32 = 48;
+
+/// A scheme, and how its generator is built.
+#[derive(Clone, Copy, Debug)]
+pub struct Blueprint {
+    scheme: Scheme,
+    method: Method,
+    line: Layout,
+    /// Whether the sequence of `line` is the user's choice.
+    has_own_sequence: bool,
+    /// For a type, this function has the layout compiled in.
+    build: fn(&Self, &Settings) -> Result<AnyGenerator, BuildError>,
+}
+
+impl Blueprint {
+    /// The blueprint of a scheme from a file or from flags.
+    ///
+    /// # Errors
+    /// As for [`of`](Self::of). Also if the layout has data but no node id, or is that of a UUID with
+    /// another time. Types may have both, because released programs do.
+    pub fn new(scheme: Scheme) -> Result<Self, BuildError> {
+        let method = Method::of(&scheme)?;
+        if let Some(data) = scheme.layout.first_of(&[Kind::Data])
+            && !method.needs_lease()
+        {
+            let why = "holds data, which needs a node id beside it; add one, or give the field \
+                       the kind random or shard";
+            return Err(refusal(&scheme, data, why));
+        }
+        uuid::check_time(&scheme)?;
+        Self::with_line(scheme, method, scheme.layout)
+    }
+
+    /// The blueprint of a type.
+    ///
+    /// # Errors
+    /// If no method suits the layout, or its tick and sequence do not fit a counter.
+    pub fn of<S: IdScheme>() -> Result<Self, BuildError> {
+        let scheme = Scheme::of::<S>();
+        let blueprint = Self::with_line(scheme, Method::of(&scheme)?, S::LINE)?;
+        Ok(Self { build: Self::build_typed::<S>, ..blueprint })
+    }
+
+    /// How the ids are made.
+    #[must_use]
+    pub const fn method(&self) -> Method {
+        self.method
+    }
+
+    /// The layout as the generator fills it. Some of the scheme's random bits may be a sequence here.
+    #[must_use]
+    pub const fn line(&self) -> &Layout {
+        &self.line
+    }
+
+    /// The layout to give to a [`Dressing`](crate::layout::Dressing): the line, without a sequence
+    /// that the generator counts apart from the tick.
+    #[must_use]
+    pub const fn counted(&self) -> Layout {
+        let is_apart = self.method.needs_lease() && is_wide(&self.line);
+        if is_apart { self.line.without_sequence() } else { self.line }
+    }
+
+    /// `own` is a type's [`IdScheme::LINE`].
+    fn with_line(scheme: Scheme, method: Method, own: Layout) -> Result<Self, BuildError> {
+        let layout = scheme.layout;
+        let has_own_sequence = own.sequence_bits() > 0;
+        let line = match method {
+            Method::Tailed if has_own_sequence || own != layout => own,
+            Method::Tailed => with_widest_counter(&layout).unwrap_or(layout),
+            Method::WithPayload if own.divides_only_random_bits_of(&layout) => own,
+            _ => layout,
+        };
+        let blueprint = Self { scheme, method, line, has_own_sequence, build: Self::build_erased };
+        Cut::for_layout(&blueprint.counted(), 0)?;
+        Cut::for_layout(&line.sequence_alone(), 0)?;
+        Ok(blueprint)
+    }
+}
+
+impl Scheme {
+    /// For a caller that cannot give data with each id.
+    ///
+    /// # Errors
+    /// If the layout has [such fields](Layout::data_fields).
+    #[doc(hidden)]
+    pub fn refuse_data(&self) -> Result<(), BuildError> {
+        let scheme = self.name;
+        match self.layout.data_fields().next() {
+            Some(_) if self.layout.shard_field().is_some() => Err(BuildError::NoShard { scheme }),
+            Some(field) => Err(BuildError::NoData { scheme, field: field.name() }),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Without a counter, each id would take a tick, and time would run ahead.
+fn with_widest_counter(layout: &Layout) -> Option<Layout> {
+    let spare = layout.mask_of(Kind::Random).count_ones().saturating_sub(RANDOM_BITS_WITH_TIME);
+    let mut lines =
+        (1..=spare.min(MOST_COUNTER_BITS)).rev().filter_map(|bits| layout.with_counter(bits));
+    lines.find(|line| Cut::for_layout(line, 0).is_ok())
+}

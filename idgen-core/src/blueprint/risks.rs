@@ -1,0 +1,66 @@
+//! What can go wrong with a layout that relies on chance.
+
+use super::{Blueprint, Method, RANDOM_BITS_WITH_TIME};
+use crate::layout::Kind;
+
+/// Ids without a time should have at least this many random bits, because any two of them can meet.
+const RANDOM_BITS_WITHOUT_TIME: u32 = 96;
+
+/// A counter that the user did not choose should allow at least this many ids a second.
+const LEAST_RATE: f64 = 1e6;
+
+impl Blueprint {
+    /// The warnings for a user who opens the scheme.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        if self.method.needs_lease() {
+            return Vec::new();
+        }
+        [self.random_data(), self.few_random_bits(), self.low_rate()]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
+    fn random_data(&self) -> Option<String> {
+        let field = self.line.first_of(&[Kind::Data])?.name();
+        Some(format!(
+            "the {} layout has no node id, so its data field '{field}' gets random bits, and no lease \
+             keeps its ids apart; use Kind::Random if you want that, or Kind::Shard to lease the \
+             value, or add a Kind::Node to give it with with_field",
+            self.scheme.name
+        ))
+    }
+
+    fn few_random_bits(&self) -> Option<String> {
+        let (enough, which) = match self.method {
+            Method::Drawn => (RANDOM_BITS_WITHOUT_TIME, "in all"),
+            _ => (RANDOM_BITS_WITH_TIME, "that many generators make in one tick"),
+        };
+        let bits = Some(self.line.payload_bits()).filter(|&bits| bits < enough)?;
+        // A sequence begins at a random value in the lower half of its range.
+        let values = f64::from(bits + self.line.sequence_bits().saturating_sub(1)).exp2();
+        // By the birthday bound, a repeat among this many ids has the probability 1/2.
+        let count = (2.0 * core::f64::consts::LN_2 * values).sqrt().ceil();
+        Some(format!(
+            "{} ids have only {bits} random bits, so a repeat is likely among {count} ids {which}; \
+             give the layout {enough} random bits, or both a time and a node id",
+            self.scheme.name
+        ))
+    }
+
+    fn low_rate(&self) -> Option<String> {
+        let is_chosen_here = self.method == Method::Tailed && !self.has_own_sequence;
+        let tick = self.scheme.timebase.filter(|_| is_chosen_here)?.tick();
+        let in_a_tick = f64::from(self.line.sequence_bits()).exp2();
+        let is_low = self.line.sequence_bits() == 0 || in_a_tick / tick.as_secs_f64() < LEAST_RATE;
+        is_low.then(|| {
+            format!(
+                "the time in {} ids runs ahead of the clock if a generator makes more than \
+                 {in_a_tick} in {tick:?}; give the layout a sequence, which can have 64 bits \
+                 together with the tick",
+                self.scheme.name
+            )
+        })
+    }
+}

@@ -1,0 +1,41 @@
+//! Keeps a file or a flag from making UUIDs whose version is false.
+//!
+//! Source: RFC 9562, sections 4.1, 4.2 and 5.
+
+use core::time::Duration;
+
+use super::method::{is_wide, refusal};
+use crate::generator::BuildError;
+use crate::layout::Kind;
+use crate::{Scheme, Timebase, UnixTime};
+
+/// The offset and the width of the version, and of the variant.
+const VERSION: (u8, u8) = (76, 4);
+const VARIANT: (u8, u8) = (62, 2);
+
+/// Steps of 100 ns since 1582-10-15.
+const GREGORIAN: Timebase =
+    Timebase::new(UnixTime::from_seconds(-12_219_292_800), Duration::from_nanos(100));
+
+const UNIX_MILLIS: Timebase = Timebase::new(UnixTime::EPOCH, Duration::from_millis(1));
+
+/// Refuses a UUID whose epoch or tick is not that of its version.
+pub(super) fn check_time(scheme: &Scheme) -> Result<(), BuildError> {
+    let layout = &scheme.layout;
+    let field_at = |place| layout.fields().iter().find(|it| (it.offset(), it.bits()) == place);
+    let Some((version, variant)) = field_at(VERSION).zip(field_at(VARIANT)) else { return Ok(()) };
+    let standard = match (version.kind(), variant.kind()) {
+        (Kind::Version(1 | 6), Kind::Version(2)) => Some(GREGORIAN),
+        (Kind::Version(4), Kind::Version(2)) => None,
+        (Kind::Version(7), Kind::Version(2)) => Some(UNIX_MILLIS),
+        _ => return Ok(()),
+    };
+    // Released versions open these layouts with any epoch.
+    let is_exempt = layout.without_shard().is_positional() && !is_wide(&layout.counted());
+    if scheme.timebase == standard || is_exempt {
+        return Ok(());
+    }
+    let why = "names a UUID version that does not have this epoch and tick length; keep those of \
+               the standard, or write a layout with version 8";
+    Err(refusal(scheme, version, why))
+}

@@ -1,0 +1,90 @@
+//! The random bits and the data of a layout, which a generator's counter does not fill.
+
+use super::field::{Role, UNSET};
+use super::refine::as_unused;
+use super::{Field, Kind, Layout};
+use crate::Name;
+
+impl Layout {
+    /// The fields whose values the caller gives, with `with_field` of `Ids` or `AnyIds`.
+    ///
+    /// These are the fields of [`Kind::Data`], if the layout also has a tick and a node id.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_core::layout::Layout;
+    ///
+    /// let layout: Layout = "tick=41:node=6:sequence=6:kind(data)=2:shard(data)=8".parse()?;
+    /// assert!(layout.data_fields().map(|field| field.max()).eq([3, 255]));
+    /// # Ok::<(), idgen_core::layout::LayoutError>(())
+    /// ```
+    pub fn data_fields(&self) -> impl Iterator<Item = &Field> {
+        let is_leased = self.tick_bits() > 0 && self.node_bits() > 0;
+        self.fields().iter().filter(move |field| is_leased && field.kind == Kind::Data)
+    }
+
+    /// The same layout with all random bits and data always 0.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_payload(&self) -> Self {
+        let mut layout = *self;
+        let payload = layout.fields.iter_mut().filter(|it| it.kind.role() == Role::Payload);
+        payload.for_each(|field| *field = as_unused(*field));
+        layout
+    }
+
+    /// The highest field that has one of these kinds.
+    pub(crate) const fn first_of(&self, kinds: &[Kind]) -> Option<&Field> {
+        let mut fields = self.fields();
+        while let [field, lower @ ..] = fields {
+            let mut wanted = kinds;
+            while let [kind, others @ ..] = wanted {
+                // A `const fn` cannot use `==` on kinds.
+                if Name::new(kind.name()).equals(&Name::new(field.kind.name())) {
+                    return Some(field);
+                }
+                wanted = others;
+            }
+            fields = lower;
+        }
+        None
+    }
+
+    /// The bits of an id that belong to fields of this kind.
+    pub(crate) fn mask_of(&self, kind: Kind) -> u128 {
+        let fields = self.fields().iter().filter(|field| field.kind == kind);
+        fields.fold(0, |mask, field| mask | u128::from(field.max()) << field.offset)
+    }
+
+    /// Whether this layout [refines](Self::refines) `coarse` by taking a sequence from its random
+    /// bits, and has the same node id and data.
+    pub(crate) fn divides_only_random_bits_of(&self, coarse: &Self) -> bool {
+        let has_same_node = |bit: u8| self.unpack(1 << bit).node == coarse.unpack(1 << bit).node;
+        self.refines(coarse)
+            && self.mask_of(Kind::Sequence) & coarse.mask_of(Kind::Random) != 0
+            && self.mask_of(Kind::Data) == coarse.mask_of(Kind::Data)
+            && (0..self.width).all(has_same_node)
+    }
+
+    /// For a layout without a sequence: the same layout with its highest random bits as one. `None`
+    /// if that takes too many fields.
+    pub(crate) fn with_counter(&self, bits: u32) -> Option<Self> {
+        let mut left = u8::try_from(bits).ok()?;
+        let mut fields = Vec::new();
+        for mut field in self.fields().iter().copied() {
+            if field.kind.role() == Role::Payload {
+                field.low = UNSET;
+            }
+            let taken = if field.kind == Kind::Random { left.min(field.bits) } else { 0 };
+            if taken == field.bits {
+                field.kind = Kind::Sequence;
+            } else if taken > 0 {
+                fields.push(Field::new(Kind::Sequence, taken).named("counter_in_random_bits"));
+                field.bits -= taken;
+            }
+            fields.push(field);
+            left -= taken;
+        }
+        Self::try_new(self.width, &fields).ok()
+    }
+}

@@ -5,7 +5,7 @@
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 
 use idgen::prelude::*;
-use idgen_testkit::{Promise, generator, unique};
+use idgen_testkit::{any_scheme, unique};
 
 /// The bug: two threads can load the same number before either stores the next one.
 fn next_id(last: &AtomicU64) -> u64 {
@@ -20,9 +20,9 @@ fn test_the_counter() {
     unique(|| next_id(&last));
 }
 
-/// A `Generator` that reads the testkit's clock also meets clock jumps, full ticks and restarts.
+/// The generators of a scheme also meet clock jumps, full ticks and restarts. Any scheme works here.
 fn test_snowflakes() {
-    generator(Promise::PER_THREAD, |setup| setup.builder::<Snowflake>().laned());
+    any_scheme::<Snowflake>();
 }
 
 fn main() {

@@ -1,8 +1,7 @@
 //! Runs the conformance suite on the scheme and its generators.
 
-use idgen_core::IdScheme;
 use idgen_instagram::{Instagram, Sharded};
-use idgen_testkit::{Promise, generator, positional, scheme};
+use idgen_testkit::{Promise, generator, positional};
 
 #[test]
 fn instagram_conforms() {
@@ -16,14 +15,8 @@ fn a_block_of_shards_conforms() {
     generator(promise, |setup| setup.builder::<Instagram>().shared());
 }
 
-#[test]
-fn the_sharded_scheme_conforms() {
-    scheme::<Sharded>();
-}
-
-/// The line that all shards share, under any clock and through restarts.
+/// The scheme, and the line that all shards share, under any clock and through restarts.
 #[test]
 fn the_line_of_sharded_ids_conforms() {
-    let line = Sharded::LAYOUT.without_shard();
-    generator(Promise::STRICT, |setup| setup.builder::<Sharded>().refined(line).shared());
+    positional::<Sharded>();
 }

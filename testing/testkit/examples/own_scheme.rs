@@ -9,7 +9,7 @@ use idgen_core::generator::{Generator, Shared};
 use idgen_core::layout::{Field, Kind, Layout};
 use idgen_core::text::Form;
 use idgen_core::{Id, IdScheme, Timebase, UnixTime};
-use idgen_testkit::positional;
+use idgen_testkit::any_scheme;
 
 /// Receipt ids for a chain of 256 shops with 16 tills each. Time is counted in ticks of 10 ms since
 /// 2024, and each till can print 32 receipts per tick.
@@ -36,7 +36,7 @@ impl IdScheme for Receipt {
 }
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    positional::<Receipt>();
+    any_scheme::<Receipt>();
 
     let ids = Shared::<Receipt>::builder().node(12 << 4 | 3).shared()?;
     let id: Id<Receipt> = ids.generate()?;

@@ -2,58 +2,11 @@
 //! on a type-erased generator.
 
 use core::fmt;
-use std::sync::Arc;
 
-use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Generator, Lane};
+use idgen_core::generator::{ErasedGenerator, Generator};
 use idgen_core::{Id, IdScheme, Scheme, Stall};
 
-use crate::{Promise, Setup, Suite, scheme};
-
-/// Checks a scheme that has only tick, node and sequence fields, and every kind of generator that
-/// `idgen-core` makes for it: `Shared`, `Laned`, `Lane` and `ErasedGenerator`. If tick and
-/// sequence together have more than 64 bits, as in `Nano128`, that generator is `Ticked`.
-///
-/// # Panics
-/// As [`generator`].
-///
-/// # Example
-/// ```
-/// # use idgen_core::{Id, IdScheme, Timebase, UnixTime, layout::{Field, Kind, Layout}, text::Form};
-/// # struct Snowflake;
-/// # impl IdScheme for Snowflake {
-/// #     type Word = u64;
-/// #     const NAME: &'static str = "snowflake";
-/// #     const LAYOUT: Layout = Layout::new(64, &[
-/// #         Field::new(Kind::Unused, 1), Field::new(Kind::Tick, 41),
-/// #         Field::new(Kind::Node, 10), Field::new(Kind::Sequence, 12)]);
-/// #     const TIMEBASE: Option<Timebase> =
-/// #         Some(Timebase::new(UnixTime::EPOCH, core::time::Duration::from_millis(1)));
-/// #     const TEXT: Form = Form::Decimal;
-/// # }
-/// idgen_testkit::positional::<Snowflake>();
-/// ```
-pub fn positional<S: IdScheme>() {
-    scheme::<S>();
-    let sequence_bits = S::LAYOUT.sequence_bits();
-    if S::LAYOUT.tick_bits() + sequence_bits > 64 {
-        // Each call begins a new tick, and skips the rest of the previous one.
-        let max_skip = u64::MAX.unbounded_shr(64 - sequence_bits);
-        let promise = Promise { max_skip, ..Promise::STRICT };
-        return generator(promise, |setup| setup.builder::<S>().ticked());
-    }
-    generator(Promise::STRICT, |setup| setup.builder::<S>().shared());
-    generator(Promise::PER_THREAD, |setup| setup.builder::<S>().laned());
-    lane(Promise::PER_THREAD, |setup| {
-        let ids = Arc::new(setup.builder::<S>().shared()?);
-        let lanes = (0..3).map(|_| {
-            let mut lane = Lane::over(Arc::clone(&ids));
-            move || lane.try_generate()
-        });
-        Ok::<_, BuildError>(lanes.collect())
-    });
-    let value = Scheme::of::<S>();
-    erased(value, Promise::STRICT, |setup| setup.configure(Builder::of(value)).erased());
-}
+use crate::{Promise, Setup, Suite};
 
 /// Checks a generator by playing fixed and random schedules against it, and by calling it from many
 /// threads. A schedule is a list of calls, clock faults and restarts. To provoke races, the threads

@@ -16,13 +16,13 @@
 //! #         Some(Timebase::new(UnixTime::EPOCH, core::time::Duration::from_millis(1)));
 //! #     const TEXT: Form = Form::Decimal;
 //! # }
-//! idgen_testkit::positional::<Snowflake>();
+//! idgen_testkit::any_scheme::<Snowflake>();
 //! ```
 //!
 //! | to check | call |
 //! |---|---|
 //! | any function that returns ids, under threads | [`unique`] |
-//! | a scheme of tick, node and sequence, with all its generators | [`positional`] |
+//! | a scheme of any layout, with its generators | [`any_scheme`] |
 //! | a scheme's layout, bounds, text forms and times | [`scheme`] |
 //! | a generator under scripted clocks, restarts and threads | [`generator`] |
 //! | per-thread handles of a generator (lanes) | [`lane`] |
@@ -45,6 +45,7 @@
 #[doc = include_str!("../README.md")]
 pub struct Readme;
 
+mod any_scheme;
 #[cfg(feature = "dual")]
 mod backfill;
 mod checks;
@@ -75,12 +76,14 @@ mod threads;
 mod ticks;
 mod unique;
 mod vectors;
+mod views;
 mod violation;
 mod worker;
 
+pub use any_scheme::{any_scheme, positional};
 #[cfg(feature = "dual")]
 pub use backfill::{Sample, backfill_store, backfill_store_async};
-pub use conformance::{erased, generator, lane, positional, replay};
+pub use conformance::{erased, generator, lane, replay};
 pub use deadline::{Deadline, eventually};
 pub use drawn::drawn;
 pub use executor::block_on;

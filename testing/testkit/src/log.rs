@@ -25,7 +25,7 @@ struct Entry {
     tick: u64,
 }
 
-impl<T: Ord + fmt::Debug> Log<T> {
+impl<T: fmt::Debug> Log<T> {
     pub(crate) const fn new(caller: String) -> Self {
         Self { caller, ids: Vec::new(), calls: Vec::new() }
     }
@@ -41,7 +41,10 @@ impl<T: Ord + fmt::Debug> Log<T> {
     }
 
     /// Checks that no id is less than the one before it.
-    pub(crate) fn check_order(&self) -> Result<(), Violation> {
+    pub(crate) fn check_order(&self) -> Result<(), Violation>
+    where
+        T: Ord,
+    {
         for index in 1..self.ids.len() {
             let (before, id) = (&self.ids[index - 1], &self.ids[index]);
             ensure!(
@@ -66,14 +69,18 @@ impl<T: Ord + fmt::Debug> Log<T> {
 }
 
 /// Checks that all ids in these logs differ, and returns their number.
-pub(crate) fn check_distinct<T: Ord + fmt::Debug>(logs: &[Log<T>]) -> Result<usize, Violation> {
+pub(crate) fn check_distinct<T: PartialOrd + fmt::Debug>(
+    logs: &[Log<T>],
+) -> Result<usize, Violation> {
     let mut ids: Vec<&T> = Vec::new();
     for log in logs {
         ids.extend(&log.ids);
     }
     // Most logs are in order, and the stable sort only has to merge them. In a debug build, that
     // is several times faster than a hash set.
-    ids.sort();
+    ids.sort_by(|one, other| {
+        one.partial_cmp(other).unwrap_or_else(|| panic!("{one:?} and {other:?} have no order"))
+    });
     let Some(repeated) = (1..ids.len()).find(|&index| ids[index - 1] == ids[index]) else {
         return Ok(ids.len());
     };

@@ -28,7 +28,8 @@ const MAX_TIME: Duration = Duration::from_secs(10);
 /// A pass prints a [`Report`].
 ///
 /// # Panics
-/// If an id is repeated, or the function panics. The message names the two calls.
+/// If an id is repeated, or the function panics. The message names the two calls. Also if two ids have
+/// no order, such as `AnyId`s of two schemes.
 ///
 /// # Example
 /// ```
@@ -38,14 +39,14 @@ const MAX_TIME: Duration = Duration::from_secs(10);
 /// idgen_testkit::unique(|| last.fetch_add(1, Ordering::Relaxed));
 /// ```
 #[track_caller]
-pub fn unique<T: Ord + fmt::Debug + Send>(generate: impl Fn() -> T + Sync) {
+pub fn unique<T: PartialOrd + fmt::Debug + Send>(generate: impl Fn() -> T + Sync) {
     match check(&generate) {
         Ok(report) => report.print(),
         Err(violation) => panic!("{violation}"),
     }
 }
 
-fn check<T: Ord + fmt::Debug + Send>(
+fn check<T: PartialOrd + fmt::Debug + Send>(
     generate: &(impl Fn() -> T + Sync),
 ) -> Result<Report, Violation> {
     let mut threads: Vec<_> =

@@ -1,0 +1,113 @@
+//! Chooses the checks for a scheme from its layout.
+
+use std::sync::Arc;
+
+use idgen_core::blueprint::{Blueprint, Method};
+use idgen_core::catalog::Settings;
+use idgen_core::generator::{BuildError, Builder, ErasedGenerator, Lane};
+use idgen_core::layout::Layout;
+use idgen_core::{IdScheme, Scheme};
+
+use crate::views::{AsType, WithoutPayload};
+use crate::{Promise, drawn, erased, generator, lane, scheme};
+
+/// Checks a scheme, and the generators that idgen makes for its layout.
+///
+/// | the layout has | the checks, after those of [`scheme`] |
+/// |---|---|
+/// | ticks, and neither random bits nor data | [`generator`], [`lane`] and [`erased`], for each kind of generator |
+/// | time, a node id, and random bits or data | [`erased`], with all random bits and data 0 |
+/// | time and random bits | the same for one generator, and [`drawn`] for independent ones |
+/// | only random bits | [`drawn`] |
+///
+/// # Panics
+/// If no generator suits the layout, or as [`generator`]. If the ids rely on too few random bits, the
+/// check can find a repeated id.
+///
+/// # Example
+/// ```
+/// idgen_testkit::any_scheme::<idgen_snowflake::Snowflake>();
+/// ```
+pub fn any_scheme<S: IdScheme>() {
+    scheme::<S>();
+    let blueprint = Blueprint::of::<S>().unwrap_or_else(|error| {
+        panic!("{error}\n  `idgen_testkit::scheme` checks a scheme that has no generator")
+    });
+    blueprint.warnings().iter().for_each(|warning| eprintln!("{warning}"));
+    match blueprint.method() {
+        Method::Shared | Method::Ticked | Method::Timeless => {
+            typed_generators::<S>(&blueprint);
+            without_payload::<S>(&blueprint);
+            // A UUIDv6 has a node id, but its usual generator draws those bits.
+            if Method::of(&with_layout::<S>(S::LINE)) == Ok(Method::Tailed) {
+                independent_generators::<S>(S::LINE);
+            }
+        }
+        Method::WithPayload => without_payload::<S>(&blueprint),
+        Method::Tailed => {
+            without_payload::<S>(&blueprint);
+            independent_generators::<S>(*blueprint.line());
+        }
+        Method::Drawn => {
+            drawn(None, |_| blueprint.generator(&Settings::default()).map(AsType::<S>::new));
+        }
+    }
+}
+
+/// Another name for [`any_scheme`].
+///
+/// # Panics
+/// As that function.
+pub fn positional<S: IdScheme>() {
+    any_scheme::<S>();
+}
+
+/// Checks `Shared`, `Laned` and `Lane`, or else `Ticked`.
+fn typed_generators<S: IdScheme>(blueprint: &Blueprint) {
+    if is_ticked(blueprint) {
+        return generator(promise(blueprint), |setup| setup.builder::<S>().ticked());
+    }
+    generator(Promise::STRICT, |setup| setup.builder::<S>().shared());
+    generator(Promise::PER_THREAD, |setup| setup.builder::<S>().laned());
+    lane(Promise::PER_THREAD, |setup| {
+        let ids = Arc::new(setup.builder::<S>().shared()?);
+        let lanes = (0..3).map(|_| {
+            let mut lane = Lane::over(Arc::clone(&ids));
+            move || lane.try_generate()
+        });
+        Ok::<_, BuildError>(lanes.collect())
+    });
+}
+
+/// Checks the generator of `AnyIds`. Random bits could hide a repeated tick and sequence.
+fn without_payload<S: IdScheme>(blueprint: &Blueprint) {
+    let line = blueprint.line();
+    erased(with_layout::<S>(line.without_payload()), promise(blueprint), |setup| {
+        let ids = blueprint.generator_from(setup.configure(Builder::of(Scheme::of::<S>())));
+        ids.map(|ids| Box::new(WithoutPayload::new(ids, line)) as Box<dyn ErasedGenerator>)
+    });
+}
+
+fn independent_generators<S: IdScheme>(line: Layout) {
+    drawn(None, |ticks| Builder::<S>::over(ticks).refined(line).tailed());
+}
+
+fn promise(blueprint: &Blueprint) -> Promise {
+    let in_a_tick = 1 << blueprint.line().sequence_bits();
+    let max_skip = match blueprint.method() {
+        // Each tick begins at a random number in the lower half of the sequence.
+        Method::Tailed => in_a_tick / 2,
+        _ if is_ticked(blueprint) => in_a_tick - 1,
+        _ => 0,
+    };
+    Promise { max_skip, ..Promise::STRICT }
+}
+
+/// Whether each call begins a new tick, and skips the rest of the previous one.
+fn is_ticked(blueprint: &Blueprint) -> bool {
+    blueprint.counted() != *blueprint.line()
+}
+
+fn with_layout<S: IdScheme>(layout: Layout) -> Scheme {
+    Scheme { layout, ..Scheme::of::<S>() }
+}

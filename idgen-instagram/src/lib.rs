@@ -69,6 +69,9 @@ mod stride;
 
 #[cfg(feature = "router")]
 pub use host::{AcceptError, Handover, Host, HostError};
+/// The generators and the ids, for a program that depends on this crate alone.
+#[doc(no_inline)]
+pub use idgen_core;
 pub use instagram::Instagram;
 #[cfg(feature = "router")]
 pub use plan::{Change, Move, Plan};

@@ -41,6 +41,9 @@ pub mod others;
 mod presets;
 mod snowflake;
 
+/// The generators and the ids, for a program that depends on this crate alone.
+#[doc(no_inline)]
+pub use idgen_core;
 pub use presets::{Baidu, Discord, Js53, Leaf, Mastodon, Twitter};
 pub use snowflake::Snowflake;
 

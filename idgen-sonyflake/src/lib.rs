@@ -43,6 +43,9 @@ mod machine;
 mod settings;
 mod sonyflake;
 
+/// The generators and the ids, for a program that depends on this crate alone.
+#[doc(no_inline)]
+pub use idgen_core;
 #[cfg(feature = "private-ip")]
 pub use machine::{PrivateIpError, private_ipv4};
 pub use machine::{PublicAddressError, machine_id_from_private_ipv4};

@@ -83,9 +83,9 @@ impl fmt::Display for ObserveError {
         match self {
             Self::Ahead { remote, now, max_drift } => write!(
                 f,
-                "the observed tick {remote} is {} ahead of this clock (now {now}), but the limit \
-                 is {max_drift}; check the time service of both machines, or build the clock with \
-                 a greater max_drift",
+                "the observed tick {remote} is {} ticks ahead of this clock (now {now}), but the \
+                 limit is {max_drift} ticks (a tick of hlc is 1 ms); check the time service of \
+                 both machines, or build the clock with a greater max_drift",
                 remote - now
             ),
             Self::Leap { remote, next, max_leap } => write!(

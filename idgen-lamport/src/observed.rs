@@ -23,11 +23,23 @@ pub struct Observed {
 }
 
 impl Observed {
+    /// In a `const` block, keeps `observe` from compiling for the wrong scheme.
+    ///
+    /// # Panics
+    /// Unless the scheme's ids have a causal order.
+    pub const fn assert_causal<S: IdScheme>() {
+        assert!(
+            is_causal(&S::LAYOUT),
+            "`observe` needs a logical clock: use the scheme `Lamport` or `Hlc`, or a layout of \
+             tick, sequence and node id in this order"
+        );
+    }
+
     /// Takes an id apart. This does not compile unless the scheme's ids have a causal order.
     #[must_use]
     #[inline]
     pub fn of<S: IdScheme>(remote: Id<S>) -> Self {
-        const { assert!(is_causal(&S::LAYOUT), "causal ids need tick, sequence, then node") };
+        const { Self::assert_causal::<S>() };
         let Parts { tick, sequence, .. } = remote.parts();
         let sequence_bits = const { S::LAYOUT.sequence_bits() };
         Self { tick, sequence, sequence_bits, has_time: S::TIMEBASE.is_some() }

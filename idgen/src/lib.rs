@@ -275,6 +275,7 @@ mod connect;
 pub mod gossip;
 #[cfg(feature = "lease")]
 mod ids;
+mod maker;
 #[cfg(feature = "lease")]
 mod node_variable;
 #[cfg(feature = "lease")]
@@ -380,6 +381,7 @@ pub use idgen_uuid as uuid;
 #[doc = include_str!("../../docs/reference/schemes/nano128.md")]
 #[doc = include_str!("../../docs/reference/schemes/lamport.md")]
 #[doc = include_str!("../../docs/reference/schemes/hlc.md")]
+#[doc = include_str!("../../docs/guides/own-scheme.md")]
 pub struct SchemePages;
 
 /// Runs the example in the page on monitoring as a doctest.

@@ -1,10 +1,12 @@
-//! `Recipe`: a scheme with its settings. It decides which kind of generator the scheme needs.
+//! `Recipe`: a scheme with its settings.
 
 use idgen_core::Scheme;
+use idgen_core::blueprint::Method;
 use idgen_core::catalog::{Entry, Settings};
-use idgen_core::generator::{AnyGenerator, BuildError, Builder, ErasedGenerator, Start};
+use idgen_core::generator::{AnyGenerator, BuildError, ErasedGenerator, Start};
 use idgen_core::succession::Succession;
 
+use crate::maker::Maker;
 use crate::schemes::built_in;
 
 /// A scheme that is chosen at run time, with the settings of its generator.
@@ -52,7 +54,8 @@ impl Recipe {
     /// rely on random bits, and need no store.
     #[must_use]
     pub fn needs_node(&self) -> bool {
-        self.settings.node.is_some() || self.own_entry().is_none_or(Entry::needs_node)
+        self.settings.node.is_some()
+            || Maker::new(&self.scheme).ok().is_none_or(|it| it.needs_lease())
     }
 
     /// Checks the settings by building a generator and dropping it unused. The check waits for
@@ -60,9 +63,9 @@ impl Recipe {
     ///
     /// # Errors
     /// If a setting does not fit the scheme, the current time is outside the scheme's, or its ids need
-    /// a shard.
+    /// data, such as a shard.
     pub fn check(&self) -> Result<(), BuildError> {
-        refuse_shard(&self.scheme)?;
+        self.scheme.refuse_data()?;
         self.check_settings()
     }
 
@@ -70,17 +73,18 @@ impl Recipe {
     ///
     /// # Errors
     /// If the node id is missing, the current time is before the epoch or after the last tick, or the
-    /// ids need a shard.
+    /// ids need data, such as a shard.
     pub fn generator(&self) -> Result<Box<dyn ErasedGenerator>, BuildError> {
-        refuse_shard(&self.scheme)?;
+        self.scheme.refuse_data()?;
         self.build(&self.settings).map(|generator| Box::new(generator) as _)
     }
 
     /// Returns the scheme's catalog entry if the scheme needs a special kind of generator, which
-    /// only that entry can build. Returns `None` if [`Builder::of`] can build the generator.
+    /// only that entry can build. Returns `None` if the layout decides the generator.
     #[must_use]
     pub fn entry(&self) -> Option<&'static Entry> {
-        self.own_entry().filter(|_| !is_plain(&self.scheme))
+        let Ok(Maker::Catalog(entry)) = Maker::new(&self.scheme) else { return None };
+        (Method::of(&self.scheme) != Ok(Method::Shared)).then_some(entry)
     }
 
     /// When the scheme replaced its predecessor, if it has one.
@@ -88,7 +92,7 @@ impl Recipe {
         self.succession.map(|both| both.change())
     }
 
-    /// [`check`](Self::check) for a handle, which can take a shard.
+    /// [`check`](Self::check) for a handle, which can take data.
     pub(crate) fn check_settings(&self) -> Result<(), BuildError> {
         let mut settings = self.settings;
         if self.needs_node() {
@@ -98,60 +102,16 @@ impl Recipe {
         self.build(&settings).map(drop)
     }
 
-    /// If the layout has a field for the caller's shard, the generator leaves it 0.
-    pub(crate) fn build(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {
-        // The settings may come from a lease that the caller has set up without the recipe.
+    /// Adds the recipe's demands to settings, which may come from a lease that the caller has set up
+    /// without the recipe.
+    pub(crate) fn completed(&self, settings: &Settings) -> Settings {
         let mut settings = *settings;
         settings.not_before = settings.not_before.max(self.settings.not_before).max(self.since());
         settings.spread |= self.settings.spread;
-        let settings = &settings;
-        let own = self.own_entry().and_then(|entry| entry.any_generator(settings));
-        own.unwrap_or_else(|| {
-            let builder = Builder::of(self.scheme).settings(settings);
-            match self.scheme.layout.shard_field() {
-                Some(_) => builder.refined(self.scheme.layout.without_shard()).any(),
-                None => builder.any(),
-            }
-        })
+        settings
     }
 
-    /// Like `build`, but for the scheme of a lease, which may have followed a change of the layout.
-    #[cfg(feature = "lease")]
-    pub(crate) fn build_for(
-        &self,
-        scheme: &Scheme,
-        settings: &Settings,
-    ) -> Result<AnyGenerator, BuildError> {
-        if (scheme.layout, scheme.timebase) == (self.scheme.layout, self.scheme.timebase) {
-            return self.build(settings);
-        }
-        // A handle keeps the shard's field of its start.
-        let has_shard = |scheme: &Scheme| scheme.layout.shard_field().is_some();
-        if self.entry().is_some() || has_shard(&self.scheme) || has_shard(scheme) {
-            let setting = "another layout";
-            return Err(BuildError::NoSetting { scheme: self.scheme.name, setting });
-        }
-        let mut next = Self::of(*scheme);
-        next.settings.spread = self.settings.spread;
-        next.build(settings)
+    fn build(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {
+        Maker::new(&self.scheme)?.generator(&self.completed(settings))
     }
-
-    pub(crate) fn own_entry(&self) -> Option<&'static Entry> {
-        built_in().find(|entry| entry.generates() && entry.scheme == self.scheme)
-    }
-}
-
-/// Fails if each id needs a shard, because only the handles take one.
-pub(crate) fn refuse_shard(scheme: &Scheme) -> Result<(), BuildError> {
-    match scheme.layout.shard_field() {
-        Some(_) => Err(BuildError::NoShard { scheme: scheme.name }),
-        None => Ok(()),
-    }
-}
-
-/// Whether the scheme's ids consist of a time, a node id and a sequence that one counter can hold.
-pub(crate) fn is_plain(scheme: &Scheme) -> bool {
-    scheme.timebase.is_some()
-        && scheme.layout.is_positional()
-        && scheme.layout.tick_bits() + scheme.layout.sequence_bits() <= u64::BITS
 }

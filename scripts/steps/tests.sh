@@ -52,6 +52,8 @@ step_lease() {
         bash -c 'mount -t tmpfs -o size=256k tmpfs "$0" && IDGEN_TEST_DISK=$0 "$@"' "$disk")
     tests fleet/lease --ignored disks::
     within=()
+    tests idgen --ignored ids::jumps::
+    if ((thorough)); then tests idgen --ignored ids::own::; fi
     IDGEN_TEST_LEASE_IDS=${IDGEN_TEST_LEASE_IDS:-$(form 100000 5000000)} \
         IDGEN_TEST_LEASE_KILLS=${IDGEN_TEST_LEASE_KILLS:-$(form 16 100)} \
         tests programs/cli never_twice:: "$(form --ignored --include-ignored)" --nocapture --test-threads 1

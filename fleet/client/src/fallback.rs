@@ -37,7 +37,8 @@ impl Unstarted {
         store: impl Store + 'static,
     ) -> Result<Self, Error> {
         if scheme.layout.payload_bits() > 0 {
-            let problem = "ids have random bits and need no leased fallback; generate them locally";
+            let problem =
+                "ids have random bits or data, which no fallback fills; make them with Ids";
             return Err(Error::Setting(format!("{} {problem}", scheme.name)));
         }
         let name = Name::try_new(namespace)

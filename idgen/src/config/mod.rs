@@ -17,8 +17,11 @@
 //! max-wait = "1s"                   # how long a call may wait for an id
 //! ```
 //!
-//! Some schemes, such as `uuid-v7`, need a special kind of generator. `like` can name these schemes
-//! too, but `[scheme]` must then have no other key.
+//! If `[scheme]` has only the key `like`, the file gets that scheme's own generator. If it changes
+//! anything, even the name, the layout decides how the ids are made. So a renamed `hlc` takes a
+//! lease, and needs `max-drift = "500ms"` to keep its drift.
+//!
+//! A layout of only random bits needs neither `epoch` nor `tick`, and nor does one like `lamport`.
 //!
 //! If the scheme is a [successor](crate::succession), a third table describes the old scheme.
 //! `idgen plan --successor-of` writes it.
@@ -46,9 +49,9 @@ pub use value::parse_window;
 pub use value::{parse_duration, parse_epoch, parse_instant};
 
 use idgen_core::Timebase;
+use idgen_core::blueprint::Blueprint;
 use idgen_core::catalog::Settings;
 use idgen_core::clock::{Clock, SystemClock};
-use idgen_core::generator::BuildError;
 use idgen_core::layout::{Dressing, DressingError, Layout};
 use read::Draft;
 
@@ -140,13 +143,17 @@ fn checked(text: &str, checks_time: bool) -> Result<Validated, ConfigError> {
 /// are skipped.
 fn check_together(draft: &Draft, settings: &Settings, checks_time: bool, faults: &mut Vec<Fault>) {
     let Draft { name, layout: Some(layout), timebase, .. } = draft else { return };
-    if !layout.is_positional() {
-        let error = BuildError::NotPositional { scheme: *name };
-        faults.push(Fault::new("scheme.layout", error, "layout = \"41:10:12\""));
-        return;
+    let blueprint = match draft.finished().map(Blueprint::new).transpose() {
+        Ok(blueprint) => blueprint,
+        Err(error) => {
+            return faults.push(Fault::new("scheme.layout", error, "layout = \"41:10:12\""));
+        }
+    };
+    if let Some(Err(error)) = blueprint.map(|it| it.refuse_unused(settings)) {
+        return faults.push(Fault::new("generator", error, "[generator]"));
     }
     let node = settings.node.unwrap_or(0); // every block size can start at 0
-    let counted = layout.counted();
+    let counted = blueprint.map_or_else(|| layout.counted(), |it| it.counted());
     let dressed = if layout.width() == 64 {
         Dressing::<u64>::new(&counted, node, settings.block_bits).map(|dressing| dressing.axis())
     } else {
@@ -154,7 +161,7 @@ fn check_together(draft: &Draft, settings: &Settings, checks_time: bool, faults:
     };
     match dressed {
         Ok(axis) => {
-            if let Some(base) = timebase.filter(|_| checks_time) {
+            if let Some(base) = timebase.filter(|_| checks_time && layout.tick_bits() > 0) {
                 check_time(layout, &base, axis.end_tick(), faults);
             }
         }

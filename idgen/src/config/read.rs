@@ -77,13 +77,16 @@ pub(super) struct Draft {
     pub(super) name: Name,
     pub(super) layout: Option<Layout>,
     pub(super) timebase: Option<Timebase>,
+    /// Whether the scheme needs a timebase, or was given one.
+    has_time: bool,
     pub(super) text: Form,
 }
 
 impl Draft {
     pub(super) fn finished(&self) -> Option<Scheme> {
-        let Self { name, layout, timebase, text } = *self;
-        Some(Scheme { name, layout: layout?, timebase: Some(timebase?), text })
+        let Self { name, layout, timebase, has_time, text } = *self;
+        let timebase = if has_time { Some(timebase?) } else { None };
+        Some(Scheme { name, layout: layout?, timebase, text })
     }
 }
 
@@ -116,12 +119,19 @@ pub(super) fn scheme(document: &Table, table: &str, faults: &mut Faults) -> Opti
     let epoch = epoch.or(base.filter(|_| absent(&["epoch"])).map(|base| base.epoch()));
     let tick = tick.or(base.filter(|_| absent(&["tick"])).map(|base| base.tick()));
     section.require(layout.is_some(), "layout", LAYOUT_EXAMPLE, faults);
-    section.require(epoch.is_some(), "epoch", EPOCH_EXAMPLE, faults);
-    section.require(tick.is_some(), "tick", "tick = \"1ms\"", faults);
+    // Ticks stand for time, unless they count events as in the scheme of `like`.
+    let counts_events = like.is_some_and(|it| it.timebase.is_none() && it.layout.tick_bits() > 0);
+    let has_ticks = layout.is_none_or(|layout| layout.tick_bits() > 0);
+    let has_time = (has_ticks && !counts_events) || !absent(&["epoch", "tick"]);
+    if has_time {
+        section.require(epoch.is_some(), "epoch", EPOCH_EXAMPLE, faults);
+        section.require(tick.is_some(), "tick", "tick = \"1ms\"", faults);
+    }
     Some(Draft {
         name: name.or_else(|| like.map(|scheme| scheme.name)).unwrap_or(Name::new("custom")),
         layout,
         timebase: epoch.zip(tick).and_then(|(epoch, tick)| timebase(&section, epoch, tick, faults)),
+        has_time,
         text: text.or_else(|| like.map(|scheme| scheme.text)).unwrap_or(Form::Decimal),
     })
 }

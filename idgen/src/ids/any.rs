@@ -1,11 +1,10 @@
 //! `AnyIds`: the handle for a scheme that is chosen at run time.
 
+pub(super) mod data;
 pub(super) mod engine;
 mod opening;
-mod shards;
 
 use std::fmt;
-use std::sync::Arc;
 use std::time::Duration;
 
 use idgen_core::clock::Gap;
@@ -16,11 +15,9 @@ use idgen_core::succession::Succession;
 use idgen_core::{FillError, GenerateError, ParseIdError, Scheme, Stall};
 use idgen_lease::{Health, Leased, ReserveHealth};
 
+use self::data::Data;
 use self::engine::Engine;
-use self::shards::{Shards, add_shard};
 use super::any_id::{AnyId, interned};
-use super::repeatable::Repeatable;
-use super::tasks::Tasks;
 use super::{clock, installed};
 
 /// Makes ids of a scheme that is chosen at run time. In all else it works as [`Ids`](crate::Ids)
@@ -51,8 +48,8 @@ pub struct AnyIds {
     pub(super) engine: Engine,
     /// The scheme at the start.
     scheme: &'static Scheme,
-    /// `None` unless each id needs a shard from the caller.
-    shards: Option<Shards>,
+    /// `None` unless each id needs data from the caller.
+    data: Option<Data>,
 }
 
 impl AnyIds {
@@ -74,8 +71,8 @@ impl AnyIds {
     /// # Errors
     /// As for [`generate`](Self::generate).
     pub async fn generate_async(&self) -> Result<AnyId, GenerateError> {
-        let shard = self.own_shard().map_err(|stall| self.refused(stall))?;
-        Ok(self.id(self.engine.word_async().await? | shard))
+        let values = self.values().map_err(|_| self.missing_value())?;
+        Ok(self.id(values.put_into(self.engine.word_async().await?)))
     }
 
     /// Returns the next id, without waiting.
@@ -110,9 +107,9 @@ impl AnyIds {
     /// # Errors
     /// As for [`generate_batch`](Self::generate_batch).
     pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
-        let shard = self.own_shard().map_err(|stall| self.refused_batch(stall, out.len()))?;
+        let values = self.values().map_err(|_| self.refused_batch(out.len()))?;
         let filled = self.engine.fill_async(out).await;
-        add_shard(out, shard);
+        values.put_into_all(out);
         filled
     }
 
@@ -124,9 +121,9 @@ impl AnyIds {
         out: &mut [u128],
         max_wait: impl Fn(Stall) -> Duration,
     ) -> Result<usize, GenerateError> {
-        let shard = self.own_shard().map_err(|stall| self.refused(stall))?;
+        let values = self.values().map_err(|_| self.missing_value())?;
         let made = self.engine.fill_part_async(out, max_wait).await?;
-        add_shard(&mut out[..made], shard);
+        values.put_into_all(&mut out[..made]);
         Ok(made)
     }
 
@@ -247,55 +244,22 @@ impl AnyIds {
     #[must_use]
     #[inline(always)]
     pub fn try_generate_word_now(&self) -> Option<u128> {
-        if self.shards.is_some() {
+        if self.data.is_some() {
             cold_path();
             return None;
         }
         self.engine.try_word_now()
     }
 
-    pub(super) fn leased(leased: Leased<AnyGenerator>) -> Self {
-        Self::new(interned(leased.scheme()), Engine::Leased(leased))
-    }
-
-    pub(super) fn unleased(generator: AnyGenerator, wait: Option<Duration>) -> Self {
-        Self::unleased_with(generator, wait, None)
-    }
-
-    pub(super) fn repeatable(scheme: Scheme, seed: u64) -> Self {
-        let repeatable = Repeatable::new(scheme, seed);
-        let generator: Box<dyn ErasedGenerator> = Box::new(repeatable.clone());
-        Self::unleased_with(generator.into(), None, Some(repeatable.into()))
-    }
-
-    fn unleased_with(
-        generator: AnyGenerator,
-        wait: Option<Duration>,
-        repeatable: Option<Arc<Repeatable>>,
-    ) -> Self {
-        let scheme = interned(generator.scheme());
-        let tasks = Tasks::new(scheme, wait).into();
-        Self::new(scheme, Engine::Unleased { generator: generator.into(), tasks, repeatable })
-    }
-
-    fn new(scheme: &'static Scheme, engine: Engine) -> Self {
-        Self { engine, scheme, shards: Shards::of(scheme) }
-    }
-
     #[cold]
     #[inline(never)]
     pub(super) fn wait_for_word(&self) -> Result<u128, GenerateError> {
-        let shard = self.own_shard().map_err(|stall| self.refused(stall))?;
-        Ok(self.engine.word()? | shard)
+        let values = self.values().map_err(|_| self.missing_value())?;
+        Ok(values.put_into(self.engine.word()?))
     }
 
-    #[cold]
-    fn refused(&self, stall: Stall) -> GenerateError {
-        GenerateError::from_stall(self.scheme.name, stall, Duration::ZERO)
-    }
-
-    fn refused_batch(&self, stall: Stall, asked: usize) -> FillError {
-        FillError::new(0, asked, self.refused(stall))
+    fn refused_batch(&self, asked: usize) -> FillError {
+        FillError::new(0, asked, self.missing_value())
     }
 
     #[inline(always)]
@@ -325,24 +289,24 @@ impl ErasedGenerator for AnyIds {
 
     #[inline]
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
-        let shard = self.own_shard()?;
+        let values = self.values()?;
         let made = self.engine.try_fill(out)?;
-        add_shard(&mut out[..made], shard);
+        values.put_into_all(&mut out[..made]);
         Ok(made)
     }
 
     #[inline]
     fn fill_words(&self, out: &mut [u128]) -> Result<(), FillError> {
-        let shard = self.own_shard().map_err(|stall| self.refused_batch(stall, out.len()))?;
+        let values = self.values().map_err(|_| self.refused_batch(out.len()))?;
         let filled = self.engine.fill(out);
-        add_shard(out, shard);
+        values.put_into_all(out);
         filled
     }
 
     #[inline(always)]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        let shard = self.own_shard()?;
-        Ok(self.engine.try_word()? | shard)
+        let values = self.values()?;
+        Ok(values.put_into(self.engine.try_word()?))
     }
 
     #[inline(always)]

@@ -92,7 +92,8 @@ impl Hash for AnyId {
 /// Ids of different schemes have no order.
 impl PartialOrd for AnyId {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        (self.scheme == other.scheme).then(|| self.word.cmp(&other.word))
+        let is_alike = std::ptr::eq(self.scheme, other.scheme) || self.scheme == other.scheme;
+        is_alike.then(|| self.word.cmp(&other.word))
     }
 }
 

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use idgen_core::Name;
 use idgen_core::catalog::Setting;
-use idgen_lease::Lease;
 
+use super::opening::Opening;
 use super::setup;
 use crate::node_variable::assigned_node;
-use crate::{OpenError, Place, Recipe};
+use crate::{OpenError, Place};
 
 /// Opens the handle `H` with settings. [`Ids::builder`](crate::Ids::builder) and
 /// [`AnyIds::builder`](crate::AnyIds::builder) make it.
@@ -57,12 +57,6 @@ pub(super) enum Origin<'a> {
     Place(Box<Place>),
 }
 
-/// What a handle starts with. Without a lease, its ids rely on random bits.
-pub(super) struct Opening {
-    pub(super) recipe: Recipe,
-    pub(super) lease: Option<Lease>,
-}
-
 impl<H> IdsBuilder<H> {
     pub(super) fn new(scheme: &str) -> Self {
         Self { scheme: scheme.into(), choices: Choices::default(), handle: PhantomData }
@@ -106,14 +100,13 @@ impl<H> IdsBuilder<H> {
 }
 
 impl Choices {
-    /// Applies the settings to the recipe, and makes its lease. `needs_node` says whether the scheme needs
-    /// a node id even if it is given none.
-    pub(super) fn opening(
+    /// Applies the settings to the recipe, and makes its lease if it needs one.
+    pub(super) fn apply(
         &self,
-        mut recipe: Recipe,
-        needs_node: bool,
+        mut opening: Opening,
         origin: Origin<'_>,
     ) -> Result<Opening, OpenError> {
+        let recipe = &mut opening.recipe;
         let settings = &mut recipe.settings;
         settings.node = self.node.or(settings.node);
         settings.max_wait = self.max_wait.or(settings.max_wait);
@@ -123,9 +116,9 @@ impl Choices {
             settings.refuse(recipe.scheme.name, &[Setting::MaxDrift])?;
         }
         let namespace = self.namespace.as_deref().map(namespace).transpose()?;
-        if !needs_node && settings.node.is_none() {
+        if !opening.maker.needs_lease() && settings.node.is_none() {
             return match namespace {
-                None => Ok(Opening { recipe, lease: None }),
+                None => Ok(opening),
                 Some(_) => Err(OpenError::Setting(format!(
                     "{} ids have no leased node id, and so no namespace; leave it out",
                     recipe.scheme.name
@@ -137,13 +130,13 @@ impl Choices {
                 if self.node.is_none() {
                     settings.node = assigned_node(recipe.scheme)?.or(settings.node);
                 }
-                setup::lease_from_env(recipe)?
+                setup::lease_from_env(*recipe)?
             }
-            Origin::Text(store) => setup::lease(recipe, Place::at(store)?)?,
-            Origin::Place(place) => setup::lease(recipe, *place)?,
+            Origin::Text(store) => setup::lease(*recipe, Place::at(store)?)?,
+            Origin::Place(place) => setup::lease(*recipe, *place)?,
         };
         let realm = namespace.map_or(*lease.realm(), |name| lease.realm().named(name));
-        Ok(Opening { recipe, lease: Some(lease.in_realm(realm)) })
+        Ok(opening.with_lease(lease.in_realm(realm)))
     }
 }
 

@@ -13,6 +13,10 @@ impl<S: IdScheme> Handle for Ids<S> {
         self.for_shard(shard)
     }
 
+    fn with_value(&self, field: &str, value: u64) -> Result<Self, GenerateError> {
+        self.with_field(field, value)
+    }
+
     fn try_issue(&self) -> Result<Id<S>, Stall> {
         self.try_generate()
     }
@@ -32,6 +36,10 @@ impl<S: IdScheme> Handle for Ids<S> {
 impl Handle for AnyIds {
     fn in_shard(&self, shard: u64) -> Result<Self, GenerateError> {
         self.for_shard(shard)
+    }
+
+    fn with_value(&self, field: &str, value: u64) -> Result<Self, GenerateError> {
+        self.with_field(field, value)
     }
 
     fn try_issue(&self) -> Result<AnyId, Stall> {

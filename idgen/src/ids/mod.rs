@@ -6,11 +6,14 @@ mod builder;
 mod clock;
 #[cfg(feature = "dual")]
 mod dual;
+#[cfg(feature = "lamport")]
+mod hybrid_clock;
 mod installed;
 #[cfg(feature = "metrics")]
 mod metered;
 #[cfg(feature = "lamport")]
 mod observing;
+mod opening;
 #[cfg(feature = "lamport")]
 mod random_node;
 mod reading;

@@ -6,7 +6,7 @@ use idgen_lamport::{Hlc, Lamport, LogicalClock, ObserveError, Observed};
 use idgen_lease::Leased;
 
 use super::any::AnyIds;
-use super::any::engine::Engine;
+use super::any::engine::{Engine, Observer};
 use super::any_id::AnyId;
 use super::typed::{self, Ids};
 
@@ -14,8 +14,11 @@ impl<S: IdScheme> Ids<S> {
     /// Tells the clock about an id from another process. Every later id of this handle and its clones is
     /// greater, also in a forked child and after a change of the node id.
     ///
-    /// This is for `Lamport` and `Hlc`. It does not compile if the scheme's ids have no causal order. The
-    /// promise survives a restart only if the handle has made an id since, and has a lease.
+    /// This is for `Lamport` and `Hlc`. It does not compile if the scheme's ids have no causal order.
+    ///
+    /// A restarted process usually gets another node id, whose counter can be lower. So after opening,
+    /// observe the greatest id that the app has stored. With a fixed node id and a lease, the handle
+    /// continues after its own earlier ids by itself.
     ///
     /// The call works in memory. If the id lies beyond the lease's window, the next id waits for a later
     /// one. Only if a Lamport counter is ahead of the store's clock does the call wait for the store, to
@@ -37,6 +40,8 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     #[inline]
     pub fn observe(&self, remote: Id<S>) -> Result<(), ObserveError> {
+        // Here the compiler's error shows the caller's line.
+        const { Observed::assert_causal::<S>() };
         match &self.0 {
             typed::Engine::Plain(leased) => observe_leased(leased, Observed::of(remote)),
             typed::Engine::Other(ids) => observe(&ids.engine, Observed::of(remote)),
@@ -76,10 +81,11 @@ fn is_logical_clock(scheme: &Scheme) -> bool {
 fn observe(engine: &Engine, remote: Observed) -> Result<(), ObserveError> {
     match engine {
         Engine::Leased(leased) => observe_leased(leased, remote),
-        Engine::Unleased { repeatable: Some(ids), .. } => {
+        Engine::Unleased { observer: Observer::Repeatable(ids), .. } => {
             ids.skip_past(remote.tick, remote.sequence);
             Ok(())
         }
+        Engine::Unleased { observer: Observer::Hybrid(line), .. } => line.observe(remote),
         Engine::Unleased { generator, .. } => match generator.windowed() {
             Some(line) if remote.position(line) < line.floor() => Ok(()),
             Some(line) => remote.raise(line),

@@ -3,42 +3,77 @@
 //! **Invariant:** each process, and each copy of a restored snapshot, draws a node id of its own. All of
 //! them go on from the line that they have inherited, so they keep what was observed.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use idgen_core::clock::{ProcessClock, Ticker};
 use idgen_core::generator::{BuildError, ErasedGenerator, Shared, Start};
 use idgen_core::random::{RandomSource, SystemRandom};
 use idgen_core::{FillError, Scheme, Stall, Window, Windowed, Word};
 use idgen_fork::{ForkCell, Restore};
-use idgen_lamport::Hlc;
+use idgen_lamport::{Hlc, ObserveError, Observed};
 
+use super::hybrid_clock::HybridTicks;
 use crate::Recipe;
 
 pub(super) struct RandomNode {
-    /// Makes ids with the node id 0. A fork or a restore revokes its window.
-    clock: Shared<Hlc>,
+    pub(super) clock: HybridLine,
     /// The node id, or 0 until this process has drawn one. It guards no other memory.
     node: ForkCell,
+}
+
+/// Makes ids with the node id 0. A fork or a restore revokes its window. Clones share the line.
+#[derive(Clone)]
+pub(super) struct HybridLine(Arc<Shared<Hlc, HybridTicks>>);
+
+impl HybridLine {
+    #[inline]
+    pub(super) fn observe(&self, remote: Observed) -> Result<(), ObserveError> {
+        let line = self.with_window().line();
+        if remote.position(line) < Windowed::floor(line) { Ok(()) } else { self.raise(remote) }
+    }
+
+    /// An id that seems too far ahead may confirm a jump of wall time.
+    fn raise(&self, remote: Observed) -> Result<(), ObserveError> {
+        let line = self.0.line();
+        match remote.raise(line) {
+            Err(ObserveError::Ahead { max_drift, .. }) if ProcessClock::global().lets_follow() => {
+                line.ticks().own.confirm(remote.tick, max_drift);
+                remote.raise(line)
+            }
+            raised => raised,
+        }
+    }
+
+    #[inline]
+    fn with_window(&self) -> &Shared<Hlc, HybridTicks> {
+        if self.0.line().window_end() == 0 {
+            self.0.line().restore();
+        }
+        &self.0
+    }
 }
 
 impl RandomNode {
     /// Returns `None` unless the recipe is for `Hlc`, and has neither a node id nor a window.
     pub(super) fn of(Recipe { scheme, settings, .. }: &Recipe) -> Option<Result<Self, BuildError>> {
         let is_free = settings.node.is_none() && settings.start == Start::Static;
+        let base = scheme.timebase?;
         (is_free && *scheme == Scheme::of::<Hlc>()).then(|| {
-            let builder = Hlc::builder().settings(settings).node(0);
+            let ticks = Ticker::global().ticks(base);
+            let ticks = ticks.map_err(|_| BuildError::Ticker { scheme: scheme.name })?;
+            let builder = Hlc::builder().ticks(HybridTicks::new(ticks)).settings(settings).node(0);
             let node = ForkCell::new(0);
             node.reset_on(Restore::Reported);
-            Ok(Self { clock: builder.window(Window::from_start(0)).shared()?, node })
+            let clock = builder.window(Window::from_start(0)).shared()?;
+            Ok(Self { clock: HybridLine(clock.into()), node })
         })
     }
 
     /// The clock, with its window.
     #[inline]
-    fn clock(&self) -> &Shared<Hlc> {
-        if self.clock.line().window_end() == 0 {
-            self.clock.line().restore();
-        }
-        &self.clock
+    fn clock(&self) -> &Shared<Hlc, HybridTicks> {
+        self.clock.with_window()
     }
 
     /// The node id, as the low bits of an id. Read it after the clock, so that a restore between the two
@@ -60,6 +95,12 @@ impl RandomNode {
         let _ = self.node.compare_exchange(0, drawn, Ordering::Relaxed, Ordering::Relaxed);
     }
 
+    #[cold]
+    #[inline(never)]
+    fn try_with_window(&self) -> Result<u128, Stall> {
+        Ok(self.clock().try_generate_word()? | self.node())
+    }
+
     fn add_node(&self, words: &mut [u128]) {
         let node = self.node();
         words.iter_mut().for_each(|word| *word |= node);
@@ -69,7 +110,7 @@ impl RandomNode {
 /// Tasks do not join the clock's queue, because its threads make ids without the node id.
 impl ErasedGenerator for RandomNode {
     fn scheme(&self) -> &Scheme {
-        self.clock.scheme()
+        self.clock.0.scheme()
     }
 
     fn try_fill_words(&self, out: &mut [u128]) -> Result<usize, Stall> {
@@ -90,6 +131,9 @@ impl ErasedGenerator for RandomNode {
 
     #[inline]
     fn try_generate_word(&self) -> Result<u128, Stall> {
-        Ok(self.clock().try_generate_word()? | self.node())
+        match self.clock.0.try_generate_word() {
+            Ok(word) => Ok(word | self.node()),
+            Err(_) => self.try_with_window(),
+        }
     }
 }

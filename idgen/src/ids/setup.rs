@@ -7,7 +7,6 @@ use idgen_core::catalog::Entry;
 use idgen_core::environment::variable;
 use idgen_lease::Lease;
 
-use crate::recipe::refuse_shard;
 use crate::warning::warn;
 use crate::{OpenError, Place, Recipe, STORE_VARIABLE};
 
@@ -19,11 +18,11 @@ impl Recipe {
     /// [`AnyIds::open`](crate::AnyIds::open) finds it.
     ///
     /// # Errors
-    /// If there is neither, or the file is wrong, or the scheme has no generator, or its ids need a
-    /// shard.
+    /// If there is neither, or the file is wrong, or the scheme has no generator, or its ids need data,
+    /// such as a shard.
     pub fn load(scheme: &str) -> Result<Self, OpenError> {
         let recipe = recipe(scheme)?;
-        refuse_shard(&recipe.scheme)?;
+        recipe.scheme.refuse_data()?;
         Ok(recipe)
     }
 }

@@ -4,16 +4,16 @@ mod opening;
 
 use std::fmt;
 
+use idgen_core::blueprint::Method;
 use idgen_core::clock::Gap;
 use idgen_core::generator::{BoxedGenerate, ErasedGenerator, Generator, Shared};
 use idgen_core::hint::cold_path;
 use idgen_core::layout::WordError;
-use idgen_core::{
-    FillError, GenerateError, Id, IdScheme, NoShardError, ParseIdError, Scheme, Stall, Word,
-};
+use idgen_core::{FillError, GenerateError, Id, IdScheme, ParseIdError, Scheme, Stall, Word};
 use idgen_lease::{Health, Leased, ReserveHealth};
 
 use super::any::AnyIds;
+use super::any::data::{SHARD, wrong_value};
 use super::{clock, installed};
 
 /// A batch of a scheme with a special generator is converted in pieces of this many ids.
@@ -49,6 +49,9 @@ pub(super) enum Engine<S: IdScheme> {
 }
 
 impl<S: IdScheme> Ids<S> {
+    /// Whether the layout suits the generator of `Engine::Plain`.
+    const IS_SHARED: bool = matches!(Method::of(&Scheme::of::<S>()), Ok(Method::Shared));
+
     /// Returns the next id. If none is available yet, waits for up to `max_wait`, by default 1 s.
     ///
     /// # Errors
@@ -59,8 +62,8 @@ impl<S: IdScheme> Ids<S> {
         // An `Option` stays in registers. A `Result` that the arms share would pass through memory.
         let at_once = match &self.0 {
             Engine::Plain(ids) => ids.generator().try_generate().ok(),
-            // A plain scheme gets here only in tests, so that code stays out of the caller's loop.
-            Engine::Other(_) if const { looks_plain::<S>() } => {
+            // Such a scheme gets here only in tests, so that code stays out of the caller's loop.
+            Engine::Other(_) if const { Self::IS_SHARED && S::Word::BITS == 64 } => {
                 cold_path();
                 None
             }
@@ -95,9 +98,8 @@ impl<S: IdScheme> Ids<S> {
         }
     }
 
-    /// Returns the next id for this shard, in a scheme such as `Sharded` whose ids
-    /// [take a shard](idgen_core::layout::Layout::shard_field). All shards share the handle's lease and
-    /// its rate.
+    /// Returns the next id for this shard, in a scheme such as `Sharded` that has a
+    /// [data field](Self::with_field) named `shard`. All shards share the handle's lease and its rate.
     ///
     /// # Errors
     /// If the scheme has no such shard, or as for [`generate`](Self::generate).
@@ -115,7 +117,7 @@ impl<S: IdScheme> Ids<S> {
     /// ```
     #[inline(always)]
     pub fn generate_for(&self, shard: u64) -> Result<Id<S>, GenerateError> {
-        let ids = self.sharded(shard)?;
+        let ids = self.taking(SHARD, shard)?;
         match ids.try_word_for(shard) {
             Some(word) => Ok(typed(word)),
             None => ids.wait_for_word_for(shard).map(typed),
@@ -127,16 +129,39 @@ impl<S: IdScheme> Ids<S> {
     /// # Errors
     /// As for [`generate_for`](Self::generate_for).
     pub async fn generate_for_async(&self, shard: u64) -> Result<Id<S>, GenerateError> {
-        self.sharded(shard)?.generate_for_async(shard).await.map(|id| typed(id.word()))
+        self.taking(SHARD, shard)?.generate_for_async(shard).await.map(|id| typed(id.word()))
     }
 
     /// A clone whose calls all make ids for this shard. Use it for batches, and wherever a [`Generator`]
-    /// is needed. It shares the lease and the generator, and starts no thread.
+    /// is needed. It is `with_field("shard", shard)`.
     ///
     /// # Errors
     /// If the scheme has no such shard.
     pub fn for_shard(&self, shard: u64) -> Result<Self, GenerateError> {
-        Ok(Self(Engine::Other(self.sharded(shard)?.for_shard(shard)?)))
+        self.with_field(SHARD, shard)
+    }
+
+    /// A clone whose ids all have this value in a [data field](idgen_core::layout::Layout::data_fields).
+    /// It shares the lease and the generator, keeps the values of other fields, and starts no thread.
+    ///
+    /// A handle makes no id while one of its data fields has no value.
+    ///
+    /// # Errors
+    /// If the layout has no such data field, or the value does not fit it.
+    ///
+    /// # Example
+    /// ```
+    /// # #[cfg(feature = "instagram")] {
+    /// use idgen::prelude::*;
+    ///
+    /// let photos = Ids::<Sharded>::from_env()?;
+    /// assert_eq!(photos.with_field("shard", 42)?.generate()?.field("shard"), Some(42));
+    /// assert!(photos.with_field("tenant", 42).is_err());
+    /// # }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
+        Ok(Self(Engine::Other(self.taking(name, value)?.with_field(name, value)?)))
     }
 
     /// Returns `count` ids.
@@ -276,11 +301,11 @@ impl<S: IdScheme> Ids<S> {
         installed::get()
     }
 
-    /// The handle that takes shards. A plain scheme has none.
+    /// The handle that takes this value. A plain scheme has none.
     #[inline(always)]
-    fn sharded(&self, shard: u64) -> Result<&AnyIds, NoShardError> {
+    fn taking(&self, name: &str, value: u64) -> Result<&AnyIds, GenerateError> {
         match &self.0 {
-            Engine::Plain(_) => Err(NoShardError::new(self.scheme().name, Some(shard), None)),
+            Engine::Plain(_) => Err(wrong_value(self.scheme(), name, value)),
             Engine::Other(ids) => Ok(ids),
         }
     }
@@ -293,11 +318,6 @@ impl<S: IdScheme> Ids<S> {
             Engine::Other(ids) => ids.wait_for_word().map(typed),
         }
     }
-}
-
-/// Whether the scheme probably gets `Engine::Plain`. This is known at compile time, and affects only speed.
-const fn looks_plain<S: IdScheme>() -> bool {
-    S::TIMEBASE.is_some() && S::LAYOUT.width() == 64 && S::LAYOUT.payload_bits() == 0
 }
 
 #[inline]

@@ -75,7 +75,7 @@ fn each_error_names_the_value_and_the_way_out() {
         ("scheme = 5".to_owned(), "scheme", "a table is needed, not integer"),
         ("[scheme]\nlike = 'twiter'".to_owned(), "scheme.like", "'twiter' is not a known scheme"),
         (minimal("layout = '41:5:5:99'"), "scheme.layout", "layout text at 7"),
-        (minimal("layout = 'a(random)=64'"), "scheme.layout", "the snowflake layout has random"),
+        (minimal("layout = 'a(data)=64'"), "scheme.layout", "'a' of the snowflake layout holds"),
         (minimal("fields = 5"), "scheme.fields", "a list of fields is needed"),
         (minimal("fields = [5]"), "scheme.fields[0]", "a field must be a table"),
         (

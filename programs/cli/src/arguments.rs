@@ -22,7 +22,7 @@ pub(crate) struct Custom {
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
     /// Use your own layout: bits such as 41:5:5:12, or fields such as tick=41:worker=10:sequence=12
-    #[arg(long, requires = "epoch", conflicts_with = "config", value_parser = layout)]
+    #[arg(long, conflicts_with = "config", value_parser = layout)]
     pub(crate) layout: Option<Layout>,
     /// Time of tick 0, such as 2020-01-01, 2020-01-01T00:00:00Z or Unix time
     #[arg(long, value_parser = idgen::config::parse_epoch)]

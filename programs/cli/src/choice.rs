@@ -24,6 +24,9 @@ pub(crate) const CUSTOM: Name = Name::new("custom");
 pub(crate) fn recipe(name: &str, custom: &Custom) -> Result<(Recipe, Option<Scheme>), Failure> {
     let (mut recipe, original) = match (&custom.config, custom.layout) {
         (Some(file), _) => configuration(file).map(|recipe| (recipe, recipe.scheme))?,
+        (None, Some(layout)) if layout.tick_bits() > 0 && custom.epoch.is_none() => {
+            return Err(usage("--layout has a tick, and so needs --epoch, such as 2024-01-01"));
+        }
         (None, Some(layout)) => {
             let own = Scheme { name: CUSTOM, layout, timebase: None, text: Form::Decimal };
             (Recipe::of(own), scheme("snowflake")?)
@@ -44,8 +47,7 @@ pub(crate) fn recipe(name: &str, custom: &Custom) -> Result<(Recipe, Option<Sche
         recipe.scheme.timebase = Some(timebase(&recipe.scheme, custom)?);
     }
     note_unrounded_epoch(&recipe.scheme);
-    // `--layout` requires `--epoch`.
-    Ok((recipe, custom.sets_time().then_some(original)))
+    Ok((recipe, (custom.sets_time() || custom.layout.is_some()).then_some(original)))
 }
 
 /// Whether the scheme's ids are hashes of names, so that no generator makes them.
@@ -53,12 +55,9 @@ pub(crate) fn is_from_names(entry: &Entry) -> bool {
     !entry.generates() && entry.scheme.layout.shard_field().is_none()
 }
 
-/// Fails if each id needs a shard. No subcommand that makes ids takes one.
-pub(crate) fn refuse_shard(scheme: &Scheme) -> Result<(), Failure> {
-    match scheme.layout.shard_field() {
-        Some(_) => Err(usage(BuildError::NoShard { scheme: scheme.name })),
-        None => Ok(()),
-    }
+/// Fails if each id needs data, such as a shard. No subcommand that makes ids takes any.
+pub(crate) fn refuse_data(scheme: &Scheme) -> Result<(), Failure> {
+    scheme.refuse_data().map_err(usage)
 }
 
 /// Classifies a build error for the exit code. Bad settings are usage errors; a wrong clock is not.

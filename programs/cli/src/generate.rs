@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use idgen::generator::ErasedGenerator;
+use idgen::lamport::Hlc;
 use idgen::lease::Realm;
 use idgen::typed::Prefix;
 use idgen::{AnyIds, Recipe, Scheme};
@@ -124,7 +125,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     stdout::check()?;
     let ids = if arguments.stateless || !recipe.needs_node() {
         // Released versions leased a node id for a file with `like = "hlc"`, and took these flags.
-        if arguments.custom.config.is_none() || recipe.entry().is_some() {
+        if arguments.custom.config.is_none() || scheme != Scheme::of::<Hlc>() {
             arguments.state.refuse(&scheme)?;
         }
         AnyIds::without_lease(recipe).map_err(|error| state::failed_start(&scheme, error))?
@@ -151,8 +152,11 @@ fn grouped(text: &str) -> Result<u64, ParseIntError> {
 fn recipe(arguments: &Arguments) -> Result<(Recipe, Option<Scheme>), Failure> {
     let name = arguments.scheme.as_deref().unwrap_or("snowflake");
     let (mut recipe, mut original) = choice::recipe(name, &arguments.custom)?;
-    choice::refuse_shard(&recipe.scheme)?;
+    choice::refuse_data(&recipe.scheme)?;
     if let Some(bits) = arguments.node_bits {
+        if recipe.scheme.timebase.is_none() {
+            return Err(Failure::Usage(format!("{name} ids have no time; leave out --node-bits")));
+        }
         original.get_or_insert(recipe.scheme);
         let layout = format!("41:{bits}:{}", 22 - bits).parse();
         recipe.scheme.layout = layout.map_err(|error| Failure::Usage(format!("{error}")))?;

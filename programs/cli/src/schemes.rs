@@ -5,6 +5,7 @@ use std::io::Write;
 
 use clap::Args;
 use idgen::Scheme;
+use idgen::blueprint::Method;
 use idgen::catalog::Entry;
 use idgen::layout::Capacity;
 use idgen_guess::Format;
@@ -141,12 +142,12 @@ struct Counts {
 }
 
 impl Counts {
-    /// Returns `None` for schemes with random bits or hashes. Their ids do not come from a counter,
+    /// Returns `None` for schemes that rely on random bits or hashes. No counter limits their ids,
     /// so these counts do not apply.
     fn new(scheme: &Scheme) -> Option<Self> {
         let Capacity { nodes, ids_per_tick: per_tick, ids_per_second: per_second, .. } =
             scheme.capacity();
-        (scheme.layout.without_shard().payload_bits() == 0).then_some(Self {
+        Method::of(scheme).is_ok_and(Method::needs_lease).then_some(Self {
             nodes,
             per_tick,
             per_second,

@@ -117,7 +117,7 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
         recipe.scheme.name = Realm::by_layout(recipe.scheme).namespace();
     }
     if !arguments.times {
-        choice::refuse_shard(&recipe.scheme)?;
+        choice::refuse_data(&recipe.scheme)?;
     }
     let script = match arguments.dialect {
         _ if arguments.times => times(arguments, &recipe)?,

@@ -246,7 +246,11 @@ fn recipe(value: &str) -> Result<Recipe, Error> {
     match Recipe::named(value) {
         Some(recipe) => Ok(recipe),
         None if path.exists() => {
-            validate_config(&text::read(path)?).map_err(|error| text::fault(path, error))
+            let recipe = validate_config(&text::read(path)?);
+            let recipe = recipe.map_err(|error| text::fault(path, error))?;
+            // No request can give data.
+            recipe.scheme.refuse_data().map_err(|error| text::fault(path, error))?;
+            Ok(recipe)
         }
         None => own_name(value).and_then(Recipe::named).ok_or_else(|| {
             Error::usage(format!(

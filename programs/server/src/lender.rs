@@ -65,6 +65,13 @@ impl<'a> Admitted<'a> {
             let why = format!("{name} cannot be lent, because its ids lack a node id or a time");
             return Err(Reason::BadRequest.because(why));
         }
+        if recipe.scheme.layout.payload_bits() > 0 {
+            let why = format!(
+                "{name} cannot be lent, because not every borrower fills its random bits or data; \
+                 ask this server for the ids, or give the app the store's address"
+            );
+            return Err(Reason::BadRequest.because(why));
+        }
         let scope = TicketScope { account: &caller.name, namespace: recipe.scheme.name.as_str() };
         let realm = Realm::of(generators.leased(recipe).scheme);
         let is_in_outage = service.outage.is_going_on(Instant::now());

@@ -7,7 +7,7 @@ use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {
     match validate_config(text) {
-        Ok(config) => assert!(config.scheme.layout.is_positional() || config.entry().is_some()),
+        Ok(config) => assert!(idgen::blueprint::Blueprint::new(config.scheme).is_ok()),
         Err(error) => assert!(!error.faults().is_empty()),
     }
 });

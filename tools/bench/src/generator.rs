@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use idgen_core::Scheme;
+use idgen_core::blueprint::Method;
 use idgen_core::clock::{Clock, SystemClock};
 use idgen_core::generator::Issuer;
 
@@ -84,7 +85,8 @@ impl<'c> Contender<'c> {
 /// random bits has no limit.
 fn calls_a_second(scheme: &Scheme) -> Option<f64> {
     let capacity = Scheme { layout: scheme.layout.counted(), ..*scheme }.capacity();
-    let tick = scheme.timebase.filter(|_| capacity.random_bits == 0)?.tick();
+    let is_limited = Method::of(scheme).is_ok_and(Method::needs_lease);
+    let tick = scheme.timebase.filter(|_| is_limited)?.tick();
     Some(capacity.ids_per_tick as f64 / tick.as_secs_f64())
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use idgen_core::blueprint::Method;
 use idgen_core::catalog::{Entry, Settings};
 use idgen_core::layout::{Kind, Layout};
 use idgen_core::{Scheme, Timebase, UnixTime};
@@ -73,6 +74,7 @@ impl Candidate {
     pub(crate) fn of_scheme(scheme: Scheme) -> Self {
         let basis = match scheme.capacity().random_bits {
             0 => Basis::NodeIds,
+            _ if Method::of(&scheme).is_ok_and(Method::needs_lease) => Basis::NodeIds,
             bits => Basis::Random(bits),
         };
         Self { scheme: Some(scheme), ..Self::numbers(basis, scheme.layout.significant_bits()) }

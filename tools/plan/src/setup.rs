@@ -2,6 +2,7 @@
 //! shell commands, Rust code and SQL.
 
 use idgen_core::Scheme;
+use idgen_core::blueprint::Blueprint;
 use idgen_core::catalog::Settings;
 use idgen_core::shell::quoted;
 use serde::Serialize;
@@ -76,8 +77,10 @@ impl Setup {
                 Some(format!("{}idgen sequence create orders{limit}{place}\n{take}", init("")));
             return Self { shell, rust: Some(rust), needs_store, ..Self::default() };
         };
-        // idgen generates custom layouts only if they consist of time, node and sequence.
-        let is_generated = scheme.layout.is_positional() && scheme.timebase.is_some();
+        // The file below has an epoch, and the commands give no data.
+        let is_generated = Blueprint::new(*scheme).is_ok()
+            && scheme.refuse_data().is_ok()
+            && scheme.timebase.is_some();
         if !candidate.in_catalog && !is_generated {
             return Self::default();
         }

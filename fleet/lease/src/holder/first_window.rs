@@ -53,7 +53,7 @@ pub(crate) fn wait_for_start<'a>(
         lease.origin().is_some_and(|it| it.configuration.fence(&lease.realm) >= begins);
     let early = base.filter(|_| is_at_fence).map_or(0, |base| base.ticks_in(lease.early));
     let lead = early.max(line.max_drift());
-    let first = begins.saturating_sub(lead);
+    let mut first = begins.saturating_sub(lead);
     let time = move |ticks| lease.realm.duration(ticks);
     let left = move || time(first.saturating_sub(line.now()));
     // A previous generator reached the tick `from`, and ran at most `max_drift` ticks ahead of its
@@ -77,9 +77,13 @@ pub(crate) fn wait_for_start<'a>(
         lease.report(&Event::ClockBehind { seconds: time(behind).as_secs_f64().ceil() });
         line.go_on_from(shown);
     }
-    let wait = left();
+    let mut wait = left();
     if wait > bound {
         return Err(early());
+    }
+    if lease.waits_for_window {
+        first = begins;
+        wait = time(first.saturating_sub(line.now()));
     }
     let Some(base) = base.filter(|_| !wait.is_zero()) else { return Ok(early) };
     announce(base.time_of(begins));

@@ -71,6 +71,8 @@ pub struct Lease {
     pub(crate) deployed: Option<Box<Succession>>,
     /// How long before its first tick the lease requests the first window.
     pub(crate) early: Duration,
+    /// Whether the start waits for the first tick itself, and not only until it is within the drift.
+    pub(crate) waits_for_window: bool,
     /// Whether events are left out, because another configuration is in use.
     pub(crate) is_quiet: bool,
     /// How many changes of configuration the lease has followed.
@@ -102,6 +104,7 @@ impl Lease {
             since: None,
             deployed: None,
             early: Duration::ZERO,
+            waits_for_window: false,
             is_quiet: false,
             order: 0,
             is_typed: false,
@@ -182,6 +185,13 @@ impl Lease {
     pub fn without_reserve(mut self) -> Self {
         self.takes_reserve = false;
         self
+    }
+
+    /// Makes the start wait until the clock has reached the first window, so that the first ids are
+    /// not ahead of it. This serves the hybrid clocks of `idgen`.
+    #[doc(hidden)]
+    pub fn waiting_for_window(self, waits_for_window: bool) -> Self {
+        Self { waits_for_window, ..self }
     }
 
     /// Reports every event to this callback.

@@ -92,6 +92,8 @@ impl Link {
                     lease = next.ok_or(LeaseError::Store(error))?;
                 }
                 link => {
+                    // Calls would fail while a later node id waits that long.
+                    let lease = lease.waiting_for_window(false);
                     return Ok((Lease { early: Duration::ZERO, is_quiet: false, ..lease }, link?));
                 }
             }

@@ -3,8 +3,8 @@
 use core::ops::Deref;
 use core::time::Duration;
 
-use idgen_core::generator::Issuer;
-use idgen_core::{FillError, GenerateError, Stall};
+use idgen_core::generator::{ErasedGenerator, Issuer};
+use idgen_core::{FieldError, FillError, GenerateError, Stall};
 
 use super::Metered;
 
@@ -18,6 +18,17 @@ pub trait Handle: Issuer + Sized {
     /// # Errors
     /// If the scheme has no such shard.
     fn in_shard(&self, shard: u64) -> Result<Self, GenerateError>;
+
+    /// The handle's `with_field`. By default, only the field `shard` takes a value.
+    ///
+    /// # Errors
+    /// If the layout has no such data field, or the value does not fit it.
+    fn with_value(&self, field: &str, value: u64) -> Result<Self, GenerateError> {
+        match field {
+            "shard" => self.in_shard(value),
+            _ => Err(FieldError::unknown(self.issued_scheme().name, field).into()),
+        }
+    }
 
     /// The handle's `try_generate`.
     ///
@@ -120,6 +131,14 @@ impl<H: Handle> Metered<H> {
         Ok(Self::new(self.generator.in_shard(shard)?, self.meter.clone()))
     }
 
+    /// A clone whose ids all have this value in a data field. It reports to the same meter.
+    ///
+    /// # Errors
+    /// If the layout has no such data field, or the value does not fit it.
+    pub fn with_field(&self, name: &str, value: u64) -> Result<Self, GenerateError> {
+        Ok(Self::new(self.generator.with_value(name, value)?, self.meter.clone()))
+    }
+
     fn try_since(&self, start: Duration) -> Result<H::Id, Stall> {
         self.record_attempt(self.generator.try_issue(), start)
     }
@@ -133,6 +152,32 @@ impl<H: Handle> Metered<H> {
             }
         }
         false
+    }
+}
+
+/// The call that only `AnyIds` has.
+impl<H: Handle + ErasedGenerator> Metered<H> {
+    /// [`fill_words`](ErasedGenerator::fill_words) without blocking, on any runtime.
+    ///
+    /// # Errors
+    /// As for [`generate_batch`](Self::generate_batch).
+    pub async fn fill_words_async(&self, out: &mut [u128]) -> Result<(), FillError> {
+        let start = self.meter.now();
+        let mut filled = 0;
+        while filled < out.len() {
+            match self.generator.try_fill_words(&mut out[filled..]) {
+                Ok(made) => filled += made,
+                Err(stall) => {
+                    self.meter.stalled(&stall);
+                    let id = self.generator.issue_async().await;
+                    let failed = |error| self.failed_batch(&out[..filled], out.len(), error, start);
+                    out[filled] = id.map_err(failed)?.into();
+                    filled += 1;
+                }
+            }
+        }
+        self.record(out, start);
+        Ok(())
     }
 }
 

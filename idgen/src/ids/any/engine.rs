@@ -1,4 +1,4 @@
-//! The generator behind an `AnyIds`, with or without a lease. Its words have no shard yet.
+//! The generator behind an `AnyIds`, with or without a lease. Its words have no data yet.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,10 +17,22 @@ pub(in crate::ids) enum Engine {
     Unleased {
         generator: Arc<AnyGenerator>,
         tasks: Arc<Tasks>,
-        /// In a handle for tests, a clone of the generator. It has no line, and so observes by itself.
         #[cfg_attr(not(feature = "lamport"), expect(dead_code, reason = "only clocks observe"))]
-        repeatable: Option<Arc<Repeatable>>,
+        observer: Observer,
     },
+}
+
+/// What takes an observed id in a handle without a lease.
+#[derive(Clone)]
+pub(in crate::ids) enum Observer {
+    /// The generator's line.
+    Line,
+    /// The line of an `Hlc`, which can follow a jump of wall time.
+    #[cfg(feature = "lamport")]
+    Hybrid(crate::ids::random_node::HybridLine),
+    /// In a handle for tests, a clone of the generator. It has no line.
+    #[cfg_attr(not(feature = "lamport"), expect(dead_code, reason = "only clocks observe"))]
+    Repeatable(Arc<Repeatable>),
 }
 
 impl Engine {

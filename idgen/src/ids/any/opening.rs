@@ -1,12 +1,20 @@
 //! The ways to open an `AnyIds`.
 
-#[cfg(feature = "lamport")]
-use idgen_core::generator::ErasedGenerator;
-use idgen_lease::{Lease, LeaseError, Realm};
+use std::time::Duration;
+
+use idgen_core::Scheme;
+use idgen_core::generator::{AnyGenerator, ErasedGenerator};
+use idgen_lease::{Lease, LeaseError, Leased, Realm};
 
 use super::AnyIds;
-use crate::ids::builder::{Choices, IdsBuilder, Opening, Origin};
+use super::data::Data;
+use super::engine::{Engine, Observer};
+use crate::ids::any_id::interned;
+use crate::ids::builder::{Choices, IdsBuilder, Origin};
+use crate::ids::opening::Opening;
+use crate::ids::repeatable::Repeatable;
 use crate::ids::setup;
+use crate::ids::tasks::Tasks;
 use crate::warning::warn;
 use crate::{OpenError, Place, Recipe};
 
@@ -67,8 +75,9 @@ impl AnyIds {
         adjust: impl FnOnce(Lease) -> Lease,
     ) -> Result<Self, OpenError> {
         let origin = place.map_or(Origin::Environment, |place| Origin::Place(place.into()));
-        let opening = opening(&Choices::default(), recipe, origin)?;
-        Self::opened_async(Opening { lease: opening.lease.map(adjust), ..opening }).await
+        let mut opening = opening(&Choices::default(), recipe, origin)?;
+        opening.lease = opening.lease.map(adjust);
+        Ok(Self::opened_async(opening).await?)
     }
 
     /// Makes the same ids in every run, as [`Ids::for_test`](crate::Ids::for_test) does.
@@ -97,10 +106,7 @@ impl AnyIds {
                 lease.realm().scheme().name
             ));
         }
-        lease
-            .succeeding(recipe.succession)
-            .start_any(move |scheme, settings| recipe.build_for(scheme, settings))
-            .map(Self::leased)
+        Self::opened(Opening::new(recipe)?.with_lease(lease))
     }
 
     /// Starts without a store. If the scheme needs a node id, its ids are unique only if no other
@@ -109,27 +115,49 @@ impl AnyIds {
     /// # Errors
     /// [`LeaseError::Build`], as for [`Recipe::generator`].
     pub fn without_lease(recipe: Recipe) -> Result<Self, LeaseError> {
-        #[cfg(feature = "lamport")]
-        if let Some(clock) = crate::ids::random_node::RandomNode::of(&recipe) {
-            let generator: Box<dyn ErasedGenerator> = Box::new(clock?);
-            return Ok(Self::unleased(generator.into(), recipe.settings.max_wait));
+        Self::opened(Opening::new(recipe)?)
+    }
+
+    pub(in crate::ids) fn opened(mut opening: Opening) -> Result<Self, LeaseError> {
+        if let Some(lease) = opening.lease.take() {
+            return opening.start(lease).map(Self::leased);
         }
-        Ok(Self::unleased(recipe.build(&recipe.settings)?, recipe.settings.max_wait))
+        let wait = opening.recipe.settings.max_wait;
+        #[cfg(feature = "lamport")]
+        if let Some(ids) = crate::ids::random_node::RandomNode::of(&opening.recipe).transpose()? {
+            let observer = Observer::Hybrid(ids.clock.clone());
+            let generator: Box<dyn ErasedGenerator> = Box::new(ids);
+            return Ok(Self::unleased(generator.into(), wait, observer));
+        }
+        Ok(Self::unleased(opening.unleased()?, wait, Observer::Line))
     }
 
-    fn opened(Opening { recipe, lease }: Opening) -> Result<Self, OpenError> {
-        Ok(match lease {
-            Some(lease) => Self::start(recipe, lease)?,
-            None => Self::without_lease(recipe)?,
-        })
+    pub(in crate::ids) async fn opened_async(mut opening: Opening) -> Result<Self, LeaseError> {
+        match opening.lease.take() {
+            Some(lease) => opening.start_async(lease).await.map(Self::leased),
+            None => Self::opened(opening),
+        }
     }
 
-    async fn opened_async(Opening { recipe, lease }: Opening) -> Result<Self, OpenError> {
-        let Some(lease) = lease else { return Ok(Self::without_lease(recipe)?) };
-        let started = lease
-            .succeeding(recipe.succession)
-            .start_any_async(move |scheme, settings| recipe.build_for(scheme, settings));
-        Ok(Self::leased(started.await?))
+    pub(in crate::ids) fn repeatable(scheme: Scheme, seed: u64) -> Self {
+        let repeatable = Repeatable::new(scheme, seed);
+        let generator: Box<dyn ErasedGenerator> = Box::new(repeatable.clone());
+        let ids = Self::unleased(generator.into(), None, Observer::Repeatable(repeatable.into()));
+        Self { data: Data::for_test(&ids.scheme.layout), ..ids }
+    }
+
+    fn leased(leased: Leased<AnyGenerator>) -> Self {
+        Self::new(interned(leased.scheme()), Engine::Leased(leased))
+    }
+
+    fn unleased(generator: AnyGenerator, wait: Option<Duration>, observer: Observer) -> Self {
+        let scheme = interned(generator.scheme());
+        let tasks = Tasks::new(scheme, wait).into();
+        Self::new(scheme, Engine::Unleased { generator: generator.into(), tasks, observer })
+    }
+
+    fn new(scheme: &'static Scheme, engine: Engine) -> Self {
+        Self { engine, scheme, data: Data::of(&scheme.layout) }
     }
 }
 
@@ -139,7 +167,7 @@ impl IdsBuilder<AnyIds> {
     /// # Errors
     /// As for that call, or if a setting does not fit the scheme.
     pub fn from_env(self) -> Result<AnyIds, OpenError> {
-        AnyIds::opened(self.opening(Origin::Environment)?)
+        Ok(AnyIds::opened(self.opening(Origin::Environment)?)?)
     }
 
     /// [`AnyIds::from_env_async`] with these settings.
@@ -147,7 +175,7 @@ impl IdsBuilder<AnyIds> {
     /// # Errors
     /// As for [`from_env`](Self::from_env).
     pub async fn from_env_async(self) -> Result<AnyIds, OpenError> {
-        AnyIds::opened_async(self.opening(Origin::Environment)?).await
+        Ok(AnyIds::opened_async(self.opening(Origin::Environment)?).await?)
     }
 
     /// [`AnyIds::open`] with these settings.
@@ -155,7 +183,7 @@ impl IdsBuilder<AnyIds> {
     /// # Errors
     /// As for that call, or if a setting does not fit the scheme.
     pub fn open(self, store: &str) -> Result<AnyIds, OpenError> {
-        AnyIds::opened(self.opening(Origin::Text(store))?)
+        Ok(AnyIds::opened(self.opening(Origin::Text(store))?)?)
     }
 
     /// [`AnyIds::open_async`] with these settings.
@@ -163,7 +191,7 @@ impl IdsBuilder<AnyIds> {
     /// # Errors
     /// As for [`open`](Self::open).
     pub async fn open_async(self, store: &str) -> Result<AnyIds, OpenError> {
-        AnyIds::opened_async(self.opening(Origin::Text(store))?).await
+        Ok(AnyIds::opened_async(self.opening(Origin::Text(store))?).await?)
     }
 
     fn opening(&self, origin: Origin<'_>) -> Result<Opening, OpenError> {
@@ -173,7 +201,7 @@ impl IdsBuilder<AnyIds> {
 
 /// Checks the settings before a lease takes a node id.
 fn opening(choices: &Choices, recipe: Recipe, origin: Origin<'_>) -> Result<Opening, OpenError> {
-    let opening = choices.opening(recipe, recipe.needs_node(), origin)?;
+    let opening = choices.apply(Opening::new(recipe)?, origin)?;
     if opening.lease.is_some() {
         opening.recipe.check_settings()?;
     }

@@ -1,18 +1,16 @@
 //! The ways to open an `Ids`.
 
 use idgen_core::catalog::Settings;
-use idgen_core::generator::{AnyGenerator, BuildError, Builder, ErasedGenerator, Shared};
+use idgen_core::generator::{BuildError, Builder, Shared};
 use idgen_core::{IdScheme, Scheme};
 use idgen_lease::{Lease, Realm};
 
 use super::{Engine, Ids};
+use crate::OpenError;
 use crate::ids::any::AnyIds;
-use crate::ids::builder::{IdsBuilder, Opening, Origin};
-use crate::ids::setup;
-use crate::recipe::is_plain;
-use crate::schemes::built_in;
+use crate::ids::builder::{IdsBuilder, Origin};
+use crate::ids::opening::Opening;
 use crate::warning::warn;
-use crate::{OpenError, Recipe};
 
 impl<S: IdScheme> Ids<S> {
     /// Begins the settings of a handle: its node id, namespace, wait, drift and spread.
@@ -70,9 +68,12 @@ impl<S: IdScheme> Ids<S> {
     /// # Errors
     /// If the lease is for a scheme with another epoch or tick, or as for [`Lease::start`].
     pub fn start(lease: Lease) -> Result<Self, OpenError> {
-        let lease = needs_node::<S>()?.then_some(lease);
-        lease.as_ref().map_or(Ok(()), |lease| check_scheme(Scheme::of::<S>(), lease.realm()))?;
-        Self::opened(Opening { recipe: Recipe::of(Scheme::of::<S>()), lease })
+        let opening = Opening::of::<S>()?;
+        if !opening.maker.needs_lease() {
+            return Self::opened(opening);
+        }
+        check_scheme(Scheme::of::<S>(), lease.realm())?;
+        Self::opened(opening.with_lease(lease))
     }
 
     /// Makes the same ids in every run, on every machine. It reads no clock and needs no store.
@@ -95,20 +96,24 @@ impl<S: IdScheme> Ids<S> {
         Self(Engine::Other(AnyIds::repeatable(Scheme::of::<S>(), seed)))
     }
 
-    fn opened(Opening { recipe, lease }: Opening) -> Result<Self, OpenError> {
-        Ok(Self(match lease {
-            None => Engine::Other(unleased::<S>(recipe)?),
-            Some(lease) if suits_plain::<S>() => Engine::Plain(lease.start(plain)?),
-            Some(lease) => Engine::Other(AnyIds::leased(lease.start(special::<S>)?)),
+    fn opened(mut opening: Opening) -> Result<Self, OpenError> {
+        Ok(Self(match Self::take_plain_lease(&mut opening) {
+            Some(lease) => Engine::Plain(lease.start(plain)?),
+            None => Engine::Other(AnyIds::opened(opening)?),
         }))
     }
 
-    async fn opened_async(Opening { recipe, lease }: Opening) -> Result<Self, OpenError> {
-        Ok(Self(match lease {
-            None => Engine::Other(unleased::<S>(recipe)?),
-            Some(lease) if suits_plain::<S>() => Engine::Plain(lease.start_async(plain).await?),
-            Some(lease) => Engine::Other(AnyIds::leased(lease.start_async(special::<S>).await?)),
+    async fn opened_async(mut opening: Opening) -> Result<Self, OpenError> {
+        Ok(Self(match Self::take_plain_lease(&mut opening) {
+            Some(lease) => Engine::Plain(lease.start_async(plain).await?),
+            None => Engine::Other(AnyIds::opened_async(opening).await?),
         }))
+    }
+
+    /// The lease, if `plain` builds the same generator as the opening would. That leaves out `Hlc`,
+    /// which has a drift of its own.
+    fn take_plain_lease(opening: &mut Opening) -> Option<Lease> {
+        opening.lease.take_if(|_| Self::IS_SHARED && opening.maker.needs_lease())
     }
 }
 
@@ -146,21 +151,8 @@ impl<S: IdScheme> IdsBuilder<Ids<S>> {
     }
 
     fn opening(&self, origin: Origin<'_>) -> Result<Opening, OpenError> {
-        self.choices.opening(Recipe::of(Scheme::of::<S>()), needs_node::<S>()?, origin)
+        self.choices.apply(Opening::of::<S>()?, origin)
     }
-}
-
-/// Whether the scheme needs a node id even if it is given none. Fails if it has no generator.
-fn needs_node<S: IdScheme>() -> Result<bool, OpenError> {
-    match built_in().find(|entry| entry.scheme == Scheme::of::<S>()) {
-        Some(entry) => setup::refuse_names(entry).map(|()| entry.needs_node()),
-        None => Ok(S::LAYOUT.node_bits() > 0 || S::LAYOUT.payload_bits() == 0),
-    }
-}
-
-/// Whether `plain` builds the scheme's generator. `Hlc` has a plain layout, but a drift of its own.
-fn suits_plain<S: IdScheme>() -> bool {
-    is_plain(&Scheme::of::<S>()) && Recipe::of(Scheme::of::<S>()).needs_node()
 }
 
 /// Refuses a lease whose ticks are not those of the scheme, because its windows would protect other
@@ -182,28 +174,6 @@ fn check_scheme(scheme: Scheme, realm: &Realm) -> Result<(), OpenError> {
     Ok(())
 }
 
-fn unleased<S: IdScheme>(recipe: Recipe) -> Result<AnyIds, OpenError> {
-    if recipe.own_entry().is_some() {
-        return Ok(AnyIds::without_lease(recipe)?);
-    }
-    Ok(AnyIds::unleased(special::<S>(&recipe.settings)?, recipe.settings.max_wait))
-}
-
 fn plain<S: IdScheme>(settings: &Settings) -> Result<Shared<S>, BuildError> {
     Builder::<S>::new().settings(settings).shared()
-}
-
-/// Builds the generator of a scheme that `plain` does not suit: from the catalog, or else by its layout.
-fn special<S: IdScheme>(settings: &Settings) -> Result<AnyGenerator, BuildError> {
-    let recipe = Recipe::of(Scheme::of::<S>());
-    if recipe.own_entry().is_some() || S::LAYOUT.shard_field().is_some() {
-        return recipe.build(settings);
-    }
-    let builder = Builder::<S>::new().settings(settings);
-    let generator: Box<dyn ErasedGenerator> = if S::LAYOUT.payload_bits() > 0 {
-        Box::new(builder.refined(S::LINE).tailed()?)
-    } else {
-        Box::new(builder.ticked()?)
-    };
-    Ok(generator.into())
 }

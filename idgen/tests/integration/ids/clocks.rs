@@ -9,6 +9,8 @@ use idgen::prelude::*;
 use idgen::{ErrorKind, Timebase};
 use tempfile::{TempDir, tempdir};
 
+use super::program::{is_program, output_of, program};
+
 const HOUR: Duration = Duration::from_secs(3_600);
 
 fn path(folder: &TempDir) -> &str {
@@ -76,6 +78,20 @@ fn a_hybrid_handle_follows_ids_within_its_drift() {
     }
     let wide = Ids::<Hlc>::builder().max_drift(2 * HOUR).from_env().unwrap();
     assert_follows(&wide, ahead(HOUR));
+}
+
+#[test]
+fn a_leased_hybrid_handle_does_not_begin_ahead_of_its_clock() {
+    if is_program() {
+        let ids = Ids::<Hlc>::builder().node(7).open(&std::env::var("FOLDER").unwrap()).unwrap();
+        assert!(ids.generate().unwrap() <= ahead(Duration::from_millis(1)));
+        // The window stays recorded, as after a crash.
+        return std::mem::forget(ids);
+    }
+    let folder = tempdir().unwrap();
+    for _ in 0..2 {
+        output_of(program().env("FOLDER", folder.path()));
+    }
 }
 
 #[test]

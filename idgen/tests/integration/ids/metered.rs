@@ -30,8 +30,11 @@ fn every_call_of_both_handles_is_measured() {
     let typed = Metered::new(typed.clone(), meter("typed"));
     make_ids!(typed);
     make_ids!(any);
-    for name in ["typed", "any"] {
-        let line = format!("idgen_ids_total{{generator=\"{name}\"}} 10007\n");
+    let mut words = [0; 2_000];
+    block_on(any.with_field("shard", 3).unwrap().fill_words_async(&mut words)).unwrap();
+    assert!(words.is_sorted() && words.iter().all(|word| word % 1_024 == 3));
+    for (name, count) in [("typed", 10_007), ("any", 12_007)] {
+        let line = format!("idgen_ids_total{{generator=\"{name}\"}} {count}\n");
         assert!(metrics.encode().contains(&line), "{}", metrics.encode());
     }
 }

@@ -7,8 +7,12 @@ mod dual;
 #[cfg(feature = "store-sqlite")]
 mod environment;
 mod errors;
+#[cfg(target_os = "linux")]
+mod jumps;
+mod layouts;
 #[cfg(feature = "metrics")]
 mod metered;
+mod own;
 mod processes;
 mod program;
 mod settings;
@@ -19,15 +23,24 @@ use std::collections::HashSet;
 use std::time::Duration;
 use std::{fs, thread};
 
+use idgen::catalog::Settings;
 use idgen::layout::{Field, Kind, Layout};
 use idgen::lease::{FileStore, Lease, Realm};
 use idgen::prelude::*;
 use idgen::text::Form;
 use idgen::{Recipe, Scheme, Timebase, UnixTime, clock::Clock, clock::SystemClock};
-use tempfile::tempdir;
+use tempfile::{TempDir, tempdir};
 
 fn block_on<T>(future: impl Future<Output = T> + Send) -> T {
     tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(future)
+}
+
+/// A lease that starts soon, and whose calls outlast a slow disk.
+fn quick_lease(scheme: Scheme, folder: &TempDir) -> Lease {
+    let store = FileStore::new(folder.path()).longest_window(Duration::from_millis(60));
+    let mut settings = Settings::default();
+    settings.max_wait = Some(Duration::from_secs(60));
+    Lease::new(Realm::of(scheme), store).settings(settings)
 }
 
 /// Defines a scheme with milliseconds since 1970.
@@ -46,6 +59,8 @@ macro_rules! scheme {
         }
     };
 }
+
+use scheme;
 
 const TICK: Field = Field::new(Kind::Tick, 44);
 const RANDOM: Field = Field::new(Kind::Random, 64);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use idgen::blueprint::{Blueprint, Method};
 use idgen::catalog::{Entry, Settings};
 use idgen::clock::{Clock, SystemClock};
 use idgen::generator::{ErasedGenerator, Start};
@@ -11,7 +12,7 @@ use idgen_bench::{Contender, Figures, Plan, compare, median, verify};
 use idgen_loops::timing::{self, FirstError};
 use indicatif::ProgressBar;
 
-use crate::choice::refuse_shard;
+use crate::choice::refuse_data;
 use crate::count::counted;
 use crate::exit::Failure;
 
@@ -38,7 +39,7 @@ pub(super) struct Subject {
 
 impl Subject {
     pub(super) fn of(entry: &'static Entry) -> Result<Self, Failure> {
-        refuse_shard(&entry.scheme)?;
+        refuse_data(&entry.scheme)?;
         if !entry.generates() {
             return Err(Failure::Usage(format!(
                 "{} ids are made from names, which idgen bench does not measure",
@@ -56,9 +57,12 @@ impl Subject {
 
     /// A scheme from a file or from flags.
     pub(super) fn own(scheme: Scheme) -> Result<Self, Failure> {
-        refuse_shard(&scheme)?;
+        refuse_data(&scheme)?;
+        // The generator may take a sequence from the random bits.
+        let layout = Blueprint::new(scheme).map_or(scheme.layout, |it| *it.line());
+        let rate = Scheme { layout, ..scheme }.capacity().ids_per_second;
         let is_slow = scheme.timebase.is_some_and(|base| base.tick() > LONGEST_TICK)
-            || scheme.capacity().ids_per_second.is_some_and(|it| it < LEAST_IDS_PER_SECOND);
+            || rate.is_some_and(|it| it < LEAST_IDS_PER_SECOND);
         if is_slow {
             return Err(Failure::Usage(format!(
                 "{} would mostly wait for the clock; a measurement needs a tick of at most \
@@ -276,7 +280,8 @@ fn burst(subject: Subject) -> u64 {
 /// Generates some ids and checks that they are distinct and contain the current time. Returns how
 /// many ids were checked.
 fn check(scheme: &Scheme, ids: &dyn ErasedGenerator) -> Result<usize, Failure> {
-    let rate = scheme.capacity().ids_per_second.filter(|_| scheme.layout.payload_bits() == 0);
+    let is_limited = Method::of(scheme).is_ok_and(Method::needs_lease);
+    let rate = scheme.capacity().ids_per_second.filter(|_| is_limited);
     // Check at most as many ids as the layout allows in 1/8 s.
     let count = rate.map_or(CHECKED, |rate| u64::try_from(rate / 8).unwrap_or(CHECKED));
     let count = usize::try_from(count.clamp(1, CHECKED)).unwrap_or(1);

@@ -130,7 +130,7 @@ fn with_copied_file(custom: &Custom, folder: &Path) -> Result<Custom, Failure> {
 /// The scheme to test. It must have node ids, and must not have ended.
 fn scheme(name: &str, custom: &Custom) -> Result<Scheme, Failure> {
     let scheme = choice::recipe(name, custom)?.0.scheme;
-    choice::refuse_shard(&scheme)?;
+    choice::refuse_data(&scheme)?;
     let name = scheme.name;
     if has_ended(&scheme) {
         return Err(Failure::Usage(format!("{name} ids have come to an end; see idgen schemes")));

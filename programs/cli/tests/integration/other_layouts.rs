@@ -120,3 +120,18 @@ fn a_uuid_gets_no_other_epoch() {
     let folder = tempfile::tempdir().unwrap();
     idgen(&folder, "generate uuid-v6 --epoch 2020-01-01 --node 1 --stateless", "", 2);
 }
+
+#[test]
+fn layouts_with_random_bits_work_with_flags() {
+    let folder = tempfile::tempdir().unwrap();
+    for (flags, is_leased) in [
+        ("--layout high(random)=64:low(random)=64", false),
+        ("--layout tick=48:sequence=16:random=64 --epoch 2024-01-01", false),
+        ("--layout tick=41:node=6:sequence=8:random=8 --epoch 2024-01-01", true),
+    ] {
+        let ids = [(); 2].map(|()| idgen(&folder, &format!("generate {flags} -n 900"), "", 0).0);
+        assert_eq!(ids.concat().lines().count(), 1_800);
+        idgen(&folder, &format!("verify {flags}"), &ids.concat(), 0);
+        assert_eq!(folder.path().join("state").exists(), is_leased, "{flags}");
+    }
+}

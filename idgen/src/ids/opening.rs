@@ -1,0 +1,99 @@
+//! `Opening`: the one path from a scheme to the running generator of an `Ids` or an `AnyIds`.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+use idgen_core::blueprint::Method;
+use idgen_core::catalog::Settings;
+use idgen_core::generator::{AnyGenerator, BuildError};
+use idgen_core::{IdScheme, Scheme};
+use idgen_lease::{Lease, LeaseError, Leased, PerProcess};
+
+use super::setup;
+use crate::maker::Maker;
+use crate::schemes::built_in;
+use crate::warning::warn;
+use crate::{OpenError, Recipe};
+
+/// What a handle starts with.
+pub(super) struct Opening {
+    pub(super) recipe: Recipe,
+    pub(super) maker: Maker,
+    /// Without a lease, the ids rely on random bits or on a static node id.
+    pub(super) lease: Option<Lease>,
+    /// Whether the layout is compiled in, so that the handle can follow to no other.
+    is_typed: bool,
+}
+
+impl Opening {
+    pub(super) fn new(recipe: Recipe) -> Result<Self, BuildError> {
+        Ok(Self { maker: Maker::new(&recipe.scheme)?, recipe, lease: None, is_typed: false })
+    }
+
+    pub(super) fn of<S: IdScheme>() -> Result<Self, OpenError> {
+        let recipe = Recipe::of(Scheme::of::<S>());
+        built_in().filter(|it| it.scheme == recipe.scheme).try_for_each(setup::refuse_names)?;
+        Ok(Self { maker: Maker::of::<S>()?, recipe, lease: None, is_typed: true })
+    }
+
+    pub(super) fn with_lease(self, lease: Lease) -> Self {
+        let lease = if self.is_typed { lease } else { lease.succeeding(self.recipe.succession) };
+        // A peer whose clock is behind would refuse ids that begin a whole drift ahead.
+        #[cfg(feature = "lamport")]
+        let lease =
+            lease.waiting_for_window(self.recipe.scheme.layout == idgen_lamport::Hlc::LAYOUT);
+        Self { lease: Some(lease), ..self }
+    }
+
+    pub(super) fn start(self, lease: Lease) -> Result<Leased<AnyGenerator>, LeaseError> {
+        match self.is_typed {
+            true => lease.start(move |settings| self.build(settings)),
+            false => lease.start_any(move |scheme, settings| self.build_for(scheme, settings)),
+        }
+    }
+
+    pub(super) async fn start_async(
+        self,
+        lease: Lease,
+    ) -> Result<Leased<AnyGenerator>, LeaseError> {
+        if self.is_typed {
+            return lease.start_async(move |settings| self.build(settings)).await;
+        }
+        lease.start_any_async(move |scheme, settings| self.build_for(scheme, settings)).await
+    }
+
+    /// Builds the generator of a handle without a lease, and warns of the layout's risks.
+    pub(super) fn unleased(&self) -> Result<AnyGenerator, BuildError> {
+        let generator = self.build(&self.recipe.settings)?;
+        if let Maker::Layout(blueprint) = &self.maker {
+            blueprint.warnings().iter().filter(|it| is_new(it)).for_each(|warning| warn(warning));
+        }
+        Ok(generator)
+    }
+
+    fn build(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {
+        self.maker.generator(&self.recipe.completed(settings))
+    }
+
+    /// Like `build`, but for the scheme of a lease, which may have followed a change of the layout.
+    fn build_for(&self, scheme: &Scheme, settings: &Settings) -> Result<AnyGenerator, BuildError> {
+        let own = &self.recipe.scheme;
+        if (scheme.layout, scheme.timebase) == (own.layout, own.timebase) {
+            return self.build(settings);
+        }
+        // A handle keeps the data fields of its start, and a borrower fills no random bits.
+        let has_payload = |scheme| Method::of(scheme) == Ok(Method::WithPayload);
+        if self.recipe.entry().is_some() || has_payload(own) || has_payload(scheme) {
+            return Err(BuildError::NoSetting { scheme: own.name, setting: "another layout" });
+        }
+        let mut settings = *settings;
+        settings.spread |= self.recipe.settings.spread;
+        Maker::new(scheme)?.generator(&settings)
+    }
+}
+
+/// Whether this is the first call with this warning in the process.
+fn is_new(warning: &str) -> bool {
+    static GIVEN: PerProcess<Mutex<BTreeSet<String>>> = PerProcess::new();
+    GIVEN.here().lock().unwrap_or_else(PoisonError::into_inner).insert(warning.into())
+}

@@ -1,0 +1,55 @@
+//! `Maker`: the one decision on what builds a scheme's generator, and whether it needs a lease.
+
+use idgen_core::Scheme;
+use idgen_core::blueprint::Blueprint;
+use idgen_core::catalog::{Entry, Settings};
+use idgen_core::generator::{AnyGenerator, BuildError};
+
+use crate::schemes::built_in;
+
+pub(crate) enum Maker {
+    /// A built-in scheme follows its standard. For example, `uuid-v6` draws its node id.
+    Catalog(&'static Entry),
+    Layout(Box<Blueprint>),
+}
+
+impl Maker {
+    /// For a scheme that is chosen at run time.
+    pub(crate) fn new(scheme: &Scheme) -> Result<Self, BuildError> {
+        Self::choose(scheme, || Blueprint::new(*scheme))
+    }
+
+    /// For a type.
+    #[cfg(feature = "lease")]
+    pub(crate) fn of<S: idgen_core::IdScheme>() -> Result<Self, BuildError> {
+        Self::choose(&Scheme::of::<S>(), Blueprint::of::<S>)
+    }
+
+    /// Whether the generator needs a lease even if it is given no node id.
+    pub(crate) fn needs_lease(&self) -> bool {
+        match self {
+            Self::Catalog(entry) => entry.needs_node(),
+            Self::Layout(blueprint) => blueprint.method().needs_lease(),
+        }
+    }
+
+    /// If the layout has fields for the caller's data, the generator leaves them 0.
+    pub(crate) fn generator(&self, settings: &Settings) -> Result<AnyGenerator, BuildError> {
+        match self {
+            Self::Catalog(entry) => entry
+                .any_generator(settings)
+                .unwrap_or_else(|| unreachable!("`choose` takes only entries with a generator")),
+            Self::Layout(blueprint) => blueprint.generator(settings),
+        }
+    }
+
+    fn choose(
+        scheme: &Scheme,
+        by_layout: impl FnOnce() -> Result<Blueprint, BuildError>,
+    ) -> Result<Self, BuildError> {
+        match built_in().find(|entry| entry.generates() && entry.scheme == *scheme) {
+            Some(entry) => Ok(Self::Catalog(entry)),
+            None => Ok(Self::Layout(by_layout()?.into())),
+        }
+    }
+}

@@ -6,30 +6,21 @@
 use idgen::prelude::*;
 
 // Cargo may enable several features at once, so the first one in this list wins.
-#[cfg(feature = "uuid")]
-type Scheme = UuidV7;
-#[cfg(all(feature = "wide", not(feature = "uuid")))]
-type Scheme = Ulid;
-#[cfg(all(feature = "lamport", not(any(feature = "uuid", feature = "wide"))))]
-type Scheme = Lamport;
-#[cfg(all(
-    feature = "instagram",
-    not(any(feature = "uuid", feature = "wide", feature = "lamport"))
-))]
-type Scheme = Instagram;
-#[cfg(all(
-    feature = "sonyflake",
-    not(any(feature = "uuid", feature = "wide", feature = "lamport", feature = "instagram"))
-))]
-type Scheme = Sonyflake;
-#[cfg(not(any(
-    feature = "uuid",
-    feature = "wide",
-    feature = "lamport",
-    feature = "instagram",
-    feature = "sonyflake"
-)))]
-type Scheme = Snowflake;
+cfg_if::cfg_if! {
+    if #[cfg(feature = "uuid")] {
+        type Scheme = UuidV7;
+    } else if #[cfg(feature = "wide")] {
+        type Scheme = Ulid;
+    } else if #[cfg(feature = "lamport")] {
+        type Scheme = Lamport;
+    } else if #[cfg(feature = "instagram")] {
+        type Scheme = Instagram;
+    } else if #[cfg(feature = "sonyflake")] {
+        type Scheme = Sonyflake;
+    } else {
+        type Scheme = Snowflake;
+    }
+}
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     // The calls are the same for every scheme. If the scheme needs a node id, `from_env` leases one.

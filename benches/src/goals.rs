@@ -63,6 +63,8 @@ pub const GOALS: &[Goal] = &[
     goal("UUID v7, monotonic", "uuid-v7/one/1-thread/idgen", "fast-uuid-v7", 0.8),
     beside("UUID v7, monotonic", "uuid-v7/one/1-thread/idgen", "uuid"),
     goal("UUID v7, one call", "uuid-v7/one/1-thread/idgen-generate", "idgen", 1.05),
+    goal("own scheme, a type", "uuid-v7/one/1-thread/idgen-own-type", "idgen-ids", 1.2),
+    goal("own scheme, a file", "uuid-v7/one/1-thread/idgen-own-file", "idgen-ids", 2.0),
     goal("UUID v1", "uuid-v1/one/1-thread/idgen", "uuid", 0.2),
     goal("UUID v6", "uuid-v6/one/1-thread/idgen", "uuid", 0.2),
     goal("ULID, monotonic", "ulid/one/monotonic/idgen", "ferroid", 1.0),

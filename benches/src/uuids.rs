@@ -8,8 +8,10 @@ use std::sync::Arc;
 
 use aes::cipher::{KeyIvInit, StreamCipher};
 use idgen::generator::{Builder, Generator, Shared, Tailed};
+use idgen::layout::{Field, Kind, Layout};
+use idgen::text::Form;
 use idgen::uuid::{UuidV1, UuidV4, UuidV6, UuidV7};
-use idgen::{Id, IdScheme};
+use idgen::{AnyIds, Id, IdScheme, Ids, Recipe, Scheme, Timebase};
 use idgen_bench::{Contender, timed};
 use uuid::Uuid;
 
@@ -18,10 +20,25 @@ use crate::case::{Case, Made, millis};
 const BATCH: usize = 1_024;
 const NODE: [u8; 6] = [0x9f, 0x6b, 0xde, 0xce, 0xd8, 0x46];
 
+/// A user's scheme that works like version 7.
+enum Event {}
+
+impl IdScheme for Event {
+    type Word = u128;
+    const NAME: &'static str = "own-type";
+    const LAYOUT: Layout = Layout::new(
+        128,
+        &[Field::new(Kind::Tick, 44), Field::new(Kind::Sequence, 20), Field::new(Kind::Random, 64)],
+    );
+    const TIMEBASE: Option<Timebase> = UuidV7::TIMEBASE;
+    const TEXT: Form = Form::Base32;
+}
+
 pub fn cases() -> Vec<Case> {
     let mut cases = vec![v4(), v4_in_one_call(), uuid_v4()];
     cases.extend(v4_bulk());
     cases.extend(v7());
+    cases.extend(v7_and_own_scheme());
     let v1 = UuidV1::with_node(NODE);
     // Version 1 begins with the lowest bits of the time, so its ids are not in the order of time.
     let made = Made::Timed(millis::<UuidV1>);
@@ -138,6 +155,35 @@ fn v7() -> Vec<Case> {
              thread; 56 random bits that are not cryptographically secure",
             ordered,
             fast_uuid_v7::gen_id_with_count,
+            |id| id,
+        ),
+    ]
+}
+
+fn v7_and_own_scheme() -> [Case; 3] {
+    let v7 = Ids::<UuidV7>::from_env().expect("a handle");
+    let typed = Ids::<Event>::from_env().expect("a handle");
+    let any = AnyIds::without_lease(Recipe::of(Scheme::of::<Event>())).expect("a handle");
+    [
+        Case::one(
+            "uuid-v7/one/1-thread/idgen-ids",
+            "like `idgen`, through the handle `Ids`",
+            Made::Ordered(millis::<UuidV7>),
+            move || v7.generate().expect("an id"),
+            |id| id.into(),
+        ),
+        Case::one(
+            "uuid-v7/one/1-thread/idgen-own-type",
+            "like `idgen-ids`, for a type with the layout `tick=44:sequence=20:random=64`",
+            Made::Ordered(millis::<Event>),
+            move || typed.generate().expect("an id"),
+            |id| id.into(),
+        ),
+        Case::one(
+            "uuid-v7/one/1-thread/idgen-own-file",
+            "like `idgen-own-type`, but the layout is known only at run time, as from a file",
+            Made::Ordered(millis::<Event>),
+            move || any.generate().expect("an id").word(),
             |id| id,
         ),
     ]

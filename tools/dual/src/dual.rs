@@ -102,6 +102,46 @@ impl<O, N> Dual<O, N> {
         self.complete_async(Known { old: None, new: None }).await
     }
 
+    /// Like [`mint`](Self::mint), but `new` makes the new id, for example with the record's shard.
+    /// It is called only if the phase writes new ids.
+    ///
+    /// # Errors
+    /// If `new` fails, or the generator of old ids.
+    ///
+    /// # Example
+    /// ```
+    /// use idgen_dual::{Dual, New, Phase};
+    ///
+    /// let ids = Dual::new(|| 1, || 'a', Phase::DualWrite);
+    /// assert_eq!(ids.mint_with(|| "b".parse())?.new, Some(New('b')));
+    /// # Ok::<(), idgen_dual::MintError>(())
+    /// ```
+    pub fn mint_with<E: Into<Cause>>(
+        &self,
+        new: impl FnOnce() -> Result<N, E>,
+    ) -> Result<Known<O, N>, MintError> {
+        self.complete_with(Known { old: None, new: None }, new)
+    }
+
+    /// Like [`mint_with`](Self::mint_with), but waits as [`mint_async`](Self::mint_async) does.
+    ///
+    /// # Errors
+    /// As `mint_with`.
+    pub async fn mint_with_async<E: Into<Cause>, F: Future<Output = Result<N, E>>>(
+        &self,
+        new: impl FnOnce() -> F,
+    ) -> Result<Known<O, N>, MintError> {
+        let writes = self.moment().phase().writes();
+        let mut known = Known { old: None, new: None };
+        if writes != Writes::New {
+            known.old = Some(Old(self.old.make_async().await.map_err(MintError::Old)?));
+        }
+        if writes != Writes::Old {
+            known.new = Some(New(new().await.map_err(|cause| MintError::New(cause.into()))?));
+        }
+        Ok(known)
+    }
+
     /// Adds the ids that the current phase writes and a record lacks. It keeps the ids that the
     /// record has. Use it for a new record whose old id comes from the store.
     ///
@@ -120,13 +160,20 @@ impl<O, N> Dual<O, N> {
     /// # Ok::<(), idgen_dual::MintError>(())
     /// ```
     pub fn complete(&self, known: impl Into<Known<O, N>>) -> Result<Known<O, N>, MintError> {
+        self.complete_with(known.into(), || self.new.make())
+    }
+
+    fn complete_with<E: Into<Cause>>(
+        &self,
+        mut known: Known<O, N>,
+        new: impl FnOnce() -> Result<N, E>,
+    ) -> Result<Known<O, N>, MintError> {
         let writes = self.moment().phase().writes();
-        let mut known = known.into();
         if known.old.is_none() && writes != Writes::New {
             known.old = Some(Old(self.old.make().map_err(MintError::Old)?));
         }
         if known.new.is_none() && writes != Writes::Old {
-            known.new = Some(New(self.new.make().map_err(MintError::New)?));
+            known.new = Some(New(new().map_err(|cause| MintError::New(cause.into()))?));
         }
         Ok(known)
     }

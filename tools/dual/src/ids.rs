@@ -78,6 +78,14 @@ impl fmt::Display for ParseEitherError {
     }
 }
 
+impl ParseEitherError {
+    /// What the caller can do about the error: it is always `Invalid`.
+    #[must_use]
+    pub const fn kind(&self) -> idgen_core::ErrorKind {
+        idgen_core::ErrorKind::Invalid
+    }
+}
+
 impl std::error::Error for ParseEitherError {}
 
 /// The known ids of an entity. An entity has at least one id, and a cleared reference has none.

@@ -38,13 +38,36 @@ pub(super) type Ids<C> = Known<<C as Client>::Old, <C as Client>::New>;
 pub(super) type Record<C> = Sample<<C as Client>::Old, <C as Client>::New>;
 pub(super) type Entry<C> = Stored<<C as Client>::Location, <C as Client>::Old, <C as Client>::New>;
 pub(super) type Entries<C> = Page<<C as Client>::Location, <C as Client>::Old, <C as Client>::New>;
+pub(super) type OneId<C> = Either<<C as Client>::Old, <C as Client>::New>;
 pub(super) type Outcome<T = ()> = Result<T, Violation>;
 
 /// A write of the backfill or of the app.
 pub(super) enum Write<'a, C: Client> {
     Replace(&'a Entry<C>, &'a Ids<C>),
+    /// The same write, as a batch of one.
+    Batched(&'a Entry<C>, &'a Ids<C>),
     Put(&'a Record<C>),
     Delete(&'a Record<C>),
+}
+
+/// Which of the store's methods makes the backfill's writes.
+#[derive(Clone, Copy)]
+pub(super) enum Calls {
+    Single,
+    Batched,
+}
+
+impl Calls {
+    pub(super) fn replace<'a, C: Client>(
+        self,
+        read: &'a Entry<C>,
+        ids: &'a Ids<C>,
+    ) -> Write<'a, C> {
+        match self {
+            Self::Single => Write::Replace(read, ids),
+            Self::Batched => Write::Batched(read, ids),
+        }
+    }
 }
 
 /// One connection to the store.
@@ -60,6 +83,15 @@ pub(super) trait Client: Sized {
         reference: &Self::Location,
         id: Either<Self::Old, Self::New>,
     ) -> Outcome<Option<Entry<Self>>>;
+
+    async fn find_many(
+        &mut self,
+        lookups: Vec<(&Self::Location, OneId<Self>)>,
+    ) -> Outcome<Vec<Option<Entry<Self>>>>;
+
+    async fn replace_many(&mut self, writes: &[(&Entry<Self>, Ids<Self>)]) -> Outcome<u64>;
+
+    async fn new_id_for(&mut self, record: &Entry<Self>) -> Outcome<Option<Self::New>>;
 
     /// Returns whether the store says that it made the write.
     async fn write(&mut self, write: Write<'_, Self>) -> Outcome<bool>;
@@ -102,10 +134,26 @@ where
         named("find", self.store.find(reference, id).await)
     }
 
+    async fn find_many(
+        &mut self,
+        lookups: Vec<(&S::Location, Either<O, N>)>,
+    ) -> Outcome<Vec<Option<Entry<Self>>>> {
+        named("find_many", self.store.find_many(lookups).await)
+    }
+
+    async fn replace_many(&mut self, writes: &[(&Entry<Self>, Ids<Self>)]) -> Outcome<u64> {
+        named("replace_many", self.store.replace_many(writes).await)
+    }
+
+    async fn new_id_for(&mut self, record: &Entry<Self>) -> Outcome<Option<N>> {
+        named("new_id_for", self.store.new_id_for(record).await)
+    }
+
     async fn write(&mut self, write: Write<'_, Self>) -> Outcome<bool> {
         let store = &mut self.store;
         match write {
             Write::Replace(read, ids) => named("replace", store.replace(read, ids).await),
+            Write::Batched(read, ids) => Ok(self.replace_many(&[(read, ids.clone())]).await? > 0),
             Write::Put(sample) => named("put", (self.put)(store, sample).await).map(|()| true),
             Write::Delete(sample) => {
                 named("delete", (self.delete)(store, sample).await).map(|()| true)
@@ -143,6 +191,27 @@ impl<O, N, S: BackfillStore<O, N>> AsyncBackfillStore<O, N> for Blocking<S> {
         ids: &Known<O, N>,
     ) -> Result<bool, S::Error> {
         self.0.replace(read, ids)
+    }
+
+    async fn find_many(
+        &mut self,
+        lookups: Vec<(&S::Location, Either<O, N>)>,
+    ) -> Result<Vec<Option<Stored<S::Location, O, N>>>, S::Error> {
+        self.0.find_many(lookups)
+    }
+
+    async fn replace_many(
+        &mut self,
+        writes: &[(&Stored<S::Location, O, N>, Known<O, N>)],
+    ) -> Result<u64, S::Error> {
+        self.0.replace_many(writes)
+    }
+
+    async fn new_id_for(
+        &mut self,
+        record: &Stored<S::Location, O, N>,
+    ) -> Result<Option<N>, S::Error> {
+        self.0.new_id_for(record)
     }
 }
 

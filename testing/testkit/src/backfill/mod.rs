@@ -2,6 +2,7 @@
 //!
 //! The checks are asynchronous code. For a blocking store, each of their futures is ready at once.
 
+mod batches;
 mod client;
 mod pages;
 mod races;
@@ -13,7 +14,7 @@ use std::fmt::Debug;
 use idgen_dual::{AsyncBackfillStore, BackfillStore};
 
 pub use client::Sample;
-use client::{Blocking, Client, Connection, Pair, Tasks, Threads};
+use client::{Blocking, Calls, Client, Connection, Pair, Tasks, Threads};
 use trial::Trial;
 
 use crate::{Violation, block_on};
@@ -30,6 +31,9 @@ use crate::{Violation, block_on};
 /// race, a `find` that misses records, and pages that skip records. It writes until a pass has
 /// several pages, but at most 8,192 records at a time, so use small pages. If the store passes, it
 /// is empty again.
+///
+/// It holds `replace_many` and `find_many` to the same rules, also in batches whose entries repeat,
+/// have changed or are deleted. It finds a `new_id_for` that repeats ids or works only for pages.
 ///
 /// The check runs each kind of race 100 times. It can miss a gap between a read and a write that is
 /// much shorter than a request to a server.
@@ -82,8 +86,19 @@ async fn check<C: Client>(
     let mut trial = Trial::begin(pair, &mut mint).await?;
     // The other checks read through pages, so a fault of the pages must be found first.
     pages::check(&mut trial).await?;
-    replace::check(&mut trial).await?;
-    races::check(&mut trial).await
+    check_writes(&mut trial).await?;
+    trial.calls = Calls::Batched;
+    check_writes(&mut trial).await.map_err(|violation| {
+        Violation::new(format!("`replace_many` must keep the rules of `replace`: {violation}"))
+    })?;
+    batches::check(&mut trial).await
+}
+
+async fn check_writes<C: Client>(
+    trial: &mut Trial<'_, C, impl Pair<Client = C>>,
+) -> Result<(), Violation> {
+    replace::check(trial).await?;
+    races::check(trial).await
 }
 
 #[track_caller]

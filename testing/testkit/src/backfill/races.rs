@@ -23,7 +23,8 @@ async fn against_another_pass<C: Client>(
     let mut winners = Vec::new();
     for (read, target) in put_all(trial, &targets).await?.iter().zip(&targets) {
         let ids = [(); 2].map(|()| repaired(&read.ids, trial.fresh_ids()));
-        let answers = trial.pair.race(ids.each_ref().map(|ids| Write::Replace(read, ids))).await;
+        let answers =
+            trial.pair.race(ids.each_ref().map(|ids| trial.calls.replace(read, ids))).await;
         // A store may report a conflict as an error, because the backfill then repeats the page.
         let has_won = answers.map(|answer| answer == Ok(true));
         ensure!(has_won != [true; 2], "{RULE}: two calls both replaced {:?}", read.ids);
@@ -56,7 +57,7 @@ async fn against_the_app<C: Client>(trial: &mut Trial<'_, C, impl Pair<Client = 
         let changed = Sample { reference: Some(trial.fresh_ids()), ..referrer };
         let is_kept = round < ROUNDS;
         let of_app = || if is_kept { Write::Put(&changed) } else { Write::Delete(&changed) };
-        let [_, answer] = trial.pair.race([Write::Replace(read, &ids), of_app()]).await;
+        let [_, answer] = trial.pair.race([trial.calls.replace(read, &ids), of_app()]).await;
         if answer.is_err() {
             // The app would retry after a conflict.
             trial.client().write(of_app()).await?;
@@ -74,7 +75,7 @@ async fn against_the_app<C: Client>(trial: &mut Trial<'_, C, impl Pair<Client = 
 }
 
 /// Puts the samples, and returns their entries in the same order.
-async fn put_all<C: Client>(
+pub(super) async fn put_all<C: Client>(
     trial: &mut Trial<'_, C, impl Pair<Client = C>>,
     samples: &[Record<C>],
 ) -> Outcome<Vec<Entry<C>>> {

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 
 use idgen_dual::{Known, New, Old};
 
-use super::client::{Client, Entries, Entry, Ids, Outcome, Pair, Record, Sample, Write};
+use super::client::{Calls, Client, Entries, Entry, Ids, Outcome, Pair, Record, Sample, Write};
 use crate::Violation;
 use crate::violation::ensure;
 
@@ -15,6 +15,7 @@ const ENDLESS: usize = 200_000;
 
 pub(super) struct Trial<'a, C: Client, P> {
     pub(super) pair: P,
+    pub(super) calls: Calls,
     mint: &'a mut dyn FnMut() -> (C::Old, C::New),
 }
 
@@ -23,7 +24,7 @@ impl<'a, C: Client, P: Pair<Client = C>> Trial<'a, C, P> {
         pair: P,
         mint: &'a mut dyn FnMut() -> (C::Old, C::New),
     ) -> Outcome<Self> {
-        let mut trial = Self { pair, mint };
+        let mut trial = Self { pair, calls: Calls::Single, mint };
         let found = trial.pass().await?.all_ids();
         ensure!(found.is_empty(), "the check needs an empty store, but found {:?}", found[0]);
         Ok(trial)
@@ -57,7 +58,8 @@ impl<'a, C: Client, P: Pair<Client = C>> Trial<'a, C, P> {
     }
 
     pub(super) async fn replace(&mut self, read: &Entry<C>, ids: &Ids<C>) -> Outcome<bool> {
-        self.client().write(Write::Replace(read, ids)).await
+        let write = self.calls.replace(read, ids);
+        self.client().write(write).await
     }
 
     /// Reads all pages.

@@ -1,11 +1,11 @@
-//! Why a page of the backfill failed.
+//! Why the backfill failed.
 
 use std::error::Error;
 use std::fmt;
 
 use crate::{MintError, Phase, PhaseError};
 
-/// Why a page of the backfill failed. `E` is the store's error.
+/// Why the backfill failed. `E` is the store's error.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum BackfillError<E> {
@@ -41,6 +41,22 @@ pub enum BackfillError<E> {
         /// The record's location, as `Debug` prints it.
         record: String,
     },
+    /// The store's `find_many` did not return one answer for each lookup.
+    WrongCount {
+        /// The number of lookups.
+        lookups: usize,
+        /// The number of answers.
+        answers: usize,
+    },
+    /// Each of the [allowed passes](crate::Backfill::max_passes) found something to repair.
+    NoCleanPass {
+        /// The number of these passes.
+        passes: u32,
+        /// The location of an entry that the last pass found, as `Debug` prints it.
+        entry: String,
+    },
+    /// The caller stopped [`run`](crate::Backfill::run) before a pass was clean.
+    Stopped,
 }
 
 impl<E> From<PhaseError> for BackfillError<E> {
@@ -76,6 +92,19 @@ impl<E: fmt::Display> fmt::Display for BackfillError<E> {
                  old-writes-stopped; give the job the app's phase, or, if the app has gone back, \
                  run the passes in swapped and reading-new first"
             ),
+            Self::WrongCount { lookups, answers } => write!(
+                f,
+                "`find_many` returned {answers} answers for {lookups} lookups; return one for each \
+                 lookup, also if its id repeats or has no record"
+            ),
+            Self::NoCleanPass { passes, entry } => write!(
+                f,
+                "pass {passes} still found missing or stale ids, such as {entry}; check that every \
+                 writer follows the phase, and that the store can replace this entry"
+            ),
+            Self::Stopped => {
+                f.write_str("the backfill was stopped before a pass was clean; run it again")
+            }
         }
     }
 }

@@ -4,10 +4,11 @@
 
 mod error;
 mod pass;
+mod progress;
 mod repair;
 mod store;
 
 pub use error::BackfillError;
 pub use pass::Backfill;
-pub use repair::Progress;
+pub use progress::Progress;
 pub use store::{AsyncBackfillStore, BackfillStore, Page, Stored};

@@ -1,13 +1,18 @@
-//! One pass over all pages of a store, and what it proves.
+//! Passes over all pages of a store, and what they prove.
 
+use std::fmt;
+use std::ops::ControlFlow;
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 
 use super::error::BackfillError;
-use super::repair::{Progress, Repair};
+use super::progress::{Progress, Tally};
+use super::repair::Repair;
 use super::store::{AsyncBackfillStore, BackfillStore, Blocking};
 use crate::dual::Stay;
 use crate::{Dual, Phase, PhaseError};
+
+const MAX_PASSES: u32 = 10;
 
 /// One pass of the backfill, for a store without triggers. It gives records and references their
 /// missing ids, and corrects stale ids in references, while the app keeps writing.
@@ -20,8 +25,12 @@ use crate::{Dual, Phase, PhaseError};
 /// `verified`, a reference without an old id counts as cleared, and loses its new id. So a job with
 /// a stale phase is dangerous: let the store [record the phase](BackfillStore::recorded_phase).
 ///
+/// A pass prints as its [`Progress`], and a line for each of its first five dangling references.
+///
 /// # Example
 /// ```
+/// use std::ops::ControlFlow;
+///
 /// use idgen_dual::{Backfill, BackfillError, BackfillStore, Dual, Phase};
 ///
 /// fn prepare<S: BackfillStore<u32, u64>>(
@@ -29,21 +38,16 @@ use crate::{Dual, Phase, PhaseError};
 ///     store: &mut S,
 ///     next: Phase,
 /// ) -> Result<(), BackfillError<S::Error>> {
-///     if !ids.moment().phase().needs_clean_pass(next) {
-///         return Ok(());
-///     }
-///     loop {
+///     if ids.moment().phase().needs_clean_pass(next) {
 ///         let mut pass = Backfill::new(ids);
-///         while pass.next_page(store)? {}
-///         println!("{}", pass.progress());
-///         if pass.progress().found == 0 {
-///             return Ok(pass.check(next)?);
-///         }
+///         pass.run(store, |_progress, _cursor| ControlFlow::Continue(()))?;
+///         println!("{pass}");
 ///     }
+///     Ok(())
 /// }
 /// ```
 #[derive(Debug)]
-#[must_use = "a pass does nothing until you call `next_page`"]
+#[must_use = "a pass does nothing until you call `run` or `next_page`"]
 pub struct Backfill<'d, O, N> {
     dual: &'d Dual<O, N>,
     /// The phase in which the pass began.
@@ -52,7 +56,10 @@ pub struct Backfill<'d, O, N> {
     cursor: Option<String>,
     is_resumed: bool,
     is_finished: bool,
-    progress: Progress,
+    tally: Tally,
+    /// The passes of `run` that found something to repair.
+    unclean_passes: u32,
+    max_passes: u32,
 }
 
 impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
@@ -64,7 +71,9 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
             cursor: None,
             is_resumed: false,
             is_finished: false,
-            progress: Progress::default(),
+            tally: Tally::default(),
+            unclean_passes: 0,
+            max_passes: MAX_PASSES,
         }
     }
 
@@ -74,6 +83,52 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
     /// earlier pages were read. So an outdated cursor does no harm.
     pub fn resume(dual: &'d Dual<O, N>, cursor: impl Into<String>) -> Self {
         Self { cursor: Some(cursor.into()), is_resumed: true, ..Self::new(dual) }
+    }
+
+    /// Sets after how many unclean passes [`run`](Self::run) fails. The default is 10. The first
+    /// pass always runs.
+    pub fn max_passes(self, passes: u32) -> Self {
+        Self { max_passes: passes, ..self }
+    }
+
+    /// Finishes this pass, and runs more until one is clean. `self` is then that clean pass.
+    ///
+    /// After each page, `after_page` gets the pass's [`progress`](Self::progress) and
+    /// [`cursor`](Self::cursor). It can wait to slow the backfill down, or return `Break` to stop it.
+    ///
+    /// # Errors
+    /// As [`next_page`](Self::next_page). Also after [too many](Self::max_passes) unclean passes, or
+    /// if `after_page` stops the call before a pass is clean. The next call continues where this
+    /// one ended, unless the phase has changed.
+    pub fn run<S: BackfillStore<O, N>>(
+        &mut self,
+        store: &mut S,
+        mut after_page: impl FnMut(Progress, Option<&str>) -> ControlFlow<()>,
+    ) -> Result<(), BackfillError<S::Error>> {
+        let mut flow = ControlFlow::Continue(());
+        while self.prepare_page(flow)? {
+            self.next_page(store)?;
+            flow = after_page(self.progress(), self.cursor());
+        }
+        Ok(())
+    }
+
+    /// Like [`run`](Self::run), for an asynchronous store on any runtime.
+    ///
+    /// # Errors
+    /// As `run`.
+    // With an `AsyncFnMut` that borrows, the compiler could not prove that the future is `Send`.
+    pub async fn run_async<S: AsyncBackfillStore<O, N>, F: Future<Output = ControlFlow<()>>>(
+        &mut self,
+        store: &mut S,
+        mut after_page: impl FnMut(Progress, Option<String>) -> F,
+    ) -> Result<(), BackfillError<S::Error>> {
+        let mut flow = ControlFlow::Continue(());
+        while self.prepare_page(flow)? {
+            self.next_page_async(store).await?;
+            flow = after_page(self.progress(), self.cursor.clone()).await;
+        }
+        Ok(())
     }
 
     /// Reads and repairs one page. Returns whether there are more.
@@ -116,7 +171,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
     /// What this pass has done so far. A page that is repeated counts again.
     #[must_use]
     pub fn progress(&self) -> Progress {
-        self.progress
+        self.tally.progress
     }
 
     /// Says whether the instances may now change to the phase `to`, forwards or backwards.
@@ -129,7 +184,7 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
         phase.check_step(to)?;
         if !phase.needs_clean_pass(to) {
             Ok(())
-        } else if self.progress.found > 0 {
+        } else if self.progress().found > 0 {
             Err(PhaseError::UncleanPass)
         } else if self.is_resumed || !self.is_finished {
             Err(PhaseError::PartialPass)
@@ -140,6 +195,32 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
 
     fn phase(&self) -> Result<Phase, PhaseError> {
         if self.dual.stay() == self.stay { Ok(self.stay.phase()) } else { Err(PhaseError::Changed) }
+    }
+
+    /// Returns whether `run` needs another page. If a pass has ended and is not clean, begins the
+    /// next.
+    fn prepare_page<E>(&mut self, flow: ControlFlow<()>) -> Result<bool, BackfillError<E>> {
+        self.phase()?;
+        if self.is_finished && !self.is_resumed && self.progress().found == 0 {
+            return Ok(false);
+        }
+        if flow.is_break() {
+            return Err(BackfillError::Stopped);
+        }
+        if self.is_finished {
+            // Taking the entry lets a call after the error begin another pass.
+            if let Some(entry) = self.tally.last_found.take() {
+                self.unclean_passes += 1;
+                if self.unclean_passes >= self.max_passes {
+                    let passes = std::mem::take(&mut self.unclean_passes);
+                    return Err(BackfillError::NoCleanPass { passes, entry });
+                }
+            }
+            self.tally = Tally::default();
+            self.is_resumed = false;
+            self.is_finished = false;
+        }
+        Ok(true)
     }
 
     async fn repair_page<S: AsyncBackfillStore<O, N>>(
@@ -155,18 +236,16 @@ impl<'d, O: Clone + PartialEq, N: Clone + PartialEq> Backfill<'d, O, N> {
             return Ok(false);
         }
         let page = store.page(self.cursor.as_deref()).await.map_err(BackfillError::Store)?;
-        self.progress.checked += (page.records.len() + page.references.len()) as u64;
-        let progress = &mut self.progress;
-        let mut repair = Repair { dual: self.dual, stay: self.stay, store, progress, is_blocking };
-        repair.check_phase(&page).await?;
-        for record in &page.records {
-            repair.record(record).await?;
-        }
-        for reference in &page.references {
-            repair.reference(reference).await?;
-        }
+        let tally = &mut self.tally;
+        Repair { dual: self.dual, stay: self.stay, store, tally, is_blocking }.page(&page).await?;
         self.is_finished = page.next.is_none();
         self.cursor = page.next;
         Ok(!self.is_finished)
+    }
+}
+
+impl<O, N> fmt::Display for Backfill<'_, O, N> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.tally.fmt(f)
     }
 }

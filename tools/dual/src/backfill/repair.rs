@@ -1,4 +1,4 @@
-//! The rules that repair one record or one reference.
+//! The rules that repair the records and references of a page, in batches.
 //!
 //! - A record only gains ids. Its own id is never erased or replaced.
 //! - Before `verified`, the old id of a reference decides, also by its absence. An instance in
@@ -8,42 +8,22 @@
 //!
 //! The rules of a stale phase would erase such references. So each page begins with a check of the
 //! phase.
-
-use std::fmt;
+//!
+//! **Invariant:** a reference gets only ids that were read from its target. A batch of writes does
+//! not say which of them happened, so a target that lacked an id is read again.
 
 use super::error::BackfillError;
+use super::progress::Tally;
 use super::store::{AsyncBackfillStore, Page, Stored};
 use crate::dual::Stay;
-use crate::{Dual, Either, Known, Phase, PhaseError};
-
-/// What a pass of the backfill has done so far.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Progress {
-    /// Records and references that were read.
-    pub checked: u64,
-    /// Records and references that had a missing or stale id. A clean pass has none.
-    pub found: u64,
-    /// Those of them that the pass repaired. The others had changed since they were read, or their
-    /// write failed.
-    pub repaired: u64,
-    /// References whose target does not exist. They stay as they are, and a clean pass may have some.
-    pub dangling: u64,
-}
-
-impl fmt::Display for Progress {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { checked, found, repaired, dangling } = self;
-        write!(f, "{checked} checked, {repaired} of {found} repaired, {dangling} dangling")
-    }
-}
+use crate::{Dual, Either, Known, New, Phase, PhaseError};
 
 /// Repairs the entries of one page.
 pub(super) struct Repair<'a, O, N, S> {
     pub(super) dual: &'a Dual<O, N>,
     pub(super) stay: Stay,
     pub(super) store: &'a mut S,
-    pub(super) progress: &'a mut Progress,
+    pub(super) tally: &'a mut Tally,
     /// Whether a generator must wait by blocking the thread.
     pub(super) is_blocking: bool,
 }
@@ -51,25 +31,43 @@ pub(super) struct Repair<'a, O, N, S> {
 type Entry<O, N, S> = Stored<<S as AsyncBackfillStore<O, N>>::Location, O, N>;
 type Outcome<T, E> = Result<T, BackfillError<E>>;
 
+/// An entry as it was read, and the ids to store in its place.
+type Write<'p, L, O, N> = (&'p Stored<L, O, N>, Known<O, N>);
+
+/// What a reference needs.
+enum Need<L, O, N> {
+    Nothing,
+    /// The ids of its target.
+    Ids(Known<O, N>),
+    /// The erasure of its new id.
+    Erasure,
+    /// This target must first get the id that it lacks.
+    Target(Stored<L, O, N>),
+}
+
 impl<O, N, S> Repair<'_, O, N, S>
 where
     O: Clone + PartialEq,
     N: Clone + PartialEq,
     S: AsyncBackfillStore<O, N>,
 {
+    pub(super) async fn page(&mut self, page: &Page<S::Location, O, N>) -> Outcome<(), S::Error> {
+        self.tally.progress.checked += (page.records.len() + page.references.len()) as u64;
+        self.check_phase(page).await?;
+        self.complete(&page.records).await?;
+        self.references(&page.references).await
+    }
+
     /// Fails if the store shows that the app is in another phase than the pass.
     ///
     /// Call this after the page was read. An earlier answer could be older than the page's ids.
-    pub(super) async fn check_phase(
-        &mut self,
-        page: &Page<S::Location, O, N>,
-    ) -> Outcome<(), S::Error> {
+    async fn check_phase(&mut self, page: &Page<S::Location, O, N>) -> Outcome<(), S::Error> {
         let phase = self.stay.phase();
         match self.store.recorded_phase().await.map_err(BackfillError::Store)? {
             Some(recorded) if recorded != phase => {
                 Err(BackfillError::OtherPhase { phase, recorded })
             }
-            None if phase < Phase::Verified => self.check_for_later_records(page).await,
+            None if self.old_decides() => self.check_for_later_records(page).await,
             _ => Ok(()),
         }
     }
@@ -81,8 +79,6 @@ where
         page: &Page<S::Location, O, N>,
     ) -> Outcome<(), S::Error> {
         let phase = self.stay.phase();
-        let has_only_new =
-            |entry: &Entry<O, N, S>| entry.ids.old.is_none() && entry.ids.new.is_some();
         let refusal = |record: &Entry<O, N, S>| BackfillError::LaterRecord {
             phase,
             record: format!("{:?}", record.location),
@@ -90,109 +86,184 @@ where
         if let Some(record) = page.records.iter().find(|record| has_only_new(record)) {
             return Err(refusal(record));
         }
-        for reference in &page.references {
-            if has_only_new(reference)
-                && let Some(target) = self.target(reference).await?
-                && has_only_new(&target)
-            {
-                return Err(refusal(&target));
-            }
-        }
-        Ok(())
+        let lone = Vec::from_iter(page.references.iter().filter(|entry| has_only_new(entry)));
+        let later = self.targets(&lone).await?.into_iter().flatten().find(has_only_new);
+        later.map_or(Ok(()), |target| Err(refusal(&target)))
     }
 
-    /// Gives a record the id that it lacks. Returns its ids, or `None` if the record has changed
-    /// since it was read.
-    pub(super) async fn record(
-        &mut self,
-        record: &Entry<O, N, S>,
-    ) -> Outcome<Option<Known<O, N>>, S::Error> {
-        let ids = record.ids.clone();
-        if ids.old.is_some() && ids.new.is_some() {
-            return Ok(Some(ids));
+    /// Gives each record the id that it lacks.
+    async fn complete(&mut self, records: &[Entry<O, N, S>]) -> Outcome<(), S::Error> {
+        let mut writes = Vec::new();
+        for record in records {
+            if !has_both(record) {
+                writes.push((record, self.completed_ids(record).await?));
+            }
+        }
+        self.replace(&writes).await.map(drop)
+    }
+
+    async fn completed_ids(&mut self, record: &Entry<O, N, S>) -> Outcome<Known<O, N>, S::Error> {
+        let mut ids = record.ids.clone();
+        if ids.new.is_none() {
+            ids.new = self.store.new_id_for(record).await.map_err(BackfillError::Store)?.map(New);
         }
         let ids = if self.is_blocking {
             self.dual.complete(ids)
         } else {
             self.dual.complete_async(ids).await
         };
-        let ids = ids.map_err(BackfillError::Mint)?;
-        Ok(self.replace(record, &ids).await?.then_some(ids))
+        ids.map_err(BackfillError::Mint)
     }
 
-    /// Gives a reference the ids of its target.
-    pub(super) async fn reference(&mut self, reference: &Entry<O, N, S>) -> Outcome<(), S::Error> {
-        let Known { old, new } = &reference.ids;
-        let old_decides = self.stay.phase() < Phase::Verified;
-        if old.is_none() && new.is_none() {
-            return Ok(());
+    /// Gives each reference the ids of its target.
+    async fn references(&mut self, references: &[Entry<O, N, S>]) -> Outcome<(), S::Error> {
+        let mut writes = Vec::new();
+        let mut erasures = Vec::new();
+        // Each reference whose target must be read, and whether it has tried to complete that target.
+        let mut open = Vec::new();
+        for reference in references {
+            match reference.ids {
+                Known { old: None, new: None } => {}
+                Known { old: None, .. } if self.old_decides() => erasures.push(erasure(reference)),
+                _ => open.push((reference, false)),
+            }
         }
-        if old.is_none() && old_decides {
-            return self.erase_new_id(reference).await;
+        while !open.is_empty() {
+            let asked = Vec::from_iter(open.iter().map(|(reference, _)| *reference));
+            let targets = self.targets(&asked).await?;
+            let mut incomplete: Vec<Entry<O, N, S>> = Vec::new();
+            for ((reference, has_tried), target) in
+                std::mem::take(&mut open).into_iter().zip(targets)
+            {
+                match self.need(reference, target)? {
+                    Need::Nothing => {}
+                    Need::Ids(ids) => writes.push((reference, ids)),
+                    Need::Erasure => erasures.push(erasure(reference)),
+                    // The missed write has counted as found, so another pass follows.
+                    Need::Target(_) if has_tried => {}
+                    Need::Target(target) => {
+                        // Equal ids mostly mean one record. If they belong to a customer and a
+                        // product, the next round completes the second.
+                        let is_first = incomplete.iter().all(|other| other.ids != target.ids);
+                        incomplete.extend(is_first.then_some(target));
+                        open.push((reference, is_first));
+                    }
+                }
+            }
+            self.complete(&incomplete).await?;
         }
-        let Some(target) = self.target(reference).await? else {
-            self.progress.dangling += 1;
-            return Ok(());
-        };
-        let has_other_old = old.is_some() && *old != target.ids.old;
-        let has_other_new = new.is_some() && *new != target.ids.new;
-        if !old_decides && (has_other_old || has_other_new) {
-            return Err(BackfillError::Conflict { reference: format!("{:?}", reference.location) });
-        }
-        if has_other_old {
-            // The target is deleted, and a read would fall back to the former target.
-            return self.erase_new_id(reference).await;
-        }
-        if let Some(ids) = self.record(&target).await?
-            && ids != reference.ids
-        {
-            self.replace(reference, &ids).await?;
-        }
+        self.replace(&writes).await?;
+        self.tally.progress.erased += self.replace(&erasures).await?;
         Ok(())
     }
 
-    /// Finds the record that has the reference's old id, or else its new id.
-    async fn target(
+    /// Compares a reference with its target, and counts it if it has none.
+    fn need(
         &mut self,
         reference: &Entry<O, N, S>,
-    ) -> Outcome<Option<Entry<O, N, S>>, S::Error> {
-        let Known { old, new } = reference.ids.clone();
-        for id in [old.map(Either::Old), new.map(Either::New)] {
-            let Some(id) = id else { continue };
-            let found = self.store.find(&reference.location, id.clone()).await;
-            let Some(record) = found.map_err(BackfillError::Store)? else { continue };
-            let has_id = match id {
-                Either::Old(old) => record.ids.old == Some(old),
-                Either::New(new) => record.ids.new == Some(new),
-            };
-            if !has_id {
+        target: Option<Entry<O, N, S>>,
+    ) -> Outcome<Need<S::Location, O, N>, S::Error> {
+        let Some(target) = target else {
+            self.tally.count_dangling(&reference.location);
+            return Ok(Need::Nothing);
+        };
+        let Known { old, new } = &reference.ids;
+        let has_other_old = old.is_some() && *old != target.ids.old;
+        let has_other_new = new.is_some() && *new != target.ids.new;
+        if !self.old_decides() && (has_other_old || has_other_new) {
+            return Err(BackfillError::Conflict { reference: format!("{:?}", reference.location) });
+        }
+        Ok(if has_other_old {
+            // The target is deleted, and a read would fall back to the former target.
+            Need::Erasure
+        } else if !has_both(&target) {
+            Need::Target(target)
+        } else if target.ids != reference.ids {
+            Need::Ids(target.ids)
+        } else {
+            Need::Nothing
+        })
+    }
+
+    /// For each reference, finds the record that has its old id, or else its new id.
+    async fn targets(
+        &mut self,
+        references: &[&Entry<O, N, S>],
+    ) -> Outcome<Vec<Option<Entry<O, N, S>>>, S::Error> {
+        let mut targets = Vec::from_iter(references.iter().map(|_| None));
+        self.find_missing(references, &mut targets, |ids| ids.old.map(Either::Old)).await?;
+        self.find_missing(references, &mut targets, |ids| ids.new.map(Either::New)).await?;
+        Ok(targets)
+    }
+
+    /// Looks for the targets that are still `None`, by the id that `choose` returns.
+    async fn find_missing(
+        &mut self,
+        references: &[&Entry<O, N, S>],
+        targets: &mut [Option<Entry<O, N, S>>],
+        choose: fn(Known<O, N>) -> Option<Either<O, N>>,
+    ) -> Outcome<(), S::Error> {
+        let mut lookups = Vec::new();
+        let mut missing = Vec::new();
+        for (reference, target) in references.iter().zip(targets) {
+            if target.is_none()
+                && let Some(id) = choose(reference.ids.clone())
+            {
+                lookups.push((&reference.location, id.clone()));
+                missing.push((target, id));
+            }
+        }
+        if lookups.is_empty() {
+            return Ok(());
+        }
+        let answers = self.store.find_many(lookups).await.map_err(BackfillError::Store)?;
+        if answers.len() != missing.len() {
+            return Err(BackfillError::WrongCount {
+                lookups: missing.len(),
+                answers: answers.len(),
+            });
+        }
+        for ((target, id), answer) in missing.into_iter().zip(answers) {
+            if let Some(record) = &answer
+                && choose(record.ids.clone()) != Some(id)
+            {
                 return Err(BackfillError::WrongRecord {
                     record: format!("{:?}", record.location),
                 });
             }
-            return Ok(Some(record));
+            *target = answer;
         }
-        Ok(None)
+        Ok(())
     }
 
-    async fn erase_new_id(&mut self, reference: &Entry<O, N, S>) -> Outcome<(), S::Error> {
-        let ids = Known { old: reference.ids.old.clone(), new: None };
-        self.replace(reference, &ids).await.map(drop)
-    }
-
-    async fn replace(
-        &mut self,
-        read: &Entry<O, N, S>,
-        ids: &Known<O, N>,
-    ) -> Outcome<bool, S::Error> {
-        // The rules of another phase could ask for another write.
+    /// Sends one batch, and returns how many of its writes happened.
+    async fn replace(&mut self, writes: &[Write<'_, S::Location, O, N>]) -> Outcome<u64, S::Error> {
+        let Some((last, _)) = writes.last() else { return Ok(0) };
+        // The rules of another phase could ask for other writes.
         if self.dual.stay() != self.stay {
             return Err(PhaseError::Changed.into());
         }
         // Count first: a write that fails or is cancelled may still have happened.
-        self.progress.found += 1;
-        let is_replaced = self.store.replace(read, ids).await.map_err(BackfillError::Store)?;
-        self.progress.repaired += u64::from(is_replaced);
-        Ok(is_replaced)
+        self.tally.progress.found += writes.len() as u64;
+        self.tally.last_found = Some(format!("{:?}", last.location));
+        let replaced = self.store.replace_many(writes).await.map_err(BackfillError::Store)?;
+        self.tally.progress.repaired += replaced;
+        Ok(replaced)
     }
+
+    fn old_decides(&self) -> bool {
+        self.stay.phase() < Phase::Verified
+    }
+}
+
+fn has_both<L, O, N>(entry: &Stored<L, O, N>) -> bool {
+    entry.ids.old.is_some() && entry.ids.new.is_some()
+}
+
+fn has_only_new<L, O, N>(entry: &Stored<L, O, N>) -> bool {
+    entry.ids.old.is_none() && entry.ids.new.is_some()
+}
+
+fn erasure<L, O: Clone, N>(reference: &Stored<L, O, N>) -> Write<'_, L, O, N> {
+    (reference, Known { old: reference.ids.old.clone(), new: None })
 }

@@ -29,6 +29,7 @@ pub struct Page<L, O, N> {
 ///
 /// Each read must see all writes that ended before it began. So read from the primary, not from a
 /// replica or an index that lags. Otherwise a pass can be clean although ids are missing.
+#[allow(clippy::type_complexity, reason = "an alias would hide what the app must return")]
 pub trait BackfillStore<O, N> {
     /// Names one pair of id fields, for example by a record's key and the name of a reference.
     type Location: Debug;
@@ -48,8 +49,7 @@ pub trait BackfillStore<O, N> {
     /// read, which tells the kind of the record.
     ///
     /// # Errors
-    /// If the store fails.
-    #[allow(clippy::type_complexity, reason = "an alias would hide what the app must return")]
+    /// If the store fails. It should also fail if two records have the id.
     fn find(
         &mut self,
         reference: &Self::Location,
@@ -79,6 +79,51 @@ pub trait BackfillStore<O, N> {
     /// # Errors
     /// If the store fails.
     fn recorded_phase(&mut self) -> Result<Option<Phase>, Self::Error> {
+        Ok(None)
+    }
+
+    /// Like [`find`](Self::find), for many references. Returns one answer for each lookup, in the
+    /// same order. By default, it calls `find` for each.
+    ///
+    /// An id can come several times. Merge such lookups only if they lead to one kind of record.
+    ///
+    /// # Errors
+    /// As `find`.
+    fn find_many(
+        &mut self,
+        lookups: Vec<(&Self::Location, Either<O, N>)>,
+    ) -> Result<Vec<Option<Stored<Self::Location, O, N>>>, Self::Error> {
+        lookups.into_iter().map(|(reference, id)| self.find(reference, id)).collect()
+    }
+
+    /// Like [`replace`](Self::replace), for many entries. Returns how many it replaced. By default,
+    /// it calls `replace` for each.
+    ///
+    /// Each write must be atomic and conditional by itself, and their order is free. A missed
+    /// condition is no error, and must not prevent the other writes.
+    ///
+    /// # Errors
+    /// If the store fails. Any of the writes may then have happened.
+    fn replace_many(
+        &mut self,
+        writes: &[(&Stored<Self::Location, O, N>, Known<O, N>)],
+    ) -> Result<u64, Self::Error> {
+        writes.iter().map(|(read, ids)| self.replace(read, ids).map(u64::from)).sum()
+    }
+
+    /// Makes the new id of a record that lacks one, for example with the record's shard or time of
+    /// creation. By default, it returns `None`: the generator of the `Dual` makes the id.
+    ///
+    /// The record comes from a page or from a lookup, so let both put the data for the id into the
+    /// `Location`. No two records may get the same id. This method must not store the id.
+    ///
+    /// # Errors
+    /// If the store cannot make the id. The page then fails.
+    fn new_id_for(
+        &mut self,
+        record: &Stored<Self::Location, O, N>,
+    ) -> Result<Option<N>, Self::Error> {
+        let _ = record;
         Ok(None)
     }
 }
@@ -116,6 +161,43 @@ pub trait AsyncBackfillStore<O, N> {
     fn recorded_phase(&mut self) -> impl Future<Output = Result<Option<Phase>, Self::Error>> {
         async { Ok(None) }
     }
+
+    /// See [`BackfillStore::find_many`].
+    fn find_many(
+        &mut self,
+        lookups: Vec<(&Self::Location, Either<O, N>)>,
+    ) -> impl Future<Output = Result<Vec<Option<Stored<Self::Location, O, N>>>, Self::Error>> {
+        async move {
+            let mut answers = Vec::with_capacity(lookups.len());
+            for (reference, id) in lookups {
+                answers.push(self.find(reference, id).await?);
+            }
+            Ok(answers)
+        }
+    }
+
+    /// See [`BackfillStore::replace_many`].
+    fn replace_many(
+        &mut self,
+        writes: &[(&Stored<Self::Location, O, N>, Known<O, N>)],
+    ) -> impl Future<Output = Result<u64, Self::Error>> {
+        async move {
+            let mut replaced = 0;
+            for (read, ids) in writes {
+                replaced += u64::from(self.replace(read, ids).await?);
+            }
+            Ok(replaced)
+        }
+    }
+
+    /// See [`BackfillStore::new_id_for`].
+    fn new_id_for(
+        &mut self,
+        record: &Stored<Self::Location, O, N>,
+    ) -> impl Future<Output = Result<Option<N>, Self::Error>> {
+        let _ = record;
+        async { Ok(None) }
+    }
 }
 
 /// Presents a blocking store as an asynchronous one whose futures are always ready.
@@ -147,5 +229,26 @@ impl<O, N, S: BackfillStore<O, N>> AsyncBackfillStore<O, N> for Blocking<'_, S> 
 
     async fn recorded_phase(&mut self) -> Result<Option<Phase>, S::Error> {
         self.0.recorded_phase()
+    }
+
+    async fn find_many(
+        &mut self,
+        lookups: Vec<(&S::Location, Either<O, N>)>,
+    ) -> Result<Vec<Option<Stored<S::Location, O, N>>>, S::Error> {
+        self.0.find_many(lookups)
+    }
+
+    async fn replace_many(
+        &mut self,
+        writes: &[(&Stored<S::Location, O, N>, Known<O, N>)],
+    ) -> Result<u64, S::Error> {
+        self.0.replace_many(writes)
+    }
+
+    async fn new_id_for(
+        &mut self,
+        record: &Stored<S::Location, O, N>,
+    ) -> Result<Option<N>, S::Error> {
+        self.0.new_id_for(record)
     }
 }

@@ -1,6 +1,7 @@
 //! What a pass repairs, and what it proves.
 
 use std::future::ready;
+use std::ops::ControlFlow;
 use std::pin::pin;
 use std::task::{Context, Waker};
 
@@ -140,7 +141,7 @@ fn a_failed_page_is_repeated_and_its_lost_write_still_counts() {
     assert!(matches!(finish(&mut pass, &store), Err(BackfillError::Store("timed out"))));
     finish(&mut pass, &store).unwrap();
     assert_eq!((store.get(0).reference, store.get(1).reference), (GRACE, ADA));
-    assert_eq!((pass.progress().found, pass.progress().repaired), (2, 1));
+    assert_eq!((pass.progress().found, pass.progress().repaired), (3, 1));
 }
 
 #[test]
@@ -189,6 +190,16 @@ fn a_task_with_a_backfill_can_move_to_another_thread() {
         assert_eq!(ids.mint_async().await.unwrap(), both(9, 109));
         let mut pass = Backfill::new(&ids);
         while pass.next_page_async(&mut Empty).await.unwrap() {}
+        let mut cursors = Vec::new();
+        let save = |_, cursor| {
+            cursors.push(cursor);
+            async {
+                assert_eq!(ids.moment().phase(), Phase::Backfilling);
+                ControlFlow::Continue(())
+            }
+        };
+        Backfill::new(&ids).run_async(&mut Empty, save).await.unwrap();
+        assert_eq!(cursors, [None]);
         pass.check(Phase::Backfilled)
     };
     assert_eq!(std::thread::spawn(|| block_on(task)).join().unwrap(), Ok(()));

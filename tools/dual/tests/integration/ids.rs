@@ -26,3 +26,11 @@ fn known_ids_are_stored_as_two_plain_fields() {
     assert_eq!(read(r#"{"old":1}"#), Old(1).into());
     assert_eq!(read(r#"{"old":null,"new":2}"#), New(2).into());
 }
+
+#[test]
+fn a_text_that_does_not_parse_is_invalid() {
+    for text in ["4", "neither"] {
+        let error = text.parse::<Either<char, u64>>().unwrap_err();
+        assert_eq!(error.kind(), idgen_core::ErrorKind::Invalid);
+    }
+}

@@ -6,8 +6,11 @@ use std::future::poll_fn;
 use std::task::Poll;
 
 use idgen_dual::{AsyncBackfillStore, BackfillStore, Either, Known, New, Old, Page, Phase, Stored};
+use idgen_testkit::SplitMix64;
 
 const PAGE: usize = 2;
+
+pub(crate) const BROKEN_BATCH: &str = "the batch failed in part";
 
 pub(crate) type Ids = Known<u32, u32>;
 pub(crate) type Entry = Stored<Location, u32, u32>;
@@ -39,6 +42,8 @@ pub(crate) struct Memory {
     /// Makes `find` return the record with this key.
     pub(crate) wrong_index: Cell<Option<usize>>,
     pub(crate) recorded_phase: Cell<Option<Phase>>,
+    /// Lets the batches of `Slow` write in any order, miss writes, and fail halfway.
+    pub(crate) faults: RefCell<Option<SplitMix64>>,
 }
 
 impl Memory {
@@ -50,6 +55,11 @@ impl Memory {
 
     pub(crate) fn get(&self, key: usize) -> Record {
         self.records.borrow()[&key]
+    }
+
+    /// Whether a fault happens now.
+    fn fails_one_in(&self, count: u64) -> bool {
+        self.faults.borrow_mut().as_mut().is_some_and(|random| random.below(count) == 0)
     }
 
     pub(crate) fn key_of(&self, id: Either<u32, u32>) -> Option<usize> {
@@ -126,6 +136,23 @@ impl AsyncBackfillStore<u32, u32> for Slow<'_> {
     async fn replace(&mut self, read: &Entry, ids: &Ids) -> Result<bool, &'static str> {
         yield_once().await;
         self.0.replace(read, ids)
+    }
+
+    async fn replace_many(&mut self, writes: &[(&Entry, Ids)]) -> Result<u64, &'static str> {
+        let mut writes = writes.to_vec();
+        if self.0.fails_one_in(2) {
+            writes.reverse();
+        }
+        let mut count = 0;
+        for (read, ids) in writes {
+            if !self.0.fails_one_in(4) {
+                count += u64::from(self.replace(read, &ids).await?);
+            }
+            if self.0.fails_one_in(6) {
+                return Err(BROKEN_BATCH);
+            }
+        }
+        Ok(count)
     }
 
     async fn recorded_phase(&mut self) -> Result<Option<Phase>, &'static str> {

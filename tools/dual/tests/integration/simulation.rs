@@ -1,10 +1,10 @@
 //! Compares a migrating store with a plain map that is never migrated.
 //!
 //! Three instances create and delete records, and set, change and clear references. An operator
-//! moves them back and forth, one instance at a time. One backfill runs all the time, and another
+//! moves them back and forth, one instance at a time. Two passes run all the time, and a third
 //! when the operator needs a clean pass. A seed decides the order of all requests to the store.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use idgen_dual::{
 };
 use idgen_testkit::SplitMix64;
 
-use crate::memory::{EMPTY, Ids, Memory, Record, Slow, yield_once};
+use crate::memory::{BROKEN_BATCH, EMPTY, Ids, Memory, Record, Slow, yield_once};
 
 const SEEDS: u64 = 200;
 const INSTANCES: usize = 3;
@@ -26,12 +26,15 @@ const MOST_RECORDS: usize = 6;
 const BUSY_PASSES: usize = 4;
 
 type Instance = Dual<u32, u32>;
+type Worker<'a> = Pin<Box<dyn Future<Output = String> + 'a>>;
 type Outcome = Result<(), String>;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Method {
     /// The app follows the guide.
     Guide,
+    /// The same, on a store whose batches fail in part.
+    BrokenBatches,
     /// The app writes as if it had triggers, and its backfill only fills missing ids.
     AsWithTriggers,
     /// The operator leaves these phases without a clean pass.
@@ -54,7 +57,9 @@ struct World<'a> {
     plain: BTreeMap<usize, Option<usize>>,
     next_key: usize,
     requests: Vec<Request>,
-    worker: Pin<Box<dyn Future<Output = String> + 'a>>,
+    workers: [Worker<'a>; 2],
+    /// Each id that a record has had. Old and new ids come from one counter.
+    confirmed: BTreeSet<u32>,
 }
 
 /// Goes to a few random phases, and then to the end.
@@ -71,7 +76,8 @@ fn simulate(seed: u64, method: Method) -> Outcome {
         plain: BTreeMap::new(),
         next_key: 0,
         requests: Vec::new(),
-        worker: Box::pin(keep_backfilling(&instances[0], &store)),
+        workers: workers(&instances, &store),
+        confirmed: BTreeSet::new(),
     };
     for _ in 0..4 {
         let goal = Phase::ALL[world.below(Phase::ALL.len() - 1)];
@@ -80,12 +86,16 @@ fn simulate(seed: u64, method: Method) -> Outcome {
     world.go_to(Phase::Contracted)
 }
 
+fn workers<'a>(instances: &'a [Instance; INSTANCES], store: &'a Memory) -> [Worker<'a>; 2] {
+    [0, 2].map(|index| Box::pin(keep_backfilling(&instances[index], store)) as Worker<'a>)
+}
+
 /// Runs passes in every phase that allows them. Ends only with an error.
 async fn keep_backfilling(instance: &Instance, store: &Memory) -> String {
     let mut pass = Backfill::new(instance);
     loop {
         match pass.next_page_async(&mut Slow(store)).await {
-            Ok(true) => {}
+            Ok(true) | Err(BackfillError::Store(BROKEN_BATCH)) => {}
             Ok(false) | Err(BackfillError::Phase(_)) => pass = Backfill::new(instance),
             Err(error) => return error.to_string(),
         }
@@ -127,6 +137,9 @@ impl World<'_> {
 
     /// Switches one instance after the other, and then waits for the end of earlier requests.
     fn switch(&mut self, to: Phase) -> Outcome {
+        if self.method == Method::BrokenBatches {
+            self.store.faults.replace(Some(SplitMix64::new(self.random.next_u64())));
+        }
         let first = self.below(INSTANCES);
         // Most switches are quiet, so that a bad reference can last for several phases.
         let most_steps = if self.below(3) == 0 { 20 } else { 2 };
@@ -141,7 +154,7 @@ impl World<'_> {
             self.finish_request();
             self.compare()?;
         }
-        self.worker = Box::pin(keep_backfilling(&self.instances[0], self.store));
+        self.workers = workers(self.instances, self.store);
         Ok(())
     }
 
@@ -149,10 +162,16 @@ impl World<'_> {
         let instance = &self.instances[1];
         let mut store = Slow(self.store);
         for passes in 0..BUSY_PASSES + 3 {
+            if passes == BUSY_PASSES {
+                self.store.faults.take();
+            }
             let mut pass = Backfill::new(instance);
             while self.beside_app(pass.next_page_async(&mut store), passes < BUSY_PASSES)? {
-                if passes < BUSY_PASSES && self.below(8) == 0 {
-                    pass = Backfill::resume(instance, pass.cursor().unwrap());
+                if passes < BUSY_PASSES
+                    && self.below(8) == 0
+                    && let Some(cursor) = pass.cursor()
+                {
+                    pass = Backfill::resume(instance, cursor);
                 }
             }
             if pass.check(to).is_ok() {
@@ -172,8 +191,10 @@ impl World<'_> {
         loop {
             let polled = poll(page.as_mut());
             self.compare()?;
-            if let Poll::Ready(has_more) = polled {
-                return has_more.map_err(|error| error.to_string());
+            match polled {
+                Poll::Ready(Err(BackfillError::Store(BROKEN_BATCH))) => return Ok(true),
+                Poll::Ready(has_more) => return has_more.map_err(|error| error.to_string()),
+                Poll::Pending => {}
             }
             while is_busy && self.below(2) == 0 {
                 self.act()?;
@@ -197,7 +218,7 @@ impl World<'_> {
         }
     }
 
-    /// Lets an instance or the worker take one step.
+    /// Lets an instance or a worker take one step.
     fn act(&mut self) -> Outcome {
         let instance = &self.instances[self.below(INSTANCES)];
         match self.below(12) {
@@ -214,9 +235,10 @@ impl World<'_> {
             }
             3..6 => self.begin_request(instance.moment())?,
             6..9 => self.finish_request(),
-            _ if self.method != Method::Guide => {}
+            _ if !matches!(self.method, Method::Guide | Method::BrokenBatches) => {}
             _ => {
-                if let Poll::Ready(error) = poll(self.worker.as_mut()) {
+                let index = self.below(self.workers.len());
+                if let Poll::Ready(error) = poll(self.workers[index].as_mut()) {
                     return Err(error);
                 }
             }
@@ -256,7 +278,8 @@ impl World<'_> {
     }
 
     /// Reads every record and every reference, in each phase that an instance is in.
-    fn compare(&self) -> Outcome {
+    fn compare(&mut self) -> Outcome {
+        self.confirm_references()?;
         let mut readers = Vec::from_iter(self.instances);
         readers.sort_by_key(|reader| reader.moment().phase());
         readers.dedup_by_key(|reader| reader.moment());
@@ -282,9 +305,26 @@ impl World<'_> {
         Ok(())
     }
 
+    /// Fails if a reference has an id that no record has had, also if no phase reads that id yet.
+    fn confirm_references(&mut self) -> Outcome {
+        let records = self.store.records.borrow();
+        for Record { ids, .. } in records.values() {
+            self.confirmed.extend(numbers(*ids));
+        }
+        let mut in_references = records.values().flat_map(|record| numbers(record.reference));
+        match in_references.find(|id| !self.confirmed.contains(id)) {
+            Some(id) => Err(format!("a reference has the unconfirmed id {id}")),
+            None => Ok(()),
+        }
+    }
+
     fn read(&self, lookup: Option<Lookup<'_, u32, u32>>) -> Option<usize> {
         lookup?.read(|id| Ok::<_, Infallible>(self.store.key_of(id))).unwrap()
     }
+}
+
+fn numbers(ids: Ids) -> impl Iterator<Item = u32> {
+    ids.old.map(|id| id.0).into_iter().chain(ids.new.map(|id| id.0))
 }
 
 fn update(moment: Moment, target: Option<Ids>) -> Result<Update<u32, u32>, Untimely> {
@@ -315,6 +355,7 @@ fn prop_each_read_equals_that_of_a_plain_map() {
     let seeds = std::env::var("IDGEN_TEST_DUAL_SEEDS").map_or(SEEDS, |text| text.parse().unwrap());
     for seed in 0..seeds {
         assert_eq!(simulate(seed, Method::Guide), Ok(()), "seed {seed}");
+        assert_eq!(simulate(seed, Method::BrokenBatches), Ok(()), "seed {seed}, broken batches");
     }
 }
 

@@ -32,6 +32,15 @@ enum Fault {
     PagesByOffset,
     HidesLoneNewIds,
     NeverEnds,
+    BatchIsUnconditional,
+    BatchReadsThenWrites,
+    BatchEndsAtAMiss,
+    BatchCountsAllOrNone,
+    /// `replace_many` compares all entries, and then writes.
+    BatchComparesFirst,
+    DropsMissingAnswers,
+    SortsAnswers,
+    RepeatsNewIds,
 }
 
 /// A record's key, and 0 for its own ids or 1 for its reference.
@@ -151,6 +160,51 @@ impl BackfillStore<u32, u32> for Store<'_> {
         }
         Ok(is_accepted || self.has(Fault::AlwaysReturnsTrue))
     }
+
+    fn find_many(
+        &mut self,
+        lookups: Vec<(&Location, Either<u32, u32>)>,
+    ) -> Answer<Vec<Option<Entry>>> {
+        let answers = lookups.into_iter().map(|(reference, id)| self.find(reference, id));
+        let mut answers = answers.collect::<Answer<Vec<_>>>()?;
+        answers.retain(|answer| answer.is_some() || !self.has(Fault::DropsMissingAnswers));
+        if self.has(Fault::SortsAnswers) {
+            answers.sort_by_key(|answer| answer.as_ref().map(|record| record.location));
+        }
+        Ok(answers)
+    }
+
+    fn replace_many(&mut self, writes: &[(&Entry, Ids)]) -> Answer<u64> {
+        let fault = match self.fault {
+            Some(Fault::BatchIsUnconditional) => Some(Fault::Unconditional),
+            Some(Fault::BatchReadsThenWrites) => Some(Fault::ReadsThenWrites),
+            fault => fault,
+        };
+        if self.has(Fault::BatchComparesFirst) {
+            let mut records = self.server.records.lock().unwrap();
+            let accepted =
+                Vec::from_iter(writes.iter().filter(|(read, _)| self.accepts(&records, read)));
+            accepted.iter().for_each(|(read, ids)| self.write(&mut records, read.location, *ids));
+            return Ok(accepted.len() as u64);
+        }
+        let mut count = 0;
+        for (read, ids) in writes {
+            let is_replaced = Store { fault, ..*self }.replace(read, ids)?;
+            count += u64::from(is_replaced);
+            if !is_replaced && self.has(Fault::BatchEndsAtAMiss) {
+                break;
+            }
+        }
+        Ok(if count > 0 && self.has(Fault::BatchCountsAllOrNone) {
+            writes.len() as u64
+        } else {
+            count
+        })
+    }
+
+    fn new_id_for(&mut self, record: &Entry) -> Answer<Option<u32>> {
+        Ok(Some(if self.has(Fault::RepeatsNewIds) { 7 } else { record.location.0 }))
+    }
 }
 
 /// The same store. It waits between its two requests by yielding.
@@ -240,4 +294,20 @@ fn the_check_names_the_rule_that_a_store_breaks() {
 #[test]
 fn a_lock_that_the_app_does_not_take_loses_a_race() {
     assert_names(check_blocking, Fault::LocksOnlyPasses, "it lost a race");
+}
+
+#[test]
+fn the_check_covers_the_provided_methods() {
+    for (fault, rule) in [
+        (Fault::BatchIsUnconditional, "rules of `replace`: `replace` must be conditional"),
+        (Fault::BatchReadsThenWrites, "it lost a race"),
+        (Fault::BatchEndsAtAMiss, "exactly the writes whose conditions hold"),
+        (Fault::BatchCountsAllOrNone, "counted 3 as 9"),
+        (Fault::BatchComparesFirst, "one of two writes to the same fields"),
+        (Fault::DropsMissingAnswers, "one answer for each lookup"),
+        (Fault::SortsAnswers, "one answer for each lookup"),
+        (Fault::RepeatsNewIds, "must not give two records one id"),
+    ] {
+        assert_names(check_blocking, fault, rule);
+    }
 }

@@ -1,0 +1,61 @@
+//! The counts of a pass, and the entries that its messages name.
+
+use std::fmt;
+
+/// A pass names at most this many dangling references.
+const NAMED_DANGLING: usize = 5;
+
+/// What a pass of the backfill has done so far.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Progress {
+    /// Records and references that were read.
+    pub checked: u64,
+    /// Records and references that had a missing or stale id. A clean pass has none.
+    pub found: u64,
+    /// Those of them that the pass repaired. The others had changed since they were read, or their
+    /// batch failed.
+    pub repaired: u64,
+    /// References whose target does not exist. They stay as they are, and a clean pass may have some.
+    pub dangling: u64,
+    /// The repairs that erased the new id of a reference, because the reference was cleared or its
+    /// target was deleted.
+    pub erased: u64,
+}
+
+impl fmt::Display for Progress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { checked, found, repaired, dangling, erased } = self;
+        write!(f, "{checked} checked, {repaired} of {found} repaired, {dangling} dangling")?;
+        if *erased > 0 {
+            write!(f, ", {erased} erased")?;
+        }
+        Ok(())
+    }
+}
+
+/// The progress of a pass, with some locations as `Debug` prints them.
+#[derive(Debug, Default)]
+pub(super) struct Tally {
+    pub(super) progress: Progress,
+    /// The first dangling references.
+    pub(super) dangling: Vec<String>,
+    /// The last entry that needed a repair.
+    pub(super) last_found: Option<String>,
+}
+
+impl Tally {
+    pub(super) fn count_dangling(&mut self, reference: &impl fmt::Debug) {
+        self.progress.dangling += 1;
+        if self.dangling.len() < NAMED_DANGLING {
+            self.dangling.push(format!("{reference:?}"));
+        }
+    }
+}
+
+impl fmt::Display for Tally {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.progress.fmt(f)?;
+        self.dangling.iter().try_for_each(|reference| write!(f, "\n  dangling: {reference}"))
+    }
+}

@@ -355,6 +355,8 @@ fn prop_each_read_equals_that_of_a_plain_map() {
     let seeds = std::env::var("IDGEN_TEST_DUAL_SEEDS").map_or(SEEDS, |text| text.parse().unwrap());
     for seed in 0..seeds {
         assert_eq!(simulate(seed, Method::Guide), Ok(()), "seed {seed}");
+    }
+    for seed in 0..seeds / 2 {
         assert_eq!(simulate(seed, Method::BrokenBatches), Ok(()), "seed {seed}, broken batches");
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use idgen_core::generator::Generator;
 use idgen_core::{Id, IdScheme};
 
-use super::fresh::new_id_for;
+use super::fresh::{new_id_for, new_id_for_async};
 use super::{Known, Live, MintError, Moment, New, Old};
 use crate::Phase;
 
@@ -46,6 +46,24 @@ impl<G: Generator> Counted<G> {
     /// If the generator makes no id.
     pub fn mint_at(&self, moment: Moment) -> Result<Half<G::Scheme>, MintError> {
         let new = new_id_for(&self.live, &self.new, moment.phase())?;
+        Ok(Half { new, moment })
+    }
+
+    /// Like [`mint`](Self::mint), for a task on Tokio. It waits for `Ids` and other leased
+    /// generators without blocking the thread.
+    ///
+    /// # Errors
+    /// As `mint`.
+    pub async fn mint_async(&self) -> Result<Half<G::Scheme>, MintError> {
+        self.mint_at_async(self.live.moment()?).await
+    }
+
+    /// Like [`mint_at`](Self::mint_at), but waits as [`mint_async`](Self::mint_async) does.
+    ///
+    /// # Errors
+    /// As `mint_at`.
+    pub async fn mint_at_async(&self, moment: Moment) -> Result<Half<G::Scheme>, MintError> {
+        let new = new_id_for_async(&self.live, &self.new, moment.phase()).await?;
         Ok(Half { new, moment })
     }
 }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use idgen_core::generator::Generator;
 use idgen_core::{Id, IdScheme};
 
-use super::fresh::new_id_for;
-use super::{Known, Live, MintError, Moment, Old};
+use super::fresh::{new_id_for, new_id_for_async};
+use super::{Known, Live, MintError, Moment, New, Old};
 use crate::Writes;
 
 /// Generates both ids of each inserted row: the old id with the app's existing function, and the
@@ -62,9 +62,30 @@ where
     /// # Errors
     /// If the generator makes no id.
     pub fn mint_at(&self, moment: Moment) -> Result<Minted<O, S>, MintError> {
-        let writes = moment.phase().writes();
         let new = new_id_for(&self.live, &self.new, moment.phase())?;
-        let old = (writes != Writes::New).then(|| Old((self.old)()));
-        Ok(Minted { ids: Known { old, new }, moment })
+        Ok(self.with_old_id(new, moment))
+    }
+
+    /// Like [`mint`](Self::mint), for a task on Tokio. It waits for `Ids` and other leased
+    /// generators without blocking the thread.
+    ///
+    /// # Errors
+    /// As `mint`.
+    pub async fn mint_async(&self) -> Result<Minted<O, S>, MintError> {
+        self.mint_at_async(self.live.moment()?).await
+    }
+
+    /// Like [`mint_at`](Self::mint_at), but waits as [`mint_async`](Self::mint_async) does.
+    ///
+    /// # Errors
+    /// As `mint_at`.
+    pub async fn mint_at_async(&self, moment: Moment) -> Result<Minted<O, S>, MintError> {
+        let new = new_id_for_async(&self.live, &self.new, moment.phase()).await?;
+        Ok(self.with_old_id(new, moment))
+    }
+
+    fn with_old_id(&self, new: Option<New<Id<S>>>, moment: Moment) -> Minted<O, S> {
+        let old = (moment.phase().writes() != Writes::New).then(|| Old((self.old)()));
+        Minted { ids: Known { old, new }, moment }
     }
 }

@@ -28,46 +28,69 @@ pub(super) fn new_id_for<G: Generator>(
     new: &G,
     phase: Phase,
 ) -> Result<Option<New<Id<G::Scheme>>>, MintError> {
-    match phase.writes() {
-        Writes::Old => Ok(None),
-        Writes::Both | Writes::New => checked_id(live, new, phase).map(New).map(Some),
+    if phase.writes() == Writes::Old {
+        return Ok(None);
+    }
+    let mut waited = Duration::ZERO;
+    loop {
+        let id = new.generate()?;
+        match pause_after(id, live, phase, &mut waited)? {
+            Some(pause) => live.wait(pause),
+            None => return Ok(Some(New(id))),
+        }
     }
 }
 
-/// Generates an id, and checks that it has the migration's scheme and an unreserved node id. If the
-/// id's tick lies before the fence, waits and generates another id.
-fn checked_id<G: Generator>(
+/// Like `new_id_for`, but waits without blocking the thread.
+pub(super) async fn new_id_for_async<G: Generator>(
     live: &Live,
     new: &G,
     phase: Phase,
-) -> Result<Id<G::Scheme>, MintError> {
-    let mut id = new.generate()?;
-    let (Some(fence), Some(lanes)) = live.fence_and_lanes() else { return Ok(id) };
-    if phase == Phase::Contracted {
-        return Ok(id);
+) -> Result<Option<New<Id<G::Scheme>>>, MintError> {
+    if phase.writes() == Writes::Old {
+        return Ok(None);
     }
-    if lanes.scheme().layout != G::Scheme::LAYOUT || lanes.scheme().timebase != G::Scheme::TIMEBASE
-    {
+    let mut waited = Duration::ZERO;
+    loop {
+        let id = new.generate_boxed().await?;
+        match pause_after(id, live, phase, &mut waited)? {
+            Some(pause) => live.wait_async(pause).await,
+            None => return Ok(Some(New(id))),
+        }
+    }
+}
+
+/// Checks that an id has the migration's scheme and an unreserved node id. If its tick lies before
+/// the fence, returns how long to wait before generating another id, and adds that to `waited`.
+fn pause_after<S: IdScheme>(
+    id: Id<S>,
+    live: &Live,
+    phase: Phase,
+    waited: &mut Duration,
+) -> Result<Option<Duration>, MintError> {
+    let (Some(fence), Some(lanes)) = live.fence_and_lanes() else { return Ok(None) };
+    if phase == Phase::Contracted {
+        return Ok(None);
+    }
+    if lanes.scheme().layout != S::LAYOUT || lanes.scheme().timebase != S::TIMEBASE {
         return Err(MintError::Scheme {
-            generator: G::Scheme::NAME,
+            generator: S::NAME,
             target: lanes.scheme().name.to_string(),
         });
     }
     if lanes.maker(id.word().into()) != Maker::App {
         return Err(MintError::Reserved { node: id.node() });
     }
-    let mut waited = Duration::ZERO;
-    while id.tick() < fence {
-        let nanos = lanes.timebase().tick_nanos().saturating_mul(fence - id.tick());
-        let left = Duration::from_nanos(nanos).max(MIN_PAUSE);
-        waited = waited.saturating_add(left);
-        if waited > PATIENCE {
-            return Err(MintError::BeforeFence { tick: id.tick(), fence });
-        }
-        live.wait(left);
-        id = new.generate()?;
+    if id.tick() >= fence {
+        return Ok(None);
     }
-    Ok(id)
+    let nanos = lanes.timebase().tick_nanos().saturating_mul(fence - id.tick());
+    let left = Duration::from_nanos(nanos).max(MIN_PAUSE);
+    *waited = waited.saturating_add(left);
+    if *waited > PATIENCE {
+        return Err(MintError::BeforeFence { tick: id.tick(), fence });
+    }
+    Ok(Some(left))
 }
 
 /// Why a new row gets no ids.

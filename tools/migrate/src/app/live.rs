@@ -239,6 +239,13 @@ impl Live {
         self.clock.wait(duration);
     }
 
+    /// Like `wait`, on another thread, because a `Clock` can wait only by blocking.
+    pub(super) async fn wait_async(&self, duration: Duration) {
+        let clock = Arc::clone(&self.clock);
+        // If the runtime cancels the wait, the caller's next id is checked like any other.
+        let _ = tokio::task::spawn_blocking(move || clock.wait(duration)).await;
+    }
+
     fn seen(&self) -> Seen {
         *self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use idgen_core::clock::{Clock, ScriptedClock, SystemClock};
 use idgen_core::generator::Builder;
 use idgen_core::{Id, IdScheme, UnixTime};
-use idgen_migrate::app::{Dual, Live, MintError, New};
+use idgen_migrate::app::{Counted, Dual, Live, MintError, New};
 use idgen_migrate::session::Engine;
 use idgen_migrate::{Error, Phase};
 
@@ -43,6 +43,20 @@ impl App {
         let ids = Dual::new(Arc::clone(&self.live), || 7_i64, new);
         ids.mint().map(|minted| minted.ids.new.map(|New(id)| id).unwrap())
     }
+
+    /// The same in a task, with a `Dual` or a `Counted`.
+    async fn mint_async(&self, is_counted: bool) -> Result<Id<Flake>, MintError> {
+        let new = Builder::<Flake>::on(Arc::clone(&self.clock)).node(self.node).shared().unwrap();
+        let live = Arc::clone(&self.live);
+        let task = tokio::spawn(async move {
+            let id = match is_counted {
+                true => Counted::new(live, new).mint_async().await?.written(),
+                false => Dual::new(live, || 7_i64, new).mint_async().await?.ids.new,
+            };
+            Ok(id.unwrap().0)
+        });
+        task.await.unwrap()
+    }
 }
 
 async fn the_migration_waits_for_an_app_with_a_slow_clock(engine: Engine) {
@@ -74,6 +88,12 @@ async fn the_migration_waits_for_an_app_with_a_slow_clock(engine: Engine) {
     behind.clock.set(moved(at_fence, -HOUR));
     let error = behind.mint().unwrap_err();
     assert!(matches!(error, MintError::BeforeFence { fence: at, .. } if at == fence), "{error}");
+    for is_counted in [false, true] {
+        behind.clock.set(moved(at_fence, -700));
+        assert!(behind.mint_async(is_counted).await.unwrap().tick() >= fence);
+        behind.clock.set(moved(at_fence, -HOUR));
+        assert_eq!(behind.mint_async(is_counted).await, Err(error.clone()));
+    }
 }
 
 every_engine!(the_migration_waits_for_an_app_with_a_slow_clock);

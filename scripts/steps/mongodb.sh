@@ -11,8 +11,10 @@ step_mongodb() {
     run cargo clippy --locked "${adapter[@]}" --all-targets -- -D warnings
     RUSTDOCFLAGS='-D warnings' run cargo doc --locked "${adapter[@]}" --no-deps
 
+    local programs
+    from_conda 'mongodb=8.*'
     start_mongodb
-    # The tests also initiate the replica set, because the package has no shell.
+    # The tests also initiate the replica sets, because the package has no shell.
     run cargo test --locked "${adapter[@]}"
     run cargo run --locked "${adapter[@]}" --example shop -- "$IDGEN_TEST_MONGODB"
     guide_to_mongodb
@@ -24,16 +26,28 @@ lints_of() {
     awk '/^\[/ { sub(/^\[workspace\./, "["); is_lints = /^\[lints\./ } is_lints && /^[^#]/' "$1"
 }
 
-# Starts the only member of a replica set, and exports its address as IDGEN_TEST_MONGODB.
+# Starts a replica set and a sharded cluster from $programs, and exports their addresses.
 start_mongodb() {
-    local programs port data=$scratch/mongodb
-    from_conda 'mongodb=8.*'
+    new_mongod mongodb IDGEN_TEST_MONGODB --setParameter enableTestCommands=1
+    # The cluster's config server is also its only shard.
+    new_mongod mongodb-config IDGEN_TEST_MONGODB_CONFIG --configsvr
+    local port
+    port=$(free_port)
+    # The router listens only after a test has initiated the config server.
+    start mongos "${as_server[@]}" "$programs/mongos" --bind_ip 127.0.0.1 --port "$port" --nounixsocket \
+        --configdb "idgen/${IDGEN_TEST_MONGODB_CONFIG#mongodb://}"
+    export IDGEN_TEST_MONGOS=mongodb://127.0.0.1:$port
+}
+
+# new_mongod NAME VARIABLE [OPTION...]: starts the only member of a replica set, and exports its address.
+new_mongod() {
+    local port data=$scratch/$1
     port=$(free_port)
     server_folder "$data"
-    start mongodb "${as_server[@]}" "$programs/mongod" --dbpath "$data" --bind_ip 127.0.0.1 --port "$port" \
-        --nounixsocket --replSet idgen --wiredTigerCacheSizeGB 0.5
-    wait_for mongodb listens "$port"
-    export IDGEN_TEST_MONGODB=mongodb://127.0.0.1:$port
+    start "$1" "${as_server[@]}" "$programs/mongod" --dbpath "$data" --bind_ip 127.0.0.1 --port "$port" \
+        --nounixsocket --replSet idgen --wiredTigerCacheSizeGB 0.5 "${@:3}"
+    wait_for "$1" listens "$port"
+    export "$2=mongodb://127.0.0.1:$port"
 }
 
 # Runs the guide's first program in a new project, which takes the last commit from a git URL.

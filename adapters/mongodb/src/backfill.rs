@@ -1,32 +1,15 @@
-//! The pages, the lookups and the conditional write that the backfill needs.
+//! The pages, the lookups and the conditional writes that the backfill needs.
 
-use std::fmt;
-use std::sync::Arc;
+use std::collections::BTreeMap;
 
-use idgen_dual::{
-    AsyncBackfillStore, Change, Either, Known, New, Old, Page, Phase, Stored, Update,
-};
+use idgen_dual::{AsyncBackfillStore, Either, Known, Old, Page, Phase};
 use mongodb::bson::{Bson, Document, doc};
 use mongodb::error::{ErrorKind, WriteFailure};
 
-use crate::condition::Condition;
 use crate::cursor::Cursor;
-use crate::fields::Paths;
-use crate::{BsonId, Error, Fields, MongoStore};
-
-/// Two id fields in one document. In an array, it stands for all elements that have the same ids.
-#[derive(Clone)]
-pub struct Location {
-    paths: Arc<Paths>,
-    /// The document's `_id`.
-    key: Bson,
-}
-
-impl fmt::Debug for Location {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} in the document {}", self.paths, self.key)
-    }
-}
+use crate::entry::{Entry, Location, entries, records, refuse_record_without_ids};
+use crate::write::Write;
+use crate::{BsonId, Error, Fields, MongoStore, bulk};
 
 impl<O: BsonId, N: BsonId> AsyncBackfillStore<O, N> for MongoStore<O, N> {
     type Location = Location;
@@ -34,7 +17,7 @@ impl<O: BsonId, N: BsonId> AsyncBackfillStore<O, N> for MongoStore<O, N> {
 
     async fn page(&mut self, cursor: Option<&str>) -> Result<Page<Location, O, N>, Error> {
         if cursor.is_none() || !self.is_checked {
-            self.check().await?;
+            self.check_indexes().await?;
             self.is_checked = true;
         }
         let collections = self.collections();
@@ -59,52 +42,62 @@ impl<O: BsonId, N: BsonId> AsyncBackfillStore<O, N> for MongoStore<O, N> {
         &mut self,
         reference: &Location,
         id: Either<O, N>,
-    ) -> Result<Option<Stored<Location, O, N>>, Error> {
-        let known = self.references.iter().find(|known| known.fields.paths == reference.paths);
-        let target = &known.ok_or_else(|| foreign(reference))?.target;
-        let collection = self.on_primary(target.collection());
-        let found = collection.find_one(target.filter(id.clone()));
-        let Some(document) = found.projection(target.paths.projection()).await? else {
-            return Ok(None);
-        };
-        let mut records = entries(target, &document)?.into_iter();
-        let record = records.find(|record| match &id {
-            Either::Old(old) => record.ids.old.as_ref() == Some(old),
-            Either::New(new) => record.ids.new.as_ref() == Some(new),
-        });
-        record.map(Some).ok_or_else(|| {
-            let problem = format!(
-                "an id matches that of the reference {reference:?} only by the collation; write \
-                 the reference with the exact id"
-            );
-            Error::in_document(target.collection(), &document, problem)
-        })
+    ) -> Result<Option<Entry<O, N>>, Error> {
+        Ok(self.find_targets(vec![(reference, id)]).await?.pop().flatten())
     }
 
-    async fn replace(
+    async fn find_many(
         &mut self,
-        read: &Stored<Location, O, N>,
-        ids: &Known<O, N>,
-    ) -> Result<bool, Error> {
-        let Location { paths, key } = &read.location;
-        let fields = self.all_fields().find(|fields| fields.paths == *paths);
-        let update = fields.ok_or_else(|| foreign(&read.location))?.update(changes(&read.ids, ids));
-        let Condition { filter, array_filters } = Condition::new(paths, key, &read.ids);
-        let collection = self.on_primary(&paths.collection);
+        lookups: Vec<(&Location, Either<O, N>)>,
+    ) -> Result<Vec<Option<Entry<O, N>>>, Error> {
+        self.find_targets(lookups).await
+    }
+
+    async fn replace(&mut self, read: &Entry<O, N>, ids: &Known<O, N>) -> Result<bool, Error> {
+        let Write { filter, update, array_filters } = self.write(read, ids)?;
+        let collection = self.on_primary(&read.location.paths.collection);
         if update.is_empty() {
             return Ok(collection.count_documents(filter).await? == 1);
         }
         match collection.update_one(filter, update).array_filters(array_filters).await {
             Ok(result) => Ok(result.matched_count == 1),
             Err(error) => Err(match &*error.kind {
-                ErrorKind::Write(WriteFailure::WriteError(refusal)) => Error::Document {
-                    collection: paths.collection.clone(),
-                    id: Some(Box::new(key.clone())),
-                    problem: format!("the server refuses the ids: {}", refusal.message),
-                },
+                ErrorKind::Write(WriteFailure::WriteError(error)) => {
+                    bulk::refusal(&read.location, error)
+                }
                 _ => error.into(),
             }),
         }
+    }
+
+    async fn replace_many(&mut self, writes: &[(&Entry<O, N>, Known<O, N>)]) -> Result<u64, Error> {
+        let mut count = 0;
+        let mut by_collection = BTreeMap::<_, Vec<_>>::new();
+        for (read, ids) in writes {
+            let write = self.write(read, ids)?;
+            if write.update.is_empty() {
+                // The command would take an empty update for a replacement of the whole document.
+                count += u64::from(self.replace(read, ids).await?);
+            } else {
+                let location = &read.location;
+                by_collection
+                    .entry(&location.paths.collection)
+                    .or_default()
+                    .push((location, write));
+            }
+        }
+        for (collection, writes) in by_collection {
+            count += bulk::update(&self.database, collection, writes).await?;
+        }
+        Ok(count)
+    }
+
+    async fn new_id_for(&mut self, record: &Entry<O, N>) -> Result<Option<N>, Error> {
+        let location = &record.location;
+        let Some(maker) = self.maker_for(&location.paths) else { return Ok(None) };
+        let Some(Old(old)) = &record.ids.old else { return Err(location.foreign()) };
+        let made = (maker.make)(old, &location.document);
+        made.map(Some).map_err(|cause| location.error(format!("cannot make the new id: {cause}")))
     }
 
     async fn recorded_phase(&mut self) -> Result<Option<Phase>, Error> {
@@ -113,75 +106,41 @@ impl<O: BsonId, N: BsonId> AsyncBackfillStore<O, N> for MongoStore<O, N> {
 }
 
 impl<O: BsonId, N: BsonId> MongoStore<O, N> {
+    fn write(&self, read: &Entry<O, N>, ids: &Known<O, N>) -> Result<Write, Error> {
+        let fields = self.all_fields().find(|fields| fields.paths == read.location.paths);
+        Ok(Write::new(fields.ok_or_else(|| read.location.foreign())?, read, ids))
+    }
+
     /// Reads a page without its cursor. If the collection may have more, also returns the last `_id`.
     async fn read_page(
         &self,
         cursor: &Cursor,
     ) -> Result<(Page<Location, O, N>, Option<Bson>), Error> {
         let is_here = |fields: &&Fields<O, N>| fields.collection() == cursor.collection;
-        let projection = self.all_fields().filter(is_here).flat_map(|it| it.paths.projection());
+        let projection = self.all_fields().filter(is_here).flat_map(|it| self.projection(it));
         let projection: Document = projection.collect();
         let collection = self.on_primary(&cursor.collection);
         let query = collection.find(cursor.filter()).projection(projection).sort(doc! { "_id": 1 });
         let size = self.page_size.get();
-        let mut documents = query.limit(size.into()).await?;
+        // With room for one more document, the first answer also closes the cursor.
+        let batch_size = size.saturating_add(1).min(i32::MAX.cast_unsigned());
+        let mut documents = query.limit(size.into()).batch_size(batch_size).await?;
 
         let mut page = Page { records: Vec::new(), references: Vec::new(), next: None };
         let mut count = 0;
         let mut last_key = None;
         while documents.advance().await? {
-            let mut document = documents.deserialize_current()?;
+            let document = documents.deserialize_current()?;
             for fields in self.records.iter().filter(is_here) {
                 refuse_record_without_ids(&fields.paths, &document)?;
-                page.records.extend(entries(fields, &document)?);
+                page.records.extend(records(fields, &document, self.inputs(fields))?);
             }
             for fields in self.references.iter().map(|it| &it.fields).filter(is_here) {
-                page.references.extend(entries(fields, &document)?);
+                page.references.extend(entries(fields, &document, &[])?);
             }
             count += 1;
-            last_key = document.remove("_id");
+            last_key = document.get("_id").cloned();
         }
         Ok((page, last_key.filter(|_| count == size)))
     }
-}
-
-fn entries<O: BsonId, N: BsonId>(
-    fields: &Fields<O, N>,
-    document: &Document,
-) -> Result<Vec<Stored<Location, O, N>>, Error> {
-    let key = document.get("_id").cloned().unwrap_or(Bson::Null);
-    let location = Location { paths: Arc::clone(&fields.paths), key };
-    let ids = fields.read_all(document)?.into_iter();
-    Ok(ids.map(|ids| Stored { location: location.clone(), ids }).collect())
-}
-
-/// A record without any id points to a misspelt path. If pages left it out, a pass would be clean.
-fn refuse_record_without_ids(paths: &Paths, document: &Document) -> Result<(), Error> {
-    let check = || {
-        for holder in paths.holders(document)? {
-            let exists = paths.old.parent(holder)?.is_some();
-            if exists && paths.old.get(holder)?.is_none() && paths.new.get(holder)?.is_none() {
-                let [old, new] = [&paths.old, &paths.new].map(|field| paths.for_query(field));
-                return Err(format!(
-                    "a record has neither {old} nor {new}; give it an id, or correct the paths"
-                ));
-            }
-        }
-        Ok(())
-    };
-    check().map_err(|problem| Error::in_document(&paths.collection, document, problem))
-}
-
-/// Names only the fields that change. So `_id` stays untouched, and an integer keeps its width.
-fn changes<O: BsonId, N: BsonId>(read: &Known<O, N>, ids: &Known<O, N>) -> Update<O, N> {
-    let old = ids.old.clone().map_or(Change::Erase, |Old(id)| Change::Set(id));
-    let new = ids.new.clone().map_or(Change::Erase, |New(id)| Change::Set(id));
-    Update {
-        old: if ids.old == read.old { Change::Keep } else { old },
-        new: if ids.new == read.new { Change::Keep } else { new },
-    }
-}
-
-fn foreign(location: &Location) -> Error {
-    Error::Invalid(format!("{location:?} is not from this store's pages"))
 }

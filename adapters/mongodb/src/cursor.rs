@@ -3,6 +3,7 @@
 use mongodb::bson::{Bson, Document, doc};
 
 use crate::Error;
+use crate::encoding::bytes_of;
 
 /// Its text is a BSON document in hexadecimal digits, which keeps the exact type of any `_id`.
 pub(crate) struct Cursor {
@@ -25,9 +26,7 @@ impl Cursor {
     pub(crate) fn text(self) -> Result<String, Error> {
         let mut fields = doc! { "collection": self.collection };
         fields.extend(self.after.map(|key| ("after".to_owned(), key)));
-        let mut bytes = Vec::new();
-        fields.to_writer(&mut bytes).map_err(mongodb::error::Error::from)?;
-        Ok(hex::encode(bytes))
+        bytes_of(&fields).map(hex::encode)
     }
 
     /// The filter for the rest of the collection.

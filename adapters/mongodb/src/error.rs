@@ -1,9 +1,11 @@
-//! The one error of this crate.
+//! The one error of this crate, and its warnings.
 
 use std::fmt;
+use std::io::{self, Write};
 
 use idgen_dual::PhaseError;
 use mongodb::bson::{Bson, Document};
+use mongodb::error::{ErrorKind, WriteFailure};
 
 /// Why a call failed.
 #[derive(Debug)]
@@ -13,8 +15,8 @@ pub enum Error {
     Driver(mongodb::error::Error),
     /// The call is wrong: a path, a collection's name or a cursor. The text says how to correct it.
     Invalid(String),
-    /// A document has a value of an unexpected type, or the server refused to change it. The
-    /// document stays as it is.
+    /// A document has a value of an unexpected type or an id that is not unique, its new id cannot
+    /// be made, or the server refused to change it. The document stays as it is.
     Document {
         /// The collection's name.
         collection: String,
@@ -50,6 +52,8 @@ impl From<mongodb::error::Error> for Error {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            // The driver's own text has the server's whole reply, in hexadecimal digits.
+            Self::Driver(error) if code_of(&error.kind).is_some() => error.kind.fmt(f),
             Self::Driver(error) => error.fmt(f),
             Self::Invalid(text) => f.write_str(text),
             Self::Document { collection, id: Some(id), problem } => {
@@ -75,4 +79,19 @@ impl std::error::Error for Error {
             _ => None,
         }
     }
+}
+
+/// The server's code for an error.
+pub(crate) fn code_of(error: &ErrorKind) -> Option<i32> {
+    match error {
+        ErrorKind::Command(error) => Some(error.code),
+        ErrorKind::Write(WriteFailure::WriteError(error)) => Some(error.code),
+        ErrorKind::Write(WriteFailure::WriteConcernError(error)) => Some(error.code),
+        _ => None,
+    }
+}
+
+/// Prints a warning on standard error. Unlike `eprintln!`, it does not panic if that is closed.
+pub(crate) fn warn(text: &str) {
+    _ = writeln!(io::stderr(), "idgen: {text}");
 }

@@ -96,6 +96,10 @@ impl<O: BsonId, N: BsonId> Fields<O, N> {
     /// The `$set` and `$unset` for a result of `set_reference` or `clear_reference`.
     ///
     /// If the fields are in an array, choose the elements with the driver's `array_filters`.
+    ///
+    /// The server refuses to set a field in a subdocument that is null, so `$unset` that null first.
+    /// It also refuses an update of an array that is null or missing, so require the element in the
+    /// filter too.
     #[must_use]
     pub fn update(&self, update: Update<O, N>) -> Document {
         let mut set = Document::new();
@@ -145,21 +149,11 @@ impl<O: BsonId, N: BsonId> Fields<O, N> {
         Ok(())
     }
 
-    /// The ids in a stored document, or in each element of its arrays. Leaves out empty pairs.
-    pub(crate) fn read_all(&self, document: &Document) -> Result<Vec<Known<O, N>>, Error> {
-        let holders = self.paths.holders(document);
-        let ids: Result<Vec<_>, _> =
-            holders.and_then(|all| all.into_iter().map(|holder| self.ids_in(holder)).collect());
-        let mut ids = ids.map_err(|problem| self.error(document, problem))?;
-        ids.retain(|ids| ids.old.is_some() || ids.new.is_some());
-        Ok(ids)
-    }
-
     fn at(paths: Paths) -> Self {
         Self { paths: Arc::new(paths), ids: PhantomData }
     }
 
-    fn ids_in(&self, holder: &Document) -> Result<Known<O, N>, String> {
+    pub(crate) fn ids_in(&self, holder: &Document) -> Result<Known<O, N>, String> {
         let old = self.id_at(&self.paths.old, holder)?;
         let new = self.id_at(&self.paths.new, holder)?;
         Ok(Known { old: old.map(Old), new: new.map(New) })

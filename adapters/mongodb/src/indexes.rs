@@ -4,7 +4,12 @@ use mongodb::IndexModel;
 use mongodb::bson::{Bson, Document, doc};
 use mongodb::options::{IndexOptions, ReadPreference};
 
+use crate::error::{code_of, warn};
 use crate::{Error, MongoStore};
+
+/// `CannotCreateIndex` and `InvalidOptions`. Which of them refuses a unique index without the shard
+/// key depends on the server's version.
+const NOT_UNIQUE_ON_SHARDS: [i32; 2] = [67, 72];
 
 /// An index for lookups of records by one id.
 struct Needed<'a> {
@@ -22,8 +27,14 @@ impl<O, N> MongoStore<O, N> {
     ///
     /// # Errors
     /// If the server fails, a collection or an index is missing, or two `Fields` use one field for
-    /// their new ids.
+    /// their new ids. While no phase is recorded, also if two paths are exchanged: a sample of 1,000
+    /// documents has new ids in them, but no old id.
     pub async fn check(&self) -> Result<(), Error> {
+        self.refuse_exchanged_paths().await?;
+        self.check_indexes().await
+    }
+
+    pub(crate) async fn check_indexes(&self) -> Result<(), Error> {
         match self.missing_indexes().await?.into_iter().next() {
             Some(Needed { collection, field, .. }) => {
                 Err(Error::MissingIndex { collection: collection.into(), field })
@@ -37,19 +48,42 @@ impl<O, N> MongoStore<O, N> {
     /// Each is partial, so that records may lack the id. The index of new ids is also unique, except
     /// in an array: there, all elements that lack the id would collide.
     ///
+    /// A sharded collection allows no such unique index. It gets a plain one, with a warning on
+    /// standard error.
+    ///
     /// # Errors
     /// As `check`, except for a missing index.
     pub async fn create_indexes(&self) -> Result<(), Error> {
+        self.refuse_exchanged_paths().await?;
         for Needed { collection, field, is_unique } in self.missing_indexes().await? {
             // The default name could be that of an index that does not count.
+            let name = format!("idgen_{field}");
             let options = IndexOptions::builder()
-                .name(format!("idgen_{field}"))
+                .name(name.clone())
                 .unique(is_unique)
                 .partial_filter_expression(doc! { &field: { "$exists": true } });
-            let index = IndexModel::builder().keys(doc! { field: 1 }).options(options.build());
-            self.on_primary(collection).create_index(index.build()).await?;
+            let index =
+                |options| IndexModel::builder().keys(doc! { &field: 1 }).options(options).build();
+            let documents = self.on_primary(collection);
+            let Err(error) = documents.create_index(index(options.build())).await else { continue };
+            let is_refused =
+                code_of(&error.kind).is_some_and(|code| NOT_UNIQUE_ON_SHARDS.contains(&code));
+            if !(is_unique && is_refused && self.is_on_shards().await?) {
+                return Err(error.into());
+            }
+            documents.create_index(index(IndexOptions::builder().name(name).build())).await?;
+            warn(&format!(
+                "{collection} is sharded, so its index of {field} is not unique; the server will \
+                 not refuse a repeated new id"
+            ));
         }
         Ok(())
+    }
+
+    /// Whether the server is the router of a sharded cluster.
+    async fn is_on_shards(&self) -> Result<bool, Error> {
+        let hello = self.database.run_command(doc! { "hello": 1 }).await?;
+        Ok(hello.get_str("msg").is_ok_and(|role| role == "isdbgrid"))
     }
 
     async fn missing_indexes(&self) -> Result<Vec<Needed<'_>>, Error> {
@@ -100,7 +134,7 @@ impl<O, N> MongoStore<O, N> {
     }
 
     /// Fails if the collection does not exist, because a pass over a misspelt name would be clean.
-    async fn options_of(&self, collection: &str) -> Result<Document, Error> {
+    pub(crate) async fn options_of(&self, collection: &str) -> Result<Document, Error> {
         let found = self.list(doc! { "listCollections": 1, "filter": { "name": collection } });
         let found = found.await?.pop().ok_or_else(|| {
             Error::Invalid(format!(
@@ -113,7 +147,7 @@ impl<O, N> MongoStore<O, N> {
     }
 
     /// Runs a command that lists documents. The driver's own types for them cannot be compared.
-    async fn list(&self, command: Document) -> Result<Vec<Document>, Error> {
+    pub(crate) async fn list(&self, command: Document) -> Result<Vec<Document>, Error> {
         let command = self.database.run_cursor_command(command);
         let mut found = command.selection_criteria(ReadPreference::Primary.into()).await?;
         let mut documents = Vec::new();

@@ -2,7 +2,8 @@
 //!
 //! [`Fields`] names the two fields of a record's ids or of a reference, and turns the decisions of
 //! [`idgen_dual`] into filters and updates. [`MongoStore`] is the store for the
-//! [`Backfill`](idgen_dual::Backfill), and keeps the phase. [`BsonId`] says how an id is stored.
+//! [`Backfill`](idgen_dual::Backfill), and keeps the phase. [`BsonId`] says how an id is stored,
+//! and the module [`serde`] stores the ids of a struct in that form.
 //!
 //! ```
 //! use idgen::dual::{Known, Moment, New, Old, Phase};
@@ -19,18 +20,26 @@
 //! `docs/guides/dual-write-mongodb.md` in the repository has a whole program.
 
 mod backfill;
-mod condition;
+mod bulk;
 mod cursor;
+mod encoding;
+mod entry;
 mod error;
 mod fields;
 mod id;
 mod indexes;
+mod lookup;
 mod path;
 mod phase;
+mod sample;
+pub mod serde;
 mod store;
+mod twins;
+mod write;
 
-pub use backfill::Location;
+pub use entry::Location;
 pub use error::Error;
 pub use fields::Fields;
 pub use id::BsonId;
 pub use store::MongoStore;
+pub use twins::IndexReport;

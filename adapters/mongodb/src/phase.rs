@@ -1,10 +1,10 @@
 //! Keeps the phase of a migration in one document, for the instances and the backfill.
 
 use idgen_dual::{Phase, PhaseError};
-use mongodb::bson::doc;
-use mongodb::error::{ErrorKind, WriteFailure};
+use mongodb::bson::{Document, doc};
 use mongodb::options::WriteConcern;
 
+use crate::error::code_of;
 use crate::{Error, MongoStore};
 
 const COLLECTION: &str = "idgen_phases";
@@ -19,8 +19,7 @@ impl<O, N> MongoStore<O, N> {
     /// # Errors
     /// If the server fails, or the document is not one that this version has written.
     pub async fn phase(&self) -> Result<Phase, Error> {
-        let found = self.on_primary(COLLECTION).find_one(doc! { "_id": &self.name }).await?;
-        let Some(record) = found else { return Ok(Phase::Planned) };
+        let Some(record) = self.phase_record().await? else { return Ok(Phase::Planned) };
         let error = |problem| Error::in_document(COLLECTION, &record, problem);
         if record.get_i32("format").ok() != Some(FORMAT) {
             return Err(error(format!("the format is not {FORMAT}; use a newer idgen-mongodb")));
@@ -36,8 +35,10 @@ impl<O, N> MongoStore<O, N> {
     /// [`Phase::needs_clean_pass`] says so. This method can check neither.
     ///
     /// # Errors
-    /// If the server fails, or if the change would skip a phase or leave `contracted`.
+    /// If the server fails, or if the change would skip a phase or leave `contracted`. The first
+    /// call also fails if [two paths are exchanged](Self::check), so name all fields before it.
     pub async fn set_phase(&self, to: Phase) -> Result<(), Error> {
+        self.refuse_exchanged_paths().await?;
         loop {
             let from = self.phase().await?;
             if ![Some(from), from.next(), from.previous()].contains(&Some(to)) {
@@ -50,13 +51,13 @@ impl<O, N> MongoStore<O, N> {
                 doc! { "$set": { "phase": to.name(), "format": FORMAT } },
             );
             match write.upsert(true).write_concern(WriteConcern::majority()).await {
-                Err(error) if is_duplicate_key(&error.kind) => {}
+                Err(error) if code_of(&error.kind) == Some(DUPLICATE_KEY) => {}
                 outcome => return Ok(outcome.map(drop)?),
             }
         }
     }
-}
 
-fn is_duplicate_key(error: &ErrorKind) -> bool {
-    matches!(error, ErrorKind::Write(WriteFailure::WriteError(error)) if error.code == DUPLICATE_KEY)
+    pub(crate) async fn phase_record(&self) -> Result<Option<Document>, Error> {
+        Ok(self.on_primary(COLLECTION).find_one(doc! { "_id": &self.name }).await?)
+    }
 }

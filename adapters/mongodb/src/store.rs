@@ -2,22 +2,26 @@
 
 use std::fmt;
 use std::num::NonZeroU32;
+use std::sync::Arc;
 
 use mongodb::bson::Document;
 use mongodb::options::{CollectionOptions, ReadConcern, ReadPreference};
 use mongodb::{Collection, Database};
 
 use crate::Fields;
+use crate::fields::Paths;
 
 const PAGE_SIZE: NonZeroU32 = NonZeroU32::new(500).unwrap();
 
 /// The collections of one migration, and its phase. It is the store for
-/// `Backfill::next_page_async`. `O` is the type of the old ids, and `N` of the new.
+/// `Backfill::run_async`. `O` is the type of the old ids, and `N` of the new.
 ///
 /// It reads from the primary, whatever the client's settings are. A clone shares the connections.
 ///
 /// # Example
 /// ```no_run
+/// use std::ops::ControlFlow;
+///
 /// use idgen::dual::{Backfill, Dual};
 /// use idgen::prelude::*;
 /// use idgen_mongodb::{Fields, MongoStore};
@@ -29,8 +33,7 @@ const PAGE_SIZE: NonZeroU32 = NonZeroU32::new(500).unwrap();
 /// let mut store = MongoStore::new(&database, "uuids").records(&customers).references(&buyer, &customers);
 ///
 /// let ids = Dual::new(ObjectId::new, UuidV7::generate, store.phase().await?);
-/// let mut pass = Backfill::new(&ids);
-/// while pass.next_page_async(&mut store).await? {}
+/// Backfill::new(&ids).run_async(&mut store, |_, _| async { ControlFlow::Continue(()) }).await?;
 /// # Ok(())
 /// # }
 /// ```
@@ -40,6 +43,7 @@ pub struct MongoStore<O, N> {
     pub(crate) name: String,
     pub(crate) records: Vec<Fields<O, N>>,
     pub(crate) references: Vec<Reference<O, N>>,
+    makers: Vec<IdMaker<O, N>>,
     pub(crate) page_size: NonZeroU32,
     /// Whether a page has checked the fields and the indexes.
     pub(crate) is_checked: bool,
@@ -48,8 +52,21 @@ pub struct MongoStore<O, N> {
 #[derive(Clone)]
 pub(crate) struct Reference<O, N> {
     pub(crate) fields: Fields<O, N>,
-    pub(crate) target: Fields<O, N>,
+    /// An index into the store's `records`.
+    pub(crate) target: usize,
 }
+
+/// The app's function for the new ids of one kind of records.
+#[derive(Clone)]
+pub(crate) struct IdMaker<O, N> {
+    paths: Arc<Paths>,
+    /// The top-level fields that it reads.
+    inputs: Vec<String>,
+    pub(crate) make: Arc<Make<O, N>>,
+}
+
+type Make<O, N> = dyn Fn(&O, &Document) -> Result<N, Cause> + Send + Sync;
+type Cause = Box<dyn std::error::Error + Send + Sync>;
 
 impl<O, N> MongoStore<O, N> {
     /// Creates the store of the migration `name`, without any fields yet. The name is the key of its
@@ -61,6 +78,7 @@ impl<O, N> MongoStore<O, N> {
             name: name.into(),
             records: Vec::new(),
             references: Vec::new(),
+            makers: Vec::new(),
             page_size: PAGE_SIZE,
             is_checked: false,
         }
@@ -69,25 +87,86 @@ impl<O, N> MongoStore<O, N> {
     /// Adds records that get new ids. `fields` hold their own ids.
     #[must_use]
     pub fn records(mut self, fields: &Fields<O, N>) -> Self {
-        if self.records.iter().all(|known| known.paths != fields.paths) {
-            self.records.push(fields.clone());
-        }
-        self.is_checked = false;
+        self.add_records(fields);
         self
+    }
+
+    /// Like [`records`](Self::records), but the backfill takes their new ids from `make`, and not
+    /// from the generator of the `Dual`.
+    ///
+    /// `make` gets a record's old id, and its document with `_id` and the fields in `inputs`. For a
+    /// path with dots, the document has the whole top-level field. `make` must never return one id
+    /// for two records. If it fails, the page fails and names the document.
+    ///
+    /// # Example
+    /// ```no_run
+    /// use idgen::prelude::*;
+    /// use idgen_mongodb::{Fields, MongoStore};
+    ///
+    /// # fn job(database: mongodb::Database) -> Result<(), Box<dyn std::error::Error>> {
+    /// let sharded = Ids::<Sharded>::from_env()?;
+    /// let photos = Fields::<i64, Id<Sharded>>::new("photos", "_id", "key")?;
+    /// let store = MongoStore::new(&database, "keys").records_with(&photos, &["owner"], move |_, photo| {
+    ///     Ok(sharded.generate_for(Sharded::shard_of_key(photo.get_str("owner")?))?)
+    /// });
+    /// # Ok(())
+    /// # }
+    /// ```
+    #[must_use]
+    pub fn records_with(
+        mut self,
+        fields: &Fields<O, N>,
+        inputs: &[&str],
+        make: impl Fn(&O, &Document) -> Result<N, Cause> + Send + Sync + 'static,
+    ) -> Self {
+        let inputs = inputs.iter().map(|path| path.split('.').take(1).collect()).collect();
+        self.makers.retain(|maker| maker.paths != fields.paths);
+        self.makers.push(IdMaker {
+            paths: Arc::clone(&fields.paths),
+            inputs,
+            make: Arc::new(make),
+        });
+        self.records(fields)
     }
 
     /// Adds references. `fields` hold their ids, and `target` the ids of the records that they lead
     /// to. Those [records](Self::records) are added too.
     #[must_use]
     pub fn references(mut self, fields: &Fields<O, N>, target: &Fields<O, N>) -> Self {
-        self.references.push(Reference { fields: fields.clone(), target: target.clone() });
-        self.records(target)
+        let target = self.add_records(target);
+        self.references.push(Reference { fields: fields.clone(), target });
+        self
     }
 
     /// Sets the number of documents on a page. The default is 500.
     #[must_use]
     pub fn page_size(self, documents: NonZeroU32) -> Self {
         Self { page_size: documents, ..self }
+    }
+
+    /// Returns the index of these fields in `records`.
+    fn add_records(&mut self, fields: &Fields<O, N>) -> usize {
+        self.is_checked = false;
+        self.records.iter().position(|known| known.paths == fields.paths).unwrap_or_else(|| {
+            self.records.push(fields.clone());
+            self.records.len() - 1
+        })
+    }
+
+    pub(crate) fn maker_for(&self, paths: &Arc<Paths>) -> Option<&IdMaker<O, N>> {
+        self.makers.iter().find(|maker| maker.paths == *paths)
+    }
+
+    /// The top-level fields from which the app makes the new ids for `fields`.
+    pub(crate) fn inputs(&self, fields: &Fields<O, N>) -> &[String] {
+        self.maker_for(&fields.paths).map_or(&[], |maker| &maker.inputs)
+    }
+
+    /// The top-level fields that the backfill reads for `fields`.
+    pub(crate) fn projection(&self, fields: &Fields<O, N>) -> Document {
+        let mut projection = fields.paths.projection();
+        projection.extend(self.inputs(fields).iter().map(|name| (name.clone(), 1.into())));
+        projection
     }
 
     /// The fields of all records, and then those of all references.

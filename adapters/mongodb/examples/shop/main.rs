@@ -7,6 +7,7 @@ mod instance;
 mod job;
 mod shop;
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use idgen::dual::{Backfill, Phase};
@@ -110,14 +111,14 @@ async fn backfill(
 ) -> Result<(), Error> {
     let mut pass =
         cursor.map_or_else(|| Backfill::new(ids), |cursor| Backfill::resume(ids, cursor));
-    loop {
-        while pass.next_page_async(&mut shop.store).await? {}
-        println!("{:<12} {}", ids.moment().phase(), pass.progress());
-        if pass.check(to).is_ok() {
-            return Ok(());
+    let report = |progress, cursor: Option<String>| {
+        if cursor.is_none() {
+            println!("{:<12} {progress}", ids.moment().phase());
         }
-        pass = Backfill::new(ids);
-    }
+        async { ControlFlow::Continue(()) }
+    };
+    pass.run_async(&mut shop.store, report).await?;
+    Ok(pass.check(to)?)
 }
 
 /// Serves requests until the operator is done, and returns their number.

@@ -80,6 +80,10 @@ async fn a_collection_may_have_a_collation() {
     insert(&database, "orders", [doc! { "buyer": "b" }]).await;
     let error = pass(&mut store).await.unwrap_err().to_string();
     assert!(error.contains("only by the collation"), "{error}");
+    // In one batch, the exact reference "B" must not hide "b", and "x" must not be blamed.
+    insert(&database, "orders", [doc! { "buyer": "x" }]).await;
+    let error = pass(&mut store.page_size(9.try_into().unwrap())).await.unwrap_err().to_string();
+    assert!(error.contains(r#"(old id "b") only by the collation"#), "{error}");
 }
 
 #[tokio::test]

@@ -4,8 +4,15 @@
 
 mod arrays;
 mod backfill;
+mod batches;
 mod fields;
 mod indexes;
+mod mistakes;
+mod new_ids;
 mod phase;
 mod scale;
 mod server;
+mod shapes;
+mod sharding;
+mod structs;
+mod twins;

@@ -4,7 +4,7 @@
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use idgen::dual::{Backfill, BackfillError, Dual, Phase, Progress};
+use idgen::dual::{AsyncBackfillStore, Backfill, BackfillError, Dual, Phase, Progress};
 use idgen::prelude::*;
 use idgen_mongodb::{BsonId, Error, Fields, MongoStore};
 use idgen_testkit::Deadline;
@@ -15,19 +15,27 @@ use mongodb::{Client, Database};
 pub(crate) type Uuid = Id<UuidV7>;
 
 pub(crate) async fn options() -> ClientOptions {
-    let address = std::env::var("IDGEN_TEST_MONGODB").expect("run scripts/test mongodb");
+    options_from("IDGEN_TEST_MONGODB").await
+}
+
+pub(crate) async fn options_from(variable: &str) -> ClientOptions {
+    let address = std::env::var(variable).expect("run scripts/test mongodb");
     ClientOptions::parse(address).await.unwrap()
 }
 
-/// An empty database. The first call also makes a fresh server its own primary.
+/// An empty database.
 pub(crate) async fn database() -> Database {
-    let mut options = options().await;
+    let settings = doc! { "writeConcernMajorityJournalDefault": false };
+    primary(options().await, settings).await.database(&format!("test-{}", UuidV7::generate()))
+}
+
+/// Connects to a server. A fresh one becomes the primary of a replica set with these settings.
+pub(crate) async fn primary(mut options: ClientOptions, mut set: Document) -> Client {
     let member = doc! { "_id": 0, "host": options.hosts[0].to_string() };
     options.direct_connection = Some(true);
     let client = Client::with_options(options).unwrap();
     let admin = client.database("admin");
-    let set =
-        doc! { "_id": "idgen", "members": [member], "writeConcernMajorityJournalDefault": false };
+    set.extend(doc! { "_id": "idgen", "members": [member] });
     let deadline = Deadline::start();
     while !admin
         .run_command(doc! { "hello": 1 })
@@ -41,7 +49,7 @@ pub(crate) async fn database() -> Database {
         _ = admin.run_command(doc! { "replSetInitiate": &set }).await;
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
-    client.database(&format!("test-{}", UuidV7::generate()))
+    client
 }
 
 /// Customers with the old id in `_id`, and orders that refer to them in these fields.
@@ -84,6 +92,22 @@ pub(crate) async fn pass<O: BsonId + 'static>(
     let mut pass = Backfill::new(&ids);
     while pass.next_page_async(store).await? {}
     Ok(pass.progress())
+}
+
+/// Repairs the first page of orders, so that their customers are reached only as targets.
+pub(crate) async fn repair_orders<O: BsonId, N: BsonId>(
+    store: &mut MongoStore<O, N>,
+    ids: &Dual<O, N>,
+) -> Result<Progress, BackfillError<Error>> {
+    let mut cursor = None;
+    loop {
+        let page = store.page(cursor.as_deref()).await.unwrap();
+        if !page.references.is_empty() {
+            let mut pass = Backfill::resume(ids, cursor.unwrap());
+            return pass.next_page_async(store).await.map(|_| pass.progress());
+        }
+        cursor = Some(page.next.unwrap());
+    }
 }
 
 pub(crate) async fn insert(

@@ -20,8 +20,7 @@ use crate::write::Write;
 /// the new one.
 const ATTEMPTS: u32 = 3;
 
-/// The codes for which the driver retries its own writes: the primary has changed, shuts down or
-/// cannot be reached.
+/// The codes that say that the primary has changed, shuts down or cannot be reached.
 const RETRYABLE: [i32; 12] = [6, 7, 89, 91, 189, 262, 9001, 10107, 11600, 11602, 13435, 13436];
 
 #[derive(Deserialize)]

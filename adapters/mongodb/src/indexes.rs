@@ -7,9 +7,8 @@ use mongodb::options::{IndexOptions, ReadPreference};
 use crate::error::{code_of, warn};
 use crate::{Error, MongoStore};
 
-/// `CannotCreateIndex` and `InvalidOptions`. Which of them refuses a unique index without the shard
-/// key depends on the server's version.
-const NOT_UNIQUE_ON_SHARDS: [i32; 2] = [67, 72];
+/// The code with which a sharded collection refuses a unique index without its shard key.
+const CANNOT_CREATE_INDEX: i32 = 67;
 
 /// An index for lookups of records by one id.
 struct Needed<'a> {
@@ -66,8 +65,7 @@ impl<O, N> MongoStore<O, N> {
                 |options| IndexModel::builder().keys(doc! { &field: 1 }).options(options).build();
             let documents = self.on_primary(collection);
             let Err(error) = documents.create_index(index(options.build())).await else { continue };
-            let is_refused =
-                code_of(&error.kind).is_some_and(|code| NOT_UNIQUE_ON_SHARDS.contains(&code));
+            let is_refused = code_of(&error.kind) == Some(CANNOT_CREATE_INDEX);
             if !(is_unique && is_refused && self.is_on_shards().await?) {
                 return Err(error.into());
             }

@@ -164,7 +164,7 @@ impl<O: BsonId, N: BsonId> Wanted<'_, O, N> {
     fn take(&mut self, record: &Entry<O, N>) -> Result<(), Error> {
         // A query can return one document twice, if the app changes it meanwhile.
         if let Some(first) = self.found.replace(record.clone())
-            && first.location.key() != record.location.key()
+            && (first.location.key() != record.location.key() || first.ids.old != record.ids.old)
         {
             return Err(record.location.error(format!(
                 "a record has the id {}, and so has one in the document {}; the reference {:?} \

@@ -34,6 +34,9 @@ type Outcome<T, E> = Result<T, BackfillError<E>>;
 /// An entry as it was read, and the ids to store in its place.
 type Write<'p, L, O, N> = (&'p Stored<L, O, N>, Known<O, N>);
 
+/// Takes the old or the new id.
+type Choice<O, N> = fn(Known<O, N>) -> Option<Either<O, N>>;
+
 /// What a reference needs.
 enum Need<L, O, N> {
     Nothing,
@@ -201,7 +204,7 @@ where
         &mut self,
         references: &[&Entry<O, N, S>],
         targets: &mut [Option<Entry<O, N, S>>],
-        choose: fn(Known<O, N>) -> Option<Either<O, N>>,
+        choose: Choice<O, N>,
     ) -> Outcome<(), S::Error> {
         let mut lookups = Vec::new();
         let mut missing = Vec::new();

@@ -33,6 +33,7 @@ migration_tests() {
 }
 
 step_schemas() {
+    need_debian mariadb-client mariadb-dump
     start_standby
     start_publisher
     start_logging_mariadb

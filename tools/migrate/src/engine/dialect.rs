@@ -69,6 +69,12 @@ pub(crate) trait Dialect: Reader + Numbers + Sync {
         None
     }
 
+    /// Returns SQL that the server has printed, in a form that stays the same when the server parses
+    /// and prints it again. Compare expressions only in this form.
+    fn normalized(&self, printed: &str) -> String {
+        printed.into()
+    }
+
     /// Returns a new id as an SQL constant, for use in a trigger.
     fn constant(&self, id: &str, column: &Column) -> String {
         self.write(&self.literal(id), column)

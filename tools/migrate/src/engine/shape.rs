@@ -45,7 +45,9 @@ pub(crate) fn original_shape(plan: &Plan, index: &Index) -> Option<String> {
 /// Returns the shape of a twin with the names of the old columns, and without quotes around any name.
 /// The server's spelling of a shape then equals ours.
 pub(crate) fn in_old_names(plan: &Plan, table: usize, shape: &str) -> String {
-    let all = tokens_of(dialect(plan.engine).facts().syntax, shape);
+    let sql = dialect(plan.engine);
+    let shape = &sql.normalized(shape);
+    let all = tokens_of(sql.facts().syntax, shape);
     replaced(shape, &all, |i| {
         let name = all[i].name()?;
         let carrier = plan.carriers_of(table).find(|carrier| carrier.new == name);

@@ -20,7 +20,8 @@ pub(crate) async fn as_planned(session: &mut Session, plan: &Plan) -> Result<Che
     let catalog = session.sql().catalog(session).await?;
     let others = sharing::others(session, &plan.name).await?;
     let catalog = sharing::as_defined(&catalog, plan, &others);
-    let changes = schema::changes(plan, &catalog, others.iter().map(|other| &other.plan));
+    let others = others.iter().map(|other| &other.plan);
+    let changes = schema::changes(plan, &catalog, others, |it| session.sql().normalized(it));
     Ok(Check::of_list(SCHEMA, &changes, MATCHES, |changes| advised(&changes, "plan again")))
 }
 

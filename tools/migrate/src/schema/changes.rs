@@ -36,10 +36,12 @@ impl Plan {
 
 /// Lists the schema changes since the plan was made. Ignores the columns and the index that the
 /// migration itself adds in the phase `expanded`, and all that the `others` add.
+/// `normalized` brings the expressions in a definition into one form.
 pub(crate) fn changes<'a>(
     plan: &Plan,
     catalog: &Catalog,
     others: impl Iterator<Item = &'a Plan>,
+    normalized: impl Fn(&str) -> String,
 ) -> Vec<String> {
     let mut then = plan.fingerprint.clone();
     let mut now = Fingerprint::new(catalog, &plan.tables);
@@ -53,7 +55,7 @@ pub(crate) fn changes<'a>(
         then.remove(&fact);
         now.remove(&fact);
     }
-    then.until(&now)
+    then.rewritten(&normalized).until(&now.rewritten(&normalized))
 }
 
 /// The facts about the columns and indexes that a migration adds, and the foreign keys that it replaces.

@@ -66,6 +66,11 @@ impl Fingerprint {
         changes
     }
 
+    /// Returns the definitions, each rewritten by `rewrite`.
+    pub(super) fn rewritten(&self, rewrite: impl Fn(&str) -> String) -> Self {
+        Self(self.facts().map(|(fact, definition)| (fact.clone(), rewrite(definition))).collect())
+    }
+
     fn facts(&self) -> impl Iterator<Item = (&String, &String)> {
         self.0.iter().filter(|(name, _)| !name.starts_with(PROPERTY))
     }

@@ -42,6 +42,7 @@ mod rights;
 mod routines;
 mod server;
 mod settle;
+mod spelling;
 mod steps;
 mod stored_rows;
 mod trial;
@@ -180,6 +181,10 @@ impl Dialect for Postgres {
 
     /// The server records no dependency on the text of a function. The planner puts that text into
     /// the caller's query, so a lookup uses the index.
+    fn normalized(&self, printed: &str) -> String {
+        spelling::normalized(printed)
+    }
+
     fn pairs_function(&self, plan: &Plan, name: &str, query: &str) -> Option<String> {
         Some(format!(
             "CREATE OR REPLACE FUNCTION {name}() RETURNS TABLE (old_id {}, new_id {}) LANGUAGE sql STABLE AS {}",

@@ -9,12 +9,14 @@ use crate::schema::{Carrier, Plan, Setting};
 use crate::session::Row;
 
 /// Lists the settings of the columns of all tables, each after its table and column.
+/// Some servers keep an option `pg_attver` for themselves, which changes when a dump is restored.
 pub(super) const SETTINGS: &str = "
 SELECT a.attrelid::bigint, a.attname::text, s.* FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid, LATERAL (
     SELECT 'comment', '', '', description FROM pg_description
         WHERE objoid = a.attrelid AND classoid = 'pg_class'::regclass AND objsubid = a.attnum
     UNION ALL SELECT 'statistics', '', '', a.attstattarget::text WHERE a.attstattarget >= 0
     UNION ALL SELECT 'option', option_name, '', option_value FROM pg_options_to_table(a.attoptions)
+        WHERE option_name ~ '^n_distinct'
     UNION ALL SELECT 'privilege', privilege_type, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
         CASE WHEN bool_or(is_grantable) THEN 'WITH GRANT OPTION' ELSE '' END
         FROM aclexplode(a.attacl) GROUP BY privilege_type, grantee) AS s
@@ -87,7 +89,7 @@ pub(super) fn copy_comment_and_statistics(plan: &Plan, carrier: &Carrier) -> Str
     found record;
 BEGIN
     SELECT col_description(attrelid, attnum) AS said, attstattarget AS target,
-        array_to_string(attoptions, ', ') AS options INTO found
+        (SELECT string_agg(it, ', ') FROM unnest(attoptions) it WHERE it ~ '^n_distinct') AS options INTO found
         FROM pg_attribute WHERE attrelid = {on}::regclass AND attname = {old};
     IF found.said IS NOT NULL THEN
         EXECUTE format('COMMENT ON COLUMN %s.%I IS %L', {on}, {new}, found.said);

@@ -5,6 +5,7 @@
 
 mod cases;
 mod table;
+mod unchanged;
 
 use futures_util::{StreamExt, stream};
 use idgen_core::clock::SystemClock;

@@ -9,6 +9,7 @@ use super::view::View;
 use super::warnings;
 use crate::Error;
 use crate::engine::postgres::names::view_function;
+use crate::engine::postgres::spelling::normalized;
 use crate::engine::postgres::{Postgres, policies};
 use crate::engine::viewing::{Comparison, Contents, Scope};
 use crate::engine::{Dialect, Step};
@@ -148,7 +149,9 @@ fn compare_columns(found: &mut Differences, view: &str, wanted: &View, present: 
             Some(it) if it.source != column.source => {
                 found.changes.push(format!("{view}.{name} shows the column {}", it.source));
             }
-            Some(it) if it.default == column.default => {}
+            Some(it)
+                if it.default.as_deref().map(normalized)
+                    == column.default.as_deref().map(normalized) => {}
             Some(it) if it.default.is_none() => {
                 found.gaps.push(format!("{view}.{name} lacks its default"));
             }

@@ -214,11 +214,14 @@ async fn postgres_18_a_null_under_an_unvalidated_not_null_is_a_finding() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs PostgreSQL 18: scripts/test latest"]
-async fn postgres_18_not_null_constraints_keep_their_names() {
+async fn postgres_18_not_null_constraints_keep_their_names_and_comments() {
     for target in [crate::shop::flakes(), idgen_migrate::target::Target::bigint()] {
-        let schema = format!("{PAIR}; ALTER TABLE a RENAME CONSTRAINT a_p_not_null TO owned");
+        let schema = format!(
+            "{PAIR}; ALTER TABLE a RENAME CONSTRAINT a_p_not_null TO owned; COMMENT ON CONSTRAINT owned ON a IS 'it''s due'"
+        );
         let mut trial = Trial::of(Engine::Postgres, &schema, "p", target).await;
-        let names = "SELECT conname FROM pg_constraint WHERE connamespace = 'public'::regnamespace";
+        let names = "SELECT conname, obj_description(oid, 'pg_constraint') FROM pg_constraint \
+            WHERE connamespace = 'public'::regnamespace";
         let before = dump::rows(&mut trial.session, names).await;
         advance_to(&mut trial.begin(&[]).await, Phase::Contracted).await;
         assert_eq!(dump::rows(&mut trial.session, names).await, before);

@@ -3,15 +3,15 @@
 //! migration must refuse to start.
 
 use idgen_core::clock::SystemClock;
-use idgen_migrate::Phase;
 use idgen_migrate::plan::{Wish, survey};
 use idgen_migrate::session::{Engine, Session};
+use idgen_migrate::{Migration, Phase};
 
 use crate::course::advance_to;
 use crate::references::{begun, shop};
-use crate::server::run;
+use crate::server::{Database, run};
 use crate::shop::flakes;
-use crate::trial::{PAIR, Trial};
+use crate::trial::{PAIR, Trial, accepting};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs a PostgreSQL: scripts/test schemas"]
@@ -96,4 +96,29 @@ async fn postgres_the_plan_names_a_lacking_schema_and_an_existing_one_is_enough(
     trial.run(&advice).await;
     advance_to(&mut trial.begin(&[]).await, Phase::Contracted).await;
     trial.run(&format!("DROP OWNED BY {role}; DROP ROLE {role}")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a PostgreSQL: scripts/test schemas"]
+async fn postgres_the_role_that_began_may_read_the_mapping_of_another_role() {
+    for (number, handover) in [Phase::Constrained, Phase::OldWritesStopped].into_iter().enumerate()
+    {
+        let mut database = Database::new(Engine::Postgres).await;
+        let admin = database.address.clone();
+        let role = format!("beginner_{}_{number}", std::process::id());
+        let (_, name) = admin.rsplit_once('/').unwrap();
+        let create = format!("CREATE ROLE {role} LOGIN; ALTER DATABASE {name} OWNER TO {role}");
+        run(&mut database.session().await, &create).await;
+        database.address = format!("postgres://{role}@{}", admin.split_once('@').unwrap().1);
+        let mut trial = Trial::within(database, PAIR).await;
+        advance_to(&mut trial.begin(&[]).await, handover).await;
+        let open =
+            async |address: &str| Migration::open(address, "p", accepting(&[])).await.unwrap();
+        advance_to(&mut open(&admin).await, Phase::Contracted).await;
+
+        assert_eq!(trial.count("idgen_migrate.lookup_p").await, 2);
+        let mut migration = open(&trial.database.address).await;
+        migration.export(&mut |_, _| Ok(())).await.unwrap();
+        migration.forget_with_mapping().await.unwrap();
+    }
 }

@@ -155,10 +155,23 @@ fn not_null_name(plan: &Plan, carrier: &Carrier, side: Side) -> String {
 }
 
 /// Returns SQL that saves the name of the NOT NULL constraint of `plan.carriers[number]`'s old column,
-/// until the transaction ends.
+/// until the transaction ends. It also copies the constraint's comment to the new column's constraint.
 pub(super) fn keep_not_null_name(plan: &Plan, number: usize) -> String {
-    let name = not_null_name(plan, &plan.carriers[number], Side::Old);
-    format!("SELECT set_config('idgen_migrate.not_null_{number}', coalesce({name}, ''), true)")
+    let carrier = &plan.carriers[number];
+    let [old, new] = [Side::Old, Side::New].map(|side| not_null_name(plan, carrier, side));
+    let table = table_literal(plan, carrier.table);
+    block(&format!(
+        "DECLARE
+    original text := {old};
+    twin text := {new};
+    said text := (SELECT obj_description(oid, 'pg_constraint') FROM pg_constraint WHERE conrelid = {table}::regclass AND conname = original);
+BEGIN
+    PERFORM set_config('idgen_migrate.not_null_{number}', coalesce(original, ''), true);
+    IF said IS NOT NULL AND twin IS NOT NULL THEN
+        EXECUTE format('COMMENT ON CONSTRAINT %I ON %s IS %L', twin, {table}, said);
+    END IF;
+END"
+))
 }
 
 /// Returns SQL that names the NOT NULL constraint of a new column, which now has the name of `side`.

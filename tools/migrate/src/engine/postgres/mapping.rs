@@ -109,12 +109,21 @@ pub(super) fn complete(plan: &Plan) -> Vec<String> {
 }
 
 /// Returns SQL that lets the readers of the lookup read the mapping, which they now need.
+///
+/// Different roles may have run the phases. So the owners of the lookup and of the migration's state
+/// count as readers, although they need no grant on their own objects.
 fn grant(plan: &Plan) -> String {
+    let [view, state] =
+        [lookup::view(plan), Postgres.own_name("state")].map(|it| Postgres.literal(&it));
     let readers = format!(
-        "SELECT grantee FROM pg_class, aclexplode(relacl) WHERE oid = to_regclass({}) AND privilege_type = 'SELECT'",
-        Postgres.literal(&lookup::view(plan))
+        "SELECT grantee FROM pg_class, aclexplode(relacl) WHERE oid = to_regclass({view}) AND privilege_type = 'SELECT' \
+         UNION SELECT relowner FROM pg_class WHERE oid IN (to_regclass({view}), to_regclass({state}))"
     );
-    let grant = Postgres.literal(&format!("GRANT SELECT ON {} TO ", mapping::table(plan)));
+    let grant = Postgres.literal(&format!(
+        "GRANT SELECT ON {}, {} TO ",
+        mapping::table(plan),
+        lookup::view(plan)
+    ));
     let role =
         "CASE it.grantee WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(it.grantee)) END";
     for_each(&readers, &format!("{grant} || {role}"))

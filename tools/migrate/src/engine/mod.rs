@@ -9,6 +9,8 @@
 
 pub(crate) mod adopting;
 mod bounds;
+#[cfg(any(feature = "mysql", feature = "sqlite"))]
+mod cascade_order;
 mod conditions;
 mod dialect;
 mod fired;

@@ -77,3 +77,18 @@ async fn mariadb_the_plan_names_foreign_keys_whose_twins_sort_differently() {
     let trial = Trial::of(Engine::MariaDb, &schema, "users", flakes()).await;
     trial.assert_finding("", "fk_1 of trolleys acts before fk_10 of orders").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sqlite_the_plan_names_the_cascades_that_a_restriction_depends_on() {
+    let schema = schema(["a_trolleys", "b_orders"], Engine::Sqlite);
+    let trial = Trial::of(Engine::Sqlite, &schema, "users", flakes()).await;
+    assert!(trial.plan().await.findings.iter().all(|it| !it.what.contains("acts before")));
+    for (key, second) in [
+        ("(placed) REFERENCES orders (id)", "b_orders"),
+        ("z_items FOREIGN KEY (user_id) REFERENCES users (id)", "z_items"),
+    ] {
+        let schema = schema.replace(key, &format!("{key} ON DELETE RESTRICT"));
+        let trial = Trial::of(Engine::Sqlite, &schema, "users", flakes()).await;
+        trial.assert_finding("", &format!("a_trolleys of trolleys acts before {second}")).await;
+    }
+}

@@ -3,7 +3,8 @@
 use super::catalog;
 use crate::Error;
 use crate::check::CASCADES;
-use crate::schema::{Catalog, Finding, Plan, Reference};
+use crate::engine::cascade_order;
+use crate::schema::{Finding, Plan, Reference};
 use crate::session::Session;
 
 /// Findings about foreign keys of several columns with ON UPDATE CASCADE.
@@ -71,39 +72,7 @@ pub(super) async fn find_order_dependent(
         return Ok(());
     }
     let catalog = catalog::read(session).await?;
-    let is_planned = |it: &&Reference| plan.place(&catalog.tables[it.table]).is_some();
-    let cascades =
-        Vec::from_iter(catalog.references.iter().filter(|it| deletes_rows(it)).filter(is_planned));
-    for first in &cascades {
-        for second in cascades.iter().filter(|it| it.to == first.to && it.table != first.table) {
-            let [from, to] = [first, second].map(|it| emptied_tables(&catalog, it.table));
-            let blocks = |it: &&Reference| {
-                !it.clauses.contains("ON DELETE") && from.contains(&it.table) && to.contains(&it.to)
-            };
-            let Some(blocking) = catalog.references.iter().find(blocks) else { continue };
-            let [first, second, blocking] = [*first, *second, blocking]
-                .map(|it| format!("{} of {}", it.name, catalog.tables[it.table].name));
-            plan.findings.push(Finding::care(format!(
-                "{blocking} can refuse a DELETE unless {first} acts before {second}, and the migration \
-                 may change their order for good: give it an ON DELETE action, or delete its rows first"
-            )));
-        }
-    }
+    let found = cascade_order::findings(plan, &catalog, |it| !it.clauses.contains("ON DELETE"));
+    plan.findings.extend(found);
     Ok(())
-}
-
-fn deletes_rows(reference: &Reference) -> bool {
-    reference.clauses.contains("ON DELETE CASCADE")
-}
-
-/// Lists `table`, and the tables from which a DELETE in it removes rows through cascades.
-fn emptied_tables(catalog: &Catalog, table: usize) -> Vec<usize> {
-    let mut tables = vec![table];
-    let leads_on = |it: &Reference, tables: &[usize]| {
-        deletes_rows(it) && tables.contains(&it.to) && !tables.contains(&it.table)
-    };
-    while let Some(next) = catalog.references.iter().find(|it| leads_on(it, &tables)) {
-        tables.push(next.table);
-    }
-    tables
 }

@@ -4,8 +4,8 @@ use super::{Sqlite, catalog, changes, contents, fired, losses, steps};
 use crate::engine::Step;
 use crate::engine::fired::Firing;
 use crate::engine::method::Method;
-use crate::engine::programs;
 use crate::engine::reader::{Answer, Dependents, Reader};
+use crate::engine::{cascade_order, programs};
 use crate::schema::{Breakage, Catalog, Finding, Plan};
 use crate::session::Session;
 use crate::target::Lanes;
@@ -64,6 +64,14 @@ impl Method for NewIds {
                 )));
             }
             contents::inspect(session, plan).await?;
+            if plan.is_rebuilt() {
+                // The foreign keys act in the order of their tables' creation, which copying changes.
+                let catalog = catalog::read(session).await?;
+                let found = cascade_order::findings(plan, &catalog, |it| {
+                    it.clauses.contains("ON DELETE RESTRICT")
+                });
+                plan.findings.extend(found);
+            }
             losses::inspect(plan)
         })
     }

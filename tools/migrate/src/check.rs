@@ -119,6 +119,7 @@ impl Check {
         SEQUENCE,
         KEY_DEFAULT,
         VIEWS,
+        LOCKED,
     ];
 
     /// The first twelve of [`ACCEPTABLE`](Self::ACCEPTABLE). This array cannot grow, because its

@@ -21,7 +21,7 @@ pub use lag::Lag;
 pub(crate) use lag::worst_lag;
 pub(crate) use planning::plan_key;
 pub(crate) use snapshots::wait_for_exchange;
-pub(crate) use statements::{to_fill, to_plan};
+pub(crate) use statements::{fill_reference, to_fill, to_plan};
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicI64, Ordering};

@@ -62,7 +62,7 @@ pub(super) fn assigning(plan: &Plan) -> String {
 
 /// Returns SQL that fills the referring column `plan.carriers[number]` in the rows that match
 /// `condition`.
-pub(super) fn fill_reference(plan: &Plan, number: usize, condition: &str) -> String {
+pub(crate) fn fill_reference(plan: &Plan, number: usize, condition: &str) -> String {
     if let Some(copies) = plan.table_copies() {
         return copies.fill(plan, plan.carriers[number].table, condition);
     }

@@ -1,12 +1,12 @@
 //! What an engine must do to take in a reference or an index during a migration.
 
 use super::step::Step;
-use crate::schema::{Extent, Index, Plan};
+use crate::schema::{Backlog, Index, Plan};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
-/// The steps that bring the appended part of a plan to the phase of the rest. `before` is the extent
-/// of the plan without that part. The backfill runs between `expand` and `add_index`.
+/// The steps that bring a [`Backlog`] to the phase of the rest of its plan. The backfill runs between
+/// `expand` and `add_index`.
 pub(crate) trait Adopting: Sync {
     /// Whether an index keeps its name through all phases, and its twin takes that name in the last
     /// one. Only then can two migrations change different columns of one index.
@@ -17,12 +17,18 @@ pub(crate) trait Adopting: Sync {
         &self,
         plan: &Plan,
         lanes: &Lanes,
-        before: Extent,
+        backlog: &Backlog,
         phase: Phase,
     ) -> Result<Vec<Step>, Error>;
 
     /// Returns the steps that build one of [`Plan::added_indexes`].
     fn add_index(&self, plan: &Plan, index: &Index) -> Vec<Step>;
+
+    /// Returns the clause of ALTER TABLE that drops the primary key with this name.
+    fn drop_primary_key(&self, name: &str) -> String;
+
+    /// Returns the clause of ALTER TABLE that adds this primary key.
+    fn add_primary_key(&self, key: &Index) -> String;
 
     /// Returns the steps that add NOT NULL and the foreign keys. From `swapped` on, they also move
     /// the primary keys.
@@ -30,7 +36,7 @@ pub(crate) trait Adopting: Sync {
         &self,
         plan: &Plan,
         lanes: &Lanes,
-        before: Extent,
+        backlog: &Backlog,
         phase: Phase,
     ) -> Result<Vec<Step>, Error>;
 }

@@ -302,6 +302,15 @@ pub(crate) struct Facts {
     pub(crate) renames_in_programs: bool,
     /// Whether the phase `swapped` drops the index that foreign keys to the old ids need.
     pub(crate) swap_drops_index: bool,
+    /// Whether a new column can be dropped only together with the migration's triggers.
+    pub(crate) triggers_need_columns: bool,
+    /// Whether the statement with which a rollback drops the new columns also drops their indexes.
+    pub(crate) drops_indexes_with_columns: bool,
+    /// Whether a foreign key needs an index on its referring columns.
+    pub(crate) references_need_indexes: bool,
+    /// The statement that lets a session rename things while a trigger names something that is missing.
+    /// `None` if the engine does not check its triggers then.
+    pub(crate) allow_broken_triggers: Option<&'static str>,
     /// Describes the constraints that the phase `constrained` adds to the new columns.
     pub(crate) constraints: &'static str,
     /// The queries that find transactions with an old snapshot. Triggers in those transactions can

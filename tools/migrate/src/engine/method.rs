@@ -4,7 +4,7 @@ use super::adopting::Adopting;
 use super::reader::{Answer, Dependents};
 use super::step::Step;
 use super::table_copies::TableCopies;
-use crate::schema::{Breakage, Carrier, Catalog, Column, Plan, Repair};
+use crate::schema::{Breakage, Carrier, Catalog, Column, Finding, Plan, Repair};
 use crate::session::Session;
 use crate::target::Lanes;
 use crate::{Error, Phase};
@@ -25,6 +25,18 @@ pub(crate) trait Method: Sync {
     /// built from current facts.
     fn refresh<'a>(&self, _session: &'a mut Session, _plan: &'a mut Plan) -> Answer<'a, ()> {
         Box::pin(async { Ok(()) })
+    }
+
+    /// Reads again how the server can alter a table when the migration enters or leaves `phase`, and
+    /// updates the plan. Returns the findings if the table needs a lock that the plan does not allow.
+    fn find_new_locks<'a>(
+        &self,
+        _session: &'a mut Session,
+        _plan: &'a mut Plan,
+        _table: usize,
+        _phase: Phase,
+    ) -> Answer<'a, Vec<Finding>> {
+        Box::pin(async { Ok(Vec::new()) })
     }
 
     /// Lists the app's objects that depend on the old columns.
@@ -76,6 +88,24 @@ pub(crate) trait Method: Sync {
     /// each with its change.
     fn changed_definitions(&self, _plan: &Plan, _catalog: &Catalog) -> Vec<(String, String)> {
         Vec::new()
+    }
+
+    /// Returns a query that lists the names of triggers, and for each carrier the name that must be among
+    /// them. `None` if the migration cannot restore its triggers.
+    fn expected_triggers(&self, _plan: &Plan) -> Option<(String, Vec<String>)> {
+        None
+    }
+
+    /// Without [`adopting`](Self::adopting), returns the one transaction that creates the missing new
+    /// columns, runs `fill`, and creates the twins and triggers of `phase`.
+    fn restore(
+        &self,
+        _plan: &Plan,
+        _catalog: &Catalog,
+        _fill: Vec<String>,
+        _phase: Phase,
+    ) -> Result<Option<Step>, Error> {
+        Ok(None)
     }
 
     /// Returns the steps that take in what the app has added, if the engine has them.

@@ -134,6 +134,15 @@ impl Step {
         Self { lock, transaction, ..Self::moment(title, sql) }
     }
 
+    /// Returns the statements of these steps in one line, for the operator to run.
+    pub(crate) fn script(steps: &[Self]) -> String {
+        let statements = steps.iter().flat_map(|step| {
+            let (before, after) = step.frame.clone().unzip();
+            before.into_iter().chain(step.sql.clone()).chain(after)
+        });
+        Vec::from_iter(statements).join("; ")
+    }
+
     /// Whether the step is atomic, so that a failure changes nothing.
     pub(crate) fn is_whole(&self) -> bool {
         self.transaction || self.sql.len() <= 1 && self.none.is_none()

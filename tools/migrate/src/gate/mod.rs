@@ -2,6 +2,9 @@
 
 mod apps;
 mod keys;
+mod leftovers;
+pub(crate) mod locks;
+mod needed;
 mod objects;
 pub(crate) mod schema;
 mod verdict;
@@ -16,7 +19,7 @@ use idgen_core::UnixTime;
 use crate::backfill::{copies, missing, missing_ids_check};
 use crate::check::{
     Check, DEPENDENTS, DUPLICATES, KEY_DEFAULT, MISSING, OLD_WRITERS, ON_UPDATE, REFERENCES,
-    SHADOW, UNLINKED,
+    SCHEMA, SHADOW, UNLINKED,
 };
 use crate::engine::{Side, dialect, made_by_trigger};
 use crate::options::Options;
@@ -36,10 +39,35 @@ pub(crate) async fn before(
     if let Some(check) = adopting(&state.plan) {
         return Ok(vec![check]);
     }
-    let mut checks = vec![match state.phase {
+    let schema = match state.phase {
         Phase::Planned => schema::as_planned(session, &state.plan).await?,
         _ => schema::before(session, state, to).await?.0,
-    }];
+    };
+    joined(vec![schema], others_before(session, state, to, options).await, options)
+}
+
+/// Appends the `later` checks. If the check `schema` is closed, their queries may have failed on
+/// what it reports as missing, and its advice must reach the operator.
+pub(crate) fn joined(
+    earlier: Vec<Check>,
+    later: Result<Vec<Check>, Error>,
+    options: &Options,
+) -> Result<Vec<Check>, Error> {
+    match later {
+        Err(_) if earlier.iter().any(|it| it.name == SCHEMA && is_closed(it, options)) => {
+            Ok(earlier)
+        }
+        later => Ok([earlier, later?].concat()),
+    }
+}
+
+async fn others_before(
+    session: &mut Session,
+    state: &State,
+    to: Phase,
+    options: &Options,
+) -> Result<Vec<Check>, Error> {
+    let mut checks = Vec::new();
     // An app instance must never be more than one phase behind the database. So every instance must
     // have reached the current phase before the next one begins.
     if to > Phase::Expanded && state.plan.has_phase(Phase::DualWrite) {
@@ -79,6 +107,8 @@ pub(crate) async fn before(
         }
         _ => {}
     }
+    let altered = locks::altered_tables(state, to);
+    checks.extend(locks::checks(session, &mut state.plan.clone(), &altered, to, options).await?);
     checks.extend(views::checks(session, state).await?);
     Ok(checks)
 }
@@ -182,7 +212,16 @@ pub(crate) async fn back(
     if let Some(check) = adopting(&state.plan) {
         return Ok(vec![check]);
     }
-    let mut checks = vec![schema::back(session, state).await?];
+    let schema = schema::back(session, state).await?;
+    joined(vec![schema], others_back(session, state, options).await, options)
+}
+
+async fn others_back(
+    session: &mut Session,
+    state: &State,
+    options: &Options,
+) -> Result<Vec<Check>, Error> {
+    let mut checks = Vec::new();
     if state.plan.has_phase(Phase::DualWrite) {
         checks.push(apps::instances(session, state, options).await?);
     }

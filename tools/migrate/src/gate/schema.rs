@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::{leftovers, needed};
 use crate::check::{Check, SCHEMA};
 use crate::schema::{self, Catalog, Plan};
 use crate::session::Session;
@@ -10,10 +11,6 @@ use crate::survey::{self, Difference, Remedy, sharing};
 use crate::{Error, Phase};
 
 const MATCHES: &str = "the schema matches the plan";
-
-/// What the operator has to do if a step needs something that was removed.
-const RECREATE_ADVICE: &str = "create it again as it was, or give it its name back; if a table is no \
-    longer needed, an empty one is enough until the migration ends";
 
 /// Checks, before the first step, that the schema is exactly the one for which the plan was made.
 pub(crate) async fn as_planned(session: &mut Session, plan: &Plan) -> Result<Check, Error> {
@@ -33,26 +30,35 @@ pub(crate) async fn before(
     to: Phase,
 ) -> Result<(Check, Vec<Difference>), Error> {
     let catalog = session.sql().catalog(session).await?;
-    if let Some(check) = missing(state, &catalog) {
+    if let Some(check) = missing(state, &catalog, Some(to)) {
         return Ok((check, Vec::new()));
     }
     let differences = survey::differences(session, state, &catalog).await?;
     Ok((verdict(state, to, &differences), differences))
 }
 
-/// Checks the schema before a rollback. A difference only warns.
+/// Checks the schema before a rollback. A difference only warns, unless the rollback would fail halfway
+/// or bring back what the app has replaced. In an unfinished phase, every difference only warns.
 pub(super) async fn back(session: &mut Session, state: &State) -> Result<Check, Error> {
     let catalog = session.sql().catalog(session).await?;
-    if let Some(check) = missing(state, &catalog) {
+    let to = state.way_back().map_or(state.phase, |(_, to)| to);
+    if let Some(check) = missing(state, &catalog, Some(to)) {
         return Ok(check);
     }
     // The rollback of a table's copy drops no original, and an unfinished phase may lack columns.
     if state.plan.table_copies().is_some() || !state.has_new_ids() {
         return Ok(Check::new(SCHEMA, true, MATCHES));
     }
-    let differences = survey::differences(session, state, &catalog).await?;
-    let changes =
-        Vec::from_iter(differences.iter().filter(|it| it.remedy != Remedy::Automatic).map(text));
+    let mut differences = survey::differences(session, state, &catalog).await?;
+    differences.retain(|it| it.remedy != Remedy::Automatic);
+    if state.under_way.is_none() {
+        let blocking = differences.iter().filter(|it| it.blocks_leaving.contains(&state.phase));
+        let found = with_advice(state, blocking).or_else(|| leftovers::advice(state, &catalog));
+        if let Some(found) = found {
+            return Ok(Check::new(SCHEMA, false, found));
+        }
+    }
+    let changes = Vec::from_iter(differences.iter().map(text));
     let advice = "check that the old columns have this change after the rollback";
     let found =
         if changes.is_empty() { MATCHES.into() } else { advised(&changes.join(", "), advice) };
@@ -64,38 +70,58 @@ pub(super) async fn back(session: &mut Session, state: &State) -> Result<Check, 
 pub(crate) fn verdict(state: &State, to: Phase, differences: &[Difference]) -> Check {
     let blocks = |it: &Difference| it.blocks.is_some_and(|first| first <= to);
     let is_closed = differences.iter().any(blocks);
+    let found = with_advice(state, differences.iter().filter(|it| blocks(it) || !is_closed));
+    Check::new(SCHEMA, !is_closed, found.unwrap_or_else(|| MATCHES.into()))
+}
+
+/// Lists the differences with their ways on, or returns `None` if the operator has nothing to do.
+fn with_advice<'a>(
+    state: &State,
+    differences: impl Iterator<Item = &'a Difference>,
+) -> Option<String> {
     let mut by_advice = BTreeMap::<_, Vec<_>>::new();
-    for difference in differences.iter().filter(|it| blocks(it) || !is_closed) {
-        if let Some(advice) = advice(state, difference.remedy) {
-            by_advice.entry(advice).or_default().push(text(difference));
+    for difference in differences {
+        if let Some(advice) = advice(state, difference) {
+            // An adoption waits for the other advice to be followed, so it comes last.
+            let is_adopted = matches!(difference.remedy, Remedy::Adopt | Remedy::Restore);
+            by_advice.entry((is_adopted, advice)).or_default().push(text(difference));
         }
     }
-    let each = by_advice.iter().map(|(advice, changes)| advised(&changes.join(", "), advice));
-    let found = Vec::from_iter(each).join("; ");
-    Check::new(SCHEMA, !is_closed, if found.is_empty() { MATCHES.into() } else { found })
+    let each = by_advice.iter().map(|((_, advice), changes)| advised(&changes.join(", "), advice));
+    (!by_advice.is_empty()).then(|| Vec::from_iter(each).join("; "))
 }
 
 /// Returns the way on, or `None` if the operator has nothing to do.
-fn advice(state: &State, remedy: Remedy) -> Option<String> {
+fn advice(state: &State, difference: &Difference) -> Option<String> {
     let plan = &state.plan;
     let adopts = plan.method().adopting().is_some();
     let adopt = format!("`idgen migrate adopt {}`", idgen_lease::shell::quoted(&plan.name));
-    Some(match remedy {
+    let first = if state.under_way.is_some() { "roll back the unfinished phase and " } else { "" };
+    Some(match difference.remedy {
         Remedy::Automatic => return None,
         _ if state.is_contracting() => {
             "the last phase has begun, so repeat that on the new columns afterwards".into()
         }
-        Remedy::Adopt if adopts && state.under_way.is_some() => {
-            format!("roll back the unfinished phase and take it in with {adopt}, or undo it")
+        _ if difference.advice.is_some() => return difference.advice.clone(),
+        Remedy::Restore => format!(
+            "{first}restore it with {adopt}; if you have renamed it, rename it back instead{}",
+            needed::advice_on_renames(plan)
+        ),
+        Remedy::Adopt if adopts => {
+            let drops = difference.drops.as_ref().map(|it| format!(", which drops {it} too"));
+            format!("{first}take it in with {adopt}{}, or undo it", drops.unwrap_or_default())
         }
-        Remedy::Adopt if adopts => format!("take it in with {adopt}, or undo it"),
         Remedy::Reconcile if adopts => {
-            "make the same change on the old and on the new columns".into()
+            "make the same change on the old and on the new columns, or undo one of the changes"
+                .into()
         }
         Remedy::Repeat => {
             "that change would be lost with the old column, so undo it, or repeat it on \
             the new column after the last phase"
                 .into()
+        }
+        _ if difference.blocks_leaving.iter().any(|phase| *phase <= state.phase) => {
+            "undo it until the migration has ended".into()
         }
         Remedy::Adopt | Remedy::Reconcile | Remedy::Undo => {
             format!("undo it until the migration has ended, or {}", plan.goal().starting_again)
@@ -103,26 +129,11 @@ fn advice(state: &State, remedy: Remedy) -> Option<String> {
     })
 }
 
-/// Returns a failed check if something has been dropped that later steps or a rollback need.
-pub(crate) fn missing(state: &State, catalog: &Catalog) -> Option<Check> {
-    let plan = &state.plan;
-    let mut columns = Vec::new();
-    for carrier in &plan.carriers {
-        columns.extend((!state.is_contracting()).then_some((carrier.table, &*carrier.column.name)));
-        let has_new_ids = state.has_new_ids() && plan.table_copies().is_none();
-        columns.extend(has_new_ids.then_some((carrier.table, &*carrier.new)));
-    }
-    // The last phase exchanges the tables with their copies.
-    if plan.table_copies().is_some() && state.is_contracting() {
-        return None;
-    }
-    let mut gone = schema::gone(plan, catalog, &columns);
-    // Only an adoption can take a foreign key out of the plan.
-    if gone.is_empty() && (plan.method().adopting().is_none() || state.is_contracting()) {
-        gone = schema::gone_foreign_keys(plan, catalog);
-    }
-    let advice = || advised(&gone.join(", "), RECREATE_ADVICE);
-    (!gone.is_empty()).then(|| Check::new(SCHEMA, false, advice()))
+/// Returns a failed check if something has been dropped that the way to the phase `to` needs. An
+/// adoption has no such phase.
+pub(crate) fn missing(state: &State, catalog: &Catalog, to: Option<Phase>) -> Option<Check> {
+    let (gone, advice) = needed::gone(state, catalog, to)?;
+    Some(Check::new(SCHEMA, false, advised(&gone.join(", "), &advice)))
 }
 
 fn text(difference: &Difference) -> String {

@@ -1,20 +1,21 @@
 //! Takes in what the app has changed during a migration, and keeps the indexes that migrations share.
 
 use super::Migration;
+use crate::check::Check;
 use crate::engine::Step;
 use crate::engine::adopting::Adopting;
-use crate::schema::{Extent, Finding, Plan, Property, Repairs};
+use crate::schema::{Catalog, Extent, Finding, Index, Plan, Property, Repair, Repairs};
 use crate::session::Session;
 use crate::store::{self, State};
-use crate::survey::{self, Links, Remedy, sharing};
+use crate::survey::{self, Difference, Links, Remedy, sharing};
 use crate::{Error, Phase, backfill, gate, runner};
 
 /// The name of the lock under which a migration changes the indexes that it shares with another.
 const SHARING: &str = "migrations share an index";
 
-/// The most rounds of one adoption. The first may finish an interrupted adoption, and the last follows
-/// an index that the server has renamed with its foreign key.
-const ROUNDS: usize = 3;
+/// The most rounds of one adoption. The first may finish an interrupted adoption, and later ones
+/// compare a restored column, or follow an index that the server has renamed with its foreign key.
+const ROUNDS: usize = 4;
 
 impl Migration {
     /// Takes in what the app has changed since the plan was made: added, changed, renamed and dropped
@@ -24,27 +25,92 @@ impl Migration {
     /// Also takes in the columns that `links` declares. Added columns get their new columns, triggers
     /// and twins, as far as the migration has come. The phase stays the same, and so do all new ids.
     ///
+    /// If the app has dropped the new column of a reference or the migration's triggers, they are
+    /// restored, with their ids and twins. On SQLite, this method does only that.
+    ///
     /// Returns the names of what was taken in, and the findings about it. After an interruption,
     /// call this method again.
     ///
     /// # Errors
-    /// - The migration is a widening, runs on SQLite, has not begun, has ended, or is between phases.
+    /// - The migration is a widening, has not begun, has ended, or is between phases.
     /// - A finding stops the adoption, and the operator has not accepted it.
     /// - The app has made a change that no adoption can follow.
     /// - Another operator is at work, or the database refuses.
     pub async fn adopt(&mut self, links: &Links) -> Result<(Vec<String>, Vec<Finding>), Error> {
         self.hold().await?;
-        let adopting = self.adopting()?;
+        let Some(adopting) = self.adopting()? else {
+            return Ok((self.restore_at_once(links).await?, Vec::new()));
+        };
         let (mut names, mut findings) = (Vec::new(), Vec::new());
         for round in 0..ROUNDS {
             let links = (round == 0).then_some(links);
-            let Some((plan, changes)) = self.revised_plan(links).await? else { break };
+            let Some((mut plan, changes)) = self.revised_plan(links).await? else { break };
             let found = &plan.findings[self.state.plan.findings.len()..];
             gate::accepted("adopted", found, &self.options)?;
             findings.extend_from_slice(found);
+            let tables = altered_tables(&plan);
+            let locks = gate::locks::checks(
+                &mut self.session,
+                &mut plan,
+                &tables,
+                self.state.phase.min(Phase::Constrained),
+                &self.options,
+            )
+            .await?;
+            gate::pass("adopted", &locks, &self.options)?;
             names.extend(self.adopt_plan(adopting, plan, changes).await?);
         }
+        self.check_nothing_is_left().await?;
         Ok((names, findings))
+    }
+
+    /// Fails if a gate would ask for another adoption, which would change nothing either.
+    async fn check_nothing_is_left(&mut self) -> Result<(), Error> {
+        let catalog = self.session.sql().catalog(&mut self.session).await?;
+        let mut left = survey::differences(&mut self.session, &self.state, &catalog).await?;
+        left.retain(|it| matches!(it.remedy, Remedy::Adopt | Remedy::Restore));
+        left.iter_mut().for_each(|it| it.remedy = Remedy::Undo);
+        let check = gate::schema::verdict(&self.state, Phase::Contracted, &left);
+        gate::require("adopted", &[check], &self.options)
+    }
+
+    /// Returns the differences that have one of these remedies, and the check of the others.
+    async fn differences_with(
+        &mut self,
+        catalog: &Catalog,
+        remedies: &[Remedy],
+    ) -> Result<(Vec<Difference>, Check), Error> {
+        let missing = Vec::from_iter(gate::schema::missing(&self.state, catalog, None));
+        gate::require("adopted", &missing, &self.options)?;
+        let all = survey::differences(&mut self.session, &self.state, catalog).await?;
+        let (followed, others): (Vec<_>, Vec<_>) =
+            all.into_iter().partition(|it| remedies.contains(&it.remedy));
+        Ok((followed, gate::schema::verdict(&self.state, self.state.phase, &others)))
+    }
+
+    /// Restores the damaged columns in one transaction, on an engine that can take nothing else in.
+    async fn restore_at_once(&mut self, links: &Links) -> Result<Vec<String>, Error> {
+        let catalog = self.session.sql().catalog(&mut self.session).await?;
+        let (followed, others) =
+            self.differences_with(&catalog, &[Remedy::Automatic, Remedy::Restore]).await?;
+        let mut plan = self.state.plan.clone();
+        let indexes = followed.iter().filter_map(|it| it.edit.as_ref());
+        indexes.for_each(|edit| plan.apply(edit));
+        let restored = Vec::from_iter(followed.iter().flat_map(|it| it.repairs.restored.clone()));
+        let references = restored.iter().filter(|number| **number > 0);
+        let fill = references.map(|it| backfill::fill_reference(&plan, *it, "1 = 1")).collect();
+        let step = plan.method().restore(&plan, &catalog, fill, self.state.phase)?;
+        let Some(step) = step.filter(|_| !restored.is_empty() && *links == Links::default()) else {
+            return Err(Error::Schema(format!(
+                "{} can take nothing in, as a widening or on SQLite: undo the change, or {}",
+                plan.name,
+                plan.goal().starting_again
+            )));
+        };
+        gate::require("adopted", &[others], &self.options)?;
+        runner::carry_out(&mut self.session, &[step], &self.options).await?;
+        self.store_under_way(None, &plan, "restored new columns").await?;
+        Ok(followed.iter().filter_map(name_of_change).collect())
     }
 
     /// Returns the plan with an adoption of all differences, and the names of the changes that add
@@ -53,27 +119,22 @@ impl Migration {
         &mut self,
         links: Option<&Links>,
     ) -> Result<Option<(Plan, Vec<String>)>, Error> {
-        let (session, state) = (&mut self.session, &self.state);
-        let catalog = session.sql().catalog(session).await?;
+        let catalog = self.session.sql().catalog(&mut self.session).await?;
         let mut followed = Vec::new();
         // An interrupted adoption has left one side outdated, which is no change of the app.
-        if state.plan.adopting().is_none() {
-            let missing = Vec::from_iter(gate::schema::missing(state, &catalog));
-            gate::require("adopted", &missing, &self.options)?;
-            let mut others = survey::differences(session, state, &catalog).await?;
-            followed.extend(
-                others.extract_if(.., |it| matches!(it.remedy, Remedy::Automatic | Remedy::Adopt)),
-            );
+        if self.state.plan.adopting().is_none() {
+            let remedies = [Remedy::Automatic, Remedy::Adopt, Remedy::Restore];
+            let others;
+            (followed, others) = self.differences_with(&catalog, &remedies).await?;
             if followed.is_empty() && links.is_none() {
                 return Ok(None);
             }
-            let check = gate::schema::verdict(state, state.phase, &others);
-            gate::require("adopted", &[check], &self.options)?;
+            gate::require("adopted", &[others], &self.options)?;
         }
         let links = &links.cloned().unwrap_or_default();
-        let plan = survey::revised(session, state, &catalog, &followed, links).await?;
-        let changes = followed.iter().filter(|it| it.edit.is_some() && it.addition.is_none());
-        let changes = changes.map(|it| format!("the change of {}", it.subject)).collect();
+        let plan =
+            survey::revised(&mut self.session, &self.state, &catalog, &followed, links).await?;
+        let changes = followed.iter().filter_map(name_of_change).collect();
         Ok(plan.adopting().map(|_| (plan, changes)))
     }
 
@@ -115,34 +176,32 @@ impl Migration {
         self.store_under_way(None, &plan, "adopting: removed what is outdated").await
     }
 
-    fn adopting(&self) -> Result<&'static dyn Adopting, Error> {
+    fn adopting(&self) -> Result<Option<&'static dyn Adopting>, Error> {
         let State { plan, phase, under_way, .. } = &self.state;
         let name = plan.name.clone();
-        let why = match (plan.method().adopting(), *under_way, *phase) {
-            (_, Some(to), _) => {
-                return Err(Error::UnderWay { name, to, way: "advance or roll back" });
-            }
-            (.., Phase::Planned) => "has changed nothing yet: forget it, and start again".into(),
-            (.., Phase::Contracted) => "has ended, so all references hold new ids".into(),
-            (Some(adopting), ..) => return Ok(adopting),
-            (None, ..) => format!(
-                "can take nothing in, as a widening or on SQLite: undo the change, or {}",
-                plan.goal().starting_again
-            ),
+        let why = match (*under_way, *phase) {
+            (Some(to), _) => return Err(Error::UnderWay { name, to, way: "advance or roll back" }),
+            (_, Phase::Planned) => "has changed nothing yet: forget it, and start again",
+            (_, Phase::Contracted) => "has ended, so all references hold new ids",
+            _ => return Ok(plan.method().adopting()),
         };
         Err(Error::Schema(format!("{name} {why}")))
     }
 
-    /// Brings the part of the plan that follows `before` to the phase of the migration, and makes the
-    /// late repairs.
+    /// Brings the restored columns and the part of the plan that follows `before` to the phase of the
+    /// migration, and makes the late repairs.
     async fn catch_up(&mut self, adopting: &dyn Adopting, before: Extent) -> Result<(), Error> {
         let (plan, phase) = (&self.state.plan, self.state.phase);
         let lanes = plan.target.lanes()?;
-        let has_references = plan.references.len() > before.references;
-        let has_columns = !plan.carriers_since(before).is_empty();
         let repairs = plan.repairs();
+        let backlog = plan.backlog(before, &repairs.restored);
+        let has_references = !backlog.references.is_empty();
+        let has_columns = !backlog.carriers.is_empty();
+        for number in repairs.restored.iter().filter(|number| **number > 0) {
+            store::forget_pass(&mut self.session, &plan.name, backfill::pass_of(*number)).await?;
+        }
         if has_columns || has_references || repairs.replaces_triggers {
-            let steps = adopting.expand(plan, &lanes, before, phase)?;
+            let steps = adopting.expand(plan, &lanes, &backlog, phase)?;
             runner::carry_out(&mut self.session, &steps, &self.options).await?;
         }
         if has_columns && phase >= Phase::Backfilled {
@@ -155,13 +214,23 @@ impl Migration {
             return runner::carry_out(&mut self.session, &steps, &self.options).await.map(drop);
         }
         let _lock = self.hold_shared_indexes().await?;
-        let mut steps = self.missing_indexes(adopting).await?;
+        let catalog = self.session.sql().catalog(&mut self.session).await?;
         let plan = &self.state.plan;
+        let missing = plan.missing_indexes(&catalog);
+        let mut steps = Vec::from_iter(missing.iter().flat_map(|it| adopting.add_index(plan, it)));
         // A new twin of a foreign key must not come to depend on an outdated index.
         steps.extend(plan.steps_of(&repairs.late));
-        let has_primary = plan.indexes[before.indexes..].iter().any(|index| index.primary);
+        let mut backlog = plan.backlog(before, &repairs.restored);
+        let has_primary = backlog.indexes.iter().any(|index| index.primary);
+        // The primary key of a restored column may have stayed on the new ids.
+        backlog.indexes.retain(|Index { table, name, .. }| {
+            let table = &plan.tables[*table];
+            catalog
+                .index(table, name)
+                .is_some_and(|it| plan.holds_old_ids(table, &it.index.columns))
+        });
         if has_columns || has_references || has_primary {
-            steps.extend(adopting.constrain(plan, &lanes, before, phase)?);
+            steps.extend(adopting.constrain(plan, &lanes, &backlog, phase)?);
         }
         runner::carry_out(&mut self.session, &steps, &self.options).await.map(drop)
     }
@@ -184,27 +253,44 @@ impl Migration {
     }
 
     /// Returns the steps that build the twins that another migration's change of phase has made
-    /// necessary, or has dropped.
+    /// necessary, or has dropped. They also build the missing indexes that a primary key needs to move.
     pub(super) async fn steps_for_missing_twins(&mut self) -> Result<Vec<Step>, Error> {
         let State { plan, phase, .. } = &self.state;
-        match plan.method().adopting() {
-            Some(adopting)
-                if plan.keeps_index_names()
-                    && *phase >= Phase::Constrained
-                    && !self.state.is_contracting() =>
-            {
-                self.missing_indexes(adopting).await
-            }
-            _ => Ok(Vec::new()),
-        }
-    }
-
-    async fn missing_indexes(&mut self, adopting: &dyn Adopting) -> Result<Vec<Step>, Error> {
+        let has_twins = *phase >= Phase::Constrained && !self.state.is_contracting();
+        let is_needed = plan.keeps_index_names() || *phase == Phase::ReadingNew;
+        let Some(adopting) = plan.method().adopting().filter(|_| has_twins && is_needed) else {
+            return Ok(Vec::new());
+        };
         let catalog = self.session.sql().catalog(&mut self.session).await?;
-        let plan = &self.state.plan;
-        let missing = plan.missing_indexes(&catalog);
+        let mut missing = plan.missing_indexes(&catalog);
+        missing.retain(|index| index.primary || plan.keeps_index_names());
         Ok(missing.iter().flat_map(|index| adopting.add_index(plan, index)).collect())
     }
+}
+
+/// Lists the tables that the plan's unfinished adoption may rebuild, or give a column.
+fn altered_tables(plan: &Plan) -> Vec<usize> {
+    let repairs = plan.repairs();
+    let backlog = plan.backlog(plan.adopting().unwrap_or(plan.extent()), &repairs.restored);
+    let mut tables = backlog.tables();
+    tables.extend(backlog.indexes.iter().filter(|it| it.primary).map(|it| it.table));
+    for repair in repairs.early.iter().chain(&repairs.late) {
+        if let Repair::SetNullable { carrier, .. } = repair {
+            tables.insert(plan.carriers[*carrier].table);
+        }
+    }
+    tables.into_iter().collect()
+}
+
+/// Names a difference that an adoption follows, unless it adds something to the plan.
+fn name_of_change(
+    Difference { subject, remedy, edit, addition, drops, .. }: &Difference,
+) -> Option<String> {
+    if *remedy == Remedy::Restore {
+        return Some(format!("{subject} again"));
+    }
+    let dropped = drops.as_ref().map(|it| format!(" (dropped {it})")).unwrap_or_default();
+    (edit.is_some() && addition.is_none()).then(|| format!("the change of {subject}{dropped}"))
 }
 
 /// Names the columns, indexes and foreign keys that a plan has gained.

@@ -29,6 +29,25 @@ impl Migration {
         Ok(())
     }
 
+    /// Reads again how the server can alter the tables, so that the steps for `evidence` suit them.
+    ///
+    /// # Errors
+    /// If a table has come to need a lock that the operator has not accepted.
+    pub(super) async fn follow_locks(&mut self, evidence: &mut Evidence) -> Result<(), Error> {
+        let phase = evidence.from.max(evidence.to);
+        let tables = gate::locks::altered_tables(&self.state, phase);
+        let plan = &mut self.state.plan;
+        let checks =
+            gate::locks::checks(&mut self.session, plan, &tables, phase, &self.options).await?;
+        // The rollback of an unfinished advance skips the step that has failed.
+        let undoes_advance = evidence.to == self.state.phase;
+        if !undoes_advance {
+            gate::pass(evidence.to.name(), &checks, &self.options)?;
+            checks.into_iter().for_each(|check| evidence.add(check));
+        }
+        Ok(())
+    }
+
     /// Compares the schema once more before a phase that drops originals, because the gate and the
     /// preparing steps may have taken hours. Returns the plan from which to build the steps.
     ///
@@ -44,6 +63,7 @@ impl Migration {
         };
         refresh(&mut self.session, &mut self.state).await?;
         self.follow_schema(evidence).await?;
+        self.follow_locks(evidence).await?;
         let mut plan = self.state.plan.clone();
         plan.set_text(Property::Digest, digest);
         Ok(plan)
@@ -68,20 +88,26 @@ impl Migration {
         Ok(())
     }
 
-    /// A rollback from `swapped` may create the foreign keys again from the plan. So the plan first
-    /// learns which ones the app has changed or dropped.
-    pub(super) async fn follow_foreign_keys(&mut self) -> Result<(), Error> {
-        let sql = self.session.sql();
-        if self.state.phase != Phase::Swapped || !sql.facts().swap_drops_index {
+    /// A rollback drops twins by their planned definitions, and may create foreign keys from the plan.
+    /// So the plan first learns what the app has changed in them.
+    pub(super) async fn follow_schema_back(&mut self) -> Result<(), Error> {
+        if !matches!(self.state.phase, Phase::Constrained | Phase::Swapped) {
             return Ok(());
         }
+        let sql = self.session.sql();
+        let creates_keys = self.state.phase == Phase::Swapped && sql.facts().swap_drops_index;
         let catalog = sql.catalog(&mut self.session).await?;
-        let differences = survey::differences(&mut self.session, &self.state, &catalog).await?;
-        for edit in differences.iter().filter_map(|difference| difference.edit.as_ref()) {
-            // The steps find a foreign key by its planned name.
-            if matches!(edit, Edit::ForeignKey { name, now, .. } if now.as_ref().is_none_or(|it| it.name == *name))
-            {
-                self.state.plan.apply(edit);
+        for difference in survey::differences(&mut self.session, &self.state, &catalog).await? {
+            let is_followed = |edit: &Edit| match edit {
+                // The steps find a foreign key by its planned name.
+                Edit::ForeignKey { name, now, .. } => {
+                    creates_keys && now.as_ref().is_none_or(|it| it.name == *name)
+                }
+                Edit::Index { .. } => difference.remedy == Remedy::Automatic,
+                Edit::Nullable { .. } | Edit::Setting { .. } => false,
+            };
+            if let Some(edit) = difference.edit.filter(is_followed) {
+                self.state.plan.apply(&edit);
             }
         }
         Ok(())

@@ -135,6 +135,7 @@ impl Migration {
         let _lock = if to >= Phase::Constrained { self.hold_shared_indexes().await? } else { None };
         let mut evidence = Evidence::new(from, to, checks, Vec::new());
         self.follow_schema(&mut evidence).await?;
+        self.follow_locks(&mut evidence).await?;
         let missing_twins = self.steps_for_missing_twins().await?;
         // Choose the fence (the first tick that apps may use) now. The steps depend on it, so it
         // must be stored before they run.
@@ -168,9 +169,10 @@ impl Migration {
         let checks = self.gate(from, to).await?;
         gate::pass(to.name(), &checks, &self.options)?;
         let _lock = self.hold_shared_indexes().await?;
-        self.follow_foreign_keys().await?;
-        let (_, steps) = self.steps_back()?;
         let mut evidence = Evidence::new(from, to, checks, Vec::new());
+        self.follow_locks(&mut evidence).await?;
+        self.follow_schema_back().await?;
+        let (_, steps) = self.steps_back()?;
         self.carry_out(&steps, &mut evidence).await?;
         if from == Phase::Expanded {
             store::forget_chunks(&mut self.session, &self.state.plan.name).await?;
@@ -220,9 +222,9 @@ impl Migration {
         self.hold().await?;
         let (from, to) = (self.state.phase, self.next()?);
         let (session, state, options) = (&mut self.session, &self.state, &self.options);
-        let mut checks = gate::before(session, state, to, options).await?;
+        let checks = gate::before(session, state, to, options).await?;
         let asked = gate::row_checks(state, from, to);
-        checks.extend(gate::rows(session, state, asked).await?);
+        let checks = gate::joined(checks, gate::rows(session, state, asked).await, options)?;
         let seen = store::json(&Evidence::new(from, to, checks.clone(), Vec::new()))?;
         self.note(&format!("the gate of {to} was checked"), &seen).await?;
         Ok(checks)

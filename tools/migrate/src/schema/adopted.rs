@@ -3,9 +3,11 @@
 //! **Invariant:** a plan's lists of tables and carriers only grow, at their ends. The names of
 //! triggers and the chunks of the backfill depend on the positions in these lists.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
-use super::{Carrier, Plan, Property};
+use super::{Carrier, Index, Plan, Property, Reference};
 
 /// The lengths of a plan's lists before an adoption appends to them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -14,6 +16,21 @@ pub(crate) struct Extent {
     pub(crate) carriers: usize,
     pub(crate) indexes: usize,
     pub(crate) references: usize,
+}
+
+/// The part of a plan that an adoption brings to the phase of the rest.
+#[derive(Clone, Debug)]
+pub(crate) struct Backlog {
+    pub(crate) carriers: Vec<Carrier>,
+    pub(crate) indexes: Vec<Index>,
+    pub(crate) references: Vec<Reference>,
+}
+
+impl Backlog {
+    /// The tables of the carriers, each once.
+    pub(crate) fn tables(&self) -> BTreeSet<usize> {
+        self.carriers.iter().map(|carrier| carrier.table).collect()
+    }
 }
 
 impl Plan {
@@ -36,10 +53,34 @@ impl Plan {
         &self.carriers[before.carriers..]
     }
 
-    /// The tables of [`carriers_since`](Self::carriers_since), each once.
-    pub(crate) fn tables_since(&self, before: Extent) -> Vec<usize> {
-        let has_gained =
-            |table: &usize| self.carriers_since(before).iter().any(|it| it.table == *table);
-        (0..self.tables.len()).filter(has_gained).collect()
+    /// Returns these carriers, with the indexes and foreign keys whose twins need their new columns.
+    pub(crate) fn backlog_of(&self, carriers: &[usize]) -> Backlog {
+        let carriers = Vec::from_iter(carriers.iter().map(|number| self.carriers[*number].clone()));
+        let includes = |table: usize, columns: &[String]| {
+            carriers.iter().any(|it| it.table == table && columns.contains(&it.column.name))
+        };
+        let indexes = self.indexes.iter().filter(|it| includes(it.table, &it.columns));
+        let references = self
+            .references
+            .iter()
+            .filter(|it| includes(it.table, &it.columns) || includes(it.to, &it.to_columns));
+        Backlog {
+            indexes: indexes.cloned().collect(),
+            references: references.cloned().collect(),
+            carriers,
+        }
+    }
+
+    /// Returns the `restored` carriers, and all that the plan has gained since it had the extent `before`.
+    pub(crate) fn backlog(&self, before: Extent, restored: &[usize]) -> Backlog {
+        let mut backlog = self.backlog_of(restored);
+        let indexes = &self.indexes[before.indexes..];
+        let references = &self.references[before.references..];
+        backlog.carriers.extend_from_slice(self.carriers_since(before));
+        backlog.indexes.retain(|it| !indexes.contains(it));
+        backlog.indexes.extend_from_slice(indexes);
+        backlog.references.retain(|it| !references.contains(it));
+        backlog.references.extend_from_slice(references);
+        backlog
     }
 }

@@ -112,7 +112,7 @@ pub(crate) fn outside(plan: &Plan, catalog: &Catalog) -> Vec<String> {
 
 /// Lists the plan's tables that have been dropped, and those of these `columns`. Each column is
 /// given with the number of its table in the plan.
-pub(crate) fn gone(plan: &Plan, catalog: &Catalog, columns: &[(usize, &str)]) -> Vec<String> {
+pub(crate) fn gone(plan: &Plan, catalog: &Catalog, columns: &[(usize, String)]) -> Vec<String> {
     let exists = |table: &Table| catalog.tables.iter().any(|found| found.is_same(table));
     let tables = plan.tables.iter().filter(|table| !exists(table));
     let tables = tables.map(|table| format!("table {}", full_name(table)));

@@ -23,7 +23,7 @@ mod subjects;
 mod table;
 mod twins;
 
-pub(crate) use adopted::Extent;
+pub(crate) use adopted::{Backlog, Extent};
 pub use breakage::Breakage;
 pub(crate) use catalog::{Catalog, FoundIndex, Odd};
 pub(crate) use changes::{changes, gone, gone_foreign_keys, outside, outside_partitioned};

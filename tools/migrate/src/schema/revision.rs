@@ -102,6 +102,9 @@ pub(crate) struct Repairs {
     pub(crate) late: Vec<Repair>,
     /// Whether the triggers depend on something that has changed.
     pub(crate) replaces_triggers: bool,
+    /// The carriers that get their new columns, ids, triggers and twins again.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) restored: Vec<usize>,
 }
 
 impl Repairs {
@@ -109,6 +112,7 @@ impl Repairs {
         self.early.extend_from_slice(&other.early);
         self.late.extend_from_slice(&other.late);
         self.replaces_triggers |= other.replaces_triggers;
+        self.restored.extend_from_slice(&other.restored);
     }
 
     /// Whether a repair drops or renames the index with this name.

@@ -91,6 +91,13 @@ pub(crate) async fn keep_chunks(
     session.end(Ok(())).await
 }
 
+/// Deletes the chunks of a referring column, so that the backfill fills that column again.
+pub(crate) async fn forget_pass(session: &mut Session, name: &str, pass: i64) -> Result<(), Error> {
+    let sql =
+        format!("DELETE FROM {} WHERE name = ? AND pass = ?", session.sql().own_name("ledger"));
+    session.execute(&sql, &[name.into(), pass.into()]).await.map(drop)
+}
+
 /// Loads the chunks of the id column with the number `pass`, in order.
 pub(crate) async fn chunks(
     session: &mut Session,

@@ -13,7 +13,7 @@ pub use instances::Instance;
 pub(crate) use instances::{Report, instances, report};
 pub use ledger::Chunk;
 pub(crate) use ledger::{
-    chunks, edited, finish_chunk, finish_chunk_sql, insert_chunk_sql, keep_chunks,
+    chunks, edited, finish_chunk, finish_chunk_sql, forget_pass, insert_chunk_sql, keep_chunks,
 };
 pub use trail::Entry;
 pub(crate) use trail::{Note, note, trail};
@@ -78,6 +78,18 @@ impl State {
     pub(crate) fn has_new_ids(&self) -> bool {
         let is_removing = self.phase == Phase::Expanded && self.goes_back().is_some();
         self.phase > Phase::Planned && !is_removing && !self.is_contracting()
+    }
+
+    /// The way on if the key has lost its new ids. New ones could differ from those that clients have.
+    pub(crate) fn advice_on_lost_key(&self) -> String {
+        let advice = "give it its name back, or restore it with its ids from a backup";
+        match self.phase < Phase::Swapped {
+            true => format!(
+                "{advice}; without a backup, create it empty, and {}",
+                self.plan.goal().starting_again
+            ),
+            false => advice.into(),
+        }
     }
 
     /// Whether the migration has started to drop the old ids.

@@ -3,13 +3,13 @@
 
 use super::addition::Addition;
 use super::comparison::Difference;
-use super::graph::extend;
+use super::graph::{extend, renew_key};
 use super::links::{self, Links};
 use super::losses::{check_names_unused, find_defaults};
 use super::{conflict, sharing};
 use crate::check::ON_UPDATE;
 use crate::engine::dialect;
-use crate::schema::{Carrier, Catalog, Extent, Order, Plan, Property, Repair, Repairs};
+use crate::schema::{Backlog, Carrier, Catalog, Extent, Order, Plan, Property, Repair, Repairs};
 use crate::session::Session;
 use crate::store::{self, State};
 use crate::{Error, Phase, plural};
@@ -53,11 +53,17 @@ pub(crate) async fn revised(
     links::record(session, &catalog, links, &mut plan).await?;
     check_rows(session, &plan, before).await?;
     check_no_nulls(session, &plan, &repairs).await?;
-    find_fired(session, &mut plan, before).await?;
+    let backlog = plan.backlog(before, &repairs.restored);
+    find_fired(session, &mut plan, &backlog).await?;
+    // Once the backfill has ended, no open chunk depends on the key that a table had then.
+    if *phase >= Phase::Backfilled && known.adopting().is_none() {
+        backlog.tables().into_iter().for_each(|table| renew_key(&catalog, &mut plan.tables[table]));
+    }
     let mut found = plan.findings.split_off(known.findings.len());
     found.retain(|finding| !known.findings.contains(finding));
     let has_work = !found.is_empty()
         || plan.extent() != before
+        || !repairs.restored.is_empty()
         || differences.iter().any(|it| it.edit.is_some());
     plan.findings.extend(found);
     if has_work {
@@ -197,6 +203,9 @@ async fn check_no_nulls(
     let sql = dialect(plan.engine);
     for repair in &repairs.late {
         let Repair::SetNullable { carrier, column } = repair else { continue };
+        if repairs.restored.contains(carrier) {
+            continue;
+        }
         let table = plan.carriers[*carrier].table;
         let query = format!(
             "SELECT count(*) FROM {} WHERE {} IS NULL",
@@ -216,9 +225,13 @@ async fn check_no_nulls(
 }
 
 /// Adds a finding for each of the app's triggers that the backfill of the added columns would fire.
-async fn find_fired(session: &mut Session, plan: &mut Plan, before: Extent) -> Result<(), Error> {
-    for table in plan.tables_since(before) {
-        let carriers = plan.carriers_since(before).iter().filter(|it| it.table == table);
+async fn find_fired(
+    session: &mut Session,
+    plan: &mut Plan,
+    backlog: &Backlog,
+) -> Result<(), Error> {
+    for table in backlog.tables() {
+        let carriers = backlog.carriers.iter().filter(|it| it.table == table);
         let alone = Plan {
             tables: vec![plan.tables[table].clone()],
             carriers: carriers.map(|it| Carrier { table: 0, ..it.clone() }).collect(),

@@ -288,6 +288,15 @@ fn with_key(catalog: &Catalog, table: usize) -> Table {
     found
 }
 
+/// Chooses another key for the backfill of a table, if a column of its key was dropped or renamed.
+pub(super) fn renew_key(catalog: &Catalog, table: &mut Table) {
+    if table.key.iter().any(|column| catalog.column(table, &column.name).is_none())
+        && let Some(number) = catalog.tables.iter().position(|it| it.is_same(table))
+    {
+        table.key = with_key(catalog, number).key;
+    }
+}
+
 fn keyless(table: &Table) -> Finding {
     let what = "has no key: the backfill fills the whole table in one long transaction";
     Finding::care(format!("{} {what}", table.name))

@@ -22,7 +22,7 @@ use crate::{Error, plural, schema, store};
 ///     .polymorphic("comments.owner_id", "owner_type", "Post")
 ///     .dismiss("order_lines.quantity");
 /// ```
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[must_use]
 pub struct Links {
     /// Each column, with the name and the value of its type column if it is polymorphic.

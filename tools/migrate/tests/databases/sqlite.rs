@@ -169,20 +169,10 @@ async fn objects_added_since_the_plan_are_not_lost() {
     let plan = plan(&mut session, false).await;
     let mut migration = Migration::begin(&database.address, &plan, quick_options()).await.unwrap();
     advance_to(&mut migration, Phase::ReadingNew).await;
-    // The next step copies the tables. It copes with triggers, views and indexes that the app has
-    // changed since the plan was made. But it would not copy a column that the app has added, so the
-    // gate must close.
+    // The next step copies the tables. It copes with the triggers, indexes and plain columns that the
+    // app has changed since the plan was made.
     run(&mut session, "CREATE INDEX by_time ON people (created); DROP TRIGGER noted").await;
     run(&mut session, "ALTER TABLE notes ADD COLUMN colour TEXT DEFAULT 'red'").await;
-    let error = migration.advance().await.unwrap_err();
-    let expected = "`colour TEXT DEFAULT 'red'` of notes was added";
-    assert!(error.to_string().contains(expected), "{error}");
-    assert_eq!(migration.phase(), Phase::ReadingNew);
-    assert_eq!(
-        session.number("SELECT count(*) FROM notes WHERE colour = 'red'", &[]).await.unwrap(),
-        40
-    );
-    run(&mut session, "ALTER TABLE notes DROP COLUMN colour").await;
     // Clear the new id in one reference by hand. Advancing would lose that reference, so `advance`
     // must fail again.
     run(&mut session, "DROP TRIGGER idgen_migrate_people_01_update").await;
@@ -202,6 +192,10 @@ async fn objects_added_since_the_plan_are_not_lost() {
     )
     .await;
     advance_to(&mut migration, Phase::Swapped).await;
+    assert_eq!(
+        session.number("SELECT count(*) FROM notes WHERE colour = 'red'", &[]).await.unwrap(),
+        40
+    );
     let schema = dump::schema(&database).await;
     assert!(
         schema.contains("CREATE INDEX by_time") && !schema.contains("TRIGGER noted"),

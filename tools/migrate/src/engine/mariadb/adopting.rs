@@ -3,11 +3,11 @@
 use super::alter::{on_mysql_unless, with_locks};
 use super::lookup::has_column;
 use super::new_ids::NewIds;
-use super::{indexes, steps};
+use super::{Dialect, MariaDb, indexes, steps};
 use crate::engine::Step;
 use crate::engine::adopting::Adopting;
 use crate::engine::conditions::Stage;
-use crate::schema::{Extent, Index, Plan};
+use crate::schema::{Backlog, Index, Plan};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
@@ -22,10 +22,10 @@ impl Adopting for NewIds {
         &self,
         plan: &Plan,
         lanes: &Lanes,
-        before: Extent,
+        backlog: &Backlog,
         phase: Phase,
     ) -> Result<Vec<Step>, Error> {
-        let add = plan.carriers_since(before).iter().map(|carrier| {
+        let add = backlog.carriers.iter().map(|carrier| {
             let exists = has_column(&plan.tables[carrier.table].name, &carrier.new);
             on_mysql_unless(plan, steps::add_columns(plan, carrier.table, [carrier]), exists)
         });
@@ -37,16 +37,23 @@ impl Adopting for NewIds {
         with_locks(vec![indexes::index(plan, index)])
     }
 
+    fn drop_primary_key(&self, _name: &str) -> String {
+        "DROP PRIMARY KEY".into()
+    }
+
+    fn add_primary_key(&self, key: &Index) -> String {
+        format!("ADD PRIMARY KEY ({})", MariaDb.quote_all(&key.columns))
+    }
+
     /// The swap skips each primary key that has moved, so it can run for the whole plan again.
     fn constrain(
         &self,
         plan: &Plan,
         lanes: &Lanes,
-        before: Extent,
+        backlog: &Backlog,
         phase: Phase,
     ) -> Result<Vec<Step>, Error> {
-        let references = &plan.references[before.references..];
-        let mut steps = steps::add_constraints(plan, before.carriers, references);
+        let mut steps = steps::add_constraints(plan, &backlog.carriers, &backlog.references);
         if phase >= Phase::Swapped {
             steps.extend(steps::swap(plan, lanes)?);
         }

@@ -108,13 +108,21 @@ fn set(plan: &Plan, table: usize, column: &str, blank: &str) -> Step {
     quick(plan, table, title, &change).unless(done)
 }
 
-/// Removes the defaults that mean "left out" from old columns.
+/// Removes the defaults that mean "left out" from old columns. A default of the app stays.
 pub(super) fn drop_old(plan: &Plan, carriers: &[Carrier]) -> Vec<Step> {
     let step = |Carrier { table, column, .. }: &Carrier| {
         let change =
             [format!("ALTER {} DROP DEFAULT", MariaDb.quote(&column.name)), INSTANT.into()];
         let title = format!("require {}.{} in INSERT again", plan.tables[*table].name, column.name);
-        quick(plan, *table, title, &change)
+        let step = quick(plan, *table, title, &change);
+        let blank = of_old(column)?;
+        // MariaDB shows a default as SQL, and MySQL as its value. Neither shows exact bytes.
+        let exists = has_column(&plan.tables[*table].name, &column.name);
+        let shown = [&blank, blank.trim_matches('\'')].map(|it| MariaDb.literal(it)).join(", ");
+        Some(match column.kind {
+            Kind::Bytes => step,
+            _ => step.only_if(&format!("{exists} AND column_default IN ({shown})")),
+        })
     };
-    carriers.iter().filter(|carrier| of_old(&carrier.column).is_some()).map(step).collect()
+    carriers.iter().filter_map(step).collect()
 }

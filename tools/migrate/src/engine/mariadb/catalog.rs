@@ -78,6 +78,13 @@ async fn tables(session: &mut Session, catalog: &mut Catalog) -> Result<Known, E
     Ok(named.map(|(number, table)| (table.name.clone(), number)).collect())
 }
 
+/// Whether a table's row format or a setting of the server rules out an instant change at present.
+pub(super) async fn is_rewritten(session: &mut Session, table: &Table) -> Result<bool, Error> {
+    let rows = session.rows(TABLES, &[]).await?;
+    let row = rows.iter().find(|row| row.optional(0).as_ref() == Some(&table.name));
+    row.map_or(Ok(false), |row| Ok(row.integer(3)? == 1))
+}
+
 async fn columns(session: &mut Session, catalog: &mut Catalog, known: &Known) -> Result<(), Error> {
     let all = session.texts(ALL_TABLES).await?;
     for row in session.rows(COLUMNS, &[]).await? {

@@ -1,12 +1,12 @@
 //! Finds the tables that the server must copy in order to change them, and decides whether writers
 //! must wait during the copy.
 
-use super::flavor;
 use super::lookup::is_about;
-use crate::Error;
+use super::{catalog, flavor};
 use crate::check::{DEPENDENTS, LOCKED};
 use crate::schema::{Finding, Order, Plan, Property};
 use crate::session::Session;
+use crate::{Error, Phase};
 
 /// The error code for a user that lacks the privilege to read InnoDB's own catalog.
 const ACCESS_DENIED: &str = "1227";
@@ -19,18 +19,44 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
             plan.findings.extend(other);
         }
         let mut reasons = of_storage(session, plan, table).await?;
-        reasons.extend(of_generated(session, plan, table).await?);
+        reasons.extend(of_generated(session, plan, table, true).await?);
         plan.set(Property::Locked(table), !reasons.is_empty());
         if reasons.is_empty() {
             find_hidden_column(session, plan, table).await?;
         }
-        plan.findings.extend(reasons.iter().map(|reason| {
-            let what = "so the server copies the table under a lock: remove the cause until the \
-                migration ends, or accept that writes are blocked during each copy";
-            Finding::stop(LOCKED, format!("{reason}, {what}"))
-        }));
+        plan.findings.extend(reasons.iter().map(|reason| locked(reason)));
     }
     Ok(())
+}
+
+/// Like `inspect`, for a table of a running migration. Returns the findings about a new lock, and
+/// leaves it to the caller to allow that lock.
+pub(super) async fn inspect_again(
+    session: &mut Session,
+    plan: &mut Plan,
+    table: usize,
+    phase: Phase,
+) -> Result<Vec<Finding>, Error> {
+    if plan.has(Property::Locked(table)) {
+        return Ok(Vec::new());
+    }
+    let changes_nulls = phase == Phase::Constrained || plan.has(Property::Clustered(table));
+    // The plan keeps the findings with which it began.
+    let mut copy = plan.clone();
+    let mut reasons = of_storage(session, &copy, table).await?;
+    reasons.extend(of_generated(session, &mut copy, table, changes_nulls).await?);
+    if reasons.is_empty() {
+        find_hidden_column(session, &mut copy, table).await?;
+        let now = &copy.tables[table];
+        plan.tables[table].rewritten = now.rewritten || catalog::is_rewritten(session, now).await?;
+    }
+    Ok(reasons.iter().map(|reason| locked(reason)).collect())
+}
+
+fn locked(reason: &str) -> Finding {
+    let what = "so the server copies the table under a lock: remove the cause until the \
+        migration ends, or accept that writes are blocked during each copy";
+    Finding::stop(LOCKED, format!("{reason}, {what}"))
 }
 
 /// Returns a finding if a table's engine has no transactions. With GTIDs, MySQL refuses to write
@@ -76,6 +102,7 @@ async fn of_generated(
     session: &mut Session,
     plan: &mut Plan,
     table: usize,
+    changes_nulls: bool,
 ) -> Result<Vec<String>, Error> {
     let (of_table, name) = (is_about(&plan.tables[table].name), plan.tables[table].name.clone());
     let query = format!(
@@ -85,7 +112,8 @@ async fn of_generated(
     );
     // With a STORED generated column, only one step needs a lock: the step that makes a new id
     // column NOT NULL. That step exists only if one of the table's old id columns is NOT NULL.
-    let sets_not_null = plan.carriers_of(table).any(|carrier| !carrier.column.nullable);
+    let sets_not_null =
+        changes_nulls && plan.carriers_of(table).any(|carrier| !carrier.column.nullable);
     let mut reasons = Vec::new();
     for row in session.rows(&query, &[]).await? {
         let (generated, is_stored) = (row.text(0)?, row.integer(1)? == 1);

@@ -4,7 +4,7 @@ use super::alter::with_locks;
 use super::contract::{contract, last_triggers};
 use super::{
     blanks, cascades, catalog, checks, copies, defaults, dependents, flavor, mapping, numbers,
-    repairs, server, steps,
+    repairs, server, steps, triggers,
 };
 use crate::engine::adopting::Adopting;
 use crate::engine::conditions::Stage;
@@ -54,6 +54,16 @@ impl Method for NewIds {
         })
     }
 
+    fn find_new_locks<'a>(
+        &self,
+        session: &'a mut Session,
+        plan: &'a mut Plan,
+        table: usize,
+        phase: Phase,
+    ) -> Answer<'a, Vec<Finding>> {
+        Box::pin(copies::inspect_again(session, plan, table, phase))
+    }
+
     fn dependents<'a>(&self, session: &'a mut Session, plan: &'a Plan) -> Answer<'a, Dependents> {
         Box::pin(async {
             let mut found = reader::dependents(session, &dependents::query(plan)).await?;
@@ -98,6 +108,12 @@ impl Method for NewIds {
 
     fn has_placeholder(&self, plan: &Plan, carrier: &Carrier, column: &Column) -> bool {
         blanks::is_default_of(plan, carrier, column)
+    }
+
+    fn expected_triggers(&self, plan: &Plan) -> Option<(String, Vec<String>)> {
+        let names = plan.carriers.iter().map(|it| triggers::name(plan, it.table, "insert"));
+        let query = "SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = DATABASE()";
+        Some((query.into(), names.collect()))
     }
 
     fn adopting(&self) -> Option<&'static dyn Adopting> {

@@ -5,7 +5,7 @@
 
 use super::alter::{INSTANT, ONLINE, columns, moment, on_mariadb, on_mysql_unless, titled};
 use super::constraints::{add_reference, check_reference, drop_reference, set_nullable};
-use super::indexes::{change_primary_key, drop_index, index};
+use super::indexes::{change_primary_key, drop_index, drop_named, index};
 use super::lookup::has_ids;
 use super::{Dialect, MariaDb, blanks, triggers};
 use crate::engine::conditions::Stage;
@@ -87,7 +87,8 @@ pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
 }
 
 pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
-    plan.backfill_index().iter().map(|it| drop_index(plan, it)).collect()
+    // The app may have renamed or dropped a column of this index.
+    plan.backfill_index().iter().map(|it| drop_named(plan, it.table, &it.name)).collect()
 }
 
 pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
@@ -113,15 +114,20 @@ pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
 pub(super) fn constrain(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
     let mut steps: Vec<_> = plan.added_indexes().map(|it| index(plan, &it)).collect();
     steps.extend(switch_triggers(plan, lanes, Stage::Enforced)?);
-    steps.extend(add_constraints(plan, 0, &plan.references));
+    steps.extend(add_constraints(plan, &plan.carriers, &plan.references));
     Ok(steps)
 }
 
-/// Returns the steps that add NOT NULL to the new columns from `plan.carriers[first]` on, and the twins
+/// Returns the steps that add NOT NULL to the new columns of these carriers, and the twins
 /// of these foreign keys.
-pub(super) fn add_constraints(plan: &Plan, first: usize, references: &[Reference]) -> Vec<Step> {
-    let mut steps = blanks::set_old(plan, &plan.carriers[first.max(1)..]);
-    let required = plan.carriers[first..].iter().filter(|carrier| !carrier.column.nullable);
+pub(super) fn add_constraints(
+    plan: &Plan,
+    carriers: &[Carrier],
+    references: &[Reference],
+) -> Vec<Step> {
+    let referring = Vec::from_iter(carriers.iter().filter(|it| *it != plan.key()).cloned());
+    let mut steps = blanks::set_old(plan, &referring);
+    let required = carriers.iter().filter(|carrier| !carrier.column.nullable);
     steps.extend(required.map(|carrier| set_nullable(plan, carrier, &carrier.new)));
     for reference in references {
         steps.push(add_reference(plan, &plan.twin_reference(reference)));

@@ -1,11 +1,11 @@
 //! Builds the steps that take in a reference or an index during a migration.
 
 use super::new_ids::NewIds;
-use super::{indexes, steps, triggers};
+use super::{Dialect, Postgres, indexes, steps, triggers};
 use crate::engine::Step;
 use crate::engine::adopting::Adopting;
 use crate::engine::conditions::Stage;
-use crate::schema::{Extent, Index, Plan};
+use crate::schema::{Backlog, Index, Plan};
 use crate::target::Lanes;
 use crate::{Error, Phase};
 
@@ -19,11 +19,11 @@ impl Adopting for NewIds {
         &self,
         plan: &Plan,
         lanes: &Lanes,
-        before: Extent,
+        backlog: &Backlog,
         phase: Phase,
     ) -> Result<Vec<Step>, Error> {
         let stage = Stage::of(phase);
-        let tables = plan.tables_since(before).into_iter();
+        let tables = backlog.tables().into_iter();
         let mut steps: Vec<_> = tables.map(|it| steps::add_columns(plan, it, Vec::new())).collect();
         let functions = triggers::functions(plan, lanes, stage)?;
         steps.push(Step::unlocked("create the trigger functions", functions));
@@ -35,16 +35,28 @@ impl Adopting for NewIds {
         indexes::index(plan, index)
     }
 
+    fn drop_primary_key(&self, name: &str) -> String {
+        format!("DROP CONSTRAINT {}", Postgres.quote(name))
+    }
+
+    fn add_primary_key(&self, Index { name, columns, .. }: &Index) -> String {
+        format!(
+            "ADD CONSTRAINT {} PRIMARY KEY ({})",
+            Postgres.quote(name),
+            Postgres.quote_all(columns)
+        )
+    }
+
     fn constrain(
         &self,
         plan: &Plan,
         lanes: &Lanes,
-        before: Extent,
+        backlog: &Backlog,
         phase: Phase,
     ) -> Result<Vec<Step>, Error> {
         let part = Plan {
-            indexes: plan.indexes[before.indexes..].to_vec(),
-            references: plan.references[before.references..].to_vec(),
+            indexes: backlog.indexes.clone(),
+            references: backlog.references.clone(),
             ..plan.clone()
         };
         let mut steps = steps::add_constraints(&part);

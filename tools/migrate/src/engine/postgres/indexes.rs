@@ -31,6 +31,13 @@ fn exists_as_planned(plan: &Plan, index: &Index, and: &str) -> String {
     )
 }
 
+pub(super) fn index_exists(plan: &Plan, table: usize, name: &str) -> String {
+    format!(
+        "SELECT 1 WHERE to_regclass({}) IS NOT NULL",
+        Postgres.literal(&partition_indexes::full_name(plan, table, name))
+    )
+}
+
 /// Creates an index. A failed attempt leaves an invalid index behind, so the step first drops any
 /// such index.
 pub(super) fn index(plan: &Plan, index: &Index) -> Vec<Step> {
@@ -64,12 +71,17 @@ pub(super) fn shaped_index(plan: &Plan, index: &Index, shape: Option<&str>) -> V
 }
 
 pub(super) fn drop_index(plan: &Plan, index: &Index) -> Step {
-    let (table, name, ours) = (index.table, &index.name, exists_as_planned(plan, index, ""));
+    drop_if(plan, index, &exists_as_planned(plan, index, ""))
+}
+
+/// Drops an index if the query `ours` yields a row.
+pub(super) fn drop_if(plan: &Plan, index: &Index, ours: &str) -> Step {
+    let &Index { table, ref name, .. } = index;
     if plan.is_partitioned(table) {
-        return partition_indexes::drop(plan, table, name, &ours);
+        return partition_indexes::drop(plan, table, name, ours);
     }
     let sql = vec![drop_concurrently(plan, index)];
-    Step::beside(format!("drop index {name}"), sql).on([table]).only_if(&ours)
+    Step::beside(format!("drop index {name}"), sql).on([table]).only_if(ours)
 }
 
 fn drop_concurrently(plan: &Plan, index: &Index) -> String {

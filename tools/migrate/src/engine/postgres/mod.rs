@@ -95,6 +95,10 @@ static FACTS: Facts = Facts {
     indexes_are_named_by_table: false,
     references_are_named_by_table: true,
     renames_in_programs: false,
+    triggers_need_columns: true,
+    drops_indexes_with_columns: true,
+    references_need_indexes: false,
+    allow_broken_triggers: None,
     swap_drops_index: true,
     constraints: "new ids: unique, NOT NULL, foreign keys",
     old_transactions: Some(OldTransactions {

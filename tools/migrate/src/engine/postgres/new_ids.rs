@@ -1,8 +1,8 @@
 //! Gives a table new ids, in new columns.
 
 use super::{
-    checks, contract, counters, dependents, domains, generated, late, logical, mapping, partitions,
-    recreated, references, repairs, server, settle, steps, view_schema, wrapping,
+    checks, contract, counters, dependents, domains, generated, late, logical, mapping, names,
+    partitions, recreated, references, repairs, server, settle, steps, view_schema, wrapping,
 };
 use crate::engine::adopting::Adopting;
 use crate::engine::method::Method;
@@ -114,6 +114,13 @@ impl Method for NewIds {
 
     fn repair(&self, plan: &Plan, repair: &Repair) -> Vec<Step> {
         repairs::steps(plan, repair)
+    }
+
+    fn expected_triggers(&self, plan: &Plan) -> Option<(String, Vec<String>)> {
+        let names = (0..plan.carriers.len()).map(|carrier| names::trigger(plan, carrier, "update"));
+        let query =
+            format!("SELECT DISTINCT tgname::text FROM pg_trigger g WHERE {}", names::is_ours());
+        Some((query, names.collect()))
     }
 
     fn adopting(&self) -> Option<&'static dyn Adopting> {

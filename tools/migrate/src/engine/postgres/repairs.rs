@@ -1,7 +1,7 @@
 //! Builds the steps that repeat a change of the app's schema on the other side.
 
 use super::constraints::{allow_null, constraint_exists, not_null, validate};
-use super::indexes::shaped_index;
+use super::indexes::{index_exists, shaped_index};
 use super::locks::{lock_all, lock_both};
 use super::partition_indexes::full_name;
 use super::references::{add_reference, drop_named, validation};
@@ -67,13 +67,6 @@ pub(super) fn steps(plan: &Plan, repair: &Repair) -> Vec<Step> {
             vec![rights::set(plan, &plan.carriers[carrier], setting, value.as_deref())]
         }
     }
-}
-
-fn index_exists(plan: &Plan, table: usize, name: &str) -> String {
-    format!(
-        "SELECT 1 WHERE to_regclass({}) IS NOT NULL",
-        Postgres.literal(&full_name(plan, table, name))
-    )
 }
 
 /// A query that yields a row if `first` does, and `second` does not.

@@ -4,7 +4,7 @@ use super::constraints::{
     allow_null, constraint_exists, keep_comments, not_null, rename_not_null, restore_comments,
 };
 use super::firing_order::{act_as_usual, act_last};
-use super::indexes::{analyze, copy_index_settings, drop_index, index};
+use super::indexes::{analyze, copy_index_settings, drop_if, drop_index, index, index_exists};
 use super::locks::{lock_all, lock_both};
 use super::references::{add_reference, drop_reference, validation};
 use super::{
@@ -57,7 +57,11 @@ pub(super) fn create_order_index(plan: &Plan) -> Vec<Step> {
 }
 
 pub(super) fn drop_order_index(plan: &Plan) -> Vec<Step> {
-    plan.backfill_index().iter().map(|it| drop_index(plan, it)).collect()
+    // The app may have renamed a column of this index.
+    plan.backfill_index()
+        .iter()
+        .map(|it| drop_if(plan, it, &index_exists(plan, it.table, &it.name)))
+        .collect()
 }
 
 pub(super) fn undo_expand(plan: &Plan) -> Vec<Step> {
@@ -188,8 +192,9 @@ pub(super) fn swap_part(whole: &Plan, plan: &Plan, lanes: &Lanes) -> Result<Vec<
 }
 
 pub(super) fn swap_back(plan: &Plan, lanes: &Lanes) -> Result<Vec<Step>, Error> {
-    let mut steps: Vec<_> =
-        plan.primaries().flat_map(|it| index(plan, &plan.twin_index(it))).collect();
+    // The index on the old ids exists, unless the app has dropped it.
+    let needed = plan.primaries().flat_map(|it| [plan.twin_index(it), plan.kept_index(it)]);
+    let mut steps: Vec<_> = needed.flat_map(|it| index(plan, &it)).collect();
     let mut sql = lock_all(plan);
     sql.extend(keep_comments(plan));
     sql.extend(firing_order::save(plan));

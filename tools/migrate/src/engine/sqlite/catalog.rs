@@ -329,6 +329,7 @@ async fn others(session: &mut Session, catalog: &mut Catalog, known: &Known) -> 
 /// current.
 pub(super) async fn refresh(session: &mut Session, plan: &mut Plan) -> Result<(), Error> {
     let found = read(session).await?;
+    super::following::follow_tables(plan, &found);
     let twins = plan.indexes.iter();
     let mut ours: Vec<_> =
         twins.flat_map(|i| [plan.twin_name(&i.name), plan.kept_name(&i.name)]).collect();

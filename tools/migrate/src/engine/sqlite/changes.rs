@@ -5,7 +5,6 @@ use super::index::{self, uses_value_of};
 use super::parser::parse;
 use super::table::{self, Form};
 use super::tokens::tokens;
-use super::{Dialect, Sqlite};
 use crate::schema::{Catalog, Made, Plan, Property};
 
 /// Lists each changed object, with its change.
@@ -49,18 +48,19 @@ pub(super) fn find(plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
 /// The columns, constraints and options that a table has in this form.
 fn expected(plan: &Plan, number: usize, form: Form) -> Option<Vec<String>> {
     let created = table::create(plan, number, form, "expected").ok()?;
-    let mut all = items(plan, number, &parse(created.first()?).ok()?);
-    let added = plan.carriers_of(number).filter(|_| form == Form::Original);
-    all.extend(added.map(|carrier| Sqlite.quote(&carrier.new)));
-    Some(all)
+    Some(items(plan, number, &parse(created.first()?).ok()?))
 }
 
-/// The texts of the columns, constraints and options of `plan.tables[number]`. They leave out the types of
-/// the new columns, which are ours.
+/// The texts of the columns, constraints and options of `plan.tables[number]`. They leave out the new
+/// columns, unless the app has given them clauses.
 fn items(plan: &Plan, number: usize, definition: &Definition) -> Vec<String> {
     let texts = definition.items.iter().map(|item| match item {
         Item::Column(column) if plan.carriers_of(number).any(|it| it.new == column.name) => {
-            column.text.replacen(&column.head, &Sqlite.quote(&column.name), 1)
+            if column.clauses.is_empty() {
+                String::new()
+            } else {
+                column.text.clone()
+            }
         }
         Item::Column(column) => column.text.clone(),
         Item::Constraint(clause) => clause.text.clone(),

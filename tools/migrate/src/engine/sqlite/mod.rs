@@ -5,6 +5,7 @@ mod changes;
 mod contents;
 mod definition;
 mod fired;
+mod following;
 mod index;
 mod losses;
 mod new_ids;
@@ -61,6 +62,10 @@ static FACTS: Facts = Facts {
     indexes_are_named_by_table: false,
     references_are_named_by_table: true,
     renames_in_programs: true,
+    triggers_need_columns: true,
+    drops_indexes_with_columns: false,
+    references_need_indexes: false,
+    allow_broken_triggers: Some("PRAGMA writable_schema = ON"),
     swap_drops_index: false,
     constraints: "unique indexes on the new ids",
     old_transactions: None,

@@ -1,6 +1,6 @@
 //! Reads SQLite's schema, and gives a table new ids, in new columns.
 
-use super::{Sqlite, catalog, changes, contents, fired, losses, steps};
+use super::{Sqlite, catalog, changes, contents, fired, losses, steps, triggers};
 use crate::engine::Step;
 use crate::engine::fired::Firing;
 use crate::engine::method::Method;
@@ -89,6 +89,21 @@ impl Method for NewIds {
 
     fn changed_definitions(&self, plan: &Plan, catalog: &Catalog) -> Vec<(String, String)> {
         changes::find(plan, catalog)
+    }
+
+    fn expected_triggers(&self, plan: &Plan) -> Option<(String, Vec<String>)> {
+        let names = plan.carriers.iter().map(|it| triggers::trigger_name(plan, it.table, "insert"));
+        Some(("SELECT name FROM sqlite_schema WHERE type = 'trigger'".into(), names.collect()))
+    }
+
+    fn restore(
+        &self,
+        plan: &Plan,
+        catalog: &Catalog,
+        fill: Vec<String>,
+        phase: Phase,
+    ) -> Result<Option<Step>, Error> {
+        steps::restore(plan, catalog, fill, phase).map(Some)
     }
 
     fn enter(&self, plan: &Plan, lanes: &Lanes, to: Phase) -> Result<Vec<Step>, Error> {

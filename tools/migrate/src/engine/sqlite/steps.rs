@@ -9,11 +9,11 @@ use std::collections::BTreeSet;
 
 use super::table::{self, Form};
 use super::{Dialect, Sqlite, index, triggers};
-use crate::Error;
 use crate::engine::conditions::{Stage, and_refers};
 use crate::engine::{Lock, Step, Work, lookup, mapping};
-use crate::schema::{Index, Made, Plan};
+use crate::schema::{Catalog, Index, Made, Plan};
 use crate::target::Lanes;
+use crate::{Error, Phase};
 
 fn writers_wait(title: impl Into<String>, sql: Vec<String>) -> Step {
     Step { lock: Lock::Writers, ..Step::moment(title, sql) }
@@ -180,6 +180,38 @@ pub(super) fn contract(plan: &Plan) -> Result<Step, Error> {
     Ok(rebuild_step(plan, title, sql)?.only_if(&old))
 }
 
+/// Returns the step that brings tables back to `phase`, after the app has created them anew. `fill`
+/// copies the new ids from the key.
+pub(super) fn restore(
+    plan: &Plan,
+    catalog: &Catalog,
+    fill: Vec<String>,
+    phase: Phase,
+) -> Result<Step, Error> {
+    let mut sql = Vec::from_iter(all_tables(plan).flat_map(|it| triggers::drop_triggers(plan, it)));
+    for table in all_tables(plan) {
+        let each = plan.carriers_of(table).zip(table::add_columns(
+            plan,
+            table,
+            &Sqlite.table(plan, table),
+        ));
+        let missing = each.filter(|(it, _)| catalog.column(&plan.tables[table], &it.new).is_none());
+        sql.extend(missing.map(|(_, add)| add));
+    }
+    sql.extend(fill);
+    let triggers = all_triggers(plan, &plan.target.lanes()?, Stage::of(phase))?;
+    let title = "restore the new columns, twins and triggers";
+    if phase >= Phase::Swapped {
+        let step = rebuild_step(plan, title, [sql, rebuilt(plan, Form::Both)?, triggers].concat())?;
+        return Ok(Step { guard: Some(unknown_objects(plan)?.join(" UNION ALL ")), ..step });
+    }
+    for original in plan.indexes.iter().filter(|_| phase >= Phase::Constrained) {
+        let (name, create) = index::twin(plan, original);
+        sql.extend(catalog.index(&plan.tables[original.table], &name).is_none().then_some(create));
+    }
+    Ok(writers_wait(title, [sql, triggers].concat()).on(all_tables(plan)).doing(Work::Fill))
+}
+
 /// Only the columns are left to rename. SQLite renames them in indexes, triggers and views too.
 pub(super) fn rename(plan: &Plan) -> Vec<Step> {
     let sql = plan.carriers.iter().map(|carrier| Sqlite.rename_statement(plan, carrier));
@@ -296,9 +328,8 @@ fn compile_checks(plan: &Plan, both: bool) -> Vec<String> {
     sql
 }
 
-/// Returns SQL that lists what would be lost by recreating the tables. This includes columns,
-/// indexes and triggers that the plan does not know, and references that have no new id.
-fn losses_query(plan: &Plan) -> Result<String, Error> {
+/// Returns queries that list the columns, indexes and triggers that the plan does not know.
+fn unknown_objects(plan: &Plan) -> Result<Vec<String>, Error> {
     let each = all_tables(plan).map(|table| {
         let name = Sqlite.literal(&plan.tables[table].name);
         let new = plan.carriers_of(table).map(|carrier| carrier.new.clone());
@@ -323,7 +354,13 @@ fn losses_query(plan: &Plan) -> Result<String, Error> {
             list(&mut made.chain(["('', '')".into()]))
         ))
     });
-    let mut each = each.collect::<Result<Vec<_>, Error>>()?;
+    each.collect()
+}
+
+/// Returns SQL that lists what would be lost by recreating the tables: unknown objects, and references
+/// that have no new id.
+fn losses_query(plan: &Plan) -> Result<String, Error> {
+    let mut each = unknown_objects(plan)?;
     each.extend(plan.carriers.iter().map(|carrier| {
         let (old, new) = (Sqlite.quote(&carrier.column.name), Sqlite.quote(&carrier.new));
         let (name, table) = (&plan.tables[carrier.table].name, Sqlite.table(plan, carrier.table));

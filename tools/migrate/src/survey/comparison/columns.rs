@@ -13,7 +13,13 @@ impl Comparison<'_> {
             self.plan.carriers.iter().enumerate().filter(|_| !self.has_table_sql())
         {
             let find = |name: &str| self.catalog.column(&self.plan.tables[carrier.table], name);
-            let (Some(old), Some(new)) = (find(&carrier.column.name), find(&carrier.new)) else {
+            let Some(old) = find(&carrier.column.name) else { continue };
+            let new = find(&carrier.new);
+            let Some(new) = new.filter(|_| !self.damaged.carriers.contains(carrier)) else {
+                // Only the old column tells what the app wants.
+                if old.nullable != carrier.column.nullable {
+                    differences.extend(self.nullability(number, old, new.unwrap_or(old)));
+                }
                 continue;
             };
             differences.extend(self.nullability(number, old, new));
@@ -38,7 +44,23 @@ impl Comparison<'_> {
         };
         let subject = column_fact(&changed.name, &self.plan.tables[*table]);
         let change = if nullable { "lost its NOT NULL" } else { "became NOT NULL" };
+        let is_in_key = self
+            .plan
+            .primaries()
+            .any(|it| it.table == *table && it.columns.contains(&planned.name));
+        if nullable && is_in_key {
+            return Some(Difference::new(
+                subject,
+                format!("{change} (a primary key needs it)"),
+                Remedy::Undo,
+            ));
+        }
         let mut difference = Difference::new(subject, change, Remedy::Adopt);
+        match outdated.filter(|it| it.name == planned.name) {
+            Some(_) if nullable => difference.drops = Some(format!("the NOT NULL of {}", old.name)),
+            Some(_) => difference.blocks_leaving = &[Phase::Constrained],
+            None => {}
+        }
         let repair = outdated.map(|it| Repair::SetNullable { carrier, column: it.name.clone() });
         // The triggers of a NOT NULL column work on one that allows NULL, but not the reverse.
         match nullable {

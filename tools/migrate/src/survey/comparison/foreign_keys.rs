@@ -23,7 +23,16 @@ impl Comparison<'_> {
             let mut twins = twins(self.plan, self.catalog, table);
             let of_twins = fates(&Vec::from_iter(expected), &mut twins, self.twin_foreign_keys());
             for ((planned, original), twin) in planned.iter().zip(of_originals).zip(of_twins) {
-                differences.extend(self.foreign_key(planned, original, twin));
+                let (original, twin) = self.as_intended(planned, original, twin);
+                let has_successor =
+                    twins.iter().flat_map(|it| &it.planned).any(|it| it.columns == planned.columns);
+                let blocks_leaving = match twin {
+                    // The original would outlast the key that has replaced its twin.
+                    Fate::Removed if has_successor => &[Phase::Constrained],
+                    _ => self.blocks_leaving(planned, &original, &twin),
+                };
+                let difference = self.foreign_key(planned, original, twin);
+                differences.extend(difference.map(|it| it.stopping_rollback(blocks_leaving)));
             }
         }
         for added in self.catalog.references.iter().filter(|it| self.is_added(it, &matched)) {
@@ -96,6 +105,49 @@ impl Comparison<'_> {
         self.has_old_ids(found.to, &found.to_columns) && !is_known && !is_outside
     }
 
+    /// Returns the fates without a removal of the twin that does not mean to drop the foreign key.
+    fn as_intended(
+        &self,
+        planned: &Reference,
+        original: Fate<Reference>,
+        twin: Fate<Reference>,
+    ) -> (Fate<Reference>, Fate<Reference>) {
+        let is_added_again = self.original_foreign_keys() == Presence::Uncertain
+            && self.catalog.foreign_key(&self.plan.tables[planned.table], &planned.name).is_some();
+        match (original, twin) {
+            (original, Fate::Removed) if self.damaged.references.contains(planned) => {
+                (original, Fate::Kept)
+            }
+            // The app has dropped the twin, and has put the successor on the old columns.
+            (original @ Fate::Changed { .. }, Fate::Removed) => (original, Fate::Kept),
+            (Fate::Kept, Fate::Removed) if is_added_again => {
+                let now = found(self.plan, planned.clone());
+                (Fate::Changed { before: "its twin".into(), now }, Fate::Kept)
+            }
+            fates => fates,
+        }
+    }
+
+    /// A rollback that creates the foreign keys again follows every change but that of a name.
+    fn blocks_leaving(
+        &self,
+        planned: &Reference,
+        original: &Fate<Reference>,
+        twin: &Fate<Reference>,
+    ) -> &'static [Phase] {
+        let is_recreated = self.original_foreign_keys() == Presence::Uncertain;
+        match (original, twin) {
+            (_, Fate::Renamed(_)) if is_recreated => &[Phase::Swapped],
+            (Fate::Changed { now, .. }, _) if is_recreated && now.name != planned.name => {
+                &[Phase::Swapped]
+            }
+            (Fate::Changed { now, .. }, Fate::Changed { now: twin, .. }) => {
+                if now.shared == twin.shared { &[] } else { &[Phase::Constrained, Phase::Swapped] }
+            }
+            _ => twin.blocks_leaving(),
+        }
+    }
+
     fn foreign_key(
         &self,
         planned: &Reference,
@@ -113,6 +165,10 @@ impl Comparison<'_> {
         let subject = subjects[usize::from(changed == Changed::Twin)].clone();
         let mut difference = Difference::new(subject, fate.describe(), Remedy::Adopt);
         let outdated = match changed {
+            // The app may have given the name of the dropped twin to the successor.
+            Changed::Original if matches!(&fate, Fate::Changed { now, .. } if now.name == twin_name) => {
+                None
+            }
             Changed::Original => Some(twin_name),
             Changed::Twin => Some(name.clone()),
             Changed::Both => None,
@@ -120,6 +176,8 @@ impl Comparison<'_> {
         let drop = outdated.map(|name| Repair::DropForeignKey { table, name });
         let now = match fate {
             Fate::Kept | Fate::Removed => {
+                difference.drops =
+                    (changed == Changed::Twin).then(|| format!("the foreign key {name}"));
                 difference.repairs.early.extend(drop);
                 None
             }

@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 
 use super::outcome::{Changed, Fate, Found, Outcome, fates, final_name, outcome, renames};
 use super::{Addition, Comparison, Difference, Presence, Remedy};
-use crate::engine::in_old_names;
+use crate::Phase;
+use crate::engine::{dialect, in_old_names};
 use crate::schema::{
-    Edit, Fingerprint, FoundIndex, Index, PlannedIndex, Property, Repair, index_fact, suffixed,
+    Edit, Fingerprint, FoundIndex, Index, PlannedIndex, Property, Reference, Repair, index_fact,
+    suffixed,
 };
 use crate::survey::graph::copy_of_index;
 use crate::survey::sharing;
@@ -29,10 +31,18 @@ impl Comparison<'_> {
                 planned.iter().map(|it| (self.plan.twin_name(&it.index.name), self.shared(it)));
             let of_twins = fates(&Vec::from_iter(expected), &mut twins, self.twins());
             for ((planned, original), twin) in planned.iter().zip(of_originals).zip(of_twins) {
-                differences.extend(self.index(planned, original, twin, foreign_keys));
+                let mut difference = self.index(planned, original, twin, foreign_keys);
+                // The original would outlast the key that has replaced its twin.
+                if let Some(it) = &mut difference
+                    && it.drops.is_some()
+                    && planned.index.unique
+                    && !twins.is_empty()
+                {
+                    it.blocks_leaving = &[Phase::Constrained];
+                }
+                differences.extend(difference);
             }
-            let primary = self.plan.primaries().find(|it| it.table == number);
-            differences.extend(primary.and_then(|primary| self.primary_key(primary)));
+            differences.extend(self.renamed_helpers(number, &mut originals, &mut twins));
             for Found { name, .. } in originals {
                 let subject = index_fact(&name, table);
                 // The plan has a finding for an index that existed then, and that gets no twin.
@@ -82,7 +92,7 @@ impl Comparison<'_> {
                 let (copy, _) = copy_of_index(&mirrored, table, found);
                 let is_exact = copy.is_some_and(|it| it.shape.is_some() == twin.shape.is_some());
                 let shared = self.shared(&twin);
-                let planned = is_exact.then_some(twin);
+                let planned = (is_exact && !primary).then_some(twin);
                 twins.push(Found {
                     name: name.clone(),
                     definition: shared.clone(),
@@ -101,7 +111,8 @@ impl Comparison<'_> {
                 name,
                 definition: self.definition(&copy),
                 shared: self.shared(&copy),
-                planned: finding.is_none().then_some(copy),
+                // A primary key has more than a twin, so an adoption plans it from scratch.
+                planned: (finding.is_none() && !copy.index.primary).then_some(copy),
             },
             (None, _) => {
                 let definition = "an index that can have no twin".to_owned();
@@ -113,6 +124,7 @@ impl Comparison<'_> {
     /// The definition of an original.
     fn definition(&self, PlannedIndex { index, shape }: &PlannedIndex) -> String {
         let kind = match index {
+            Index { primary: true, .. } => "primary key ",
             Index { constraint: true, .. } => "unique constraint ",
             Index { unique: true, .. } => "unique ",
             _ => "",
@@ -149,6 +161,11 @@ impl Comparison<'_> {
         if is_shared && matches!(twin, Fate::Removed) {
             twin = Fate::Kept;
         }
+        let is_damaged = self.damaged.indexes.contains(&planned.index);
+        if is_damaged && !matches!(twin, Fate::Renamed(_)) {
+            twin = Fate::Kept;
+        }
+        let blocks_leaving = twin.blocks_leaving();
         let subjects =
             [name, &self.plan.twin_name(name)].map(|it| index_fact(it, &self.plan.tables[table]));
         let (changed, fate) = match outcome(self.plan, &subjects, original, twin) {
@@ -160,8 +177,17 @@ impl Comparison<'_> {
         let is_rebuilt = changed != Changed::Both && !matches!(fate, Fate::Renamed(_));
         let obstacle = match &fate {
             _ if is_shared => Some("another migration shares it"),
+            _ if planned.index.constraint && self.plan.is_rebuilt() => {
+                Some("the copy of its table has it")
+            }
             Fate::Changed { now, .. } if changed == Changed::Twin && now.planned.is_none() => {
                 Some("that has no meaning on the old ids")
+            }
+            Fate::Removed
+                if changed == Changed::Twin
+                    && self.is_only_support(&planned.index, foreign_keys) =>
+            {
+                Some("a foreign key needs it")
             }
             _ if is_rebuilt && self.is_referenced(&planned.index, foreign_keys) => {
                 Some("a foreign key needs it")
@@ -169,13 +195,19 @@ impl Comparison<'_> {
             _ => None,
         };
         if let Some(obstacle) = obstacle {
-            return Some(Difference::new(
-                subject,
-                format!("{} ({obstacle})", fate.describe()),
-                Remedy::Undo,
-            ));
+            let change = format!("{} ({obstacle})", fate.describe());
+            return Some(
+                Difference::new(subject, change, Remedy::Undo).stopping_rollback(blocks_leaving),
+            );
         }
-        Some(self.follow_index(subject, planned, changed, fate))
+        // A twin that went with its column is not outdated.
+        let twin = self.catalog.index(&self.plan.tables[table], &self.plan.twin_name(name));
+        let changed = if is_damaged && twin.is_none() && changed == Changed::Original {
+            Changed::Both
+        } else {
+            changed
+        };
+        Some(self.follow_index(subject, planned, changed, fate).stopping_rollback(blocks_leaving))
     }
 
     /// Whether the twin of a foreign key refers to the columns of this index, and stays.
@@ -184,14 +216,19 @@ impl Comparison<'_> {
         let mut referring = self.plan.references.iter().filter(|it| it.to == index.table);
         index.unique
             && self.twins() != Presence::None
-            && referring.any(|reference| {
-                let is_removed = |it: &Difference| {
-                    matches!(&it.edit, Some(Edit::ForeignKey { table, name, now })
-                        if (*table, name) == (reference.table, &reference.name)
-                            && (now.is_none() || it.addition.is_some()))
-                };
-                BTreeSet::from_iter(&reference.to_columns) == columns
-                    && !foreign_keys.iter().any(is_removed)
+            && referring
+                .any(|it| BTreeSet::from_iter(&it.to_columns) == columns && stays(it, foreign_keys))
+    }
+
+    /// Whether the server needs this original for a foreign key that stays.
+    fn is_only_support(&self, index: &Index, foreign_keys: &[Difference]) -> bool {
+        let mut own = self.plan.references.iter().filter(|it| it.table == index.table);
+        dialect(self.plan.engine).facts().references_need_indexes
+            && own.any(|reference| {
+                let all =
+                    self.catalog.indexes_of(&self.plan.tables[index.table]).map(|it| &it.index);
+                let serving = all.filter(|it| it.columns.starts_with(&reference.columns));
+                stays(reference, foreign_keys) && serving.map(|it| &it.name).eq([&index.name])
             })
     }
 
@@ -213,6 +250,7 @@ impl Comparison<'_> {
         let (early, late) = (&mut difference.repairs.early, &mut difference.repairs.late);
         let now = match fate {
             Fate::Kept | Fate::Removed => {
+                difference.drops = (changed == Changed::Twin).then(|| format!("the index {name}"));
                 late.extend(has_outdated.then_some(Repair::DropIndex { table, name: outdated }));
                 None
             }
@@ -256,43 +294,13 @@ impl Comparison<'_> {
         }
         Difference { edit: Some(Edit::Index { table, name: name.clone(), now }), ..difference }
     }
+}
 
-    /// The migration moves a primary key from the old ids to the new ones, so it may be on either.
-    fn primary_key(&self, planned: &Index) -> Option<Difference> {
-        let Index { table, name, columns, .. } = planned;
-        let subject = index_fact(name, &self.plan.tables[*table]);
-        let mut all = self.catalog.indexes_of(&self.plan.tables[*table]).map(|found| &found.index);
-        let Some(found) = all.find(|index| index.primary) else {
-            return Some(Difference::new(subject, "was removed", Remedy::Undo));
-        };
-        if self.plan.mirrored().twin_columns(*table, &found.columns) != *columns {
-            let change =
-                format!("changed from ({}) to ({})", columns.join(", "), found.columns.join(", "));
-            return Some(Difference::new(subject, change, Remedy::Undo));
-        }
-        if found.name == *name {
-            return None;
-        }
-        let remedy = match self.twins() {
-            _ if sharing::is_shared(self.others, &self.plan.tables[*table], name) => Remedy::Undo,
-            Presence::None => Remedy::Automatic,
-            _ => Remedy::Adopt,
-        };
-        let mut difference =
-            Difference::new(subject, format!("was renamed to {}", found.name), remedy);
-        let twin = [name, &found.name].map(|it| self.plan.twin_name(it));
-        let kept = [name, &found.name].map(|it| self.plan.kept_name(it));
-        let each = [twin, kept].into_iter().filter(|_| remedy == Remedy::Adopt);
-        difference.repairs.early.extend(each.map(|[from, to]| Repair::RenameIndex {
-            table: *table,
-            from,
-            to,
-        }));
-        let index = Index { name: found.name.clone(), ..planned.clone() };
-        let now = Some(PlannedIndex { index, shape: None });
-        Some(Difference {
-            edit: Some(Edit::Index { table: *table, name: name.clone(), now }),
-            ..difference
-        })
-    }
+/// Whether these differences leave the twin of a foreign key in place.
+fn stays(reference: &Reference, foreign_keys: &[Difference]) -> bool {
+    !foreign_keys.iter().any(|it| {
+        matches!(&it.edit, Some(Edit::ForeignKey { table, name, now })
+            if (*table, name) == (reference.table, &reference.name)
+                && (now.is_none() || it.addition.is_some()))
+    })
 }

@@ -11,7 +11,10 @@
 mod columns;
 mod foreign_keys;
 mod indexes;
+mod names;
+mod new_columns;
 mod outcome;
+mod primary_keys;
 
 pub(crate) use foreign_keys::follow_twins;
 
@@ -19,7 +22,7 @@ use super::addition::Addition;
 use super::losses::without_twin;
 use super::sharing;
 use crate::check::LOST;
-use crate::schema::{Catalog, Edit, Finding, Plan, Property, Repairs};
+use crate::schema::{Backlog, Catalog, Edit, Finding, Plan, Property, Repairs};
 use crate::session::Session;
 use crate::store::State;
 use crate::{Error, Phase};
@@ -35,6 +38,12 @@ pub(crate) struct Difference {
     /// The first phase that the migration must not enter with this difference. `None` if the
     /// difference closes no gate.
     pub(crate) blocks: Option<Phase>,
+    /// The phases whose rollback would fail, or would bring back what the app has replaced.
+    pub(crate) blocks_leaving: &'static [Phase],
+    /// The way on, if the remedy alone does not say enough.
+    pub(crate) advice: Option<String>,
+    /// The original that an adoption drops, because the app has dropped its twin.
+    pub(crate) drops: Option<String>,
     pub(crate) edit: Option<Edit>,
     pub(crate) repairs: Repairs,
     /// The index or foreign key that an adoption has to plan from scratch.
@@ -48,6 +57,8 @@ pub(crate) enum Remedy {
     Automatic,
     /// An adoption follows the change, if the engine has adoptions.
     Adopt,
+    /// An adoption creates again what the migration had added. This works on every engine.
+    Restore,
     /// The operator must make the original and its twin agree.
     Reconcile,
     /// The migration cannot follow the change.
@@ -63,6 +74,9 @@ impl Difference {
             change: change.into(),
             remedy,
             blocks: (remedy != Remedy::Automatic).then_some(Phase::Expanded),
+            blocks_leaving: &[],
+            advice: None,
+            drops: None,
             edit: None,
             repairs: Repairs::default(),
             addition: None,
@@ -74,14 +88,23 @@ impl Difference {
         Self { addition: Some(addition), ..difference }
     }
 
+    /// Creates a difference that the operator must remove as `advice` says.
+    fn advised(subject: String, change: impl Into<String>, advice: String) -> Self {
+        Self { advice: Some(advice), ..Self::new(subject, change, Remedy::Undo) }
+    }
+
+    fn stopping_rollback(self, blocks_leaving: &'static [Phase]) -> Self {
+        Self { blocks_leaving, ..self }
+    }
+
     /// Makes this difference close no gate.
     fn into_warning(self) -> Self {
-        Self { blocks: None, ..self }
+        Self { blocks: None, blocks_leaving: &[], ..self }
     }
 }
 
 /// Compares the schema with the plan of a migration that has its new columns. Missing tables and
-/// columns are left to [`crate::schema::gone`].
+/// old columns are left to [`crate::schema::gone`].
 pub(crate) async fn differences(
     session: &mut Session,
     state: &State,
@@ -100,9 +123,15 @@ pub(crate) async fn differences(
         return Ok(changes.map(|(it, change)| Difference::new(it, change, Remedy::Undo)).collect());
     }
     let others = sharing::others(session, &plan.name).await?;
-    let comparison = Comparison { state, plan, catalog, others: &others };
-    let mut found = comparison.foreign_keys();
+    let mut comparison =
+        Comparison { state, plan, catalog, others: &others, damaged: plan.backlog_of(&[]) };
+    let (damaged, mut found): (Vec<_>, Vec<_>) =
+        comparison.new_columns(session).await?.into_iter().unzip();
+    comparison.damaged = plan.backlog_of(&damaged);
+    found.extend(comparison.foreign_keys());
     found.extend(comparison.indexes(&found));
+    found.extend(comparison.primary_keys());
+    found.extend(comparison.taken_names(&found));
     found.extend(comparison.columns());
     found.extend(comparison.losses());
     found.extend(comparison.definitions());
@@ -127,6 +156,9 @@ struct Comparison<'a> {
     plan: &'a Plan,
     catalog: &'a Catalog,
     others: &'a [State],
+    /// The carriers whose new columns may have been dropped. Their missing twins tell nothing about
+    /// what the app wants.
+    damaged: Backlog,
 }
 
 impl Comparison<'_> {
@@ -182,6 +214,7 @@ impl Comparison<'_> {
         let each = changes.map(|(subject, change)| Difference {
             // An earlier release may have spelled the recreated tables differently.
             blocks: (self.has_details() || phase < Phase::Swapped).then_some(Phase::Swapped),
+            blocks_leaving: if self.has_details() { &[Phase::Swapped] } else { &[] },
             ..Difference::new(subject, change, Remedy::Undo)
         });
         each.collect()

@@ -1,6 +1,7 @@
 //! Decides what has become of an index or a foreign key, and which side the migration follows.
 
 use super::{Difference, Presence, Remedy};
+use crate::Phase;
 use crate::schema::Plan;
 
 /// An index or a foreign key that exists in the database.
@@ -28,6 +29,15 @@ pub(super) enum Fate<T> {
 }
 
 impl<T> Fate<T> {
+    /// The phases that a rollback must not leave if this is the fate of a twin. It would drop the
+    /// app's version, or miss it.
+    pub(super) fn blocks_leaving(&self) -> &'static [Phase] {
+        match self {
+            Self::Kept | Self::Removed => &[],
+            Self::Renamed(_) | Self::Changed { .. } => &[Phase::Constrained],
+        }
+    }
+
     pub(super) fn describe(&self) -> String {
         match self {
             Self::Kept => "is unchanged".into(),
@@ -97,7 +107,8 @@ pub(super) fn outcome<T>(
         return Outcome::Follow(Changed::Both, original);
     }
     let change = format!("{}, but {twin_subject} {}", original.describe(), twin.describe());
-    Outcome::Conflict(Box::new(Difference::new(subject.clone(), change, Remedy::Reconcile)))
+    let conflict = Difference::new(subject.clone(), change, Remedy::Reconcile);
+    Outcome::Conflict(Box::new(conflict.stopping_rollback(twin.blocks_leaving())))
 }
 
 /// Returns the name that an object has in the end, if the app has renamed its `changed` side to

@@ -263,3 +263,18 @@ async fn postgres_a_change_just_before_the_swap_is_noticed() {
     advance_to(&mut migration, Phase::Contracted).await;
     assert_eq!(trial.count("pg_constraint WHERE conname LIKE 'orders_user%'").await, 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs a MariaDB: scripts/test schemas"]
+async fn mariadb_a_last_phase_that_has_failed_for_a_lock_can_be_finished() {
+    let (trial, migration) = at(Engine::MariaDb, Phase::OldWritesStopped).await;
+    drop(migration);
+    let change = "ALTER TABLE orders ADD body TEXT, ADD FULLTEXT INDEX search (body)";
+    let options = changing_at(&trial, "before: drop the old ids of orders", change.into());
+    let mut migration = reopen(&trial, options).await;
+    migration.advance().await.unwrap_err();
+    assert_eq!(migration.under_way(), Some(Phase::Contracted));
+    assert!(closed(&mut migration).await.contains("--accept locked"));
+    drop(migration);
+    reopen(&trial, accepting(&["locked"])).await.advance().await.unwrap();
+}

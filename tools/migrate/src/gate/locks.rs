@@ -1,0 +1,41 @@
+//! The check `locked`: since the plan was made, no table has come to need a lock that blocks writers.
+
+use crate::check::{Check, LOCKED};
+use crate::options::Options;
+use crate::schema::{Plan, Property};
+use crate::session::Session;
+use crate::store::State;
+use crate::{Error, Phase};
+
+/// Lists the tables that are rebuilt, or gain or lose columns, when the migration enters or leaves
+/// `phase`. If an earlier attempt has failed, any table may be the cause.
+pub(crate) fn altered_tables(State { plan, under_way, .. }: &State, phase: Phase) -> Vec<usize> {
+    let is_altered = |table: &usize| match phase {
+        Phase::Expanded | Phase::Contracted => true,
+        Phase::Constrained | Phase::Swapped if under_way.is_some() => true,
+        Phase::Constrained => plan.carriers_of(*table).any(|it| !it.column.nullable),
+        Phase::Swapped => plan.primaries().any(|it| it.table == *table),
+        _ => false,
+    };
+    plan.tables_with_old_ids().filter(is_altered).collect()
+}
+
+/// Returns a failed check for each new reason to lock one of these tables. Updates the plan, so that
+/// its steps take the locks that the operator has accepted.
+pub(crate) async fn checks(
+    session: &mut Session,
+    plan: &mut Plan,
+    tables: &[usize],
+    phase: Phase,
+    options: &Options,
+) -> Result<Vec<Check>, Error> {
+    let mut checks = Vec::new();
+    for &table in tables {
+        for finding in plan.method().find_new_locks(session, plan, table, phase).await? {
+            let check = Check::new(LOCKED, false, finding.what);
+            plan.set(Property::Locked(table), !super::verdict::is_closed(&check, options));
+            checks.push(check);
+        }
+    }
+    Ok(checks)
+}

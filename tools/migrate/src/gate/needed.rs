@@ -1,0 +1,116 @@
+//! Finds the dropped or renamed tables and columns that the steps need, and that only the operator can
+//! bring back.
+
+use crate::Phase;
+use crate::engine::dialect;
+use crate::schema::{self, Catalog, Plan, full_name};
+use crate::store::State;
+
+const RECREATE_ADVICE: &str = "create it again as it was, or give it its name back; if a table is no \
+    longer needed, an empty one is enough until the migration ends";
+
+/// Lists what is missing on the way to the phase `to`, and returns the advice for it.
+pub(super) fn gone(
+    state: &State,
+    catalog: &Catalog,
+    to: Option<Phase>,
+) -> Option<(Vec<String>, String)> {
+    let plan = &state.plan;
+    // The last phase exchanges the tables with their copies.
+    if plan.table_copies().is_some() && state.is_contracting() {
+        return None;
+    }
+    let mut gone = schema::gone(plan, catalog, &columns(state, to));
+    if gone.is_empty() && state.has_new_ids() && !plan.widens() {
+        let key = schema::gone(plan, catalog, &[(0, plan.key().new.clone())]);
+        if !key.is_empty() {
+            return Some((key, state.advice_on_lost_key()));
+        }
+    }
+    // Only an adoption can take a foreign key out of the plan.
+    if gone.is_empty() && (plan.method().adopting().is_none() || state.is_contracting()) {
+        gone = schema::gone_foreign_keys(plan, catalog);
+    }
+    if gone.is_empty() {
+        return None;
+    }
+    let rebuilds =
+        (0..plan.tables.len()).filter_map(|table| unfinished_rebuild(plan, catalog, table));
+    Some((gone, rebuilds.chain([RECREATE_ADVICE.into(), advice_on_renames(plan)]).collect()))
+}
+
+/// Ends the advice about something that the migration's triggers name, and that is missing.
+pub(super) fn advice_on_renames(plan: &Plan) -> String {
+    let allow = dialect(plan.engine).facts().allow_broken_triggers;
+    allow
+        .map(|sql| format!("; if a rename fails on a trigger, repeat it after {sql}"))
+        .unwrap_or_default()
+}
+
+/// The columns that the steps name, each with its table.
+fn columns(state: &State, to: Option<Phase>) -> Vec<(usize, String)> {
+    let plan = &state.plan;
+    let mut columns = Vec::new();
+    if state.is_contracting() {
+        return columns;
+    }
+    // An adoption restores new columns, but not in a widening or between two phases.
+    let needs_new = state.has_new_ids()
+        && plan.table_copies().is_none()
+        && (plan.widens() || state.under_way.is_some());
+    for carrier in &plan.carriers {
+        columns.push((carrier.table, carrier.column.name.clone()));
+        columns.extend(needs_new.then(|| (carrier.table, carrier.new.clone())));
+    }
+    let facts = dialect(plan.engine).facts();
+    let (needs_type, needs_time) = match to {
+        // A rollback names these columns only where it replaces the triggers.
+        Some(to) if to <= state.phase => {
+            let replaces_triggers = matches!(to, Phase::Backfilled | Phase::ReadingNew);
+            (replaces_triggers, replaces_triggers)
+        }
+        // After the swap, triggers that have followed a rename can stay to the end.
+        Some(to) => (true, to <= Phase::Swapped || !facts.triggers_need_columns),
+        None => (true, true),
+    };
+    if needs_type {
+        columns.extend(
+            plan.carriers.iter().filter_map(|it| Some((it.table, plan.declared(it)?.when?.0.name))),
+        );
+    }
+    if needs_time {
+        columns.extend(plan.order_columns().iter().map(|it| (0, it.name.clone())));
+    }
+    if to == Some(Phase::Backfilled) && state.phase < Phase::Backfilled {
+        for table in plan.carriers[1..].iter().map(|carrier| carrier.table) {
+            columns.extend(plan.tables[table].key.iter().map(|it| (table, it.name.clone())));
+        }
+    }
+    columns.sort();
+    columns.dedup();
+    columns
+}
+
+/// An ORM rebuilds a table by copying it, dropping it, and renaming the copy. If the migration's
+/// triggers may have made the rename fail, returns the advice to finish it.
+fn unfinished_rebuild(plan: &Plan, catalog: &Catalog, number: usize) -> Option<String> {
+    let table = &plan.tables[number];
+    if catalog.tables.iter().any(|it| it.is_same(table)) {
+        return None;
+    }
+    let copy = catalog.tables.iter().find(|it| {
+        it.name.contains(&table.name)
+            && plan.place(it).is_none()
+            && plan
+                .carriers_of(number)
+                .all(|carrier| catalog.column(it, &carrier.column.name).is_some())
+    })?;
+    let sql = dialect(plan.engine);
+    let allow = sql.facts().allow_broken_triggers?;
+    let rename =
+        format!("{allow}; ALTER TABLE {} RENAME TO {}", sql.name_of(copy), sql.name_of(table));
+    Some(format!(
+        "if a failed rebuild has left its rows in {}, run: {rename}; otherwise ",
+        full_name(copy)
+    ))
+}

@@ -1,0 +1,132 @@
+//! Compares the primary keys that include a column of ids, and the indexes that help to move them.
+
+use super::outcome::Found;
+use super::{Comparison, Difference, Presence, Remedy};
+use crate::Phase;
+use crate::engine::dialect;
+use crate::schema::{Edit, Index, PlannedIndex, Repair, index_fact};
+use crate::survey::sharing;
+
+impl Comparison<'_> {
+    pub(super) fn primary_keys(&self) -> Vec<Difference> {
+        self.plan.primaries().filter_map(|planned| self.primary_key(planned)).collect()
+    }
+
+    /// Finds the twin and the kept index of a table's primary key among the unmatched indexes, and
+    /// removes them there. The steps know both only by their names.
+    pub(super) fn renamed_helpers(
+        &self,
+        table: usize,
+        originals: &mut Vec<Found<PlannedIndex>>,
+        twins: &mut Vec<Found<PlannedIndex>>,
+    ) -> Vec<Difference> {
+        let key = self.plan.replaced().find(|it| it.table == table);
+        let Some(key) = key.filter(|_| self.twins() == Presence::All && !self.has_table_sql())
+        else {
+            return Vec::new();
+        };
+        let missing = self.plan.missing_indexes(self.catalog);
+        let is_copy = |found: &mut Found<PlannedIndex>| {
+            found
+                .planned
+                .as_ref()
+                .is_some_and(|it| it.index.unique && it.index.columns == key.columns)
+        };
+        let mut differences = Vec::new();
+        for (helper, unmatched) in
+            [(self.plan.kept_index(key), originals), (self.plan.twin_index(key), twins)]
+        {
+            if missing.contains(&helper)
+                && let Some(found) = unmatched.extract_if(.., is_copy).next()
+            {
+                let subject = index_fact(&helper.name, &self.plan.tables[table]);
+                let change = format!("was renamed to {}", found.name);
+                differences.push(
+                    Difference::new(subject, change, Remedy::Undo)
+                        .stopping_rollback(&[Phase::Constrained, Phase::Swapped]),
+                );
+            }
+        }
+        differences
+    }
+
+    fn primary_key(&self, planned: &Index) -> Option<Difference> {
+        let table = &self.plan.tables[planned.table];
+        let found = self.catalog.indexes_of(table).map(|it| &it.index).find(|it| it.primary);
+        // An adoption moves the key of a damaged column. SQLite's steps create the whole table.
+        let is_damaged = self.damaged.indexes.contains(planned);
+        let is_on_either = is_damaged || self.state.under_way.is_some() || self.has_table_sql();
+        let columns = match self.state.phase >= Phase::Swapped && !is_damaged {
+            true => self.plan.twin_columns(planned.table, &planned.columns),
+            false => planned.columns.clone(),
+        };
+        let is_in_place = |found: &Index| match is_on_either {
+            true => {
+                self.plan.mirrored().twin_columns(planned.table, &found.columns) == planned.columns
+            }
+            false => found.columns == columns,
+        };
+        let change = match found {
+            Some(found) if is_in_place(found) => return self.renamed_key(planned, found),
+            Some(found) => {
+                format!("changed from ({}) to ({})", columns.join(", "), found.columns.join(", "))
+            }
+            None => "was removed".into(),
+        };
+        let mut difference =
+            Difference::new(index_fact(&planned.name, table), change, Remedy::Undo);
+        difference.advice = self.advice_to_restore(&Index { columns, ..planned.clone() }, found);
+        Some(difference.stopping_rollback(&[Phase::Swapped]))
+    }
+
+    /// Names the statement that replaces the primary key `found` with `wanted`. The app's own statement
+    /// would not do, because it does not know on which side the key is.
+    fn advice_to_restore(&self, wanted: &Index, found: Option<&Index>) -> Option<String> {
+        let adopting = self.plan.method().adopting()?;
+        let table = &self.plan.tables[wanted.table];
+        let is_name_taken =
+            self.catalog.index(table, &wanted.name).is_some_and(|it| !it.index.primary);
+        if is_name_taken
+            || wanted.columns.iter().any(|name| self.catalog.column(table, name).is_none())
+        {
+            return None;
+        }
+        let mut changes = Vec::from_iter(found.map(|it| adopting.drop_primary_key(&it.name)));
+        changes.push(adopting.add_primary_key(wanted));
+        Some(format!(
+            "to undo that, run: ALTER TABLE {} {}; then keep this key until the migration has ended",
+            dialect(self.plan.engine).name_of(table),
+            changes.join(", ")
+        ))
+    }
+
+    fn renamed_key(&self, planned: &Index, found: &Index) -> Option<Difference> {
+        let Index { table, name, .. } = planned;
+        let subject = index_fact(name, &self.plan.tables[*table]);
+        if found.name == *name {
+            return None;
+        }
+        let remedy = match self.twins() {
+            _ if sharing::is_shared(self.others, &self.plan.tables[*table], name) => Remedy::Undo,
+            Presence::None => Remedy::Automatic,
+            _ => Remedy::Adopt,
+        };
+        let mut difference =
+            Difference::new(subject, format!("was renamed to {}", found.name), remedy);
+        difference.blocks_leaving = &[Phase::Swapped];
+        let twin = [name, &found.name].map(|it| self.plan.twin_name(it));
+        let kept = [name, &found.name].map(|it| self.plan.kept_name(it));
+        let each = [twin, kept].into_iter().filter(|_| remedy == Remedy::Adopt);
+        difference.repairs.early.extend(each.map(|[from, to]| Repair::RenameIndex {
+            table: *table,
+            from,
+            to,
+        }));
+        let index = Index { name: found.name.clone(), ..planned.clone() };
+        let now = Some(PlannedIndex { index, shape: None });
+        Some(Difference {
+            edit: Some(Edit::Index { table: *table, name: name.clone(), now }),
+            ..difference
+        })
+    }
+}

@@ -4,6 +4,7 @@
 //! that gets the change during its migration must end with the same catalog and the same rows.
 
 mod cases;
+mod generated;
 mod table;
 mod unchanged;
 
@@ -177,11 +178,24 @@ async fn catalog(trial: &mut Trial) -> Vec<String> {
     }
     // SQLite keeps the text of each statement, so ask for what the statements mean.
     let meaning = "WITH s AS (SELECT * FROM sqlite_schema WHERE name NOT LIKE 'idgen%') \
-        SELECT s.name || ' ' || c.name || ' ' || c.\"notnull\" || c.pk FROM s, pragma_table_info(s.name) c \
+        SELECT s.name || ' ' || c.name || ' ' || c.\"notnull\" || c.pk || c.type || quote(c.dflt_value) \
+        FROM s, pragma_table_xinfo(s.name) c \
+        UNION ALL SELECT s.name || ' unique ' || c.name FROM s, pragma_index_list(s.name) i, pragma_index_info(i.name) c \
+        WHERE i.origin = 'u' \
         UNION ALL SELECT s.name || ' ' || f.\"from\" || ' ' || f.on_delete FROM s, pragma_foreign_key_list(s.name) f \
         UNION ALL SELECT name || ' ' || (instr(sql, 'orders_buyer') > 0) FROM s WHERE type = 'table' \
         UNION ALL SELECT replace(sql, '\"', '') FROM s WHERE type <> 'table' AND sql IS NOT NULL";
     rows(&mut trial.session, meaning).await
+}
+
+/// Names the lines that only one of two lists has.
+fn difference(found: &[String], expected: &[String]) -> String {
+    let surplus = |these: &[String], others: &[String]| {
+        let count = |all: &[String], line| all.iter().filter(|it| *it == line).count();
+        let lines = these.iter().filter(|it| count(these, *it) > count(others, *it));
+        lines.cloned().collect::<Vec<_>>()
+    };
+    format!("has {:?}, lacks {:?}", surplus(found, expected), surplus(expected, found))
 }
 
 /// Returns what is wrong in each of these cases, which have the same change and the same target.
@@ -191,18 +205,7 @@ async fn faults(cases: &[Case]) -> Vec<String> {
     for case in cases {
         let fault = match case.changed_meanwhile().await {
             Ok(found) if found == expected => continue,
-            Ok(found) => {
-                let surplus = |these: &[String], others: &[String]| {
-                    let count = |all: &[String], line| all.iter().filter(|it| *it == line).count();
-                    let lines = these.iter().filter(|it| count(these, *it) > count(others, *it));
-                    lines.cloned().collect::<Vec<_>>()
-                };
-                format!(
-                    "has {:?}, lacks {:?}",
-                    surplus(&found, &expected),
-                    surplus(&expected, &found)
-                )
-            }
+            Ok(found) => difference(&found, &expected),
             Err(error) => error,
         };
         let Case { change, phase, suffix, .. } = case;

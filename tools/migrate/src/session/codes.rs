@@ -2,18 +2,32 @@
 
 use sqlx::error::DatabaseError;
 
-use super::driver::{Codes, ErrorPattern};
+use super::Engine;
+use super::driver::{Codes, ErrorPattern, Facts};
 use crate::Error;
 
-/// The codes of every engine that was built in.
-static ENGINES: &[&Codes] = &[
+/// The facts of every engine that was built in.
+static ENGINES: &[&Facts] = &[
     #[cfg(feature = "postgres")]
-    &super::postgres::FACTS.codes,
+    &super::postgres::FACTS,
     #[cfg(feature = "mysql")]
-    &super::mysql::FACTS.codes,
+    &super::mysql::FACTS,
     #[cfg(feature = "sqlite")]
-    &super::sqlite::FACTS.codes,
+    &super::sqlite::FACTS,
 ];
+
+impl Engine {
+    /// Like [`Error::is_retryable`], for an error from the app's own driver.
+    ///
+    /// `code` is the SQLSTATE on PostgreSQL, the error's number on MariaDB and MySQL, and the result
+    /// code on SQLite. The answer is `false` if the engine's Cargo feature is off.
+    #[must_use]
+    pub fn is_retryable(self, code: &str, message: &str) -> bool {
+        let Some(facts) = ENGINES.iter().find(|facts| facts.engine == self) else { return false };
+        matches(facts.codes.lock_timeout, code, message)
+            || matches(facts.codes.conflict, code, message)
+    }
+}
 
 impl Error {
     /// Whether a wait for a lock timed out.
@@ -64,15 +78,31 @@ impl Error {
 
     fn is_one_of(&self, patterns: fn(&'static Codes) -> &'static [ErrorPattern]) -> bool {
         let Some((codes, error, found)) = self.code() else { return false };
-        let is_match =
-            |(code, text): &ErrorPattern| found == *code && error.message().contains(text);
-        patterns(codes).iter().any(is_match)
+        matches(patterns(codes), &found, error.message())
     }
 
     /// Returns the engine's table of error codes, the database's error, and that error's code.
     fn code(&self) -> Option<(&'static Codes, &dyn DatabaseError, String)> {
         let Self::Database { source, .. } = self else { return None };
         let error = source.as_database_error()?;
-        ENGINES.iter().find_map(|codes| Some((*codes, error, (codes.code)(error)?)))
+        ENGINES.iter().find_map(|facts| Some((&facts.codes, error, (facts.codes.code)(error)?)))
+    }
+}
+
+fn matches(patterns: &[ErrorPattern], found: &str, message: &str) -> bool {
+    patterns.iter().any(|(code, text)| found == *code && message.contains(text))
+}
+
+#[cfg(all(test, feature = "postgres", feature = "mysql", feature = "sqlite"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_of_the_app_is_retryable_by_the_codes_of_its_engine() {
+        assert!(Engine::Postgres.is_retryable("40P01", "deadlock detected"));
+        assert!(Engine::Sqlite.is_retryable("5", "database is locked"));
+        assert!(!Engine::MariaDb.is_retryable("5", "out of memory"));
+        assert!(Engine::MariaDb.is_retryable("1146", "Table 'idgen_migrate_lanes' doesn't exist"));
+        assert!(!Engine::MariaDb.is_retryable("1146", "Table 'orders' doesn't exist"));
     }
 }

@@ -27,12 +27,12 @@ pub(crate) trait Method: Sync {
         Box::pin(async { Ok(()) })
     }
 
-    /// Reads again how the server can alter a table when the migration enters or leaves `phase`, and
-    /// updates the plan. Returns the findings if the table needs a lock that the plan does not allow.
+    /// Reads again how the server can alter a table when the migration enters or leaves `phase`.
+    /// Returns the findings if the table needs a lock or a copy that the plan does not allow.
     fn find_new_locks<'a>(
         &self,
         _session: &'a mut Session,
-        _plan: &'a mut Plan,
+        _plan: &'a Plan,
         _table: usize,
         _phase: Phase,
     ) -> Answer<'a, Vec<Finding>> {

@@ -1,4 +1,4 @@
-//! The check `locked`: since the plan was made, no table has come to need a lock that blocks writers.
+//! The check `locked`: since the plan was made, no table has come to need a lock or a copy.
 
 use crate::check::{Check, LOCKED};
 use crate::options::Options;

@@ -48,16 +48,14 @@ impl Migration {
             let found = &plan.findings[self.state.plan.findings.len()..];
             gate::accepted("adopted", found, &self.options)?;
             findings.extend_from_slice(found);
-            let tables = altered_tables(&plan);
-            let locks = gate::locks::checks(
-                &mut self.session,
-                &mut plan,
-                &tables,
-                self.state.phase.min(Phase::Constrained),
-                &self.options,
-            )
-            .await?;
-            gate::pass("adopted", &locks, &self.options)?;
+            for (phase, tables) in altered_tables(&plan) {
+                if phase <= self.state.phase {
+                    let Self { session, options, .. } = self;
+                    let locks =
+                        gate::locks::checks(session, &mut plan, &tables, phase, options).await?;
+                    gate::pass("adopted", &locks, options)?;
+                }
+            }
             names.extend(self.adopt_plan(adopting, plan, changes).await?);
         }
         self.check_nothing_is_left().await?;
@@ -268,8 +266,9 @@ impl Migration {
     }
 }
 
-/// Lists the tables that the plan's unfinished adoption may rebuild, or give a column.
-fn altered_tables(plan: &Plan) -> Vec<usize> {
+/// Lists the tables that the plan's unfinished adoption gives a column, and those that it may rebuild.
+/// Each list comes with the phase that has such steps.
+fn altered_tables(plan: &Plan) -> [(Phase, Vec<usize>); 2] {
     let repairs = plan.repairs();
     let backlog = plan.backlog(plan.adopting().unwrap_or(plan.extent()), &repairs.restored);
     let mut tables = backlog.tables();
@@ -279,7 +278,10 @@ fn altered_tables(plan: &Plan) -> Vec<usize> {
             tables.insert(plan.carriers[*carrier].table);
         }
     }
-    tables.into_iter().collect()
+    [
+        (Phase::Expanded, Vec::from_iter(backlog.tables())),
+        (Phase::Constrained, Vec::from_iter(tables)),
+    ]
 }
 
 /// Names a difference that an adoption follows, unless it adds something to the plan.

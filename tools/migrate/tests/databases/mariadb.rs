@@ -42,7 +42,7 @@ async fn mariadb_a_table_is_copied_only_if_the_plan_says_so() {
     let is_copied =
         |plan: &Plan| plan.findings.iter().any(|found| found.what.starts_with("o is copied"));
     // Compress the table after the plan was made. The server can then alter it only by copying it.
-    // The plan did not warn of a copy, so the step must fail instead of copying the table.
+    // The plan did not warn of a copy, so the gate must close.
     let database = shop(Engine::MariaDb).await;
     let mut session = database.session().await;
     let plan = planned(&database, &Wish::new("c", flakes())).await;
@@ -50,7 +50,7 @@ async fn mariadb_a_table_is_copied_only_if_the_plan_says_so() {
     run(&mut session, "ALTER TABLE o ROW_FORMAT = COMPRESSED").await;
     let mut migration = Migration::begin(&database.address, &plan, quick_options()).await.unwrap();
     let error = migration.advance().await.unwrap_err();
-    assert!(error.to_string().contains("ALGORITHM=INSTANT is not supported"), "{error}");
+    assert!(error.to_string().contains("o is now copied online"), "{error}");
     run(&mut session, "ALTER TABLE o ROW_FORMAT = DYNAMIC").await;
     advance_to(&mut migration, Phase::Contracted).await;
 

@@ -29,11 +29,11 @@ pub(super) async fn inspect(session: &mut Session, plan: &mut Plan) -> Result<()
     Ok(())
 }
 
-/// Like `inspect`, for a table of a running migration. Returns the findings about a new lock, and
-/// leaves it to the caller to allow that lock.
+/// Like `inspect`, for a table of a running migration. Returns the findings about a lock or a copy
+/// that the plan has not announced.
 pub(super) async fn inspect_again(
     session: &mut Session,
-    plan: &mut Plan,
+    plan: &Plan,
     table: usize,
     phase: Phase,
 ) -> Result<Vec<Finding>, Error> {
@@ -45,10 +45,17 @@ pub(super) async fn inspect_again(
     let mut copy = plan.clone();
     let mut reasons = of_storage(session, &copy, table).await?;
     reasons.extend(of_generated(session, &mut copy, table, changes_nulls).await?);
-    if reasons.is_empty() {
+    let changes_columns = matches!(phase, Phase::Expanded | Phase::Contracted);
+    if reasons.is_empty() && changes_columns && !plan.tables[table].rewritten {
         find_hidden_column(session, &mut copy, table).await?;
         let now = &copy.tables[table];
-        plan.tables[table].rewritten = now.rewritten || catalog::is_rewritten(session, now).await?;
+        if now.rewritten && !copy.has(Property::CopiesUnknown)
+            || catalog::is_rewritten(session, now).await?
+        {
+            let what = "is now copied online when columns are added or dropped, because of its row \
+                format, a server setting or a dropped FULLTEXT index: accept that copy";
+            return Ok(vec![Finding::stop(LOCKED, format!("{} {what}", now.name))]);
+        }
     }
     Ok(reasons.iter().map(|reason| locked(reason)).collect())
 }

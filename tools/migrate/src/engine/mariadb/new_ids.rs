@@ -57,7 +57,7 @@ impl Method for NewIds {
     fn find_new_locks<'a>(
         &self,
         session: &'a mut Session,
-        plan: &'a mut Plan,
+        plan: &'a Plan,
         table: usize,
         phase: Phase,
     ) -> Answer<'a, Vec<Finding>> {

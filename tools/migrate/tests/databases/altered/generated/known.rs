@@ -116,6 +116,8 @@ async fn mariadb_a_new_reason_for_a_lock_closes_the_last_gate() {
     let scenario = scenario(Engine::MariaDb, "orders", Verified, Verified);
     let messages = check(&scenario, "add a special index", "orders").await;
     assert!(messages.contains("contracted") && messages.contains("(locked)"), "{messages}");
+    let messages = check(&scenario, "set an option", "orders ROW_FORMAT").await;
+    assert!(messages.contains("copied online"), "{messages}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -151,6 +151,7 @@ impl Operator {
             self.run(&format!("?DROP INDEX {name}; ?DROP INDEX {name} ON {table}; {create}")).await
         } else if message.contains("--accept locked") && self.changes.len() % 2 == 1
             || message.contains("STORED")
+            || message.contains("accept that copy")
         {
             self.accepted.push("locked");
             Ok(None)

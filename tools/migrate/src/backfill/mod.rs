@@ -147,6 +147,10 @@ pub(crate) async fn fill(
                 "advance again; any rows that remain refer to a missing row: clear these \
                  references, unless the column is polymorphic (docs/guides/migration/references.md)"
             }
+            None if plan.adopting().is_some() => {
+                "adopt again; any rows that remain refer to a missing row: clear these \
+                 references, or delete the rows"
+            }
             None => {
                 "advance again; any rows that remain refer to a missing row: clear these \
             references, or delete the rows"

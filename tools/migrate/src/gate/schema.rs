@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{leftovers, needed};
 use crate::check::{Check, SCHEMA};
-use crate::schema::{self, Catalog, Plan};
+use crate::schema::{self, Catalog, Edit, Plan};
 use crate::session::Session;
 use crate::store::State;
 use crate::survey::{self, Difference, Remedy, sharing};
@@ -122,6 +122,13 @@ fn advice(state: &State, difference: &Difference) -> Option<String> {
         }
         _ if difference.blocks_leaving.iter().any(|phase| *phase <= state.phase) => {
             "undo it until the migration has ended".into()
+        }
+        Remedy::Adopt
+            if matches!(difference.edit, Some(Edit::Index { .. }))
+                && difference.drops.is_none()
+                && difference.addition.is_none() =>
+        {
+            "undo it until the migration has ended, or roll back to backfilled, which keeps the new ids".into()
         }
         Remedy::Adopt | Remedy::Reconcile | Remedy::Undo => {
             format!("undo it until the migration has ended, or {}", plan.goal().starting_again)

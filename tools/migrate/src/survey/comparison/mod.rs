@@ -22,7 +22,7 @@ use super::addition::Addition;
 use super::losses::without_twin;
 use super::sharing;
 use crate::check::LOST;
-use crate::schema::{Backlog, Catalog, Edit, Finding, Plan, Property, Repairs};
+use crate::schema::{Backlog, Catalog, Edit, Finding, Plan, Property, Repairs, index_fact};
 use crate::session::Session;
 use crate::store::State;
 use crate::{Error, Phase};
@@ -211,10 +211,19 @@ impl Comparison<'_> {
     fn definitions(&self) -> Vec<Difference> {
         let phase = self.state.phase;
         let changes = self.plan.method().changed_definitions(self.plan, self.catalog).into_iter();
+        // A rollback keeps an index as the app has made it.
+        let is_index = |subject: &str| {
+            let mut indexes = self.plan.indexes.iter();
+            indexes.any(|it| index_fact(&it.name, &self.plan.tables[it.table]) == subject)
+        };
         let each = changes.map(|(subject, change)| Difference {
             // An earlier release may have spelled the recreated tables differently.
             blocks: (self.has_details() || phase < Phase::Swapped).then_some(Phase::Swapped),
-            blocks_leaving: if self.has_details() { &[Phase::Swapped] } else { &[] },
+            blocks_leaving: if self.has_details() && !is_index(&subject) {
+                &[Phase::Swapped]
+            } else {
+                &[]
+            },
             ..Difference::new(subject, change, Remedy::Undo)
         });
         each.collect()

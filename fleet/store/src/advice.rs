@@ -98,7 +98,7 @@ const ADVICE: [(&[&str], &str); 20] = [
             "returned from database",
             "400 bad request",
             "422 unprocessable",
-            "oom command",
+            "'maxmemory'",
             "misconf",
         ],
         "the server has refused the request; see `idgen store check`",

@@ -47,7 +47,10 @@ impl Backdated {
         if !self.times
             && (self.source.selects() || self.source.has_files() || self.new_column.is_given())
         {
-            return usage("a file, --column, --key, --input and --add-column need --times");
+            return usage(
+                "a file, --column, --key, --input and --add-column need --times; for the file of a \
+                 scheme, use --config",
+            );
         }
         let has_time = self.times || self.at.is_some();
         if !has_time && (self.in_order || self.flags.is_given()) {

@@ -4,11 +4,12 @@ use std::io::Write;
 use std::path::PathBuf;
 
 use clap::Args;
+use idgen::blueprint::Blueprint;
 use idgen::config::validate_config;
 use serde_json::json;
 
 use crate::count::counted;
-use crate::exit::Failure;
+use crate::exit::{Failure, note};
 use crate::input::configuration_text;
 use crate::schemes::describe;
 use crate::stdout;
@@ -43,7 +44,14 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let shown = arguments.file.display();
     let text = configuration_text(&arguments.file)?;
     let mut out = stdout::Lines::report().styled();
-    match validate_config(&text) {
+    let config = validate_config(&text);
+    if let Ok(config) = &config
+        && config.entry().is_none()
+        && let Ok(blueprint) = Blueprint::new(config.scheme)
+    {
+        blueprint.warnings().iter().for_each(|warning| note(warning));
+    }
+    match config {
         Ok(_) if arguments.json => Ok(writeln!(out, "[]")?),
         Ok(config) => {
             let node = config.settings.node.map_or("not set".into(), |node| node.to_string());

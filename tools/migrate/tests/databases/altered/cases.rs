@@ -282,12 +282,12 @@ async fn mariadb_a_last_phase_that_has_failed_for_a_lock_can_be_finished() {
 #[tokio::test(flavor = "multi_thread")]
 async fn sqlite_a_changed_index_is_followed_after_the_advised_rollback() {
     let schema = "CREATE TABLE users (id INTEGER PRIMARY KEY); INSERT INTO users VALUES (1); \
-        CREATE TABLE topics (id INTEGER PRIMARY KEY, user_id INTEGER REFERENCES users (id), title TEXT); \
-        CREATE INDEX by_user ON topics (user_id)";
+        CREATE TABLE orders (id INTEGER PRIMARY KEY, user_id INTEGER REFERENCES users (id), title TEXT); \
+        CREATE INDEX by_user ON orders (user_id)";
     let mut trial = Trial::of(Engine::Sqlite, schema, "users", flakes()).await;
     let mut migration = begin(&trial, &[]).await;
     advance_to(&mut migration, Phase::Swapped).await;
-    trial.run("DROP INDEX by_user; CREATE INDEX by_user ON topics (user_id, title)").await;
+    trial.run("DROP INDEX by_user; CREATE INDEX by_user ON orders (user_id, title)").await;
     assert!(closed(&mut migration).await.contains("roll back to backfilled"));
     while migration.phase() > Phase::Backfilled {
         migration.roll_back().await.unwrap();
